@@ -1,12 +1,10 @@
 """A throwaway PostgreSQL server, or a given one, and databases on it."""
 import contextlib
-import fcntl
 import glob
 import os
 import re
 import secrets
 import select
-import shutil
 import signal
 import threading
 import urllib.parse
@@ -14,7 +12,7 @@ import urllib.parse
 import psycopg2
 import psycopg2.extensions
 
-from kafka import cache_folder
+import conda
 from processes import Child, descendants, find_program, free_port, is_gone, is_root, run
 from waiting import eventually
 
@@ -40,23 +38,9 @@ VERSIONS = ("14", "15", "16", "17", "18")     # that the documentation names
 
 
 def fetched_programs(version):
-    """The programs of this version or release from conda-forge, fetched once. The server's account cannot look into root's home."""
-    folder = os.path.join(os.environ.get("LEASE_CACHE") or ("/var/cache/leasehold" if is_root() else cache_folder()), f"postgresql-{version}")
-    os.makedirs(os.path.dirname(folder), exist_ok=True)
-    is_whole = os.path.join(folder, "whole")      # made last, so a fetch that was cut off is noticed
-    with open(f"{folder}.lock", "w", encoding="ascii") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(is_whole):
-            if not shutil.which("micromamba"):
-                raise RuntimeError(f"PostgreSQL {version} is not installed, and neither is micromamba, which would fetch it from conda-forge; "
-                                   f"postgresql-{version.split('.')[0]} from apt.postgresql.org will do as well")
-            print(f"fetching PostgreSQL {version} once, into {folder}", flush=True)
-            shutil.rmtree(folder, ignore_errors=True)
-            run([find_program("micromamba"), "create", "--yes", "--quiet", "--prefix", folder, "--override-channels", "--channel", "conda-forge",
-                 f"postgresql={version}"], limit=900)
-            with open(is_whole, "w", encoding="ascii"):
-                pass
-    return f"{folder}/bin"
+    """The programs of this version or release from conda-forge, fetched once."""
+    alternative = f"install postgresql-{version.split('.')[0]} from the PostgreSQL project's apt repository"
+    return str(conda.environment(f"postgresql-{version}", f"postgresql={version}", alternative=alternative) / "bin")
 
 
 def program_folder():
