@@ -49,7 +49,7 @@ def gcc(path, arguments):
 
 def clang_tidy(path, arguments):
     # One file at a time: in a second one this version takes every va_list for uninitialized.
-    code, said = say(["clang-tidy-14", "--quiet", path, "--", *flags_of(arguments)])
+    code, said = say(["clang-tidy", "--quiet", path, "--", *flags_of(arguments)])
     return code, "\n".join(line for line in said.splitlines() if not line.endswith(("warnings generated.", "warning generated."))
                            and not line.startswith("Suppressed "))
 

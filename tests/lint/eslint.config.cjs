@@ -1,0 +1,7 @@
+const js = require("@eslint/js");
+const globals = require("globals");
+
+module.exports = [
+  js.configs.recommended,
+  { languageOptions: { globals: globals.node }, rules: { "max-len": ["error", 120] } },
+];

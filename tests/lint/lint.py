@@ -1,0 +1,155 @@
+"""Lints or formats the files that were added after the release. `./dev lint` and `./dev format` run this."""
+
+import argparse
+import hashlib
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+sys.path.insert(0, str(HERE.parent / "support"))
+
+import release  # noqa: E402
+from cache import cached  # noqa: E402
+from processes import run  # noqa: E402
+
+ROOT = release.ROOT
+# Debian 12 and 13 both package LLVM 19, so both give the same verdict.
+CLANG_FORMAT = ("clang-format-19", f"--style=file:{ROOT}/.clang-format")
+CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"-p={ROOT}/build")
+RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
+LANGUAGES = {
+    ".c": "c",
+    ".h": "c",
+    ".py": "python",
+    ".sh": "shell",
+    ".sql": "sql",
+    ".java": "java",
+    ".js": "javascript",
+    ".cjs": "javascript",
+    ".mjs": "javascript",
+}
+
+Step = tuple[str, list[str]]  # a tool's name and its command line
+
+
+def new_files(repository: Path, since: str) -> list[str]:
+    """Files added after the commit `since`, including untracked ones. A file moved with git is not new."""
+
+    def git(*words: str) -> list[str]:
+        return subprocess.check_output(["git", *words, "-z"], cwd=repository, text=True).split("\0")
+
+    added = git("diff", "--name-only", "--find-renames", "-l0", "--diff-filter=A", since)
+    untracked = git("ls-files", "--others", "--exclude-standard")
+    return sorted(name for name in {*added, *untracked} if (repository / name).is_file())
+
+
+def language_of(path: Path) -> str | None:
+    if path.suffix:
+        return LANGUAGES.get(path.suffix)
+    first_line = path.read_bytes().partition(b"\n")[0]
+    if re.match(rb"#!.*\b(ba)?sh\b", first_line):
+        return "shell"
+    return "python" if re.match(rb"#!.*\bpython", first_line) else None
+
+
+def written_in(language: str, files: list[str]) -> list[str]:
+    return [name for name in files if language_of(Path(name)) == language]
+
+
+def digest(manifest: str) -> str:
+    return hashlib.sha256((HERE / manifest).read_bytes()).hexdigest()[:12]
+
+
+def python_tool(name: str) -> str:
+    def install(folder: Path) -> None:
+        run([sys.executable, "-m", "venv", folder])
+        run([folder / "bin/pip", "install", "--quiet", "--requirement", HERE / "requirements.txt"])
+
+    return str(cached(f"lint-{sys.implementation.cache_tag}-{digest('requirements.txt')}", install) / "bin" / name)
+
+
+def eslint() -> list[str]:
+    def install(folder: Path) -> None:
+        folder.mkdir()
+        shutil.copy(HERE / "package.json", folder)
+        run(["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder)
+
+    modules = cached(f"lint-node-{digest('package.json')}", install) / "node_modules"
+    return ["env", f"NODE_PATH={modules}", f"{modules}/.bin/eslint", f"--config={HERE}/eslint.config.cjs"]
+
+
+def checks(files: list[str]) -> Iterator[Step]:
+    if c := written_in("c", files):
+        yield "clang-format", [*CLANG_FORMAT, "--dry-run", "--Werror", *c]
+        new_headers = "|".join(f"(^|/){re.escape(name)}$" for name in c if name.endswith(".h"))
+        for name in c:
+            # Checked on its own, a header has no callers for its inline functions.
+            extra = ["--extra-arg=-Wno-unused-function"] if name.endswith(".h") else []
+            yield "clang-tidy", [*CLANG_TIDY, f"--header-filter={new_headers}", *extra, name]
+    if python := written_in("python", files):
+        yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, *python]
+        yield "ruff format", [python_tool("ruff"), "format", RUFF_CONFIG, "--diff", *python]
+        # Older modules and the client libraries are untyped.
+        imports = ["--ignore-missing-imports", "--follow-imports=silent", "--allow-untyped-calls"]
+        for name in python:
+            if not name.startswith("tests/"):
+                yield "mypy", [python_tool("mypy"), "--strict", *imports, f"--cache-dir={os.devnull}", name]
+    if shell := written_in("shell", files):
+        yield "shellcheck", ["shellcheck", *shell]
+    if sql := written_in("sql", files):
+        yield "plpgsql_check", [sys.executable, f"{HERE}/plpgsql.py", *sql]
+    if java := written_in("java", files):
+        yield "checkstyle", ["checkstyle", "-c", f"{HERE}/checkstyle.xml", *java]
+    if javascript := written_in("javascript", files):
+        yield "eslint", [*eslint(), *javascript]
+
+
+def formatters(files: list[str]) -> Iterator[Step]:
+    if c := written_in("c", files):
+        yield "clang-format", [*CLANG_FORMAT, "-i", *c]
+    if python := written_in("python", files):
+        yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, "--select=I", "--fix", *python]
+        yield "ruff format", [python_tool("ruff"), "format", RUFF_CONFIG, *python]
+
+
+def passes(step: Step) -> bool:
+    tool, command = step
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    if done.returncode:
+        print(f"{tool} failed:\n{done.stdout}", flush=True)
+    return done.returncode == 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("action", choices=("lint", "format"))
+    parser.add_argument("files", nargs="*", help="default: every file added after the release")
+    options = parser.parse_args()
+    if missing := [name for name in options.files if not os.path.isfile(name)]:
+        parser.error(f"no such file: {missing[0]}")
+    files = [os.path.relpath(name) for name in options.files]
+    if not files:
+        release.require_history()
+        os.chdir(ROOT)
+        files = new_files(ROOT, release.COMMIT)
+    if options.action == "format":
+        return 0 if all(map(passes, formatters(files))) else 1
+    steps = list(checks(files))
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        is_clean = all(list(pool.map(passes, steps)))
+    tools = ", ".join(dict(steps)) or "no linter applies"
+    print(f"lint: {'clean' if is_clean else 'FAILED'} ({len(files)} files; {tools})")
+    return 0 if is_clean else 1
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except RuntimeError as error:
+        sys.exit(f"dev: {error}")
