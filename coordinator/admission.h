@@ -24,6 +24,7 @@ struct admission_options {
     const char *group;
     const char *instance;
     bool is_throwaway; /* a server that may forget commits is accepted */
+    bool is_storage_durable; /* fsync and full_page_writes may be off: the storage layer replaces them */
     struct log *log;
     const atomic_bool *is_stopping; /* once it is true, no look at the topics follows one that failed. NULL: never */
     /* How far the topics have come: witness_read in the daemon, something else in tests. */
@@ -58,6 +59,6 @@ bool admission_look(struct admission *admission, struct db *db, int64_t since_ms
                     struct error *error) MUST_USE;
 
 /* The version of the schema that this program speaks. */
-enum { ADMISSION_SCHEMA_VERSION = 21 };
+enum { ADMISSION_SCHEMA_VERSION = 22 };
 
 #endif

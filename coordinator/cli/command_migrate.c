@@ -190,7 +190,7 @@ static bool read_transaction(struct db *db, int64_t *ret_id, struct error *error
 
 static bool run_file(struct db *db, const struct migration *file, struct error *error) {
     int64_t before = 0, after = 0;
-    if (!read_transaction(db, &before, error))
+    if (!db_execute(db, embedded_query("join_roles"), error) || !read_transaction(db, &before, error))
         return false;
     const char *text = strncmp(file->text, "\xEF\xBB\xBF", 3) == 0 ? file->text + 3 : file->text;
     if (!db_execute(db, text, error))
