@@ -11,6 +11,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 
 import pytest
@@ -34,14 +35,14 @@ ELSEWHERE = [
 ]
 # These, where they are no part of a transcript.
 NEEDS_A_CASE = [
-    (r"leasectl (cases|resolve|release|extend) +\S+/\S+ .*--(root|fence|unfenced)", "needs a case of that name: integration/test_cli_cases.py, and docs/tasks.md"),
+    (r"leasectl (cases|resolve|release|extend) +\S+/\S+ .*--(root|fence|unfenced)", "needs a case of that name: integration/test_cli_cases.py, and docs/tutorial.md"),
 ]
 STAYS = re.compile(r"lease-(coordinator|worker) ")      # runs until it is stopped
 DATABASES, LOGINS = ("lease", "files", "royalty"), ("lease_admin", "coordinator", "worker")
 PASSWORD = "secret"
 SHOWN = 8        # commands before one that does not end
 LIMIT = 300      # seconds for a page, on a machine that is busy
-# Numbers that a reader takes from what was printed before: a lease's fence, the last dead letter. (In docs/tasks.md, which begins with an empty database, the fences
+# Numbers that a reader takes from what was printed before: a lease's fence, the last dead letter. (In docs/tutorial.md, which begins with an empty database, the fences
 # are those that stand there.)
 SEEN = [(re.compile(r"^(leasectl \w+ (\S+) .*--fence) \d+"), r"\1 $(fence \2)"), (re.compile(r"^(leasectl dlq \w+) \d+"), r"\1 $(letter)")]
 # Whoever waits for an answer waits longer here, and no lease lapses: the machine may be busy.
@@ -191,7 +192,7 @@ def fixture_world(kafka, build):
 
 @pytest.fixture(name="place", scope="module")
 def fixture_place(world):
-    """What all pages but docs/tasks.md work on."""
+    """What all pages but docs/tutorial.md work on."""
     place = small_topics(world.place("lease"))
     place.ctl("migrate")
     place.coordinator().start()
@@ -266,15 +267,23 @@ def check(page, commands):
         assert not differ, "\n".join(f"{page.name}:{command.line}: $ {command.text}\n" + "\n".join(command.said) for command in differ)
 
 
-@pytest.mark.parametrize("page", [page for page in PAGES if commands_of(page) and page.name != "tasks.md"], ids=lambda page: page.name)
+@pytest.mark.parametrize("page", [page for page in PAGES if commands_of(page) and page.name != "tutorial.md"], ids=lambda page: page.name)
 def test_commands_of_a_page__do_what_it_says(page, place, world):
     check(page, play(commands_of(page), world, place))
 
 
-def test_the_ten_tasks__print_what_they_show(world):
-    """They begin with an empty database."""
+def test_the_client_in_the_readme__finishes_its_settlement(place):
+    (_, _, program), = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
+    environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "examples" / "python")}
+    subprocess.run([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, check=True)
+    query = "SELECT state FROM lease.leases WHERE kind = 'settlement' AND lease = '2026-05'"
+    eventually(lambda: place.database.query(query) == [("finished",)], LIMIT, "the settlement is finished")
+
+
+def test_the_tutorial__prints_what_it_shows(world):
+    """It begins with an empty database."""
     world.server.query("CREATE DATABASE tasks TEMPLATE template0 ENCODING 'UTF8'")
-    check(ROOT / "docs" / "tasks.md", play(commands_of(ROOT / "docs" / "tasks.md"), world, world.place("tasks"), seen=SEEN[1:], token_key=None))
+    check(ROOT / "docs" / "tutorial.md", play(commands_of(ROOT / "docs" / "tutorial.md"), world, world.place("tasks"), seen=SEEN[1:], token_key=None))
 
 
 # --- what is only named ----------------------------------------------------------------------------------------------------------------------------------------------

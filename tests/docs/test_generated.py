@@ -15,14 +15,14 @@ from waiting import eventually
 @pytest.mark.parametrize("program", ["lease-coordinator", "leasectl", "lease-worker", "lease-royalty"])
 def test_configuration__is_what_the_program_prints(bare_place, program):
     said = subprocess.run([bare_place.program(program), "--help"], stdout=subprocess.PIPE, text=True, check=True)
-    compare("configuration.md", program, "```\n" + said.stdout.rstrip() + "\n```\n")
+    compare("cli.md" if program == "leasectl" else "configuration.md", program, "```\n" + said.stdout.rstrip() + "\n```\n")
 
 
 def test_metrics__are_those_that_a_coordinator_shows(small_place):
     coordinator = small_place.coordinator().start()
     eventually(lambda: coordinator.metric("lease_leases") is not None, 120, "it has asked the database, too")
     told = re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)$", coordinator.get("/metrics")[1], re.M)
-    compare("operations.md", "metrics", table("| metric | type | |", [(f"`{name}`", kind, cell(text)) for name, text, kind in told]))
+    compare("monitoring.md", "metrics", table("| Metric | Type | Meaning |", [(f"`{name}`", kind, cell(text)) for name, text, kind in told]))
 
 
 def outcomes_of(database, command, mode):
@@ -36,13 +36,13 @@ def test_tables_of_the_database__are_told(bare_place):
     bare_place.ctl("migrate")
     database = bare_place.database
     rows = database.query("SELECT outcome, is_refusal, meaning FROM lease.outcomes ORDER BY precedence")
-    compare("events.md", "outcomes", table("| outcome | | meaning |", [(f"`{outcome}`", "refusal" if refused else "done", cell(meaning))
+    compare("events.md", "outcomes", table("| Outcome | Class | Meaning |", [(f"`{outcome}`", "refusal" if refused else "done", cell(meaning))
                                                                         for outcome, refused, meaning in rows]))
     rows = [(f"[`{command}`](#{command})", meaning, outcomes_of(database, command, "run"), outcomes_of(database, command, "pool"))
             for command, meaning in database.query("SELECT command, meaning FROM lease.command ORDER BY no")]
-    compare("events.md", "answers", table("| command | | of a run | of an item |", rows))
+    compare("events.md", "answers", table("| Command | Purpose | Outcomes for a run | Outcomes for an item |", rows))
     rows = database.query("SELECT kind, mode, ttl_ms / 1000, ttl_max_ms / 60000, attempts_max, covers, summary FROM lease.kinds ORDER BY mode DESC, kind")
-    compare("concepts.md", "kinds", table("| kind | mode | ttl | at most | attempts | an item covers | |", [
+    compare("concepts.md", "kinds", table("| Kind | Mode | Default TTL | Maximum TTL | Attempts | An item covers | Purpose |", [
         (f"`{kind}`", mode, f"{ttl} s" if mode != "edit" else "", f"{most} min" if mode != "edit" else "", str(attempts) if mode == "pool" else "", f"`{covers}/<item>`" if covers else "", cell(summary))
         for kind, mode, ttl, most, attempts, covers, summary in rows]))
 
@@ -51,11 +51,11 @@ def test_topics__are_those_on_the_broker(bare_place):
     topics = bare_place.ctl_json("topics", ok=(0, 1))
     rows = [(f"`{topic['topic'][len(bare_place.prefix):]}`", str(topic["partitions"]), topic["cleanup_policy"],
              cell(topic["key"]), cell(topic["contents"])) for topic in topics]
-    compare("events.md", "topics", table("| topic | partitions | cleanup | key | what is in it |", rows))
+    compare("events.md", "topics", table("| Topic | Partitions | Cleanup policy | Key | Contents |", rows))
 
 
 def test_alerts__are_those_of_the_rules():
     groups = yaml.safe_load((ROOT / "deploy" / "prometheus" / "rules.yml").read_text(encoding="utf-8"))["groups"]
     rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"]), cell(re.sub(r'"(leasectl [^"]*)"', r"`\1`", rule["annotations"]["runbook"])))
             for group in groups for rule in group["rules"] if "alert" in rule]
-    compare("operations.md", "alerts", table("| alert | | what it means | what to do |", rows))
+    compare("monitoring.md", "alerts", table("| Alert | Severity | Meaning | Action |", rows))

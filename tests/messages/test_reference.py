@@ -46,7 +46,7 @@ def members(schema, documents):
         parts = {name: part for name, part in parts.items() if name not in GRANT}
     rows += [(f"`{name}`" + ("" if name in needed else "?"), form(part, documents), cell(merged(part, documents).get("description", "")))
              for name, part in parts.items()]
-    return table("| member | | |", rows)
+    return table("| Field | Type | Meaning |", rows)
 
 
 def as_json(value):
@@ -87,7 +87,7 @@ def test_reference__of_a_grant_and_a_state(schemas, probe):
 
 def test_reasons__are_all_explained(probe):
     names = probe.run("names")[0]
-    told = re.search(r"## What was wrong\n(.*?)\n## ", (ROOT / "docs" / "events.md").read_text(encoding="utf-8"), re.S).group(1)
+    told = re.search(r"## Invalid input\n(.*?)\n## ", (ROOT / "docs" / "events.md").read_text(encoding="utf-8"), re.S).group(1)
     assert re.findall(r"^[|] `(\w+)` [|]", told, re.M) == names["dead_letter"] + names["malformed"]
 
 
