@@ -32,19 +32,28 @@ def outcomes_of(database, command, mode):
     return " ".join(f"`{outcome}`" for outcome, in rows)
 
 
+def explanation(page, block, name, column):
+    """A cell that is written on the page, not generated. A new row of the database needs its row there first."""
+    text = (ROOT / "docs" / page).read_text(encoding="utf-8").split(f"<!-- begin {block} -->")[1].split("<!-- end")[0]
+    row = re.search(rf"^\| (\[?`{re.escape(name)}`.*) \|$", text, re.M)
+    assert row, f"{page} does not explain {name} in the table '{block}'"
+    return row[1].split(" | ")[column]
+
+
 def test_tables_of_the_database__are_told(bare_place):
     bare_place.ctl("migrate")
     database = bare_place.database
-    rows = database.query("SELECT outcome, is_refusal, meaning FROM lease.outcomes ORDER BY precedence")
-    compare("events.md", "outcomes", table("| Outcome | Class | Meaning |", [(f"`{outcome}`", "refusal" if refused else "done", cell(meaning))
-                                                                        for outcome, refused, meaning in rows]))
-    rows = [(f"[`{command}`](#{command})", meaning, outcomes_of(database, command, "run"), outcomes_of(database, command, "pool"))
-            for command, meaning in database.query("SELECT command, meaning FROM lease.command ORDER BY no")]
+    rows = database.query("SELECT outcome, is_refusal FROM lease.outcomes ORDER BY precedence")
+    compare("events.md", "outcomes", table("| Outcome | Class | Meaning |", [(f"`{outcome}`", "refusal" if refused else "done", explanation("events.md", "outcomes", outcome, 2))
+                                                                        for outcome, refused in rows]))
+    rows = [(f"[`{command}`](#{command})", explanation("events.md", "answers", command, 1), outcomes_of(database, command, "run"), outcomes_of(database, command, "pool"))
+            for command, in database.query("SELECT command FROM lease.command ORDER BY no")]
     compare("events.md", "answers", table("| Command | Purpose | Outcomes for a run | Outcomes for an item |", rows))
-    rows = database.query("SELECT kind, mode, ttl_ms / 1000, ttl_max_ms / 60000, attempts_max, covers, summary FROM lease.kinds ORDER BY mode DESC, kind")
+    rows = database.query("SELECT kind, mode, ttl_ms / 1000, ttl_max_ms / 60000, attempts_max, covers FROM lease.kinds ORDER BY mode DESC, kind")
     compare("concepts.md", "kinds", table("| Kind | Mode | Default TTL | Maximum TTL | Attempts | An item covers | Purpose |", [
-        (f"`{kind}`", mode, f"{ttl} s" if mode != "edit" else "", f"{most} min" if mode != "edit" else "", str(attempts) if mode == "pool" else "", f"`{covers}/<item>`" if covers else "", cell(summary))
-        for kind, mode, ttl, most, attempts, covers, summary in rows]))
+        (f"`{kind}`", mode, f"{ttl} s" if mode != "edit" else "", f"{most} min" if mode != "edit" else "", str(attempts) if mode == "pool" else "", f"`{covers}/<item>`" if covers else "",
+         explanation("concepts.md", "kinds", kind, 6))
+        for kind, mode, ttl, most, attempts, covers in rows]))
 
 
 def test_topics__are_those_on_the_broker(bare_place):
