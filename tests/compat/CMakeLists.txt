@@ -1,0 +1,1 @@
+include(../python_tests.cmake)

@@ -1,0 +1,30 @@
+"""Reads relations before an upgrade, and the same columns after it."""
+
+from collections import Counter
+
+COLUMNS = """
+SELECT format('%%I.%%I', table_schema, table_name), string_agg(quote_ident(column_name), ', ' ORDER BY ordinal_position)
+FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
+WHERE table_schema = ANY (%s) AND table_type = %s AND table_name <> 'flyway_schema_history'
+GROUP BY 1
+"""
+
+
+class Snapshot:
+    """The rows of all tables and the columns of all views in `schemas`."""
+
+    def __init__(self, database, *schemas):
+        self.database = database
+        self.tables = dict(database.query(COLUMNS, (list(schemas), "BASE TABLE")))
+        self.views = dict(database.query(COLUMNS, (list(schemas), "VIEW")))
+        self.rows = {table: self._read(table) for table in self.tables}
+
+    def _read(self, table):
+        return Counter(self.database.query(f"SELECT ROW({self.tables[table]})::text FROM {table}"))
+
+    def assert_preserved(self):
+        """An upgrade may add rows and columns, but may not change or remove any."""
+        lost = {table: gone for table, rows in self.rows.items() if (gone := rows - self._read(table))}
+        assert not lost, f"rows changed or lost by the upgrade: {lost}"
+        for view, columns in self.views.items():
+            self.database.query(f"SELECT {columns} FROM {view}")

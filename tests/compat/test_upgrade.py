@@ -1,0 +1,160 @@
+# ctest: LABEL compat TIMEOUT 900 TAKES 40
+"""The current version carries on with what the release stored, and the released clients keep working against it.
+
+The tests share one upgraded deployment. The audit comes last so that it covers what the others did.
+"""
+
+import contextlib
+import re
+import sys
+from pathlib import Path
+
+import psycopg2
+import pytest
+
+import release
+from audit import QUICK, Books
+from deployment import FILE_BYTES, HOLD, Deployment
+from fixtures import folder_of
+from kafka import jars
+from place import Place
+from processes import Child, run
+from waiting import eventually
+
+
+@pytest.fixture(scope="module")
+def site(request, postgres, kafka, build):
+    with contextlib.ExitStack() as cleanup:
+        place = Place(postgres, kafka, build, folder_of(request, build))
+        cleanup.callback(place.close)
+        deployment = Deployment(place, cleanup)
+        deployment.fill()
+        deployment.upgrade()
+        yield deployment
+
+
+def published_grant(site, lease):
+    grants = site.new.reader("lease.grants")
+    return grants.wait_for(lambda record: record.value["lease"] == lease, what=f"the grant of {lease}").value
+
+
+def revoke(site, kind, lease):
+    fence = site.database.value("SELECT fence FROM lease.leases WHERE lease = %s", (lease,))
+    site.new.ctl("release", f"{kind}/{lease}", "--fence", fence, "--actor", "test", "--reason", "crashed", "--wait", 60)
+
+
+def test_backlog_is_published_and_fences_keep_growing(site):
+    assert (
+        site.grant("live")["fence"]
+        < published_grant(site, "unpublished")["fence"]
+        < published_grant(site, "unread")["fence"]
+    )
+
+
+def test_ended_leases_and_seen_commands_are_remembered(site):
+    assert site.send("settlement.start", "finished", *HOLD, "--id=first-start") == "duplicate"
+    assert site.send("settlement.start", "finished", *HOLD) == "final"
+    assert site.states()["dead"] == "dead"
+    assert site.as_holder("cleanup.finish", "dead") == "final"
+
+
+def test_live_lease_guards_its_row_then_yields_to_the_queue_and_the_parked_edit(site):
+    with pytest.raises(psycopg2.Error) as refused:
+        site.database.query("UPDATE contract SET rate = 1 WHERE id = 1")
+    assert refused.value.pgcode == "LE010"
+    site.database.query("UPDATE contract SET rate = 50 WHERE id = 2")
+    assert site.send("settlement.start", "rival", *HOLD, 'resources:=["contract/1"]', "--binary") == "held"
+    assert site.as_holder("settlement.renew", "live") == "renewed"
+    assert site.as_holder("settlement.finish", "live") == "finished"
+    assert published_grant(site, "queued")["fence"] > site.grant("live")["fence"]
+    rates = "SELECT array_agg(rate ORDER BY id) FROM contract"
+    eventually(lambda: site.database.value(rates) == [60, 50], 60, "the parked edit is applied")
+
+
+def test_dead_letter_is_still_listed(site):
+    (before,), (after,) = site.dead_letters, site.new.ctl_json("dlq", "ls")
+    assert {field: after[field] for field in before} == before
+
+
+def test_gate_remembers_fences_and_effects(site):
+    assert site.admit("live", "post") == "duplicate"
+    assert site.admit("finished", "other") == "stale"
+    site.start_run("newer")
+    assert site.admit("newer", "other") == "admit"
+    assert site.admit("live", "third") == "stale"
+
+
+def test_workers_of_both_versions_complete_the_cleanups(site):
+    revoke(site, "cleanup", "half-removed")
+    current = site.file_worker(site.new, "current")
+    site.wait_state("half-removed", "finished")
+    site.wait_state("by-payload", "finished")
+    assert current.stop()
+    released = site.file_worker(site.old, "released")
+    site.send("cleanup.request", "later")
+    site.wait_state("later", "finished")
+    assert released.stop()
+    assert site.files.on_disk() == {"account/kept.v0": FILE_BYTES}
+    assert site.files.used("account") == FILE_BYTES
+
+
+def test_both_versions_complete_a_half_written_settlement(site):
+    site.paused.resume()
+    assert site.paused.wait()[0] == 0, site.paused.log()
+    revoke(site, "settlement", "crashed")
+    successor = site.settlement(site.new, "crashed")
+    assert successor.wait()[0] == 0, successor.log()
+    assert [lines for _, lines in site.royalty.fences("crashed")] == [500, 500]
+    for name in ("paused", "crashed"):
+        total = site.royalty.right_total([f"track-contract/{name}"])
+        assert site.royalty.settlement(name)[:3] == ("settled", 1000, total)
+
+
+def test_released_library_finishes_the_run_that_it_held_through_the_upgrade(site):
+    assert site.library.ask_past_busy("advance calculated 60000")["outcome"] == "advanced"
+    assert site.library.ask_past_busy("finish 60000")["outcome"] == "finished"
+
+
+def test_released_binary_runs_with_the_current_shared_library(site, build, monkeypatch):
+    monkeypatch.setenv("LD_LIBRARY_PATH", f"{build}/worker")
+    program = site.probes.run(ttl_ms=600000)
+    assert f"{Path(build).resolve()}/worker/liblease-worker" in Path(f"/proc/{program.process.pid}/maps").read_text()
+    assert program.ask("start relinked 60000 album/3")["outcome"] == "granted"
+    refused = site.probes.run(ttl_ms=600000).ask("start second 60000 album/3")
+    assert (refused["outcome"], refused["held_by"]["holder"]) == ("held", program.holder)
+    assert program.ask_past_busy("finish 60000")["outcome"] == "finished"
+
+
+def check_examples(site, item, producer, worker, results):
+    environment = site.old.environment()
+    log = Path(site.new.folder) / f"{item}.log"
+    with contextlib.ExitStack() as running:
+        for command in (worker, results):
+            running.callback(Child(item, command, log, env=environment).start().stop)
+        run([*producer, "delivery.request", item], env=environment)
+        line = re.compile(rf"\d+ finished delivery/{item} fence \d+")
+        eventually(lambda: line.search(log.read_text()), 90, f"{log} shows the finished item", every=0.1)
+    assert site.states()[item] == "finished"
+
+
+def test_released_python_examples(site):
+    def program(name, *words):
+        return [sys.executable, "-u", release.source() / f"examples/python/{name}.py", *words]
+
+    check_examples(site, "python", program("producer"), program("worker", "--kind", "delivery"), program("results"))
+
+
+def test_released_java_examples(site, tmp_path):
+    classpath = f"{tmp_path}:{jars()}/*"
+    run(["javac", f"-J{QUICK}", "-cp", classpath, "-d", tmp_path, *release.source().glob("examples/java/*.java")])
+    java = ["java", QUICK, "-Xmx128m", "-cp", classpath]
+    check_examples(site, "java", [*java, "Producer"], [*java, "Worker", "delivery"], [*java, "Results"])
+
+
+def test_audit_passes_over_the_history_of_both_versions(site):
+    site.new.wait_idle()
+    books = Books(site.new)
+    auditor = psycopg2.extensions.parse_dsn(books.conninfo)["user"]
+    site.database.query(f'GRANT lease_gate_user, fileserver_user TO "{auditor}"')
+    found = books.audit("--file-server", books.conninfo, "--root", site.files.root)
+    assert found.code == 0 and not found.broken, found
