@@ -1,11 +1,14 @@
 # Tests in Python on real parts, with a client stack of their own: the files test_*.py of the folder that includes this.
 # Each says in its first lines how ctest runs it:
 #   # ctest: LABEL kafka TIMEOUT 120 TAKES 20
-# Where its label list holds `sanitize`, the sanitizers' build runs it too. TAKES says in seconds about how long it runs, if that
+# The label `sanitize` adds it to `./dev test sanitize`. `long` keeps it out of that and of the default run; see also slow.txt.
+# TAKES says in seconds about how long it runs, if that
 # is ten or more: the longest are started first, so that in the end no processor waits for one of them. Behind it, if need be:
 # BUSY: it works more than it waits, so it counts for two of those that run at a time (see run_tests in dev);
-# ALONE: it measures time, so nothing runs beside it.
+# ALONE: it needs the whole machine, so nothing runs beside it.
 set(python /usr/bin/python3)
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/slow.txt slow_files REGEX "^[a-z]")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/slow.txt)
 file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(file IN LISTS files)
   get_filename_component(name ${file} NAME_WE)
@@ -32,6 +35,10 @@ foreach(file IN LISTS files)
   endif()
   if(NOT LEASE_SANITIZE)
     list(REMOVE_ITEM labels sanitize)
+  endif()
+  file(RELATIVE_PATH path ${CMAKE_CURRENT_LIST_DIR} ${file})
+  if(path IN_LIST slow_files)
+    list(APPEND labels slow)
   endif()
   list(GET labels 0 label)
   add_test(NAME ${label}.${name}

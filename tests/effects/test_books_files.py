@@ -6,6 +6,7 @@ import time
 import pytest
 
 import books_files
+import speed
 from fileserver import claim_of
 from books_files import Found
 
@@ -120,4 +121,4 @@ def test_books_files__ten_times_the_files_take_ten_times_as_long():
         begun = time.process_time()
         books_files.balance(found)
         return time.process_time() - begun
-    assert seconds(200000) < 40 * max(seconds(20000), 0.01)
+    speed.at_most("CPU seconds to check 200,000 files", seconds(200000), 40 * max(seconds(20000), 0.01))

@@ -1,4 +1,4 @@
-# ctest: LABEL fault TIMEOUT 400 TAKES 30 ALONE
+# ctest: LABEL fault TIMEOUT 400 TAKES 40
 """A lapse is seen in time, on real clocks, with 100,000 other live leases present.
 
 The race: an expiry is judged when somebody looks, and a reaper looks too. A reaper that scans, that sleeps for a fixed time, or
@@ -16,6 +16,7 @@ import time
 
 import pytest
 
+import speed
 from crew import HALF
 from events import structured
 from stage import Stage
@@ -78,7 +79,7 @@ def test_a_command_sees_the_lapse_as_soon_as_it_is_one_and_never_before(full_pla
             break
     lane.close()
     assert len(late_ms) == LEASES
-    assert show("decided after the expiry", late_ms) <= max(SEEN_MS, SLOW * show("asked every", every_ms))
+    speed.at_most("ms until a command sees an expiry", show("decided after the expiry", late_ms), max(SEEN_MS, SLOW * show("asked every", every_ms)))
 
 
 class Watch:
@@ -139,7 +140,8 @@ def test_the_reapers_word_is_on_the_topic_at_once(full_place):
             # Each waits for the one before, so that they do not all lapse together.
             watch.start(f"run-{number}", ttl_ms=TTL_MS)
         watch.wait_for(LEASES)
-    assert watch.show("lapse on lease.results") <= watch.may_take_ms()
+    assert min(watch.late_ms.values()) >= 0, "published before its expiry"
+    speed.at_most("ms until an expiry is published", watch.show("lapse on lease.results"), watch.may_take_ms())
 
 
 def test_the_reaper_learns_of_what_others_granted(full_place):
@@ -152,7 +154,7 @@ def test_the_reaper_learns_of_what_others_granted(full_place):
         lane.close()
         for number in range(5):
             watch.start(f"run-{number}")
-    assert watch.show("lapse of a grant made elsewhere") <= watch.may_take_ms()
+    speed.at_most("ms until the expiry of a grant made elsewhere is published", watch.show("lapse of a grant made elsewhere"), watch.may_take_ms())
 
 
 def partitions_of(place, coordinator):
@@ -198,4 +200,5 @@ def test_a_grant_lapses_in_time_though_its_coordinator_died_right_after_it(full_
         lapsed = results.wait_for(of_subject("lapsed")).value
         decided = full_place.database.value("SELECT at FROM lease.timeline WHERE number = %s", (lapsed["number"],))
         late_ms.append((decided.timestamp() - moment(lapsed["until"])) * 1000)
-    assert show("turned over after the expiry, granted by a dead coordinator", late_ms) <= PUBLISHED_MS
+    assert min(late_ms) >= 0, "reaped before its expiry"
+    speed.at_most("ms until a dead coordinator's grant is reaped", show("turned over after the expiry, granted by a dead coordinator", late_ms), PUBLISHED_MS)

@@ -10,6 +10,7 @@ import statistics
 import threading
 import time
 
+import speed
 from stage import Stage
 from waiting import eventually
 
@@ -152,5 +153,5 @@ def test_a_run_over_a_million_contracts_starts_renews_and_finishes_while_others_
     show("commands before", before)
     most = show("commands of others meanwhile", [wait for where, wait in others.waited.values() if where != same])
     assert place.database.value("SELECT resources_covered FROM lease.leases WHERE lease = 'large'") == RESOURCES
-    assert most <= max(OTHERS_LONGEST, OTHERS_SLOW * statistics.median(before))
+    speed.at_most("seconds that others wait beside a large run, p99", most, max(OTHERS_LONGEST, OTHERS_SLOW * statistics.median(before)))
     stage.balance()

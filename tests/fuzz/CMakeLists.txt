@@ -40,8 +40,8 @@ foreach(target IN LISTS targets)
 endforeach()
 
 if(NOT LEASE_FUZZ AND NOT LEASE_SANITIZE)
-  # ./dev builds these programs in build-fuzz before it runs the label. CI gives it as much time as the other tests take
-  # (LEASE_TEST_FUZZ_SECONDS), in which it has what they leave of the processors.
+  # ./dev builds these programs in build-fuzz before it runs the label. `./dev test all` gives it ten minutes
+  # (LEASE_TEST_FUZZ_SECONDS), in which it has what other tests leave of the processors.
   add_test(NAME fuzz.short COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/run.py --build ${PROJECT_SOURCE_DIR}/build-fuzz --short --fresh --idle)
-  set_tests_properties(fuzz.short PROPERTIES LABELS fuzz TIMEOUT 1800 COST 1000 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  set_tests_properties(fuzz.short PROPERTIES LABELS "fuzz;long" TIMEOUT 1800 COST 1000 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endif()

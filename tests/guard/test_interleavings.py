@@ -12,6 +12,7 @@ import time
 import pytest
 
 import contracts
+import speed
 from contracts import code_of, edit, isolation, pass_by, run_over
 from rules import Meanwhile, eventually, waits_for_a_lock
 
@@ -150,7 +151,7 @@ def test_guard__while_the_end_is_on_its_way_the_lease_still_lives(lane, editor, 
     begin(editor, level)
     begun = time.monotonic()
     assert edit(editor, EDIT) == "LE010"
-    assert time.monotonic() - begun < IMMEDIATE_S
+    speed.at_most("seconds until an edit is refused", time.monotonic() - begun, IMMEDIATE_S)
     lane.commit()
     begin(editor, level)
     assert edit(editor, EDIT) is None
@@ -189,7 +190,7 @@ def test_F24_an_expiry_that_is_being_moved_lets_nobody_in(lane, editor, level):
     begin(editor, level)
     begun = time.monotonic()
     assert edit(editor, EDIT) == "LE010"
-    assert time.monotonic() - begun < IMMEDIATE_S, "it waited for the renewal"
+    speed.at_most("seconds until an edit is refused", time.monotonic() - begun, IMMEDIATE_S)
     begin(editor, level)
     lane.commit()
     assert edit(editor, EDIT) == ("LE010" if level == "READ COMMITTED" else "40001")

@@ -13,6 +13,7 @@ import time
 import psycopg2.errors
 import pytest
 from rules import Grant, Lane, Meanwhile, claim, eventually, moment, request, spent, start, waits_for_a_lock
+import speed
 
 ROUNDS = int(os.environ.get("LEASE_TEST_ROUNDS", "1200"))
 RETRY = (psycopg2.errors.SerializationFailure, psycopg2.errors.DeadlockDetected)
@@ -142,7 +143,8 @@ def test_many_items_that_are_put_off_keep_nobody_waiting_long(lane):
         assert len(took) < 100
     took.sort()
     print(f"{len(took)} transactions, median {took[len(took) // 2]:.0f} ms, longest {took[-1]:.0f} ms")
-    assert took[len(took) // 2] < 100, "milliseconds under the journal's lock"
+    assert len(took) > 1, "one transaction looked at all of them"
+    speed.at_most("CPU ms under the journal's lock", took[len(took) // 2], 100)
 
 
 def test_however_many_workers_wait_there_is_one_look_for_free_items(lane):
@@ -159,7 +161,7 @@ def test_an_item_is_looked_at_once_however_soon_it_is_due_again(lane):
     lane.decide(write("f1", ttl=600000), request("f1"))
     begun = spent(lane)
     lane.decide(claim("w1", 1, wait_ms=60000))
-    assert spent(lane) - begun < 0.1
+    speed.at_most("CPU seconds for a claim that finds only a covered item", spent(lane) - begun, 0.1)
     with pytest.raises(psycopg2.errors.CheckViolation):
         lane.query("UPDATE lease.kind SET backoff_base_ms = 0 WHERE kind = 'cleanup'")
 
