@@ -120,7 +120,7 @@ static bool set_up_anew(struct db *db, struct error *error) {
 /* Every call begins here. */
 static bool make_ready(struct db *db, const char *what, struct error *error) {
     if (db_is_usable(db))
-        return !db->is_distrusted || PQtransactionStatus(db->connection) != PQTRANS_IDLE || set_up_anew(db, error);
+        return !db->is_distrusted || db->is_pooled || PQtransactionStatus(db->connection) != PQTRANS_IDLE || set_up_anew(db, error);
     if (db)
         db->is_broken = true;
     return error_set(error, ERROR_RETRY, "db_lost", "%s: not connected", what);
@@ -132,17 +132,36 @@ static int setting_ms(int option, int otherwise) {
     return option < 0 ? 0 : option == 0 ? otherwise : option;
 }
 
-static bool set_session_up(struct db *db, const struct db_options *options, struct error *error) {
+static void append_settings(struct buf *sql, const char *set, const struct db_options *options) {
     /* jit: our statements are short and their row estimates wild. The connection check ends a statement whose client is gone. */
-    snprintf(db->set_up, sizeof db->set_up,
-             "SET search_path = pg_catalog, pg_temp; SET statement_timeout = %d; SET lock_timeout = %d;"
-             " SET idle_in_transaction_session_timeout = %d; SET idle_session_timeout = 0;"
-             " SET client_connection_check_interval = 2000; SET jit = off; SET standard_conforming_strings = on;"
-             " SET DateStyle = 'ISO, YMD'; SET TimeZone = 'UTC'; SET IntervalStyle = 'iso_8601';"
-             " SET default_transaction_isolation = 'read committed'; SET default_transaction_deferrable = off%s",
-             setting_ms(options->statement_timeout_ms, 20000), setting_ms(options->lock_timeout_ms, 5000),
-             setting_ms(options->idle_in_transaction_ms, 5000), options->is_read_only ? "; SET default_transaction_read_only = on" : "");
-    return db_execute(db, db->set_up, error);
+    static const char *const fixed[] = {
+        "search_path = pg_catalog, pg_temp", "client_connection_check_interval = 2000", "jit = off",
+        "standard_conforming_strings = on", "DateStyle = 'ISO, YMD'", "TimeZone = 'UTC'", "IntervalStyle = 'iso_8601'",
+    };
+    for (size_t i = 0; i < sizeof fixed / sizeof *fixed; i++)
+        buf_appendf(sql, "%s %s; ", set, fixed[i]);
+    buf_appendf(sql, "%s statement_timeout = %d; ", set, setting_ms(options->statement_timeout_ms, 20000));
+    buf_appendf(sql, "%s lock_timeout = %d; ", set, setting_ms(options->lock_timeout_ms, 5000));
+    buf_appendf(sql, "%s idle_in_transaction_session_timeout = %d; ", set, setting_ms(options->idle_in_transaction_ms, 5000));
+}
+
+static bool set_session_up(struct db *db, const struct db_options *options, struct error *error) {
+    struct buf sql = BUF_INIT;
+    if (db->is_pooled) {
+        buf_appendf(&sql, "BEGIN ISOLATION LEVEL READ COMMITTED%s; ", options->is_read_only ? " READ ONLY" : "");
+        append_settings(&sql, "SET LOCAL", options);
+        /* Another client of the pool may have turned it off. */
+        buf_append_text(&sql, "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'");
+    } else {
+        append_settings(&sql, "SET", options);
+        buf_appendf(&sql, "SET idle_session_timeout = 0; SET default_transaction_isolation = 'read committed';"
+                          " SET default_transaction_deferrable = off%s",
+                    options->is_read_only ? "; SET default_transaction_read_only = on" : "");
+    }
+    assert(sql.size < sizeof db->set_up);
+    snprintf(db->set_up, sizeof db->set_up, "%s", buf_text(&sql));
+    buf_release(&sql);
+    return db->is_pooled || db_execute(db, db->set_up, error);
 }
 
 bool db_connect(const struct db_options *options, struct db **ret_db, struct error *error) {
@@ -158,7 +177,7 @@ bool db_connect(const struct db_options *options, struct db **ret_db, struct err
         db_set_lost(db, "connect", error);
         goto failed;
     }
-    if (!set_session_up(db, options, error))
+    if (!db_detect_pooler(db, options, error) || !set_session_up(db, options, error))
         goto failed;
     *ret_db = db;
     return true;
@@ -233,6 +252,26 @@ static struct db_result *wrap(PGresult *result, bool is_text) {
     return wrapped;
 }
 
+/* Behind a pooler, a statement outside a transaction gets one of its own, which carries the settings. */
+static bool needs_own_transaction(const struct db *db) {
+    return db_is_usable(db) && db->is_pooled && !db_in_transaction(db);
+}
+
+/* Errors and warnings of the commit are reported as the statement's, as with autocommit. */
+static bool end_own_transaction(struct db *db, bool is_done, struct error *error) {
+    PGresult *result = NULL;
+    struct error ignored;
+    bool has_warned = db->has_warned;
+    if (!is_done) {
+        db_rollback(db, &ignored);
+        return false;
+    }
+    is_done = simple(db, "COMMIT", "commit", &result, error);
+    PQclear(result);
+    db->has_warned |= has_warned;
+    return is_done;
+}
+
 static bool run(struct db *db, const char *name, const char *sql, const struct db_params *params, bool is_text,
                 struct db_result **ret_result, struct error *error) {
     static const struct db_params none;
@@ -243,6 +282,11 @@ static bool run(struct db *db, const char *name, const char *sql, const struct d
     assert(!params->is_array_open);
     if (!make_ready(db, what, error))
         return false;
+    bool is_alone = needs_own_transaction(db);
+    if (is_alone && !db_begin(db, error))
+        return false;
+    if (db->is_pooled)
+        name = NULL;
     if (name && !is_prepared(db, name) && !prepare(db, name, sql, params, deadline, error))
         return false;
     const char *values[DB_PARAMS_MAX];
@@ -255,11 +299,12 @@ static bool run(struct db *db, const char *name, const char *sql, const struct d
     if (!sent)
         return db_set_lost(db, what, error);
     PGresult *result = NULL;
-    if (!flush_all(db, deadline, what, error) || !collect(db, deadline, what, &result, error))
-        return false;
-    if (!ret_result) {
+    bool is_done = flush_all(db, deadline, what, error) && collect(db, deadline, what, &result, error);
+    if (is_alone)
+        is_done = end_own_transaction(db, is_done, error);
+    if (!is_done || !ret_result) {
         PQclear(result);
-        return true;
+        return is_done;
     }
     *ret_result = wrap(result, is_text);
     return true;
@@ -280,6 +325,7 @@ bool db_query_text(struct db *db, const char *sql, const struct db_params *param
 bool db_pipeline_begin(struct db *db, struct error *error) {
     if (!make_ready(db, "pipeline", error))
         return false;
+    assert(!db->is_pooled);
     if (!PQenterPipelineMode(db->connection))
         return db_set_lost(db, "pipeline", error);
     db->pipeline_count = db->pipeline_read = 0;
@@ -381,10 +427,12 @@ bool db_pipeline_end(struct db *db, struct error *error) {
 
 bool db_execute(struct db *db, const char *sql, struct error *error) {
     PGresult *result = NULL;
-    if (!make_ready(db, "execute", error) || !simple(db, sql, "execute", &result, error))
+    bool is_alone = needs_own_transaction(db);
+    if (!make_ready(db, "execute", error) || (is_alone && !db_begin(db, error)))
         return false;
+    bool is_done = simple(db, sql, "execute", &result, error);
     PQclear(result);
-    return true;
+    return is_alone ? end_own_transaction(db, is_done, error) : is_done;
 }
 
 /* ---- transactions ---- */
@@ -395,8 +443,10 @@ bool db_begin(struct db *db, struct error *error) {
         return false;
     if (PQtransactionStatus(db->connection) != PQTRANS_IDLE)
         return error_set(error, ERROR_FATAL, "db_usage", "begin: already in a transaction");
-    if (!simple(db, "BEGIN", "begin", &result, error))
+    if (!simple(db, db->is_pooled ? db->set_up : "BEGIN", "begin", &result, error)) {
+        db->is_broken |= db_in_transaction(db); /* a setting failed after BEGIN */
         return false;
+    }
     PQclear(result);
     return true;
 }

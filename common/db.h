@@ -8,6 +8,9 @@
  * Where a stranger's code may have changed the session (a notice LE016 says so: triggers of users' tables, also in the commit), it is set up anew
  * behind the transaction, as db_connect did. LISTEN does not outlive that.
  *
+ * Behind a connection pooler nothing is left in the session unless needs_session is set: settings are local to each
+ * transaction, and no statement is prepared.
+ *
  * Errors: `kind` says what to do next (RETRY, REJECT, FATAL), `code` is the SQLSTATE, or db_lost, db_deadline,
  * db_conninfo, db_commit_in_doubt, db_usage for what the server did not say; db_commit_distrusted for a commit that is in doubt or was
  * cancelled where a trigger of a user's table may have done it. Messages carry SQLSTATE, constraint and table
@@ -37,6 +40,8 @@ struct db_options {
     int idle_in_transaction_ms;   /* keep it shorter than the group's session timeout, or a stopped process's locks
                                      outlive its partitions; 0: 5000, < 0: off */
     int tcp_user_timeout_ms;      /* 0: 10000 */
+    bool needs_session;           /* for session locks, LISTEN and pipelines: transaction pooling is refused
+                                     (FATAL db_transaction_pooling) */
     bool is_read_only;            /* transactions are, unless they say otherwise before all else */
     bool show_server_text;        /* leasectl only: errors carry the server's whole primary message */
 };

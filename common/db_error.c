@@ -55,6 +55,14 @@ static const struct {
     { "3D", ERROR_FATAL, true },      /* no such database */
     { "3F", ERROR_FATAL, true },
     { "42", ERROR_FATAL, true },      /* names, types, rights: another schema */
+    { "0A", ERROR_FATAL, true },      /* not supported by this server */
+    { "21", ERROR_FATAL, true },      /* cardinality */
+    { "2B", ERROR_FATAL, true },      /* dependent objects */
+    { "55", ERROR_FATAL, true },      /* a prerequisite is missing: replica identity, wal_level */
+    { "P0002", ERROR_FATAL, true },   /* a required row is missing */
+    { "P0003", ERROR_FATAL, true },   /* or is not unique */
+    { "XX001", ERROR_FATAL, true },   /* corrupt table */
+    { "XX002", ERROR_FATAL, true },   /* corrupt index */
 };
 
 static bool is_text_safe(const char *sqlstate) {
@@ -99,6 +107,17 @@ bool db_set_timed_out(struct db *db, const char *what, struct error *error) {
     return error_set(error, ERROR_RETRY, "db_deadline", "%s: no answer within %d ms", what, db->deadline_ms);
 }
 
+/* Names the innermost function, and says where a withheld message can be read. The rest of the context may quote values. */
+static void locate_failure(const PGresult *result, bool shows_text, struct error *error) {
+    const char *context = PQresultErrorField(result, PG_DIAG_CONTEXT);
+    const char *function = context ? strstr(context, "PL/pgSQL function ") : NULL;
+    if (function)
+        error_set(error, error->kind, error->code, "%s, in %.*s", error->message, (int)strcspn(function, "(\n"), function);
+    if (!shows_text)
+        error_set(error, error->kind, error->code, "%s; see the PostgreSQL log for the message, which may contain row values",
+                  error->message);
+}
+
 bool db_set_from_result(struct db *db, const PGresult *result, const char *what, struct error *error) {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     if (!state)
@@ -114,11 +133,14 @@ bool db_set_from_result(struct db *db, const PGresult *result, const char *what,
     bool shows = db->show_server_text || is_text_safe(state);
     /* Our own functions' hints say what to do: an operator who reads the log must not have to look it up. */
     const char *hint = strncmp(state, "LE", 2) == 0 ? PQresultErrorField(result, PG_DIAG_MESSAGE_HINT) : NULL;
-    return error_set(error, db_error_kind(state), state, "%s: SQLSTATE %s%s%s%s%s%s%s%s%s%s%s", what, state,
-                     shows && text ? ": " : "", shows && text ? text : "",
-                     constraint ? ", constraint " : "", constraint ? constraint : "",
-                     table ? ", table " : "", table ? table : "", detail ? ": " : "", detail ? detail : "",
-                     hint ? ". " : "", hint ? hint : "");
+    error_set(error, db_error_kind(state), state, "%s: SQLSTATE %s%s%s%s%s%s%s%s%s%s%s", what, state,
+              shows && text ? ": " : "", shows && text ? text : "",
+              constraint ? ", constraint " : "", constraint ? constraint : "",
+              table ? ", table " : "", table ? table : "", detail ? ": " : "", detail ? detail : "",
+              hint ? ". " : "", hint ? hint : "");
+    if (error->kind == ERROR_FATAL && strncmp(state, "LE", 2) != 0)
+        locate_failure(result, shows, error);
+    return false;
 }
 
 int db_error_position(const struct db *db) {

@@ -29,7 +29,8 @@ struct db {
     int deadline_ms;
     bool is_broken;
     bool is_distrusted;  /* a stranger's code may have changed the session: behind the transaction it is set up anew */
-    char set_up[800];    /* the statements that do it */
+    bool is_pooled;      /* the session may be another client's between two transactions */
+    char set_up[800];    /* the statements that set up the session or, if is_pooled, begin a transaction */
     bool has_warned;     /* a WARNING came since the statement was sent */
     char warning[6];     /* its SQLSTATE */
     bool show_server_text;
@@ -76,6 +77,9 @@ void db_note_notice(void *context, const PGresult *notice);
 /* Deadlines: monotonic ms, -1 for none. */
 int64_t db_deadline_after(int ms);
 int db_ms_until(int64_t deadline); /* as poll() reads it */
+
+/* db_pooler.c: sets is_pooled, or refuses the connection if it needs a session and has none. */
+bool db_detect_pooler(struct db *db, const struct db_options *options, struct error *error);
 
 /* db_connect.c */
 bool db_open_connection(const struct db_options *options, PGconn **ret_connection, struct error *error);

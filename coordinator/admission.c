@@ -76,7 +76,7 @@ static bool look_at_topics(struct admission *admission, int64_t since_ms, struct
 }
 
 static const char check_sql[] = "SELECT journal_number, fence_high, system_identifier, timeline, jump_needed"
-                                " FROM lease.check_server($1, $2, $3, $4, $5, $6)";
+                                " FROM lease.check_server($1, $2, $3, $4, $5, $6, $7)";
 
 /* The functions and views that this program was built with, by description and checksum, as the history of migrations has them. */
 static bool add_repeatable_files(struct db_params *params, struct error *error) {
@@ -111,7 +111,9 @@ static bool check_server(struct admission *admission, struct db *db, struct admi
     db_param_int8(&params, admission->number);
     db_param_int8(&params, admission->fence);
     db_param_bool(&params, admission->options.is_throwaway);
-    bool is_good = add_repeatable_files(&params, error) && db_query(db, NULL, check_sql, &params, &rows, error);
+    bool is_good = add_repeatable_files(&params, error);
+    db_param_bool(&params, admission->options.is_storage_durable);
+    is_good = is_good && db_query(db, NULL, check_sql, &params, &rows, error);
     db_params_release(&params);
     if (!is_good) {
         advise(error);

@@ -32,6 +32,7 @@ int coordinator_exit_status(const struct error *error) {
         {"28", EX_NOPERM},             {"42501", EX_NOPERM},
         {"3D", EX_CONFIG},             {"3F000", EX_CONFIG},
         {"42", EX_CONFIG},             /* functions are missing: not migrated */
+        {"db_transaction_pooling", EX_CONFIG},
         {"db_conninfo", EX_CONFIG},    {"db_", EX_UNAVAILABLE},
         {"08", EX_UNAVAILABLE},        {"57", EX_UNAVAILABLE},
         {"53", EX_UNAVAILABLE},        {"kafka_not_authorized", EX_NOPERM},
@@ -164,6 +165,7 @@ struct coordinator *coordinator_new(const struct options *options) {
         .group = coordinator->group,
         .instance = options->instance,
         .is_throwaway = options->throwaway,
+        .is_storage_durable = options->durable_storage,
         .log = &coordinator->log,
         .is_stopping = &coordinator->is_stopping,
         .read_witness = witness_read,

@@ -23,6 +23,7 @@ static bool look_at_servers(struct coordinator *coordinator, struct error *error
     const struct db_options options = {
         .conninfo = coordinator->options->database,
         .application_name = coordinator->application,
+        .needs_session = true,
         .connect_ms = 5000,
     };
     const struct needs_client client = client_of(coordinator);

@@ -35,6 +35,7 @@ bool intake_open_db(struct intake *intake, struct error *error) {
     const struct db_options options = {
         .conninfo = intake->options.database,
         .application_name = intake->options.application_name,
+        .needs_session = true,
         .connect_ms = 2000,
         .deadline_ms = 5000, /* polls must go on */
         .statement_timeout_ms = 4000,

@@ -74,6 +74,8 @@ static const struct config_row rows[] = {
      .help = "least important lines that are written"},
     {FIELD(throwaway), .type = CONFIG_BOOL, .programs = BOTH, .initial = "false",
      .help = "the server's data may be lost: allow fsync and synchronous_commit to be off"},
+    {FIELD(durable_storage), .type = CONFIG_BOOL, .programs = BOTH, .initial = "false",
+     .help = "the host's storage makes commits durable (Neon): allow fsync and full_page_writes to be off"},
     {.key = "config", .offset = offsetof(struct options, config_file), TEXT(1, 4096), .programs = BOTH,
      .help = "file with more keys (key = value lines, then [kafka])"},
 };

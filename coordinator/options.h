@@ -44,6 +44,7 @@ struct options {
     int log_format; /* enum log_format */
     int log_level;  /* enum log_level */
     bool throwaway;
+    bool durable_storage;
     const char *config_file;
 
     enum config_action action;           /* coordinator only: what --help, --version, --show-config ask for */

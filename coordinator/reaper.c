@@ -128,6 +128,7 @@ static bool open_connection(const struct reaper *reaper, struct session *session
     const struct db_options options = {
         .conninfo = reaper->options.database,
         .application_name = session->application_name,
+        .needs_session = true,
         .connect_ms = 3000,
         .deadline_ms = DEADLINE_MS,
         .statement_timeout_ms = STATEMENT_MS,

@@ -1,7 +1,4 @@
-/* relay_store; see relay_store.h.
- *
- * The session commits asynchronously: what it notes most (how far everything is published) is a hint, and the topics are read anyway
- * when somebody takes over. The role, the barrier and restatements commit as the server is set up to. */
+/* relay_store; see relay_store.h. Each SQL function chooses how its own transaction commits. */
 #include "coordinator/relay_store.h"
 
 #include "common/buf.h"
@@ -23,15 +20,6 @@ enum {
 
 /* ---- connection ---- */
 
-static bool store_remember_setting(struct relay_store *store, struct error *error) {
-    struct db_result *rows;
-    if (!db_query(store->db, NULL, "SELECT current_setting('synchronous_commit')", NULL, &rows, error))
-        return false;
-    snprintf(store->synchronous_commit, sizeof store->synchronous_commit, "%s", db_text(rows, 0, 0, NULL));
-    db_result_free(rows);
-    return true;
-}
-
 static bool store_read_identity(struct relay_store *store, struct error *error) {
     struct db_result *rows;
     if (!db_query(store->db, NULL, "SELECT system_identifier::text, timeline FROM lease.server_identity", NULL, &rows,
@@ -48,8 +36,8 @@ static bool store_read_identity(struct relay_store *store, struct error *error) 
 
 static bool store_set_up(struct relay_store *store, struct error *error) {
     char sql[128];
-    snprintf(sql, sizeof sql, "SET synchronous_commit = off; SET idle_session_timeout = %d", STORE_IDLE_MS);
-    return store_remember_setting(store, error) && db_execute(store->db, sql, error);
+    snprintf(sql, sizeof sql, "SET idle_session_timeout = %d", STORE_IDLE_MS);
+    return db_execute(store->db, sql, error);
 }
 
 bool relay_store_open(struct relay_store *store, const char *conninfo,
@@ -58,7 +46,7 @@ bool relay_store_open(struct relay_store *store, const char *conninfo,
     *store = (struct relay_store){0};
     db_params_init(&store->params);
     const struct db_options options = {
-        .conninfo = conninfo, .application_name = "lease-relay", .deadline_ms = STORE_DEADLINE_MS};
+        .conninfo = conninfo, .application_name = "lease-relay", .deadline_ms = STORE_DEADLINE_MS, .needs_session = true};
     int64_t since_ms = clock_monotonic_us() / 1000;
     if (db_connect(&options, &store->db, error) && (!admit || admit(context, store->db, since_ms, error)) &&
         store_set_up(store, error))
@@ -88,12 +76,6 @@ static bool store_commit_surely(struct relay_store *store, struct error *error) 
         return error_prefix(error, "relay");
     store->called_us = clock_monotonic_us();
     return true;
-}
-
-static bool store_begin_surely(struct relay_store *store, struct error *error) {
-    char sql[64];
-    snprintf(sql, sizeof sql, "SET LOCAL synchronous_commit = '%s'", store->synchronous_commit);
-    return db_begin(store->db, error) && db_execute(store->db, sql, error);
 }
 
 static int64_t *filled(int32_t count) {
@@ -144,7 +126,7 @@ bool relay_store_take(struct relay_store *store, const char *owner, int64_t epoc
     db_params_reset(&store->params);
     db_param_text(&store->params, owner);
     db_param_int8(&store->params, epoch_seen);
-    if (!store_begin_surely(store, error) || !store_call(store, "relay_take", take_sql, &rows, error))
+    if (!db_begin(store->db, error) || !store_call(store, "relay_take", take_sql, &rows, error))
         return false;
     *ret_taken = db_rows(rows) > 0;
     if (*ret_taken) {
@@ -179,7 +161,7 @@ static const char read_sql[] =
 static bool store_barrier(struct relay_store *store, struct error *error) {
     db_params_reset(&store->params);
     db_param_int8(&store->params, store->epoch);
-    bool done = store_begin_surely(store, error) &&
+    bool done = db_begin(store->db, error) &&
                 store_call(store, "relay_barrier", "SELECT lease.relay_barrier($1)", NULL, error) &&
                 store_commit_surely(store, error);
     if (CRASH_POINT("relay.barrier"))
@@ -368,7 +350,7 @@ bool relay_store_restate(struct relay_store *store, char *const *keys, size_t co
     db_param_int8(&store->params, store->epoch);
     param_halves(&store->params, keys, count, true);
     param_halves(&store->params, keys, count, false);
-    return store_begin_surely(store, error) &&
+    return db_begin(store->db, error) &&
            store_call(store, "relay_restate", "SELECT lease.restate($1, $2, $3)", NULL, error) &&
            store_commit_surely(store, error);
 }

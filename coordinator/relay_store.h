@@ -14,7 +14,6 @@
 struct relay_store {
     struct db *db;
     int64_t epoch;                 /* 0 = no role */
-    char synchronous_commit[24];   /* what the session had: barriers and restatements commit with it */
     char system_identifier[24];
     int64_t timeline;
     int64_t called_us;             /* monotonic: when the server last answered */

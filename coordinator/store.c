@@ -50,6 +50,7 @@ bool store_open(struct store *store, struct error *error) {
     const struct db_options options = {
         .conninfo = store->options.database,
         .application_name = store->options.application_name,
+        .needs_session = true,
         .connect_ms = 3000,
         .deadline_ms = store->options.deadline_ms,
         .statement_timeout_ms = store->options.deadline_ms / 3 * 2, /* ended by the server, a user's slow trigger is one command's answer; by us, it is a lost connection */

@@ -179,6 +179,7 @@ static bool open_connection(struct survey *survey, struct error *error) {
     const struct db_options options = {
         .conninfo = survey->options.database,
         .application_name = survey->options.application_name,
+        .needs_session = true,
         .connect_ms = 3000,
         .deadline_ms = DEADLINE_MS,
         .statement_timeout_ms = STATEMENT_MS,

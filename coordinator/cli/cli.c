@@ -39,6 +39,7 @@ static const struct {
     {"secret_file", CLI_CONFIGURATION, NULL},
     {"no_brokers", CLI_CONFIGURATION, "name them with --brokers HOST:PORT or LEASE_BROKERS"},
     {"db_conninfo", CLI_CONFIGURATION, "give --database or LEASE_DATABASE a conninfo such as 'host=db dbname=leasehold user=me'"},
+    {"db_transaction_pooling", CLI_CONFIGURATION, "set --database or LEASE_DATABASE to the direct or session-mode endpoint"},
     {"db_lost", CLI_UNAVAILABLE,
      "is PostgreSQL running where --database or LEASE_DATABASE says? --wait SECONDS waits for it where a command has it"},
     {"db_login", CLI_PERMISSION, "check user and password in --database, PGPASSWORD or the pass file"},
@@ -170,12 +171,14 @@ void cli_pause_ms(int64_t ms) {
         ;
 }
 
-bool cli_connect(struct cli *cli, int64_t wait_ms, int deadline_ms, struct db **ret_db, struct error *error) {
+static bool open_database(struct cli *cli, int64_t wait_ms, int deadline_ms, bool needs_session, struct db **ret_db,
+                          struct error *error) {
     const struct db_options options = {
         .conninfo = cli->options.database ? cli->options.database : "", /* then libpq's own defaults */
         .application_name = "leasectl",
         .deadline_ms = deadline_ms,
         .statement_timeout_ms = deadline_ms,
+        .needs_session = needs_session,
         .show_server_text = true,
     };
     int64_t until_us = clock_monotonic_us() + wait_ms * 1000;
@@ -189,6 +192,14 @@ bool cli_connect(struct cli *cli, int64_t wait_ms, int deadline_ms, struct db **
         cli_pause_ms(CLI_RETRY_MS);
     }
     return true;
+}
+
+bool cli_connect(struct cli *cli, int64_t wait_ms, int deadline_ms, struct db **ret_db, struct error *error) {
+    return open_database(cli, wait_ms, deadline_ms, false, ret_db, error);
+}
+
+bool cli_connect_session(struct cli *cli, int64_t wait_ms, int deadline_ms, struct db **ret_db, struct error *error) {
+    return open_database(cli, wait_ms, deadline_ms, true, ret_db, error);
 }
 
 bool cli_get_kafka(struct cli *cli, struct kafka_settings *ret_settings, struct error *error) {

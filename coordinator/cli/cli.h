@@ -92,6 +92,8 @@ enum { CLI_WAIT_MS_MAX = 24 * 3600 * 1000 };
  * lists and single rows use CLI_QUERY_MS, migrations none. */
 enum { CLI_QUERY_MS = 30000, CLI_UNBOUNDED = -1 };
 bool cli_connect(struct cli *cli, int64_t wait_ms, int deadline_ms, struct db **ret_db, struct error *error) MUST_USE;
+/* The same, but refuses transaction pooling. */
+bool cli_connect_session(struct cli *cli, int64_t wait_ms, int deadline_ms, struct db **ret_db, struct error *error) MUST_USE;
 
 /* Borrowed from the settings. False (FATAL) when no brokers are configured. */
 bool cli_get_kafka(struct cli *cli, struct kafka_settings *ret_settings, struct error *error) MUST_USE;

@@ -156,7 +156,7 @@ static bool take_lock(struct migrate *migrate, struct error *error) {
 static bool create_history(struct db *db, struct error *error) {
     if (!db_begin(db, error))
         return false;
-    if (!db_execute(db, embedded_query("history_create"), error))
+    if (!db_execute(db, embedded_query("check_timeline"), error) || !db_execute(db, embedded_query("history_create"), error))
         return false;
     return db_commit(db, error) == COMMIT_DONE;
 }
@@ -303,10 +303,11 @@ static enum cli_exit run(struct cli *cli) {
     if (!is_loaded)
         return cli_fail_with(cli, &error);
     enum cli_exit code = CLI_YES;
-    if (!cli_connect(cli, wait_ms, CLI_UNBOUNDED, &migrate.db, &error))
+    bool applies = strcmp(migrate.action, "apply") == 0;
+    if (!(applies ? cli_connect_session : cli_connect)(cli, wait_ms, CLI_UNBOUNDED, &migrate.db, &error))
         code = cli_fail_with(cli, &error);
     else
-        code = strcmp(migrate.action, "apply") == 0 ? bring_up(&migrate) : look(&migrate);
+        code = applies ? bring_up(&migrate) : look(&migrate);
     db_free(migrate.db); /* which gives the lock back */
     migration_plan_release(&migrate.plan);
     migration_history_release(&migrate.history);

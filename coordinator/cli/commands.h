@@ -22,6 +22,7 @@ extern const struct cli_command command_leave;
 extern const struct cli_command command_edits;
 extern const struct cli_command command_dlq_ls;
 extern const struct cli_command command_accept;
+extern const struct cli_command command_restore;
 extern const struct cli_command command_jump;
 extern const struct cli_command command_cases;
 extern const struct cli_command command_resolve;

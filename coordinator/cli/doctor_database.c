@@ -14,7 +14,7 @@ enum {
 
 void doctor_look_at_database(struct doctor *doctor) {
     struct error error;
-    if (!cli_connect(doctor->cli, 0, CLI_QUERY_MS, &doctor->db, &error)) {
+    if (!cli_connect_session(doctor->cli, 0, CLI_QUERY_MS, &doctor->db, &error)) {
         doctor_say_error(doctor, "postgresql", &error);
         return;
     }
@@ -76,6 +76,7 @@ void doctor_look_at_schema(struct doctor *doctor) {
     struct db_params params;
     db_params_init(&params);
     db_param_bool(&params, doctor_is_throwaway(doctor));
+    db_param_bool(&params, doctor->cli->options.durable_storage);
     ask(doctor, "doctor_schema", "schema", &params);
 }
 

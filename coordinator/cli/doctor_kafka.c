@@ -182,6 +182,7 @@ void doctor_look_at_witness(struct doctor *doctor) {
         .group = doctor->group,
         .instance = "leasectl",
         .is_throwaway = doctor_is_throwaway(doctor),
+        .is_storage_durable = doctor->cli->options.durable_storage,
         .read_witness = witness_read,
     };
     struct admission *admission = admission_new(&options);
@@ -189,7 +190,8 @@ void doctor_look_at_witness(struct doctor *doctor) {
     struct error error;
     if (admission_look(admission, doctor->db, 0, &verdict, &error))
         judge(doctor, &verdict);
-    else if (strcmp(error.code, "LE008") != 0 && strcmp(error.code, "LE009") != 0) /* which was said above, condition by condition */
+    /* Unmet server conditions were already reported, one by one. */
+    else if (doctor->counts[DOCTOR_PROBLEM] == 0 || (strcmp(error.code, "LE008") != 0 && strcmp(error.code, "LE009") != 0))
         doctor_say_error(doctor, "witness", &error);
     admission_free(admission);
 }

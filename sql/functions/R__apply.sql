@@ -1087,6 +1087,7 @@ RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE
   v_number bigint; v_at timestamptz; v_upto bigint; v_back interval;
 BEGIN
+  PERFORM lease.commit_durably();
   SELECT j.number, j.at INTO v_number, v_at FROM lease.journal j ORDER BY j.number DESC LIMIT 1;
   v_number := coalesce(v_number, 0);
   IF p_at IS NULL AND v_at > clock_timestamp() THEN

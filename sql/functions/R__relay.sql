@@ -73,6 +73,7 @@ CREATE OR REPLACE FUNCTION lease.relay_barrier(p_epoch bigint) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   PERFORM lease.assert_relay(p_epoch);
+  PERFORM lease.commit_durably();
   PERFORM pg_logical_emit_message(true, 'leasehold', 'barrier');
 END
 $$;
@@ -82,6 +83,8 @@ CREATE OR REPLACE FUNCTION lease.relay_advance(p_epoch bigint, p_published bigin
 RETURNS void LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan AS $$
 BEGIN
   PERFORM lease.assert_relay(p_epoch);
+  -- Progress is only a hint: the next relay reads the topics from the last position that survived.
+  PERFORM set_config('synchronous_commit', 'off', true);
   INSERT INTO lease.relay_progress (epoch, published, topics, partitions, offsets, at)
   VALUES (p_epoch, p_published, p_topics, p_partitions, p_offsets, clock_timestamp());
 END

@@ -6,11 +6,21 @@ CREATE OR REPLACE VIEW lease.this_server AS
   SELECT c.system_identifier, ('x' || substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8))::bit(32)::int AS timeline
     FROM pg_control_system() AS c;
 
+-- Makes this transaction wait for its commit record, even if synchronous_commit was turned off after the connection was
+-- admitted, or is turned off before the commit. Any other level is kept.
+CREATE OR REPLACE FUNCTION lease.commit_durably() RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM set_config('synchronous_commit', coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true);
+END
+$$;
+
 -- Raises LE001 unless this is the server whose fences these are. Every transaction that decides calls it first.
 -- A part of the functions that call it: only their owner may, under the search_path that they have pinned.
 CREATE OR REPLACE FUNCTION lease.assert_server() RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
+  PERFORM lease.commit_durably();
   IF NOT EXISTS (SELECT 1 FROM lease.identity i, lease.this_server s
                   WHERE i.system_identifier = s.system_identifier AND i.timeline = s.timeline) THEN
     RAISE EXCEPTION 'this is not the server, or not the timeline, whose fences these tables hold'
@@ -34,21 +44,27 @@ CREATE OR REPLACE VIEW lease.server_conditions (no, condition, seen, is_met, is_
   SELECT 3, 'release', release, number NOT IN (180000, 180001), false, format('PostgreSQL %s loses rows that it has waited for', release), 'Update the server to 18.2 or later.'
     FROM (SELECT current_setting('server_version'), current_setting('server_version_num')::int) AS s (release, number)
   UNION ALL
-  SELECT 3 + no, name, current_setting(name), current_setting(name) <> 'off', true, name || ' is off: this server may forget what it has promised',
-         'Turn it on, or say "throwaway" if losing everything is fine.'
-    FROM unnest(ARRAY['fsync', 'synchronous_commit', 'full_page_writes']) WITH ORDINALITY AS s (name, no);
+  SELECT 3 + no, name, current_setting(name), current_setting(name) <> 'off', true, name || ' is off: a crash may lose committed decisions',
+         CASE name WHEN 'synchronous_commit' THEN 'Turn it on.' ELSE 'Turn it on, or set durable_storage if the host makes commits durable without it (Neon).' END
+           || ' Set throwaway only if all data may be lost.'
+    FROM unnest(ARRAY['fsync', 'synchronous_commit', 'full_page_writes']) WITH ORDINALITY AS s (name, no)
+  UNION ALL
+  SELECT 7, 'restore', 'unfinished', false, false, 'the privileges from "leasectl restore prepare" are still in place', 'Run "leasectl restore finish".'
+   WHERE EXISTS (SELECT FROM pg_default_acl d, aclexplode(d.defaclacl) a
+                  WHERE d.defaclobjtype = 'n' AND a.grantee = to_regrole('lease_stamper') AND a.privilege_type = 'CREATE');
 
 -- May a coordinator work here? Called on every connection, with what the topics show (0 if they are empty).
 -- p_topic_number, p_topic_fence: the highest journal number and fence in the output topics.
--- p_throwaway: accept a server that may forget commits.
+-- p_throwaway: accept a server that may forget commits. p_durable_storage: accept only fsync and full_page_writes being off.
 -- p_files, p_checksums: the R files that the program was built with, by description. The version is that of the V files, which come first: a
 -- migration that broke off behind them has left functions of another version.
 -- Raises LE009 (read-only: passes when the server is promoted), LE008 (encoding, release, durability off), LE006 (schema, or functions), LE004
 -- (the topics know of decisions that this database does not).
 -- jump_needed: another server or timeline; call lease.jump with the same witness before anything else.
 DROP FUNCTION IF EXISTS lease.check_server(int, bigint, bigint, boolean);   -- before it had p_files
+DROP FUNCTION IF EXISTS lease.check_server(int, bigint, bigint, boolean, text[], int[]);   -- before it had p_durable_storage
 CREATE OR REPLACE FUNCTION lease.check_server(p_schema_version int, p_topic_number bigint, p_topic_fence bigint, p_throwaway boolean,
-                                              p_files text[], p_checksums int[])
+                                              p_files text[], p_checksums int[], p_durable_storage boolean DEFAULT false)
 RETURNS TABLE (journal_number bigint, fence_high bigint, system_identifier text, timeline int, jump_needed boolean)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
@@ -57,10 +73,17 @@ DECLARE
 BEGIN
   SELECT c.refusal, c.hint, CASE c.condition WHEN 'read-write' THEN 'LE009' ELSE 'LE008' END INTO v_refusal, v_hint, v_code
     FROM lease.server_conditions c
-   WHERE NOT c.is_met AND NOT (c.is_durability AND p_throwaway) ORDER BY c.no LIMIT 1;
+   WHERE NOT c.is_met AND NOT (c.is_durability AND (p_throwaway OR p_durable_storage AND c.condition <> 'synchronous_commit'))
+   ORDER BY c.no LIMIT 1;
   IF FOUND THEN
     RAISE EXCEPTION '%', v_refusal USING ERRCODE = v_code, HINT = v_hint;
   END IF;
+  BEGIN
+    PERFORM s.timeline FROM lease.this_server s;
+  EXCEPTION WHEN object_not_in_prerequisite_state OR feature_not_supported OR insufficient_privilege THEN
+    RAISE EXCEPTION 'cannot read the server''s timeline, which detects a failover: %', SQLERRM USING ERRCODE = 'LE008',
+      HINT = 'Allow pg_control_system(), pg_current_wal_lsn() and pg_walfile_name(). Aurora needs wal_level = logical.';
+  END;
   SELECT schema_version INTO v_version FROM lease.setting;
   IF v_version IS DISTINCT FROM p_schema_version THEN
     RAISE EXCEPTION 'the schema has version %, this program needs %', v_version, p_schema_version USING ERRCODE = 'LE006',
@@ -103,6 +126,7 @@ DECLARE
   v_number bigint; v_fence bigint; v_next bigint; v_width bigint; s record;
 BEGIN
   PERFORM pg_advisory_xact_lock(1279611205, 1);
+  PERFORM lease.commit_durably();
   SELECT * INTO s FROM lease.this_server;
   SELECT 4294967296 * CASE WHEN i.system_identifier = s.system_identifier THEN greatest(s.timeline - i.timeline, 1) ELSE 1 END
     INTO STRICT v_width FROM lease.identity i;

@@ -1,6 +1,7 @@
--- What the schema itself says of its server and of guarded tables. $1 whether everything may be lost.
-SELECT c.condition, CASE WHEN c.is_met OR c.is_durability AND $1::boolean THEN 'ok' ELSE 'problem' END, CASE WHEN c.is_met OR c.is_durability AND $1::boolean THEN c.seen ELSE c.refusal END, c.hint
-  FROM lease.server_conditions c
+-- What the schema itself says of its server and of guarded tables. $1 whether everything may be lost; $2 durable_storage.
+SELECT c.condition, CASE WHEN a.is_accepted THEN 'ok' ELSE 'problem' END, CASE WHEN a.is_accepted THEN c.seen ELSE c.refusal END, c.hint
+  FROM lease.server_conditions c,
+       LATERAL (SELECT c.is_met OR c.is_durability AND ($1::boolean OR $2::boolean AND c.condition <> 'synchronous_commit')) a (is_accepted)
 UNION ALL     -- as lease.next_numbers refuses it
 SELECT 'last decision', CASE WHEN j.at - clock_timestamp() > s.clock_back_max THEN 'problem' ELSE 'ok' END,
        CASE WHEN j.at > clock_timestamp() THEN format('the database''s clock is %s behind it', j.at - clock_timestamp()) ELSE format('%s ago', date_trunc('second', clock_timestamp() - j.at)) END,
