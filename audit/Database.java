@@ -16,6 +16,7 @@ final class Database implements AutoCloseable {
             "sslcert", "sslcert", "sslkey", "sslkey", "connect_timeout", "connectTimeout", "application_name", "ApplicationName");
 
     final Connection connection;
+    private boolean isInTransaction;
     final String where;
 
     interface Rows {
@@ -50,13 +51,17 @@ final class Database implements AutoCloseable {
             properties.put("targetServerType", "primary".equals(words.get("target_session_attrs")) || "read-write".equals(words.get("target_session_attrs")) ? "primary" : "any");
         }
         where = url + "/" + words.getOrDefault("dbname", properties.getProperty("user"));
+        properties.put("prepareThreshold", "0"); // a pooler may give each transaction another session
         connection = DriverManager.getConnection("jdbc:postgresql://" + where, properties);
         connection.setAutoCommit(false);
+    }
+
+    /** Settings are local to the transaction, so that none leaks to other clients of a pooler. */
+    void begin(String isolation) throws SQLException {
         try (Statement statement = connection.createStatement()) {
-            statement.execute("SET SESSION CHARACTERISTICS AS TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
-            statement.execute("SET search_path = pg_catalog");
+            statement.execute("SET TRANSACTION ISOLATION LEVEL " + isolation + ", READ ONLY; SET LOCAL search_path = pg_catalog");
         }
-        connection.commit();
+        isInTransaction = true;
     }
 
     /** key=value pairs with libpq's quotes, or a URI. */
@@ -126,6 +131,9 @@ final class Database implements AutoCloseable {
 
     /** Hands the rows over one by one, some at a time in memory. */
     void each(String sql, Rows rows, Object... parameters) throws Exception {
+        if (!isInTransaction) {
+            begin("REPEATABLE READ");
+        }
         try (PreparedStatement statement = connection.prepareStatement(sql)) {
             statement.setFetchSize(FETCH_ROWS);
             for (int i = 0; i < parameters.length; i++) {
@@ -157,6 +165,7 @@ final class Database implements AutoCloseable {
     /** The next statement sees what is committed by then. */
     void over() throws SQLException {
         connection.rollback();
+        isInTransaction = false;
     }
 
     @Override

@@ -165,8 +165,10 @@ final class Effects {
                 PreparedStatement begun = database.connection.prepareStatement("SELECT FROM fileserver.lifecycle WHERE file = ? AND event = 'begun' AND fence = ?");
                 PreparedStatement finish = leases.connection.prepareStatement("SELECT number, command FROM lease.timeline WHERE subject = ? AND event = 'finished'"
                         + " AND kind = ANY (?) AND fence >= ? ORDER BY number DESC LIMIT 1")) {
-            database.connection.setAutoCommit(true); // each look sees what is committed by then
-            leases.connection.setAutoCommit(true);
+            for (Database one : new Database[] {database, leases}) {
+                one.over();
+                one.begin("READ COMMITTED"); // each look sees what is committed by then
+            }
             Files.walkFileTree(root, new SimpleFileVisitor<>() {
                 @Override
                 public FileVisitResult visitFile(Path path, BasicFileAttributes attributes) throws IOException {
@@ -223,8 +225,8 @@ final class Effects {
                     }
                 }
             });
-            database.connection.setAutoCommit(false);
-            leases.connection.setAutoCommit(false);
+            database.over();
+            leases.over();
         }
     }
 }

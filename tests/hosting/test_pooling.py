@@ -4,6 +4,7 @@
 import psycopg2
 import pytest
 
+from audit import run as audit
 from fileserver import FileServer, claim_of
 from leasectl import CONFIGURATION, NO, YES, Leasectl
 from pgbouncer import pgbouncer
@@ -55,7 +56,7 @@ def test_session_pooling_works_without_a_spare_backend(small_place):
         assert stage.ask("settlement", "start", "run", {"holder": "a"})["outcome"] == "granted"
 
 
-def test_leasectl_works_with_transaction_pooling(small_place, pooled):
+def test_leasectl_and_the_audit_work_with_transaction_pooling(small_place, pooled):
     stage = Stage(small_place)
     stage.ask("settlement", "start", "run", {"holder": "a", "resources": ["file/1"]})
     stage.events.send_raw("settlement.events", b"key", b"not an event")
@@ -68,6 +69,9 @@ def test_leasectl_works_with_transaction_pooling(small_place, pooled):
     leasectl("restore", "prepare").check(CONFIGURATION)
     leasectl("dlq", "drop", letter.number, "--actor", "operator", "--reason", "noise").check(YES)
     assert pooled.value("SELECT state FROM lease.dead_letters") == "dropped"
+    small_place.wait_idle()
+    found = audit([], small_place.environment(database=pooled.conninfo))
+    assert found.code == 0, found
 
 
 def test_the_bundled_workers_work_with_transaction_pooling(small_place, pooled, folder):

@@ -21,6 +21,7 @@ def pgbouncer(database, **settings):
     with temporary_folder(in_memory=True) as folder:
         users, config = pathlib.Path(folder, "users"), pathlib.Path(folder, "pgbouncer.ini")
         settings.update(listen_addr="127.0.0.1", listen_port=port, unix_socket_dir="", auth_file=users)
+        settings.update(ignore_startup_parameters="extra_float_digits")  # sent by the JDBC driver
         users.write_text(f'"{login["user"]}" "{login.get("password", "")}"\n')
         config.write_text(
             f"[databases]\n* = host={login['host']} port={login.get('port', 5432)}\n[pgbouncer]\n"
