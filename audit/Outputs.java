@@ -173,7 +173,10 @@ final class Outputs {
         String topic = topic(Message.header(ours, "lease_dlq_topic"));
         long partition = number(Message.header(ours, "lease_dlq_partition")), offset = number(Message.header(ours, "lease_dlq_offset"));
         if (topic != null && partition >= 0 && offset >= 0) {
-            books.places.letter(topic, partition, offset, number, Message.digest(record.key(), record.value(), Arrays.asList(headers).subList(0, own)));
+            String detail = Message.header(ours, "lease_dlq_detail");
+            boolean isTruncated = detail != null && detail.startsWith("cut to fit the topic");
+            books.places.letter(topic, partition, offset, number,
+                    isTruncated ? PlaceBook.TRUNCATED : Message.digest(record.key(), record.value(), Arrays.asList(headers).subList(0, own)));
         }
         return new Row.Said().say("reason", Message.header(ours, "lease_dlq_reason")).say("topic", topic).say("partition", partition).say("offset", offset).toString();
     }

@@ -18,6 +18,9 @@ final class PlaceBook extends Book {
 
     record Items(long number, List<Item> items) {}
 
+    /** Stands for the digest of a dead letter that the relay truncated to fit its topic. */
+    static final byte[] TRUNCATED = new byte[16];
+
     record Letter(long number, byte[] digest) {}
 
     private final Books books;
@@ -276,7 +279,8 @@ final class PlaceBook extends Book {
 
     private void compareLetter(Row answer) {
         for (Letter letter : letters) {
-            if (letter.number == answer.number && !Arrays.equals(letter.digest, message.digest) && (answer.field == null || !answer.field.startsWith("cut"))) {
+            if (letter.number == answer.number && !Arrays.equals(letter.digest, message.digest) && !Arrays.equals(letter.digest, TRUNCATED)
+                    && (answer.field == null || !answer.field.startsWith("cut"))) {
                 report.broken(Report.Invariant.I4, answer.number, "dead letter %d is not %s byte for byte", answer.number, here());
             }
         }

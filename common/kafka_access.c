@@ -149,7 +149,7 @@ static bool judge(const struct access_look *look, struct error *error) {
     size_t read_count = append_refused(&reads, look, KAFKA_MAY_READ, "Read on topic ");
     size_t write_count = append_refused(&writes, look, KAFKA_MAY_WRITE, "Write on topic ");
     if (read_count + write_count > 0)
-        error_set(error, ERROR_FATAL, "kafka_not_authorized", "the brokers' access rules do not give this client: %s%s%s",
+        error_set(error, ERROR_FATAL, "kafka_not_authorized", "missing Kafka ACL: %s%s%s",
                   buf_text(&reads), read_count > 0 && write_count > 0 ? "; " : "", buf_text(&writes));
     buf_release(&reads);
     buf_release(&writes);

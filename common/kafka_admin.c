@@ -81,6 +81,7 @@ static void result_set(struct kafka_create_result *result, const rd_kafka_topic_
         result->created = KAFKA_NOT_CREATED;
         kafka_error_set(&result->error, code, rd_kafka_topic_result_name(answer),
                         rd_kafka_topic_result_error_string(answer));
+        kafka_error_name_acl(&result->error, "Create", rd_kafka_topic_result_name(answer));
     }
 }
 
@@ -173,6 +174,19 @@ bool kafka_admin_partition_count(struct kafka_admin *admin, const char *topic, i
     return true;
 }
 
+bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *topic, int timeout_ms, kafka_partition_fn *each,
+                                 void *context, struct error *error) {
+    const struct rd_kafka_metadata *metadata;
+    if (!kafka_client_metadata(&admin->client, topic, timeout_ms, &metadata, error))
+        return false;
+    for (int i = 0; i < metadata->topic_cnt; i++)
+        for (int j = 0; j < metadata->topics[i].partition_cnt; j++)
+            if (metadata->topics[i].partitions[j].leader < 0)
+                each(context, metadata->topics[i].partitions[j].id);
+    rd_kafka_metadata_destroy(metadata);
+    return true;
+}
+
 /* Every broker answers; only the group's coordinator knows it, and the others say so. */
 static rd_kafka_resp_err_t count_members(const struct rd_kafka_group_list *groups, int32_t *ret_count) {
     rd_kafka_resp_err_t refusal = RD_KAFKA_RESP_ERR_NO_ERROR;
@@ -229,6 +243,8 @@ bool kafka_admin_describe_config(struct kafka_admin *admin, const char *topic, i
     if (!event)
         return false;
     bool done = config_each(event, each, context, error);
+    if (!done)
+        kafka_error_name_acl(error, "DescribeConfigs", topic);
     rd_kafka_event_destroy(event);
     return done;
 }

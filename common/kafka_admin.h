@@ -49,6 +49,11 @@ bool kafka_admin_create_topics(struct kafka_admin *admin, const struct kafka_top
 bool kafka_admin_partition_count(struct kafka_admin *admin, const char *topic, int timeout_ms, int32_t *ret_count,
                                  int32_t *ret_replicas, struct error *error) MUST_USE;
 
+/* Calls back for each partition of a topic that has no leader. A missing or forbidden topic has none. */
+typedef void kafka_partition_fn(void *context, int32_t partition);
+bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *topic, int timeout_ms, kafka_partition_fn *each,
+                                 void *context, struct error *error) MUST_USE;
+
 /* How many members a consumer group has; 0 if there is no such group. FATAL kafka_not_authorized: this client may not use it. */
 bool kafka_admin_member_count(struct kafka_admin *admin, const char *group, int timeout_ms, int32_t *ret_count,
                               struct error *error) MUST_USE;

@@ -42,6 +42,8 @@ static const struct error_row {
     {RD_KAFKA_RESP_ERR__GAPLESS_GUARANTEE, ERROR_FATAL, "kafka_gap"},
     {RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, ERROR_FATAL, "kafka_gap"},
     {RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS, ERROR_REJECT, "kafka_topic_exists"},
+    {RD_KAFKA_RESP_ERR_POLICY_VIOLATION, ERROR_FATAL, "kafka_topic_settings"},
+    {RD_KAFKA_RESP_ERR_INVALID_CONFIG, ERROR_FATAL, "kafka_topic_settings"},
     {RD_KAFKA_RESP_ERR__BAD_MSG, ERROR_FATAL, "kafka_corrupt"},
     {RD_KAFKA_RESP_ERR_INVALID_MSG, ERROR_FATAL, "kafka_corrupt"},
     /* what passes by itself: brokers away, leaders moving, groups rebalancing */
@@ -111,8 +113,22 @@ bool kafka_client_error_set(struct kafka_client *client, struct error *error, rd
                             const char *detail) {
     kafka_error_set(error, code, what, detail);
     if (code == RD_KAFKA_RESP_ERR_GROUP_AUTHORIZATION_FAILED && client->group)
-        error_prefix(error, "the brokers' access rules do not give this client: Read on group %s", client->group);
+        error_prefix(error, "missing Kafka ACL: Read on group %s", client->group);
     return false;
+}
+
+bool kafka_client_explain(const struct kafka_client *client, struct error *error) {
+    enum { REFUSAL_US = 60 * 1000 * 1000 }; /* librdkafka repeats an identical error only every 30 s */
+    bool is_vague = error->kind == ERROR_RETRY || strcmp(error->code, "kafka_delivery_timeout") == 0;
+    if (!is_vague || client->refused_at_us == 0 || clock_monotonic_us() - client->refused_at_us > REFUSAL_US)
+        return false;
+    error_set(error, error->kind, client->refusal.code, "%s", client->refusal.message);
+    return true;
+}
+
+void kafka_error_name_acl(struct error *error, const char *operation, const char *topic) {
+    if (strcmp(error->code, "kafka_not_authorized") == 0)
+        error_prefix(error, "missing Kafka ACL: %s on topic %s", operation, topic);
 }
 
 bool kafka_error_take(struct error *error, rd_kafka_error_t *failure, const char *what) {
@@ -227,19 +243,33 @@ static bool count_partitions(const struct rd_kafka_metadata *metadata, const cha
         *ret_replicas = found->partitions[0].replica_cnt;
         return true;
     }
-    return kafka_error_set(error, code, topic, NULL);
+    kafka_error_set(error, code, topic, NULL);
+    kafka_error_name_acl(error, "Describe", topic);
+    return false;
+}
+
+bool kafka_client_metadata(struct kafka_client *client, const char *topic, int timeout_ms,
+                           const struct rd_kafka_metadata **ret_metadata, struct error *error) {
+    rd_kafka_topic_t *handle = rd_kafka_topic_new(client->handle, topic, NULL);
+    rd_kafka_resp_err_t code = handle ? rd_kafka_metadata(client->handle, 0, handle, ret_metadata, timeout_ms) : rd_kafka_last_error();
+    if (handle)
+        rd_kafka_topic_destroy(handle);
+    if (rd_kafka_type(client->handle) == RD_KAFKA_PRODUCER) /* a consumer's poll would take a record */
+        rd_kafka_poll(client->handle, 0);
+    if (!handle || code) {
+        kafka_error_set(error, code, topic, NULL);
+        kafka_client_explain(client, error);
+        return false;
+    }
+    client->refused_at_us = 0;
+    return true;
 }
 
 bool kafka_client_partition_count(struct kafka_client *client, const char *topic, int timeout_ms, int32_t *ret_count,
                                   int32_t *ret_replicas, struct error *error) {
-    rd_kafka_topic_t *handle = rd_kafka_topic_new(client->handle, topic, NULL);
-    if (!handle)
-        return kafka_error_set(error, rd_kafka_last_error(), topic, NULL);
     const struct rd_kafka_metadata *metadata;
-    rd_kafka_resp_err_t code = rd_kafka_metadata(client->handle, 0, handle, &metadata, timeout_ms);
-    rd_kafka_topic_destroy(handle);
-    if (code)
-        return kafka_error_set(error, code, topic, NULL);
+    if (!kafka_client_metadata(client, topic, timeout_ms, &metadata, error))
+        return false;
     bool found = count_partitions(metadata, topic, ret_count, ret_replicas, error);
     rd_kafka_metadata_destroy(metadata);
     return found;

@@ -255,6 +255,17 @@ static void client_on_log(const rd_kafka_t *handle, int level, const char *facil
     pthread_rwlock_unlock(&client->telling);
 }
 
+static void client_note_refusal(struct kafka_client *client, int code, const char *reason) {
+    bool is_login = code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
+    /* With TLS 1.3 a rejected client certificate arrives as an alert after the handshake. */
+    bool is_tls = code == RD_KAFKA_RESP_ERR__SSL || strstr(reason, "SSL handshake failed") != NULL ||
+                  strstr(reason, "SSL alert") != NULL;
+    if (!is_login && !is_tls)
+        return;
+    error_set(&client->refusal, ERROR_RETRY, is_login ? "kafka_not_authenticated" : "kafka_tls", "%s", client->event.message);
+    client->refused_at_us = clock_monotonic_us();
+}
+
 /* Served from poll, in the owner's thread (rd_kafka_poll_set_consumer, rd_kafka_poll). */
 static void client_on_error(rd_kafka_t *handle, int code, const char *reason, void *opaque) {
     struct kafka_client *client = opaque;
@@ -262,6 +273,8 @@ static void client_on_error(rd_kafka_t *handle, int code, const char *reason, vo
         char text[400];
         rd_kafka_resp_err_t cause = rd_kafka_fatal_error(handle, text, sizeof text);
         kafka_error_set(&client->event, cause, "the Kafka client stopped", text);
+        if (cause == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED) /* a producer id needs Write on some topic */
+            error_prefix(&client->event, "missing Kafka ACL: Write on the topics that this client produces to");
         client->event.kind = ERROR_FATAL;
     } else {
         struct error event;
@@ -272,6 +285,7 @@ static void client_on_error(rd_kafka_t *handle, int code, const char *reason, vo
         int fault = atomic_load(&client->certificate_fault);
         if (fault != X509_V_OK && strstr(reason, "certificate verify failed") != NULL)
             error_prefix(&client->event, "the broker's certificate: %s", X509_verify_cert_error_string(fault));
+        client_note_refusal(client, code, reason);
     }
     client->has_event = true;
 }

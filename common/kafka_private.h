@@ -38,6 +38,9 @@ struct kafka_client {
     /* The last error of the client as a whole that librdkafka told us of, until it is taken. */
     bool has_event;
     struct error event;
+    /* The last failed login or TLS handshake. Requests that suffer from one only time out. */
+    struct error refusal;
+    int64_t refused_at_us; /* monotonic; 0 = none since a broker last answered */
     _Atomic int certificate_fault; /* why the last broker's certificate was refused, OpenSSL's code; 0 = none was */
 
     /* librdkafka 2.0.2 looks again at a full queue once a second only; see kafka_client_nudge. */
@@ -71,6 +74,10 @@ bool kafka_error_set(struct error *error, rd_kafka_resp_err_t code, const char *
 /* The same of what a client was told, by a record or an event: a refused group is named. */
 bool kafka_client_error_set(struct kafka_client *client, struct error *error, rd_kafka_resp_err_t code, const char *what,
                             const char *detail);
+/* Replaces a timeout or connection error by the failed login or TLS handshake behind it, if a poll has seen one. */
+bool kafka_client_explain(const struct kafka_client *client, struct error *error);
+/* Names the ACL that is missing, if that is what the error is about. */
+void kafka_error_name_acl(struct error *error, const char *operation, const char *topic);
 /* The same from an error object, which it frees. */
 bool kafka_error_take(struct error *error, rd_kafka_error_t *failure, const char *what);
 enum error_kind kafka_error_kind(rd_kafka_resp_err_t code);
@@ -86,6 +93,9 @@ void kafka_view_fill(struct kafka_view *view, const rd_kafka_message_t *record, 
 
 bool kafka_client_watermarks(struct kafka_client *client, const char *topic, int32_t partition, int timeout_ms,
                              int64_t *ret_low, int64_t *ret_high, struct error *error) MUST_USE;
+/* The caller destroys *ret_metadata. Polls a producer or admin client. */
+bool kafka_client_metadata(struct kafka_client *client, const char *topic, int timeout_ms,
+                           const struct rd_kafka_metadata **ret_metadata, struct error *error) MUST_USE;
 bool kafka_client_partition_count(struct kafka_client *client, const char *topic, int timeout_ms, int32_t *ret_count,
                                   int32_t *ret_replicas, struct error *error) MUST_USE;
 

@@ -29,6 +29,7 @@ struct kafka_producer {
     size_t topic_count;
     bool is_stopped;
     struct error stopped;
+    struct kafka_oversize oversize;
 };
 
 /* The client may say that there is a gap, and purge what stands behind it, before it reports the record that was refused. */
@@ -45,6 +46,22 @@ static void producer_stop(struct kafka_producer *producer, const struct error *e
     rd_kafka_purge(producer->client.handle, RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_NON_BLOCKING);
 }
 
+static void note_oversize(struct kafka_oversize *oversize, const rd_kafka_message_t *record) {
+    size_t size = record->key_len + record->len;
+    rd_kafka_headers_t *headers = NULL;
+    struct message_header header;
+    rd_kafka_message_headers(record, &headers);
+    for (size_t i = 0; headers && !rd_kafka_header_get_all(headers, i, &header.name, &header.value, &header.value_size); i++) {
+        header.name_size = strlen(header.name);
+        size += headers_wire_size(&header, 1);
+    }
+    oversize->total_bytes += size;
+    if (oversize->records++ == 0) {
+        oversize->first_bytes = size;
+        oversize->first_topic = rd_kafka_topic_name(record->rkt);
+    }
+}
+
 static void producer_on_delivery(rd_kafka_t *handle, const rd_kafka_message_t *record, void *opaque) {
     (void)handle;
     struct kafka_producer *producer = opaque; /* the client is its first member */
@@ -53,6 +70,10 @@ static void producer_on_delivery(rd_kafka_t *handle, const rd_kafka_message_t *r
     struct error error = {0};
     if (record->err) {
         kafka_error_set(&error, record->err, rd_kafka_topic_name(record->rkt), NULL);
+        kafka_error_name_acl(&error, "Write", rd_kafka_topic_name(record->rkt));
+        kafka_client_explain(&producer->client, &error);
+        if (strcmp(error.code, "kafka_too_large") == 0)
+            note_oversize(&producer->oversize, record);
         error.kind = ERROR_FATAL;
         producer_stop(producer, &error);
     }
@@ -73,7 +94,8 @@ static const struct kafka_default producer_defaults[] = {
 
 static bool producer_client_init(struct kafka_producer *producer, const struct kafka_producer_options *options,
                                  struct error *error) {
-    char messages[24], kbytes[24], linger[16], delivery[16], message_bytes[24];
+    char messages[24], kbytes[24], linger[16], delivery[16], message_bytes[24], batch_bytes[24];
+    snprintf(batch_bytes, sizeof batch_bytes, "%zu", options->batch_bytes);
     snprintf(messages, sizeof messages, "%zu",
              options->queue_messages ? options->queue_messages : PRODUCER_QUEUE_MESSAGES);
     snprintf(kbytes, sizeof kbytes, "%zu", options->queue_kbytes ? options->queue_kbytes : PRODUCER_QUEUE_KBYTES);
@@ -91,6 +113,7 @@ static bool producer_client_init(struct kafka_producer *producer, const struct k
         {"queue.buffering.max.messages", messages},
         {"queue.buffering.max.kbytes", kbytes},
         {"partitioner", "murmur2"}, /* as Kafka's own clients, so that any consumer finds the partition of a key */
+        {options->batch_bytes > 0 ? "batch.size" : NULL, batch_bytes}, /* last, since a NULL key ends the list */
         {NULL, NULL},
     };
     return kafka_client_init(&producer->client, KAFKA_ROLE_PRODUCER, options->settings, producer_defaults, fixed,
@@ -188,7 +211,11 @@ static bool producer_fail(struct kafka_producer *producer, struct error *error) 
 
 static bool producer_refused(struct kafka_producer *producer, const struct kafka_record *record,
                              rd_kafka_resp_err_t code, struct error *error) {
+    char unused[1];
     kafka_error_set(error, code, record->topic, NULL);
+    if (code == RD_KAFKA_RESP_ERR__FATAL) /* says only that the client has stopped */
+        kafka_error_set(error, rd_kafka_fatal_error(producer->client.handle, unused, sizeof unused), record->topic, NULL);
+    kafka_error_name_acl(error, "Write", record->topic);
     if (code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
         error->kind = ERROR_REJECT;
     else if (code != RD_KAFKA_RESP_ERR__QUEUE_FULL)
@@ -268,6 +295,10 @@ void kafka_producer_purge(struct kafka_producer *producer) {
 
 const struct error *kafka_producer_stopped(const struct kafka_producer *producer) {
     return producer->is_stopped ? &producer->stopped : NULL;
+}
+
+const struct kafka_oversize *kafka_producer_oversize(const struct kafka_producer *producer) {
+    return &producer->oversize;
 }
 
 size_t kafka_producer_in_flight(const struct kafka_producer *producer) {

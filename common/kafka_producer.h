@@ -31,6 +31,7 @@ struct kafka_producer_options {
     int linger_ms;         /* 0: a record leaves at once; what gathers while a request is on its way leaves with the next */
     int delivery_ms;       /* a record that is not delivered by then expires; 0 = none ever does */
     size_t record_bytes;   /* largest record that is sent (key + value + headers); 0 = 1000000 */
+    size_t batch_bytes;    /* a larger record travels alone; 0 = as batch.size is configured */
     kafka_delivery_fn *delivered; /* NULL = not wanted */
     void *context;
 };
@@ -77,6 +78,14 @@ void kafka_producer_purge(struct kafka_producer *producer);
 
 /* What stopped the producer, or NULL. Borrowed. */
 const struct error *kafka_producer_stopped(const struct kafka_producer *producer);
+
+/* The records that brokers have refused as too large. A broker refuses a whole batch. */
+struct kafka_oversize {
+    size_t records, total_bytes;
+    size_t first_bytes;
+    const char *first_topic; /* borrowed from the producer */
+};
+const struct kafka_oversize *kafka_producer_oversize(const struct kafka_producer *producer);
 
 size_t kafka_producer_in_flight(const struct kafka_producer *producer);
 

@@ -120,6 +120,8 @@ static enum kafka_read reader_failed(struct kafka_reader *reader, const rd_kafka
     if (record->err == RD_KAFKA_RESP_ERR__PARTITION_EOF)
         return KAFKA_READ_END;
     kafka_client_error_set(&reader->client, error, record->err, "reading", rd_kafka_message_errstr(record));
+    if (record->rkt && record->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
+        kafka_error_name_acl(error, "Read", ret_message->topic);
     return record->rkt ? KAFKA_READ_PARTITION_ERROR : KAFKA_READ_ERROR;
 }
 
@@ -185,7 +187,8 @@ static void reader_name_cause(struct kafka_reader *reader, const char *topic, st
     rd_kafka_message_t *none = rd_kafka_consumer_poll(reader->client.handle, 0);
     if (none)
         rd_kafka_message_destroy(none);
-    if (!kafka_client_take_event(&reader->client, &cause))
+    bool has_cause = kafka_client_take_event(&reader->client, &cause);
+    if (kafka_client_explain(&reader->client, error) || !has_cause)
         return;
     /* A broker that expects TLS hangs up on who does not begin it, and librdkafka does not tell why. */
     bool is_mute = strcmp(cause.code, "kafka_brokers_down") == 0;

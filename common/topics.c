@@ -1,8 +1,9 @@
 /* The table of topics; see topics.h.
  *
  * max.message.bytes bounds a producer's whole batch, and ordinary producers fill batches up to a megabyte: inputs keep
- * Kafka's default, and the coordinator caps a single value far below (event.h). The bound is on what a broker stores: inputs are
- * stored uncompressed, so that no record grows beyond it on its way to the coordinator. A dead letter keeps the record byte for
+ * Kafka's default, and the coordinator caps a single value far below (event.h). The bound is on what a broker stores, so inputs
+ * ask to be stored uncompressed. Hosted brokers may ignore that; a record that inflates is then truncated as a dead letter.
+ * A dead letter keeps the record byte for
  * byte and adds headers of ours, so its topic takes 64 KB more than the inputs do. */
 #include "common/topics.h"
 
@@ -140,6 +141,10 @@ const char *topic_config_get(const struct topic *topic, const char *name) {
         if (strcmp(topic->configs[i].name, name) == 0)
             return topic->configs[i].value;
     return NULL;
+}
+
+bool topic_config_is_optional(const char *name) {
+    return strcmp(name, "compression.type") == 0;
 }
 
 bool topic_find(const char *prefix, const char *full_name, enum topic_id *ret_id) {

@@ -159,6 +159,21 @@ static void start_survey(struct coordinator *coordinator) {
     coordinator->survey = survey_new(&options);
 }
 
+static void start_heartbeat(struct coordinator *coordinator) {
+    const struct heartbeat_options options = {
+        .database = coordinator->options->database,
+        .kafka = &coordinator->kafka,
+        .topic_prefix = coordinator->options->topic_prefix,
+        .kinds = coordinator->kinds,
+        .kind_count = coordinator->kind_count,
+        .status = coordinator->status,
+        .counts = coordinator->counts,
+        .log = &coordinator->log,
+        .stop_fd = coordinator->stop_fd,
+    };
+    coordinator->heartbeat = heartbeat_new(&options);
+}
+
 static bool start_console(struct coordinator *coordinator, struct error *error) {
     const struct console_options options = {
         .address = coordinator->options->console,
@@ -199,6 +214,7 @@ bool coordinator_start_parts(struct coordinator *coordinator, struct error *erro
     start_relay(coordinator, error, &is_good);
     if (!is_good)
         return false;
+    start_heartbeat(coordinator);
     start_reaper(coordinator);
     start_lanes(coordinator);
     start_intake(coordinator);
@@ -224,6 +240,7 @@ void coordinator_stop_parts(struct coordinator *coordinator, int drain_ms) {
     reaper_free(coordinator->reaper);
     int64_t left_ms = deadline_ms - clock_monotonic_us() / 1000;
     relay_free(coordinator->relay, left_ms > RELAY_STOP_MS ? (int)left_ms : RELAY_STOP_MS);
+    heartbeat_free(coordinator->heartbeat);
     survey_free(coordinator->survey);
     status_end_pulse(coordinator->intake_pulse);
     status_end_pulse(coordinator->reaper_pulse);

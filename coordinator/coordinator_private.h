@@ -10,6 +10,7 @@
 #include "coordinator/console/console.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/counts.h"
+#include "coordinator/heartbeat.h"
 #include "coordinator/intake.h"
 #include "coordinator/lane.h"
 #include "coordinator/needs.h"
@@ -63,6 +64,7 @@ struct coordinator {
     struct reaper *reaper;
     struct intake *intake;
     struct survey *survey;
+    struct heartbeat *heartbeat;
 
     int stop_fd;
     _Atomic bool is_stopping;

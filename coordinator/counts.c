@@ -37,6 +37,8 @@ const struct metric_row counts_rows[COUNT_ROWS] = {
     [COUNT_ASSIGNED] = {.name = "lease_partitions_assigned", .type = METRIC_GAUGE, .help = "Input partitions assigned"},
     [COUNT_HALTED] = {.name = "lease_partitions_halted", .type = METRIC_GAUGE,
                       .help = "Assigned partitions that must not be read; the log says why"},
+    [COUNT_LEADERLESS] = {.name = "lease_partitions_leaderless", .type = METRIC_GAUGE,
+                          .help = "Input and output partitions without a leader"},
     [COUNT_LAPSES] = {.name = "lease_reaper_lapses_total", .type = METRIC_COUNTER, .help = "Leases that the reaper turned over"},
     [COUNT_LATE_GRANTS] = {.name = "lease_reaper_grants_total", .type = METRIC_COUNTER,
                            .help = "Items that the reaper's transactions gave to waiting demand"},

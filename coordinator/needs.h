@@ -20,8 +20,8 @@ struct needs_client {
 };
 
 enum {
-    /* Connections that one coordinator has open beside one for each lane: for renewals, intake, relay, reaper and survey. A console takes one more. */
-    NEEDS_CONNECTIONS_BESIDE_LANES = 5,
+    /* Connections that one coordinator has open beside one for each lane: for renewals, intake, relay, reaper, survey and heartbeat. A console takes one more. */
+    NEEDS_CONNECTIONS_BESIDE_LANES = 6,
     NEEDS_KINDS_MAX = 100, /* each is a topic to consume, and a label of metrics */
 };
 

@@ -90,6 +90,7 @@ bool publisher_init(struct publisher *publisher, const struct publisher_options 
     const struct kafka_producer_options producer = {
         .settings = options->relay->kafka,
         .record_bytes = record_bytes(),
+        .batch_bytes = options->limits->batch_bytes,
         .queue_messages = PUBLISHER_QUEUE_MESSAGES,
         .queue_kbytes = QUEUE_KBYTES,
         .delivered = on_delivery,
@@ -125,31 +126,38 @@ void publisher_release(struct publisher *publisher) {
 
 /* ---- producing ---- */
 
-/* What is wrong with the brokers or the topics passes, or an operator helps; meanwhile the role is taken again and again. Not
- * so a record that is too large: whoever takes over meets it again, so it stops us, and says so. */
+/* What is wrong with the brokers or the topics passes, or an operator helps; meanwhile the role is taken again and again. */
 static bool publisher_lost(struct error *error) {
-    error->kind = is_too_large(error) ? ERROR_FATAL : ERROR_RETRY;
+    error->kind = ERROR_RETRY;
     return false;
 }
 
-/* number: the row in the journal, 0 = a mark. */
-static bool publisher_lost_row(struct error *error, int64_t number) {
-    if (is_too_large(error) && number > 0) {
-        struct error why = *error;
-        error_set(error, ERROR_FATAL, "kafka_too_large", "row %lld of the journal: %s", (long long)number, why.message);
+/* number: the row in the journal, 0 = a mark. After a refusal for size, the next term sends less if it can. */
+static bool publisher_lost_row(struct publisher *publisher, struct error *error, int64_t number) {
+    const struct kafka_oversize *refused = kafka_producer_oversize(publisher->producer);
+    if (!is_too_large(error))
+        return publisher_lost(error);
+    if (refused->records > 0) {
+        bool is_dead_letter = strcmp(refused->first_topic, outputs_topic(publisher->options.outputs, TOPIC_DEAD_LETTERS)->name) == 0;
+        bool is_lowered = size_limits_lower(publisher->options.limits, refused, is_dead_letter);
+        error_set(error, ERROR_RETRY, "kafka_too_large", "%s refused %zu bytes: %s", refused->first_topic,
+                  is_lowered ? refused->total_bytes : refused->first_bytes,
+                  is_lowered ? "retrying within its max.message.bytes" : "publishing waits until its max.message.bytes is raised");
     }
+    if (number > 0)
+        error_prefix(error, "row %lld of the journal", (long long)number);
     return publisher_lost(error);
 }
 
 static bool producer_is_good(struct publisher *publisher, struct error *error) {
     if (!kafka_producer_stopped(publisher->producer) || kafka_producer_flush(publisher->producer, REFUSED_MS, error))
         return true;
-    return publisher_lost_row(error, publisher->failed_number);
+    return publisher_lost_row(publisher, error, publisher->failed_number);
 }
 
 /* A record was not taken: that is about itself, or about one before it that has stopped the producer. */
 static bool send_failed(struct publisher *publisher, int64_t number, struct error *error) {
-    return producer_is_good(publisher, error) && publisher_lost_row(error, number);
+    return producer_is_good(publisher, error) && publisher_lost_row(publisher, error, number);
 }
 
 static bool publisher_send(struct publisher *publisher, int32_t index, uint64_t ticket, int wait_ms,
@@ -351,9 +359,15 @@ static bool send_stage(struct publisher *publisher, const struct journal_row *ro
         atomic_fetch_add(&publisher->options.counts->skipped, 1);
         return true;
     }
+    /* After the partition is chosen: every relay must choose the same one, whatever it does to the key. */
+    bool is_truncated = publisher->stage == STAGE_DEAD_LETTER &&
+                        size_limits_truncate(publisher->options.limits, record_bytes(), &publisher->record, row, publisher->options.store->epoch);
     uint64_t ticket = window_add(&publisher->window, publisher->sequence, index);
-    if (publisher_send(publisher, index, ticket, 0, error))
+    if (publisher_send(publisher, index, ticket, 0, error)) {
+        if (is_truncated)
+            log_write(publisher->options.relay->log, LOG_WARNING, "dead letter truncated to fit its topic", "number", LOG_N(row->number), NULL);
         return true;
+    }
     window_undo(&publisher->window, ticket);
     *ret_full = strcmp(error->code, "kafka_queue_full") == 0;
     return *ret_full || send_failed(publisher, row->number, error);

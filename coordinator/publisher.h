@@ -9,6 +9,7 @@
 #include "coordinator/readback.h"
 #include "coordinator/relay.h"
 #include "coordinator/relay_store.h"
+#include "coordinator/size_limits.h"
 #include "coordinator/window.h"
 
 #include <stdatomic.h>
@@ -27,6 +28,7 @@ struct publisher_options {
     struct kafka_reader *reader;
     const struct outputs *outputs;
     struct relay_counts *counts;
+    struct size_limits *limits;            /* outlives the term */
     atomic_bool *is_signaled;              /* something was journaled in this process */
     const atomic_bool *is_stopping;
     const _Atomic int64_t *stop_by_us;     /* monotonic; when is_stopping */

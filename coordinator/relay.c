@@ -40,6 +40,7 @@ struct relay {
     struct relay_store store;
     struct kafka_reader *reader;
     struct outputs outputs;
+    struct size_limits limits;
     struct backoff backoff;
 };
 
@@ -162,6 +163,7 @@ static bool relay_publish(struct relay *relay, struct relay_progress *progress, 
         .reader = relay->reader,
         .outputs = &relay->outputs,
         .counts = &relay->counts,
+        .limits = &relay->limits,
         .is_signaled = &relay->is_signaled,
         .is_stopping = &relay->is_stopping,
         .stop_by_us = &relay->stop_by_us,

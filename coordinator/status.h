@@ -19,7 +19,7 @@
 enum status_condition {
     STATUS_DATABASE, /* connected, identity agrees, fit to serve */
     STATUS_KAFKA,    /* brokers reached, member of the group */
-    STATUS_TOPICS,   /* topics are there and not ahead of the journal */
+    STATUS_TOPICS,   /* topics are there, have leaders, and are not ahead of the journal */
     STATUS_RELAY,    /* the relay is this process and publishes, or it is another's turn */
     STATUS_REAPER,   /* lapses are being turned over */
     STATUS_INTAKE,   /* no partition is stopped by a halt */

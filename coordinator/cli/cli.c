@@ -59,7 +59,12 @@ static const struct {
     {"LE004", CLI_CONFIGURATION, "find the newer database; if this older one is meant, lift its fences with 'leasectl jump'"},
     {"LE006", CLI_CONFIGURATION, "run 'leasectl migrate', or use the programs of that version"},
     {"LE", CLI_CONFIGURATION, NULL},
-    {"kafka_not_authorized", CLI_PERMISSION, "the broker's access rules do not let this client do that"},
+    {"kafka_not_authorized", CLI_PERMISSION, "grant this principal the missing ACL, for example with kafka-acls"},
+    {"kafka_not_authenticated", CLI_PERMISSION, "Kafka authentication failed: check sasl.username, sasl.password and sasl.mechanisms"},
+    {"kafka_tls", CLI_UNAVAILABLE,
+     "the TLS handshake with Kafka failed: check security.protocol, ssl.ca.location, the broker's host name and the client certificate"},
+    {"kafka_client", CLI_UNAVAILABLE, "check the Kafka client settings and the files that they name"},
+    {"kafka_topic_settings", CLI_UNAVAILABLE, "the broker rejects these settings: try --replicas, or create the topics with your provider's tools"},
     {"unknown_kind", CLI_USAGE, NULL},
     {"kafka_unknown_topic", CLI_CONFIGURATION, "each kind has its topic: 'leasectl topics' shows which there are and which are missing, 'leasectl topics apply' creates those"},
     {"witness_topic_missing", CLI_CONFIGURATION, "'leasectl topics' shows which topics are missing, 'leasectl topics apply' creates them"},
@@ -67,7 +72,7 @@ static const struct {
     {"kafka_key", CLI_CONFIGURATION, NULL},
     {"kafka_value", CLI_CONFIGURATION, NULL},
     {"kafka_too_large", CLI_DATA, "a message may have 262144 bytes"},
-    {"kafka", CLI_UNAVAILABLE, "is Kafka running where --brokers or LEASE_BROKERS says? --wait SECONDS waits for it where a command has it"},
+    {"kafka", CLI_UNAVAILABLE, "is Kafka running where --brokers or LEASE_BROKERS says, and does security.protocol match that listener? --wait SECONDS waits for it where a command has it"},
 };
 
 static size_t find_meaning(const struct error *error) {

@@ -97,6 +97,7 @@ static const struct {
     {"durability, encoding, guard", DOCTOR_SCHEMA, doctor_look_at_schema},
     {"kafka", DOCTOR_SETTINGS, doctor_look_at_brokers},
     {"topics", DOCTOR_BROKERS, doctor_look_at_topics},
+    {"leaders", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_leaders},
     {"outputs", DOCTOR_TOPICS, doctor_look_at_outputs},
     {"inputs", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_inputs},
     {"group", DOCTOR_BROKERS, doctor_look_at_group},

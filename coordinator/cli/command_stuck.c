@@ -19,9 +19,12 @@ const struct cli_command command_stuck = {
     .help =
         "One screen for whoever is called at night. Of each problem the oldest five are shown, and a line that says where the others are.\n"
         "\n"
+        "  no_coordinator        no coordinator has reached both Kafka and PostgreSQL for 30 s\n"
+        "  no_leader             an input or output partition without a leader\n"
         "  unpublished           decisions that no topic tells of after 10 s\n"
         "  not_reaped            a lease that lapsed 10 s ago, and no coordinator has turned it over\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
+        "  no_worker             items that have been ready for 1 min while no worker claims their kind\n"
         "  old_transaction       open for 5 min: vacuum waits for it, and everything gets slower. Also prepared_transaction\n"
         "  standby               a query on a standby that is a million transactions old; likewise\n"
         "  replication_slot      one that nobody reads: rows and write-ahead log are kept for it\n"

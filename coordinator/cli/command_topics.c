@@ -39,6 +39,7 @@ struct topics {
     struct buf kind_name; /* of --kind's topic, and the topic */
     struct topic of_kind;
     bool applies;
+    bool omits_optional; /* the broker refused the full settings */
     int64_t replicas; /* 0: the broker's default */
     int64_t wait_ms;
 };
@@ -79,8 +80,9 @@ static size_t count_state(const struct topics *topics, enum topic_state state) {
 static size_t spec_of(const struct topics *topics, const struct topic_seen *seen, struct kafka_topic_config *configs,
                       struct kafka_topic_spec *ret_spec) {
     size_t count = 0;
-    for (; count < TOPIC_CONFIGS_MAX && seen->topic->configs[count].name != NULL; count++)
-        configs[count] = (struct kafka_topic_config){seen->topic->configs[count].name, seen->topic->configs[count].value};
+    for (size_t i = 0; i < TOPIC_CONFIGS_MAX && seen->topic->configs[i].name != NULL; i++)
+        if (!topics->omits_optional || !topic_config_is_optional(seen->topic->configs[i].name))
+            configs[count++] = (struct kafka_topic_config){seen->topic->configs[i].name, seen->topic->configs[i].value};
     *ret_spec = (struct kafka_topic_spec){buf_text(&seen->name), seen->topic->partitions, (int32_t)topics->replicas,
                                           configs, count};
     return count;
@@ -130,20 +132,27 @@ static bool ask_for_missing(struct topics *topics, struct error *error) {
         return true;
     if (!kafka_admin_create_topics(topics->admin, specs, count, CREATE_MS, results, error))
         return false;
+    bool is_ok = true;
     for (size_t i = 0; i < count; i++) {
-        if (results[i].created == KAFKA_NOT_CREATED) {
+        if (results[i].created != KAFKA_NOT_CREATED) {
+            missing[i]->state = results[i].created == KAFKA_CREATED ? TOPIC_CREATED : TOPIC_IS_THERE;
+        } else if (is_ok) {
             *error = results[i].error;
-            return error_prefix(error, "%s", specs[i].name);
+            is_ok = false;
         }
-        missing[i]->state = results[i].created == KAFKA_CREATED ? TOPIC_CREATED : TOPIC_IS_THERE;
     }
-    return true;
+    return is_ok;
 }
 
 /* Whoever waits for a broker meets it when it has just come up, and is slow: what fails for a passing reason is asked for again. What was made
  * all the same is there then. */
 static bool create_missing(struct topics *topics, int64_t until_us, struct error *error) {
     while (!ask_for_missing(topics, error)) {
+        if (!topics->omits_optional && strcmp(error->code, "kafka_topic_settings") == 0) {
+            cli_note(topics->cli, "trying again without compression.type: %s", error->message);
+            topics->omits_optional = true;
+            continue;
+        }
         if (error->kind != ERROR_RETRY || clock_monotonic_us() >= until_us)
             return false;
         cli_note(topics->cli, "trying again: %s", error->message);
@@ -247,6 +256,7 @@ const struct cli_command command_topics = {
         "Shows the topics that Leasehold uses, what the broker has of them, and where a setting differs (plan, which is also meant\n"
         "when nothing is said). With apply those that are missing are created, and waited for until every partition answers; running\n"
         "it again changes nothing. What exists is never changed: a difference is shown, and may be meant.\n"
+        "Needs the ACLs Describe and DescribeConfigs on the topics; apply also needs Create.\n"
         "Exit code 0 if all is there (without apply: and as it should be), else 1. --topic-prefix goes before every name.\n",
     .examples =
         "$ leasectl topics plan --brokers kafka:9092\n"

@@ -52,6 +52,7 @@ void doctor_look_at_schema(struct doctor *doctor);
 /* doctor_kafka.c */
 void doctor_look_at_brokers(struct doctor *doctor);
 void doctor_look_at_topics(struct doctor *doctor);
+void doctor_look_at_leaders(struct doctor *doctor);
 void doctor_look_at_outputs(struct doctor *doctor);
 void doctor_look_at_inputs(struct doctor *doctor);
 void doctor_look_at_group(struct doctor *doctor);

@@ -3,6 +3,7 @@
 #include "coordinator/admission.h"
 #include "coordinator/cli/doctor.h"
 #include "coordinator/cli/topic_seen.h"
+#include "coordinator/leaders.h"
 #include "coordinator/witness.h"
 
 #include <stdlib.h>
@@ -44,11 +45,11 @@ void doctor_look_at_brokers(struct doctor *doctor) {
 /* What is wrong with how its records are kept, the worst first; NULL: nothing. */
 static const char *trouble_with_copies(const struct topic_seen *seen) {
     if (seen->replicas < 2)
-        return "one copy only: a lost disk loses decisions that were announced";
+        return "one replica only: a lost disk loses published decisions";
     if (seen->insync_least < 2)
         return "min.insync.replicas 1: what one broker has counts as written, and may be lost with it";
     if (seen->insync_least >= seen->replicas)
-        return "min.insync.replicas as high as the copies: one broker that is away stops everything";
+        return "min.insync.replicas equal to the replica count: one unavailable broker stops all writes";
     return NULL;
 }
 
@@ -63,7 +64,7 @@ static void say_copies(struct doctor *doctor, const struct topic_seen *seen) {
     if (worst == NULL || doctor_is_throwaway(doctor))
         doctor_say(doctor, DOCTOR_OK, "copies", NULL, worst == NULL ? "no single broker can lose or stop anything" : "losing everything is fine here (throwaway)");
     else
-        doctor_say(doctor, DOCTOR_WARNING, "copies", "three copies and min.insync.replicas=2 are usual: kafka-reassign-partitions and kafka-configs change them",
+        doctor_say(doctor, DOCTOR_WARNING, "copies", "three replicas and min.insync.replicas=2 are usual: kafka-reassign-partitions and kafka-configs change them",
                    "%zu topics, the first with %s", count, worst);
 }
 
@@ -102,12 +103,34 @@ void doctor_look_at_topics(struct doctor *doctor) {
         say_topics(doctor, seen);
     } else if (strcmp(error.code, "kafka_not_authorized") == 0) { /* a coordinator need not know; whether it may read and write is asked below */
         doctor->has |= DOCTOR_TOPICS;
-        doctor_say(doctor, DOCTOR_WARNING, "topics", "ask again as somebody who has DescribeConfigs on them", "their settings are not for this client to read: %s", error.message);
+        doctor_say(doctor, DOCTOR_WARNING, "topics", "run doctor as a principal that has DescribeConfigs on the topics", "cannot read their settings: %s", error.message);
     } else {
         doctor_say_error(doctor, "topics", &error);
     }
     for (size_t i = 0; i < TOPIC_COUNT; i++)
         topic_seen_release(&seen[i]);
+}
+
+void doctor_look_at_leaders(struct doctor *doctor) {
+    struct event_kind kinds[NEEDS_KINDS_MAX];
+    struct leaderless found = {0};
+    struct buf text = BUF_INIT;
+    struct error error;
+    size_t count = 0;
+    if (!needs_read_kinds(doctor->db, kinds, &count, &error))
+        return; /* reported by the check of the inputs */
+    if (!leaders_find_missing(doctor->admin, cli_topic_prefix(doctor->cli), kinds, count, &found, &error)) {
+        doctor_say_error(doctor, "leaders", &error);
+    } else if (found.count == 0) {
+        doctor_say(doctor, DOCTOR_OK, "leaders", NULL, "every partition has a leader");
+    } else {
+        leaders_describe(&found, &text);
+        doctor_say(doctor, DOCTOR_PROBLEM, "leaders", "restart a broker that holds an in-sync replica", "%s", buf_text(&text));
+    }
+    buf_release(&text);
+    leaders_release(&found);
+    for (size_t i = 0; i < count; i++)
+        free((void *)(uintptr_t)kinds[i].name);
 }
 
 /* ---- rights ---- */

@@ -34,7 +34,7 @@ static void compare_config(void *context, const char *key, const char *value, bo
     (void)is_default;
     if (value != NULL && strcmp(key, "min.insync.replicas") == 0)
         seen->insync_least = (int32_t)strtol(value, NULL, 10);
-    if (should != NULL && (value == NULL || strcmp(value, should) != 0))
+    if (should != NULL && !topic_config_is_optional(key) && (value == NULL || strcmp(value, should) != 0))
         note_difference(seen, key, value, should);
 }
 

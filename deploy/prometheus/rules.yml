@@ -20,48 +20,56 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: No coordinator is ready
-          description: Nobody decides. Leases lapse by the database's clock, nothing is renewed, granted or published until a coordinator is back; messages wait meanwhile.
-          runbook: The body of /readyz names what is missing; "leasectl doctor" checks database, brokers, topics and rights from where it runs.
+          description: No coordinator has been ready for two minutes. Leases still expire by the database clock, but renewals, grants and results may have stopped. Commands wait in Kafka.
+          runbook: The body of /readyz names the failing check. "leasectl doctor" checks the database, brokers, topics and privileges.
       - alert: LeaseholdRenewalsLate
         expr: max(lease_topic_lag_seconds{topic=~".*lease[.]renewals"}) > 10
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Renewals wait for {{ $value | humanizeDuration }}
-          description: Renewals have waited for more than ten seconds. Runs with a shorter ttl lapse although their holders are alive.
-          runbook: '"leasectl lag" shows where it waits; "leasectl stuck" whether the database is held up. More coordinators help if there are more partitions than they have.'
+          summary: Renewals are delayed by {{ $value | humanizeDuration }}
+          description: Renewals have waited for more than ten seconds. Leases with a shorter TTL expire although their holders are alive.
+          runbook: '"leasectl lag" shows the delayed partitions, and "leasectl stuck" shows whether the database is blocked. More coordinators help while partitions outnumber them.'
       - alert: LeaseholdNothingPublished
         expr: max(lease_journal_unpublished_seconds) > 60
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: A decision has waited for {{ $value | humanizeDuration }} to be published
-          description: A decision has waited for more than a minute to reach the topics. Leases are granted and nobody is told. Nothing is lost; it comes out in order once the relay works.
-          runbook: '"leasectl stuck" shows how much waits; the log of the coordinator with lease_relay_has_role 1 says why ("relay stepped down"). "leasectl topics" compares the output topics with what is needed.'
+          summary: A decision has been unpublished for {{ $value | humanizeDuration }}
+          description: A decision has been unpublished for more than a minute. Clients get no results, and no items are granted. Nothing is lost; the relay publishes the backlog in order when it recovers.
+          runbook: Run "leasectl stuck", and search for "relay stepped down" in the log of the coordinator with lease_relay_has_role 1. "leasectl topics" checks the output topics.
       - alert: LeaseholdPartitionHalted
         expr: sum by (instance) (max_over_time(lease_partitions_halted[1m])) > 0      # each try to read it again ends the halt for a moment
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} must not read {{ $value }} of its partitions'
-          description: The topic is not the one that was consumed (made anew, cut, with another number of partitions), or may not be read (that is tried again every few seconds). The commands in it wait; other partitions go on.
-          runbook: The line "partition halted" in that coordinator's log says why, /readyz too; "leasectl accept TOPIC --plan" shows what is there, and where reading would go on.
+          summary: '{{ $labels.instance }} has halted {{ $value }} partitions'
+          description: An input topic was recreated, truncated or repartitioned, or an ACL denies reading it (retried every few seconds). Its commands wait; other partitions continue.
+          runbook: /readyz and the log line "partition halted" give the cause. "leasectl accept TOPIC --plan" shows where reading would resume.
+      - alert: LeaseholdPartitionLeaderless
+        expr: max(lease_partitions_leaderless) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} partitions have no leader'
+          description: An input or output partition has had no leader for a minute. Its commands or results wait. Items that expire meanwhile keep their attempts.
+          runbook: '"leasectl stuck" names the partitions. Restart a broker that holds an in-sync replica.'
       - alert: LeaseholdDatabaseAway
         expr: max by (instance) (lease_database_away_seconds) > 30
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: PostgreSQL has not answered {{ $labels.instance }} for {{ $value | humanizeDuration }}
-          description: PostgreSQL has not answered this coordinator for more than half a minute. It decides nothing, and leaves its partitions to others after database_grace_ms. Leases that cannot be renewed lapse.
-          runbook: '"leasectl doctor" tries the same connection and says what is wrong with it.'
+          summary: '{{ $labels.instance }} has not reached PostgreSQL for {{ $value | humanizeDuration }}'
+          description: PostgreSQL has been unavailable to this coordinator for more than 30 seconds. It decides nothing and gives up its partitions after database_grace_ms. Leases that cannot be renewed expire.
+          runbook: '"leasectl doctor" tries the same connection and reports the error.'
       - alert: LeaseholdGuardBroken
         expr: max(lease_guard_findings{stops_starts="true"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} faults in the guard of tables stop starts'
-          description: A guarded table was altered so that edits could get past a run. Runs over its rows are refused until it is put right.
-          runbook: 'The log line "guard" and the view lease.guard_findings name the table and the statement that repairs it; "leasectl doctor" lists them.'
+          summary: '{{ $value }} guard faults block starts'
+          description: A guarded table was altered so that edits could bypass a lease. Starts over its rows are refused until it is repaired.
+          runbook: '"leasectl doctor", the view lease.guard_findings and the log line "guard" name the table and the statement that repairs it.'
 
   - name: leasehold-needs-somebody
     rules:
@@ -70,63 +78,71 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has not answered for ten minutes'
-          description: One of several coordinators has ended or cannot be reached, and its figures are gone, for ten minutes. Others do its work, if there are others. Goes by the name of the scrape job, leasehold.
-          runbook: The end of its log says why it ended; "leasectl doctor" tells from its machine whether one could start there.
+          summary: '{{ $labels.instance }} has been down for ten minutes'
+          description: Prometheus has not scraped this coordinator for ten minutes. Any other coordinators take over its work. The scrape job must be named leasehold.
+          runbook: The end of its log says why it exited. Run "leasectl doctor" on its host to check whether it can start.
       - alert: LeaseholdNotReady
         expr: min by (instance) (lease_ready) < 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has not been ready for ten minutes'
-          description: A coordinator that answers has not been ready for ten minutes. Others do its work, if there are others.
-          runbook: Its /readyz names what is missing; "leasectl doctor" checks the same from where it runs.
+          description: A running coordinator has not been ready for ten minutes. Any other coordinators take over its work.
+          runbook: Its /readyz names the failing check. Run "leasectl doctor" on its host for details.
       - alert: LeaseholdBacklog
         expr: max by (topic) (lease_topic_lag_seconds{topic!~".*lease[.]renewals"}) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Commands on {{ $labels.topic }} wait for {{ $value | humanizeDuration }}
-          description: Starts, requests and finishes have waited for more than five minutes. Live runs are not in danger, since renewals have a way of their own.
-          runbook: '"leasectl lag" shows records and seconds by partition; "leasectl stats" whether more comes in than before.'
+          summary: Commands on {{ $labels.topic }} are delayed by {{ $value | humanizeDuration }}
+          description: Commands have waited for more than five minutes. Live leases are not at risk, because renewals have their own topic.
+          runbook: '"leasectl lag" shows the lag of each partition, and "leasectl stats" shows whether traffic has grown.'
       - alert: LeaseholdDeadLetters
         expr: sum by (reason) (increase(lease_dead_letters_total[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Messages could not be understood: {{ $labels.reason }}'
-          description: Within the last quarter of an hour messages came that could not be understood. Nobody was answered. Each is kept whole on lease.dead-letters and in the journal.
-          runbook: '"leasectl dlq ls" shows where they came from and what was wrong with them.'
+          summary: 'New dead letters: {{ $labels.reason }}'
+          description: Messages that could not be processed arrived in the last 15 minutes. Their producers got no result. They are kept in the journal and on lease.dead-letters.
+          runbook: '"leasectl dlq ls" shows the origin and cause of each.'
       - alert: LeaseholdManyStale
         expr: sum(rate(lease_refusals_total{outcome="stale"}[15m])) / sum(rate(lease_answers_total[15m])) > 0.05
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value | humanizePercentage }} of all commands come from holders that were replaced'
-          description: More than 5 % of all commands come from holders that were replaced. The fence does its work, but much work is done twice. Workers pause or stall for longer than their ttl, or renew too late.
-          runbook: '"leasectl tail results" shows whose they are, "leasectl timeline KIND/LEASE" how one of them lost its lease; consider a longer ttl_ms.'
+          summary: '{{ $value | humanizePercentage }} of commands carry a stale fence'
+          description: More than 5% of commands come from replaced holders. They are rejected, but work is repeated. Workers pause for longer than their TTL or renew too late.
+          runbook: '"leasectl tail results" shows the holders, and "leasectl timeline KIND/LEASE" shows how one lost its lease. Consider a longer ttl_ms.'
       - alert: LeaseholdCases
         expr: max by (what) (lease_cases) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} leases wait for an operator ({{ $labels.what }})'
-          description: Leases have waited for an operator for a quarter of an hour. Nobody goes on with them by himself, and what they cover may stay blocked.
-          runbook: '"leasectl cases" lists them with their evidence, "leasectl resolve" says what became of one.'
+          summary: '{{ $value }} leases need an operator ({{ $labels.what }})'
+          description: Leases have needed an operator decision for 15 minutes. They do not resume automatically, and their resources may stay blocked.
+          runbook: '"leasectl cases" lists them with evidence, and "leasectl resolve" records the decision.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_died) > 0
         labels: {severity: warning}
         annotations:
-          summary: Items of {{ $labels.kind }} have used up their attempts
-          description: Within the last hour, items failed, or their workers fell silent, as often as their kind allows; nobody tries them again.
-          runbook: '"leasectl ls --state dead" lists them, "leasectl timeline KIND/ITEM" tells what happened at each attempt.'
+          summary: '{{ $labels.kind }} items have used all their attempts'
+          description: In the last hour, items failed or expired as often as their kind allows. They are not retried.
+          runbook: '"leasectl ls --state dead" lists them, and "leasectl timeline KIND/ITEM" shows each attempt.'
+      - alert: LeaseholdNoWorker
+        expr: max by (kind) (lease_items_unclaimed_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No worker has claimed {{ $labels.kind }} items for {{ $value | humanizeDuration }}
+          description: Items have been ready for more than five minutes, and no worker claims or holds any of their kind.
+          runbook: Start a worker of that kind, or check its log. "leasectl ls --state ready" lists the items.
       - alert: LeaseholdStartsWait
         expr: max(lease_starts_waiting_seconds) > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A start has been in line for {{ $value | humanizeDuration }}
-          description: A start has been in line for more than an hour. Somebody holds what it asks for, or comes before it.
-          runbook: '"leasectl line" shows who is in its way.'
+          summary: A start has been queued for {{ $value | humanizeDuration }}
+          description: A start has been queued for more than an hour, behind a holder or an earlier start.
+          runbook: '"leasectl line" shows what blocks it.'
       - alert: LeaseholdEditsWait
         expr: max(lease_edits_parked_seconds) > 86400
         for: 5m
@@ -134,37 +150,37 @@ groups:
         annotations:
           summary: An edit has been parked for {{ $value | humanizeDuration }}
           description: An edit has been parked for more than a day. The run that covers its row has not ended.
-          runbook: '"leasectl edits" shows the edit and the run, "leasectl show KIND/LEASE" how that one gets on.'
+          runbook: '"leasectl edits" shows the edit and the run, and "leasectl show KIND/LEASE" shows the state of the run.'
       - alert: LeaseholdLapsesLate
         expr: histogram_quantile(0.9, sum by (le) (rate(lease_reaper_late_seconds_bucket[10m]))) > 5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: Lapsed leases are turned over {{ $value | humanizeDuration }} late
-          description: One lapsed lease in ten is turned over more than five seconds late. Who waits for them waits longer. Nobody holds them meanwhile, whatever the delay.
-          runbook: '"leasectl stuck" shows what lapsed and was not turned over, and old transactions; lease_retries_total{what="reaper"} and the log say whether the reaper meets errors.'
+          summary: Expired leases are reaped {{ $value | humanizeDuration }} late
+          description: One expired lease in ten is reaped more than five seconds late, which delays the next grant. An expired lease is invalid whether or not it has been reaped.
+          runbook: '"leasectl stuck" shows unreaped leases and old transactions. Check the log and lease_retries_total{what="reaper"} for errors.'
       - alert: LeaseholdVacuumHeldBack
         expr: max(lease_database_horizon_seconds) > 3600
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: One old transaction has held back vacuum for {{ $value | humanizeDuration }}
-          description: One old transaction has held back vacuum for more than an hour. Tables that every batch changes grow, and each decision gets slower until it ends.
-          runbook: '"leasectl stuck" names it (a session, a replication slot or a prepared transaction); its owner should end it.'
+          summary: A transaction has blocked vacuum for {{ $value | humanizeDuration }}
+          description: One transaction has blocked vacuum for more than an hour. Tables bloat and decisions slow down until it ends.
+          runbook: '"leasectl stuck" names the session, replication slot or prepared transaction. Ask its owner to end it.'
       - alert: LeaseholdStateUnknown
         expr: time() - (min(lease_survey_timestamp_seconds{part!="leases"}) or vector(0)) > 300
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The database has not told its state for five minutes
-          description: For more than five minutes the database has not told what waits. Alerts about cases, dead items, waiting starts and edits, unpublished decisions and vacuum are blind.
-          runbook: The line "the database's state is not known" in the coordinators' logs says why; "leasectl stuck" asks the same by hand.
+          summary: The metrics poll has failed for five minutes
+          description: The database metrics have not been updated for more than five minutes. Alerts on cases, dead and unclaimed items, queued starts, parked edits, unpublished decisions and vacuum cannot fire.
+          runbook: The log line "the database's state is not known" gives the cause. "leasectl stuck" queries the database directly.
       - alert: LeaseholdLeasesUnknown
         # A count that takes the whole five seconds that it may is followed by the next one after eight minutes: three in a row came to nothing.
         expr: time() - (max(lease_survey_timestamp_seconds{part="leases"}) or vector(0)) > 1800
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: Leases have not been counted for half an hour
-          description: For more than half an hour counting all leases has taken the database too long, or failed. lease_leases is not shown; no other alert needs it.
-          runbook: The line "the database's state is not known" with part=leases in the coordinators' logs says why; "leasectl stuck" whether old transactions make the database slow.
+          summary: Leases have not been counted for 30 minutes
+          description: Counting all leases has failed or timed out for more than 30 minutes. The metric lease_leases is missing; no other alert depends on it.
+          runbook: The log line "the database's state is not known" with part=leases gives the cause. "leasectl stuck" shows old transactions that slow the database.

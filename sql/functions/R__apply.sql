@@ -264,10 +264,13 @@ BEGIN
         CONTINUE;
       END IF;
       k := s_k[s];
-      v_event := 'lapsed';
+      v_event := 'lapsed'; v_reason := NULL;
       IF k_pool[k] = 0 THEN
         s_cond[s] := in_free; s_check[s] := NULL;
         s_overtaken[s] := s_overtaken[s] OR (SELECT x.by_operators FROM lease.kind x WHERE x.kind = s_kind[s]);   -- nobody finishes that late
+      ELSIF cond = in_held AND lease.expired_in_outage(s_kind[s], s_since[s], s_until[s], s_ttl[s], v_at) THEN
+        v_reason := 'outage'; s_attempt[s] := s_attempt[s] - 1;
+        s_cond[s] := in_ready; s_ready[s] := s_until[s]; s_check[s] := NULL;
       ELSIF s_attempt[s] >= k_attempts[k] THEN
         v_event := 'dead'; s_cond[s] := in_dead; s_ended[s] := v_at; s_check[s] := NULL;
       ELSE
@@ -279,7 +282,7 @@ BEGIN
       ne := ne + 1;
       e_cmd[ne] := NULL; e_slot[ne] := s; e_event[ne] := v_event; e_holder[ne] := s_holder[s]; e_claim[ne] := s_claim[s]; e_fence[ne] := s_fence[s];
       e_since[ne] := s_since[s]; e_until[ne] := s_until[s]; e_floor[ne] := coalesce(s_fence[s], lease.last_fence()) + 1;
-      e_state[ne] := states[s_cond[s] + 1]; e_attempt[ne] := s_attempt[s]; e_step[ne] := s_step[s]; e_amount[ne] := NULL; e_reason[ne] := NULL; e_field[ne] := NULL;
+      e_state[ne] := states[s_cond[s] + 1]; e_attempt[ne] := s_attempt[s]; e_step[ne] := s_step[s]; e_amount[ne] := NULL; e_reason[ne] := v_reason; e_field[ne] := NULL;
       e_blocker[ne] := NULL; e_changes[ne] := true; e_grant[ne] := false; e_payload[ne] := NULL; e_refresh[ne] := NULL; e_basis[ne] := NULL;
       e_trace[ne] := (SELECT j.traceparent FROM lease.journal j WHERE j.subject = s_lease[s] AND j.kind = s_kind[s] ORDER BY j.number DESC LIMIT 1);
       s_event[s] := ne;
@@ -849,6 +852,7 @@ BEGIN
     CONTINUE WHEN NOT EXISTS (SELECT FROM lease.demand d WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k_kind[k] AND d.open_until >= v_cut);
     SELECT l.ready_at INTO v_first FROM lease.lease l WHERE l.kind = k_kind[k] AND l.state = 'ready' AND l.ready_at <= v_cut ORDER BY l.ready_at LIMIT 1;
     CONTINUE WHEN v_first IS NULL;
+    EXIT WHEN lease.is_granting_paused(v_cut);
     IF k_covers[k] IS NOT NULL THEN   -- one look for all who ask
       SELECT least(sum(q.credit_total - q.granted_total), room) INTO d_count
         FROM (SELECT d.credit_total, d.granted_total FROM lease.demand d

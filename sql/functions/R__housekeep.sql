@@ -32,6 +32,8 @@ BEGIN
   DELETE FROM lease.attempt a USING (SELECT topic, partition, max(next_offset) AS top FROM lease.consumed GROUP BY 1, 2) m
    WHERE a.topic = m.topic AND a.partition = m.partition AND a.offset_ < m.top;
   DELETE FROM lease.relay_progress p WHERE p.no < (SELECT max(x.no) FROM lease.relay_progress x) - 10;
+  -- An outage matters for two TTLs, and a TTL is at most a day.
+  DELETE FROM lease.outage o WHERE o.until < v_now - interval '3 days';
   -- Edits under a lapsed lease are told when it finishes; one that never does is forgotten with the journal of its time.
   DELETE FROM lease.admitted_edit e WHERE e.at < clock_timestamp() - st.journal_keep
      AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.fence = e.fence AND l.state IN ('held', 'free', 'ready'));

@@ -85,6 +85,7 @@ BEGIN
   PERFORM lease.assert_relay(p_epoch);
   -- Progress is only a hint: the next relay reads the topics from the last position that survived.
   PERFORM set_config('synchronous_commit', 'off', true);
+  PERFORM lease.record_outage('unpublished', NULL, lease.unpublished_since(), clock_timestamp());
   INSERT INTO lease.relay_progress (epoch, published, topics, partitions, offsets, at)
   VALUES (p_epoch, p_published, p_topics, p_partitions, p_offsets, clock_timestamp());
 END

@@ -82,7 +82,7 @@ BEGIN
     PERFORM s.timeline FROM lease.this_server s;
   EXCEPTION WHEN object_not_in_prerequisite_state OR feature_not_supported OR insufficient_privilege THEN
     RAISE EXCEPTION 'cannot read the server''s timeline, which detects a failover: %', SQLERRM USING ERRCODE = 'LE008',
-      HINT = 'Allow pg_control_system(), pg_current_wal_lsn() and pg_walfile_name(). Aurora needs wal_level = logical.';
+      HINT = 'Allow pg_control_system(), pg_current_wal_lsn() and pg_walfile_name(). On Aurora try wal_level = logical.';
   END;
   SELECT schema_version INTO v_version FROM lease.setting;
   IF v_version IS DISTINCT FROM p_schema_version THEN

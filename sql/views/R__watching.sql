@@ -31,6 +31,9 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   SELECT 'lease_cases', w.what, NULL, coalesce(n.value, 0)
     FROM (VALUES ('unfenced'), ('extended'), ('lapsed')) w (what) LEFT JOIN cases n USING (what)
   UNION ALL
+  SELECT 'lease_items_unclaimed_seconds', k.kind, NULL, coalesce(extract(epoch FROM clock_timestamp() - s.since) * 1000, 0)::bigint
+    FROM lease.kind k LEFT JOIN lease.stalls s ON s.problem = 'no_worker' AND s.subject = k.kind WHERE k.mode = 'pool'
+  UNION ALL
   SELECT 'lease_items_died', k.kind, NULL, coalesce(n.value, 0) FROM lease.kind k LEFT JOIN died n USING (kind) WHERE k.mode = 'pool';
 COMMENT ON VIEW lease.watched_state IS 'What /metrics shows of what waits, and of what needs an operator: asked every few seconds.';
 

@@ -57,7 +57,7 @@ def test_a_healthy_system_is_all_ok(doctor):
 
 def test_one_copy_of_everything_is_a_warning_unless_it_may_be_lost(doctor, postgres):
     found = trouble(doctor(throwaway="false"))
-    assert "topics, the first with one copy only" in found[("copies", "warning")]["seen"]
+    assert "topics, the first with one replica only" in found[("copies", "warning")]["seen"]
     assert "synchronous_standby_names" in found[("standby", "warning")]["advice"]
     assert set(found) - {("fsync", "problem")} == {("copies", "warning"), ("standby", "warning")}
 

@@ -352,7 +352,7 @@ def test_relay_stops_at_a_gap_in_the_journal(place):
 
 @pytest.mark.parametrize("size, limit, behind", [(1200000, None, 0), (1050000, "1000000", 0), (1050000, "1000000", 6000)],
                          ids=["its own bound", "the broker's", "a backlog behind it"])
-def test_relay_stops_at_a_row_that_no_topic_takes__and_names_it(place, size, limit, behind):
+def test_relay_truncates_a_dead_letter_that_its_topic_refuses__and_names_it(place, size, limit, behind):
     """To try it again and again would mean that nothing is ever published again, without a word."""
     topics = AdminClient({"bootstrap.servers": place.kafka.brokers})
     if limit is not None:
@@ -365,8 +365,10 @@ def test_relay_stops_at_a_row_that_no_topic_takes__and_names_it(place, size, lim
     place.database.query("INSERT INTO lease.journal (number, at, event, reason, changes_lease, is_grant, raw_value, raw_headers)"
                          " SELECT 11 + i, clock_timestamp(), 'dead_letter', 'value_too_large', false, false,"
                          f" repeat('x', CASE i WHEN 0 THEN {size} ELSE 10 END)::bytea, '' FROM generate_series(0, {behind}) i")
-    assert relay.child.wait(60) == 70
-    assert "kafka_too_large" in relay.child.log_tail() and "row 11 of the journal" in relay.child.log_tail()
+    wait_published(place, relay)
+    assert 'dead letter truncated to fit its topic" number=11' in relay.child.log_tail()
+    letters = place.reader("lease.dead-letters", drop_repeats=False).read_all()
+    assert sorted(letter.number for letter in letters) == list(range(11, 12 + behind))
 
 
 @contextlib.contextmanager

@@ -453,6 +453,7 @@ static void run_init(struct run *run, const struct setting *setting, const struc
     run->queues = calloc((size_t)(setting->kind_count * setting->leases_per_kind), sizeof *run->queues);
     if (!run->queues) abort();
     insert_unfenced(run);
+    database_insert_outages(run->database);
 }
 
 static void run_release(struct run *run) {

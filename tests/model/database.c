@@ -231,6 +231,15 @@ static void add_number(struct text *array, int64_t value) {
 }
 static void add_boolean(struct text *array, bool value) { add(array, value ? "t" : "f"); }
 
+void database_insert_outages(struct database *database) {
+    struct text text = {0};
+    append(&text, "INSERT INTO lease.outage (cause, since, until, delay) SELECT 'unpublished', since, since + delay, delay"
+                  " FROM (SELECT 'epoch'::timestamptz + %lld * interval '1 microsecond' + i * interval '%d ms', interval '%d ms'"
+                  " FROM generate_series(0, %d) i) o (since, delay)", (long long)FIRST_MOMENT, OUTAGE_PERIOD_MS, OUTAGE_MS, OUTAGES - 1);
+    run(database->connection, text.bytes);
+    free(text.bytes);
+}
+
 void database_insert_unfenced(struct database *database, const struct model_kind *kinds, int kind, int lease) {
     struct text text = {0};
     append(&text, "INSERT INTO lease.lease (kind, lease, state, holder, attempt) VALUES ('%s', 's%05d', 'held', 'somebody', 1)", kinds[kind].name, lease);

@@ -48,6 +48,7 @@ struct database *database_copy_new(const struct database *template);
 /* Closes the connection and drops the database. */
 void database_free(struct database *database);
 
+void database_insert_outages(struct database *database);
 void database_insert_unfenced(struct database *database, const struct model_kind *kinds, int kind, int lease);
 
 /* A claim id that nobody was given. */

@@ -19,7 +19,6 @@
 
 #define COMMANDS_DEFAULT 120000
 #define SHRINK_SECONDS 90
-#define FIRST_MOMENT (INT64_C(4102444800) * 1000000) /* the year 2100: no real clock interferes */
 
 static const struct model_kind kinds[] = {
     {.name = "settlement", .mode = MODE_RUN, .ttl_default_ms = 5000, .ttl_max_ms = 60000, .steps = 2},

@@ -132,16 +132,32 @@ static int64_t backoff_us(const struct model_kind *kind, int attempt) {
     return delay_ms * 1000;
 }
 
+/* An outage excuses an expiry if it touches the grant's last two TTLs and lasts a third of one. */
+static bool has_met_outage(const struct model_lease *lease) {
+    if (lease->is_unfenced || lease->ttl_ms > 3 * OUTAGE_MS) return false;
+    for (int64_t i = 0; i < OUTAGES; i++) {
+        int64_t since = FIRST_MOMENT + i * OUTAGE_PERIOD_MS * 1000, until = since + OUTAGE_MS * 1000;
+        if (since < lease->until && until > lease->since && until > lease->until - 2 * lease->ttl_ms * 1000) return true;
+    }
+    return false;
+}
+
 /* A lease is live while its expiry is still to come: at the expiry itself it has lapsed. */
 static void turn_over_if_lapsed(struct model *model, int kind_number, int number) {
     const struct model_kind *kind = &model->kinds[kind_number];
     struct model_lease *lease = lease_of(model, kind_number, number);
     if (lease->state != STATE_HELD || (lease->is_unfenced && !lease->is_extended) || lease->until > model->at) return;
+    bool is_excused = has_met_outage(lease);
     lease->is_unfenced = lease->is_extended = false;
     lease->has_lapsed = true;
     lease->is_unseen = true;
     if (kind->mode == MODE_RUN) {
         lease->state = STATE_FREE;
+        record(model, kind_number, number, OUTCOME_LAPSED, false, MODEL_NONE);
+    } else if (is_excused) {
+        lease->state = STATE_READY;
+        lease->ready_at = lease->until;
+        lease->attempt--;
         record(model, kind_number, number, OUTCOME_LAPSED, false, MODEL_NONE);
     } else if (lease->attempt >= kind->attempts_max) {
         lease->state = STATE_DEAD;

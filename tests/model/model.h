@@ -166,6 +166,10 @@ struct model;
 struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers, int64_t messages);
 void model_free(struct model *model);
 
+#define FIRST_MOMENT (INT64_C(4102444800) * 1000000) /* the year 2100: no real clock interferes */
+/* Outages, the same in every run: OUTAGE_MS at the start of each of the first OUTAGES periods. */
+enum { OUTAGES = 300, OUTAGE_PERIOD_MS = 40000, OUTAGE_MS = 3000 };
+
 /* A row from before fencing, as an operator would find it. */
 void model_insert_unfenced(struct model *model, int kind, int lease);
 

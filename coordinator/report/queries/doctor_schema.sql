@@ -8,6 +8,12 @@ SELECT 'last decision', CASE WHEN j.at - clock_timestamp() > s.clock_back_max TH
        'nothing is decided until the clock has caught up: set the server''s clock'
   FROM lease.settings s CROSS JOIN (SELECT t.at FROM lease.timeline t ORDER BY t.number DESC LIMIT 1) j
 UNION ALL
+SELECT 'workers', 'warning', format('%s items are ready, but no worker claims them', s.subject), 'start a worker of that kind, or check its log'
+  FROM lease.stalls s WHERE s.problem = 'no_worker' AND s.since < statement_timestamp() - interval '1 minute'
+UNION ALL
+SELECT 'relay', 'warning', 'decisions have been unpublished for more than 10 s', 'start a coordinator, or check its /readyz and log'
+  FROM lease.relay_status r WHERE r.oldest_unpublished_at < statement_timestamp() - interval '10 seconds'
+UNION ALL
 SELECT 'guard', 'warning', format('%s: %s%s', f.table_name, f.finding, CASE WHEN f.stops_starts THEN '; no run can cover its rows' ELSE '' END), f.remedy FROM lease.guard_findings f
 UNION ALL
 SELECT 'guard', 'ok', format('%s guarded tables, nothing altered', (SELECT count(*) FROM lease.guarded_tables)), NULL WHERE NOT EXISTS (SELECT FROM lease.guard_findings)

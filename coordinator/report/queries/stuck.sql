@@ -10,8 +10,17 @@ SELECT q.problem,
 
     -- Nobody hears of what is decided.
     (SELECT 1 AS rank, 'unpublished' AS problem, 'journal' AS subject, oldest_unpublished_at AS since,
-            'what is decided is not announced; the relay was last run by ' || coalesce(owner, 'nobody') AS detail, 'leasectl lag' AS command, NULL AS list
+            'decisions are not published, so no items are granted; the relay was last run by ' || coalesce(owner, 'nobody') AS detail, 'leasectl lag' AS command, NULL AS list
        FROM lease.relay_status WHERE oldest_unpublished_at < statement_timestamp() - interval '10 seconds')
+    UNION ALL
+    (SELECT 0, problem, subject, since,
+            CASE problem WHEN 'no_leader' THEN 'the partition has no leader: restart a broker that holds an in-sync replica'
+                         ELSE 'no coordinator reaches both Kafka and PostgreSQL' END, 'leasectl doctor', 'SELECT * FROM lease.stalls'
+       FROM lease.stalls WHERE problem IN ('no_coordinator', 'no_leader') ORDER BY since LIMIT 6)
+    UNION ALL
+    (SELECT 3.5, problem, subject, since, 'items are ready, but no worker claims them: start one, or check its log',
+            format('leasectl ls --state ready --kind %s', subject), 'leasectl ls --state ready'
+       FROM lease.stalls WHERE problem = 'no_worker' AND since < statement_timestamp() - interval '1 minute' ORDER BY since LIMIT 6)
     UNION ALL
     -- No reaper is at work, or it does not come after.
     (SELECT 2, 'not_reaped', kind || '/' || lease, lease_until, format('%s let it lapse, and no coordinator has turned it over: does one run?', holder), 'leasectl lag',

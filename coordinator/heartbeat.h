@@ -1,0 +1,33 @@
+/* A thread that checks partition leadership and reports it to /readyz, /metrics and the database.
+ *
+ * The database treats a partition without a leader, and a gap between reports, as an outage during which expired items
+ * keep their attempts (sql/functions/R__outages.sql). The thread decides nothing, so it needs no admission. */
+#ifndef LEASE_HEARTBEAT_H
+#define LEASE_HEARTBEAT_H
+
+#include "common/event.h"
+#include "common/kafka_config.h"
+#include "common/log.h"
+#include "coordinator/counts.h"
+#include "coordinator/status.h"
+
+struct heartbeat;
+
+/* Everything is borrowed. */
+struct heartbeat_options {
+    const char *database;
+    const struct kafka_settings *kafka;
+    const char *topic_prefix;
+    const struct event_kind *kinds;
+    size_t kind_count;
+    struct status *status;
+    struct counts *counts;
+    struct log *log;
+    int stop_fd; /* the thread ends once this is readable */
+};
+
+struct heartbeat *heartbeat_new(const struct heartbeat_options *options);
+/* Waits for the thread to end. NULL allowed. */
+void heartbeat_free(struct heartbeat *heartbeat);
+
+#endif
