@@ -52,6 +52,7 @@ final class Database implements AutoCloseable {
         }
         where = url + "/" + words.getOrDefault("dbname", properties.getProperty("user"));
         properties.put("prepareThreshold", "0"); // a pooler may give each transaction another session
+        properties.put("assumeMinServerVersion", "14"); // or the driver issues SET commands of its own
         connection = DriverManager.getConnection("jdbc:postgresql://" + where, properties);
         connection.setAutoCommit(false);
     }

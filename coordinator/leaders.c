@@ -34,7 +34,8 @@ static bool search_topic(struct kafka_admin *admin, char *take_topic, const char
 
 bool leaders_find_missing(struct kafka_admin *admin, const char *topic_prefix, const struct event_kind *kinds,
                           size_t kind_count, struct leaderless *found, struct error *error) {
-    static const enum topic_id shared[] = {TOPIC_RENEWALS, TOPIC_RESULTS, TOPIC_GRANTS, TOPIC_STATE, TOPIC_DEAD_LETTERS};
+    static const enum topic_id shared[] = {TOPIC_RENEWALS, TOPIC_RESULTS, TOPIC_GRANTS, TOPIC_STATE,
+                                           TOPIC_DEAD_LETTERS};
     for (size_t i = 0; i < kind_count; i++)
         if (!search_topic(admin, needs_input_of(topic_prefix, kinds[i].name), kinds[i].name, found, error))
             return false;

@@ -39,15 +39,27 @@ static bool is_too_large(const struct error *error) {
     return strcmp(error->code, "kafka_too_large") == 0;
 }
 
+static int64_t mark_interval_us(const struct publisher *publisher) {
+    int ms = publisher->options.relay->mark_interval_ms;
+    return (ms > 0 ? ms : MARK_INTERVAL_MS) * 1000LL;
+}
+
+/* A broker forgets an idle producer (after a day by default; the mark interval is an hour at most) and then accepts any sequence
+ * number. A later record could overtake a refused one, which the next relay would take for published. So after an idle period a
+ * partition gets one record, and more only when that one is acknowledged. */
 static void note_sent(struct publisher *publisher, int32_t index) {
     struct publisher_queue *queue = &publisher->queues[index];
-    if (queue->records++ == 0)
-        queue->since_us = clock_monotonic_us();
+    if (queue->records++ > 0)
+        return;
+    int64_t now_us = clock_monotonic_us();
+    queue->is_resuming = now_us - queue->since_us > mark_interval_us(publisher);
+    queue->since_us = now_us;
 }
 
 static void note_taken(struct publisher *publisher, int32_t index) {
     struct publisher_queue *queue = &publisher->queues[index];
     queue->records--;
+    queue->is_resuming = false;
     queue->since_us = clock_monotonic_us();
 }
 
@@ -359,6 +371,9 @@ static bool send_stage(struct publisher *publisher, const struct journal_row *ro
         atomic_fetch_add(&publisher->options.counts->skipped, 1);
         return true;
     }
+    *ret_full = publisher->queues[index].is_resuming;
+    if (*ret_full)
+        return true;
     /* After the partition is chosen: every relay must choose the same one, whatever it does to the key. */
     bool is_truncated = publisher->stage == STAGE_DEAD_LETTER &&
                         size_limits_truncate(publisher->options.limits, record_bytes(), &publisher->record, row, publisher->options.store->epoch);
@@ -520,11 +535,6 @@ static bool note_progress_if_due(struct publisher *publisher, struct error *erro
 }
 
 /* ---- marks and repair in passing ---- */
-
-static int64_t mark_interval_us(const struct publisher *publisher) {
-    int ms = publisher->options.relay->mark_interval_ms;
-    return (ms > 0 ? ms : MARK_INTERVAL_MS) * 1000LL;
-}
 
 static bool write_marks_if_due(struct publisher *publisher, struct error *error) {
     int64_t now_us = clock_monotonic_us();

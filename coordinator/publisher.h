@@ -43,6 +43,7 @@ enum { PUBLISHER_QUEUE_MESSAGES = 6000 };
 struct publisher_queue {
     size_t records;
     int64_t since_us; /* monotonic: when the first of them was sent, or one was acknowledged last */
+    bool is_resuming; /* the first record after an idle period is not acknowledged yet */
 };
 
 struct publisher {

@@ -17,7 +17,7 @@ QUERIES = pathlib.Path(__file__).resolve().parents[2] / "coordinator" / "report"
 KEY = "6f1d0a7be25c48399f04c2d8e71b5a36"
 # Everything that is looked at where nothing is wrong.
 CHECKS = ["configuration", "token key", "clock", "version", "connections", "login", "old transactions", "standby", "migrations", "functions", "rights", "read-write",
-          "encoding", "release", "fsync", "synchronous_commit", "full_page_writes", "guard", "kafka", "topics", "copies", "outputs", "inputs", "group", "witness"]
+          "encoding", "release", "fsync", "synchronous_commit", "full_page_writes", "guard", "kafka", "topics", "copies", "leaders", "outputs", "inputs", "group", "witness"]
 
 
 @pytest.fixture(name="place", scope="module")
@@ -111,7 +111,7 @@ def session_setting(place, setting, value):
 
 
 @pytest.mark.parametrize("setting, value, check, words", [
-    ("synchronous_commit", "off", "synchronous_commit", "may forget"), ("default_transaction_read_only", "on", "read-write", "read-only")])
+    ("synchronous_commit", "off", "synchronous_commit", "may lose"), ("default_transaction_read_only", "on", "read-write", "read-only")])
 def test_what_a_coordinator_refuses_of_a_server_is_a_problem(place, doctor, setting, value, check, words):
     with session_setting(place, setting, value):
         found = trouble(doctor(throwaway="false").check(NO))
