@@ -12,6 +12,7 @@ import pytest
 import gate
 from gate import ADMIT, DUPLICATE, FENCE_MAX, STALE, Reference, claim
 from rules import Lane, spent
+import speed
 
 A, B = claim(0xA), claim(0xB)
 LE101 = "LE101"
@@ -419,9 +420,10 @@ def test_an_admit_costs_a_few_updates(new_lane, database):
     costs = {name: cost_us(lane, f"PERFORM {call}") - nothing for name, call in rows}
     print(f"a bare UPDATE {bare:.1f} µs; " + ", ".join(f"{name} {cost:.1f} µs ({cost / bare:.1f} ×)" for name, cost in costs.items()))
     begun = time.monotonic()
-    lane.query("SELECT count(*) FROM lease_gate.admit_each((SELECT array_agg('r/' || i) FROM generate_series(1, 5000) i), 11, %s::uuid)", (B,))
+    assert lane.value("SELECT count(*) FROM lease_gate.admit_each((SELECT array_agg('r/' || i) FROM generate_series(1, 5000) i), 11, %s::uuid)"
+                      " WHERE verdict = 'admit'", (B,)) == 5000
     print(f"admit_each over 5000 resources {(time.monotonic() - begun) * 1000:.0f} ms")
     lane.query("DROP TABLE account")
     lane.commit()
     # The aim is 50 µs on a quiet machine. What others do to the caches may double it; this finds out when it becomes something else.
-    assert costs["higher fence"] < 100 or costs["higher fence"] < 12 * bare, costs
+    speed.at_most("CPU µs for one admit", costs["higher fence"], max(100, 12 * bare))

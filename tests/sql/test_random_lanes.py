@@ -17,7 +17,7 @@ LANES, SECONDS = 4, float(os.environ.get("LEASE_TEST_SECONDS", "12"))
 LEASES, ITEMS, RESOURCES, WORKERS, TTL = 12, 12, 8, 5, 120      # ms
 RETRY = (psycopg2.errors.SerializationFailure, psycopg2.errors.DeadlockDetected)
 ENDS = {"lapsed", "dead", "finished", "failed", "released"}
-# What a run has to show. A slow machine finds most leases lapsed: then it goes on until it has.
+# What a run has to show. A slow machine finds most leases lapsed: then it goes on, with ever longer leases, until it has.
 SHOWN = {"granted", "renewed", "finished", "failed", "released", "lapsed", "held", "stale", "duplicate", "waiting", "requested"}
 SECONDS_MAX = 8 * SECONDS
 
@@ -29,6 +29,7 @@ class Player:
         self.random = random.Random(seed * 100 + number)
         self.lane, self.number, self.world = Lane(conninfo), number, world
         self.sent, self.refused, self.rolled_back, self.error = {}, 0, 0, None
+        self.ttl = TTL
         self.thread = threading.Thread(target=self.play, daemon=True)
 
     def any_command(self):
@@ -37,7 +38,7 @@ class Player:
         if roll < 0.05 and self.sent:
             return dict(r.choice(list(self.sent.values())))            # once more
         if roll < 0.35:
-            return start(f"s{world['epoch']}.{r.randrange(LEASES)}", holder=f"h{self.number}", ttl=r.randrange(5, TTL),
+            return start(f"s{world['epoch']}.{r.randrange(LEASES)}", holder=f"h{self.number}", ttl=r.randrange(5, self.ttl),
                          resources=[f"album/{r.randrange(RESOURCES)}" for _ in range(r.randrange(4))])
         if roll < 0.42:
             return request(f"i{world['epoch']}.{r.randrange(ITEMS)}")
@@ -46,7 +47,7 @@ class Player:
                 worker = r.randrange(WORKERS)
                 world["credit"][worker] += r.randrange(6)
                 world["refresh"][worker] += 1
-                return claim(f"w{worker}", world["credit"][worker], refresh=world["refresh"][worker], wait_ms=r.choice([None, 50, 50, 300]), ttl=r.randrange(5, TTL))
+                return claim(f"w{worker}", world["credit"][worker], refresh=world["refresh"][worker], wait_ms=r.choice([None, 50, 50, 300]), ttl=r.randrange(5, self.ttl))
         grants = list(world["grants"])
         if not grants:
             return request(f"i{world['epoch']}.0")
@@ -54,7 +55,7 @@ class Player:
         word = r.choice(["renew", "renew", "finish", "fail", "release", "advance"])
         if word == "fail":
             return grant.fails(retry=r.random() < 0.8, delay_ms=r.choice([None, 0, 5]))
-        return grant.says(word, ttl_ms=r.randrange(5, TTL) if word == "renew" else None, word="calculated" if word == "advance" else None)
+        return grant.says(word, ttl_ms=r.randrange(5, self.ttl) if word == "renew" else None, word="calculated" if word == "advance" else None)
 
     def one_batch(self):
         commands = [self.any_command() for _ in range(self.random.choice([1, 1, 2, 5, 20]))]
@@ -83,6 +84,7 @@ class Player:
         try:
             begun = time.monotonic()
             while (passed := time.monotonic() - begun) < SECONDS or passed < SECONDS_MAX and not SHOWN <= self.world["seen"]:
+                self.ttl = int(TTL * max(1, passed - SECONDS))
                 if self.random.random() < 0.15:
                     self.lane.reap(limit=self.random.choice([1, 3, 100]))
                     continue
