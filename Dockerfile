@@ -7,7 +7,8 @@
 #   docker build -t leasehold:local .
 #   docker run --rm leasehold:local leasectl --help
 
-FROM debian:bookworm-slim AS builder
+# Debian 13, because Debian 12's librdkafka supports neither SCRAM against Kafka 4 nor OAuth (OIDC).
+FROM debian:trixie-slim AS builder
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       gcc libc6-dev cmake make pkg-config \
@@ -21,10 +22,10 @@ RUN cmake -S . -B /build -DCMAKE_BUILD_TYPE=RelWithDebInfo -DLEASE_CRASH_POINTS=
  && cmake --build /build --parallel 2 --target lease-coordinator leasectl lease-worker lease-royalty \
  && strip --strip-debug /out/lease-coordinator /out/leasectl /out/lease-worker /out/lease-royalty
 
-FROM debian:bookworm-slim
+FROM debian:trixie-slim
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      ca-certificates libpq5 librdkafka1 libjansson4 libinih1 libmicrohttpd12 libcurl4 libssl3 zlib1g \
+      ca-certificates libpq5 librdkafka1 libjansson4 libinih1 libmicrohttpd12t64 libcurl4t64 libssl3t64 zlib1g \
  && rm -rf /var/lib/apt/lists/* /var/cache/debconf/* /var/log/*.log /var/log/apt
 COPY --from=builder /out/lease-coordinator /out/leasectl /out/lease-worker /out/lease-royalty /usr/local/bin/
 COPY deploy/lease-ready /usr/local/bin/

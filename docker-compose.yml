@@ -1,7 +1,6 @@
 # A whole Leasehold on one machine: PostgreSQL, Kafka, the set-up, and two coordinators that share the work.
 #
-#   deploy/make-secrets          once: passwords and the token key, in deploy/secrets
-#   docker compose up -d         (or docker-compose 1.29 and later)
+#   docker compose up -d         (Compose v2 or later; generates passwords and the token key in deploy/secrets)
 #   docker compose exec coordinator-1 leasectl ls
 #
 # More comes with profiles, as in `docker compose --profile workers --profile examples up -d`:
@@ -25,8 +24,9 @@ x-contained: &contained
 
 x-leasehold: &leasehold
   <<: *contained
-  build: .
+  # Only `init` builds it: parallel builds of one tag collide.
   image: leasehold:local
+  pull_policy: never
   read_only: true
   tmpfs: [/tmp]
 
@@ -45,7 +45,7 @@ x-coordinator: &coordinator
     <<: *environment
     LEASE_DATABASE_FILE: /run/secrets/coordinator_database
     LEASE_CONSOLE: 0.0.0.0:9466
-  secrets: [token_key, coordinator_database]
+  volumes: ["coordinator-secrets:/run/secrets"]
   depends_on:
     init: {condition: service_completed_successfully}
     postgres: {condition: service_healthy}
@@ -70,8 +70,8 @@ x-worker: &worker
 
 x-example: &example
   <<: *contained
+  # Compose gives each service a tag of its own.
   build: examples
-  image: leasehold-examples:local
   read_only: true
   depends_on:
     init: {condition: service_completed_successfully}
@@ -81,6 +81,27 @@ x-example: &example
   restart: unless-stopped
 
 services:
+  # Runs at each `up` and exits. Existing files in deploy/secrets are kept; after editing one, run
+  # `docker compose up secrets` and restart the services that use it. Only root can write to the volumes.
+  secrets:
+    <<: *contained
+    image: debian:trixie-slim
+    # deploy/secrets belongs to a user of the host and is closed to others.
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    network_mode: none
+    read_only: true
+    command: [bash, /deploy/share-secrets]
+    volumes:
+      - ./deploy:/deploy:ro
+      - ./deploy/secrets:/secrets
+      - postgres-secrets:/shared/postgres
+      - init-secrets:/shared/init
+      - coordinator-secrets:/shared/coordinator
+      - file-server-secrets:/shared/file-server
+      - file-worker-secrets:/shared/file-worker
+      - grafana-secrets:/shared/grafana
+    restart: "no"
+
   postgres:
     <<: *contained
     image: postgres:15
@@ -92,8 +113,10 @@ services:
       POSTGRES_DB: lease
       POSTGRES_PASSWORD_FILE: /run/secrets/admin_password
       POSTGRES_INITDB_ARGS: --encoding=UTF8 --locale=C --data-checksums
-    secrets: [admin_password, coordinator_password]
+    depends_on:
+      secrets: {condition: service_completed_successfully}
     volumes:
+      - postgres-secrets:/run/secrets
       - postgres-data:/var/lib/postgresql/data
       - ./deploy/postgres:/docker-entrypoint-initdb.d:ro
     ports: ["127.0.0.1:${LEASE_PORT_POSTGRES:-5432}:5432"]
@@ -142,16 +165,18 @@ services:
     restart: unless-stopped
 
   # Runs at each `up` and ends: what is already there is left as it is. With a newer image that has something to migrate, it ends with 75, and `up` with it,
-  # while coordinators are at work: stop them, and `up` again (docs/operations.md, "Upgrade").
+  # while coordinators are at work: stop them, and `up` again (docs/upgrade.md).
   init:
     <<: *leasehold
+    build: .
     environment:
       <<: *environment
       LEASE_DATABASE_FILE: /run/secrets/admin_database
-    secrets: [token_key, admin_database]
+    volumes: ["init-secrets:/run/secrets"]
     # Longer than a server that has just become healthy may need to answer on a busy machine.
     command: [sh, -ec, "leasectl migrate --wait 120; leasectl topics apply --wait 120"]
     depends_on:
+      secrets: {condition: service_completed_successfully}
       postgres: {condition: service_healthy}
       kafka: {condition: service_healthy}
     restart: "no"
@@ -172,8 +197,8 @@ services:
     user: postgres
     read_only: true
     command: [bash, /deploy/file-server]
-    secrets: [admin_password, file_worker_password]
     volumes:
+      - file-server-secrets:/run/secrets
       - ./deploy/file-server:/deploy/file-server:ro
       - ./sql:/sql:ro
     depends_on:
@@ -195,8 +220,7 @@ services:
     environment:
       <<: *worker-environment
       LEASE_FILE_DATABASE_FILE: /run/secrets/file_worker_database
-    secrets: [file_worker_database]
-    volumes: ["files:/srv/files"]
+    volumes: ["files:/srv/files", "file-worker-secrets:/run/secrets"]
     depends_on:
       init: {condition: service_completed_successfully}
       file-server: {condition: service_completed_successfully}
@@ -258,8 +282,10 @@ services:
       GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/grafana_password
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
-    secrets: [grafana_password]
+    depends_on:
+      secrets: {condition: service_completed_successfully}
     volumes:
+      - grafana-secrets:/run/secrets
       - ./deploy/grafana/provisioning:/etc/grafana/provisioning:ro
       - ./deploy/grafana/dashboards:/etc/grafana/dashboards:ro
       - grafana-data:/var/lib/grafana
@@ -275,13 +301,9 @@ volumes:
   files:
   prometheus-data:
   grafana-data:
-
-secrets:
-  token_key: {file: ./deploy/secrets/token_key}
-  admin_password: {file: ./deploy/secrets/admin_password}
-  admin_database: {file: ./deploy/secrets/admin_database}
-  coordinator_password: {file: ./deploy/secrets/coordinator_password}
-  coordinator_database: {file: ./deploy/secrets/coordinator_database}
-  file_worker_password: {file: ./deploy/secrets/file_worker_password}
-  file_worker_database: {file: ./deploy/secrets/file_worker_database}
-  grafana_password: {file: ./deploy/secrets/grafana_password}
+  postgres-secrets:
+  init-secrets:
+  coordinator-secrets:
+  file-server-secrets:
+  file-worker-secrets:
+  grafana-secrets:

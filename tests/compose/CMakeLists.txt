@@ -7,5 +7,6 @@ function(one_story name file labels timeout cost)
   # One at a time: the longer one has the images for longer than the other may wait.
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} COST ${cost} RESOURCE_LOCK compose-images ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
 endfunction()
-one_story(compose test_compose.py compose 1200 140)
+one_story(compose test_compose.py "compose;long" 2400 140)
+one_story(compose_logins test_image_logins.py "compose;long" 2400 100)
 one_story(compose_system test_system.py "compose;long" 3600 600)

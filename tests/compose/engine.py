@@ -13,10 +13,11 @@ import subprocess
 import tempfile
 
 import kafka
+import plugins
 from processes import Child, descendants, find_program, run
 from waiting import eventually
 
-PROGRAMS = ("dockerd", "docker", "docker-compose", "debootstrap", "unshare", "nsenter", "ip", "iptables", "setpriv")
+PROGRAMS = ("dockerd", "docker", "debootstrap", "unshare", "nsenter", "ip", "iptables", "setpriv")
 # The engine's defaults are above what an unprivileged machine may hand out; these are enough for these containers.
 ULIMITS = ("nofile=20000:20000", "nproc=1000:1000")
 CGROUPS = "leasehold-compose"
@@ -37,7 +38,7 @@ def missing():
         return "an engine of the test's own needs root (namespaces, mounts): run it as root"
     absent = [name for name in PROGRAMS if shutil.which(name) is None]
     if absent:
-        return f"not installed: {' '.join(absent)} (Debian: docker.io docker-compose debootstrap iproute2 iptables)"
+        return f"not installed: {' '.join(absent)} (Debian: docker.io debootstrap iproute2 iptables)"
     return ""
 
 
@@ -57,6 +58,7 @@ class Engine:
         # Another test on this machine may hold the images: its whole run is shorter than ours may wait.
         eventually(self._take_lock, 600, "the lock on the engine's images", every=0.5)
         self.run_folder = tempfile.mkdtemp(prefix="lease-compose-")
+        plugins.install(self.environment["DOCKER_CONFIG"])
         self._remove_cgroups()
         self.daemon = Child("dockerd", self._daemon_command(), f"{self.run_folder}/dockerd.log",
                             env={"LEASE_NETWORK": self.network}).start()
@@ -83,9 +85,8 @@ class Engine:
 
     @property
     def environment(self):
-        # The classic builder: engines of every age have it. No configuration of the user's.
-        return {**os.environ, "DOCKER_HOST": f"unix://{self.run_folder}/socket", "DOCKER_BUILDKIT": "0",
-                "COMPOSE_DOCKER_CLI_BUILD": "0", "DOCKER_CONFIG": f"{self.run_folder}/config"}
+        # No configuration of the user's.
+        return {**os.environ, "DOCKER_HOST": f"unix://{self.run_folder}/socket", "DOCKER_CONFIG": f"{self.run_folder}/config"}
 
     def command(self, *words):
         return [find_program("docker", "/usr/bin"), *words]
@@ -122,7 +123,8 @@ class Engine:
         containers = self.docker("ps", "--all", "--quiet").split()
         if containers:
             self.docker("rm", "--force", "--volumes", *containers)
-        self.docker("volume", "prune", "--force")
+        for volume in self.docker("volume", "ls", "--quiet").split():
+            self.docker("volume", "rm", volume)
         if self.network != "host":
             self.docker("network", "prune", "--force")
 

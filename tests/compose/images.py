@@ -6,11 +6,11 @@ import shutil
 
 import base_image
 import kafka
+from stack import Stack
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-# Built from the sources as they are: image → its folder there. All others have a stand-in, a folder beside this file.
-OURS = {"leasehold": ".", "leasehold-examples": "examples"}
-CORE = ("postgres", "kafka", "leasehold")       # what `docker-compose up` runs without any profile
+CORE = ("postgres", "kafka")      # the stand-ins that `docker compose up` needs without any profile
+METRICS = ("prometheus", "grafana")
 
 
 def names_in(compose_file):
@@ -36,29 +36,15 @@ def _kafka_context(folder, image, tell):
     return folder
 
 
-def _context(engine, project, name, image, tell):
-    """The folder that an image is built in."""
-    if name in OURS:
-        return os.path.join(project, OURS[name])
-    return _kafka_context(f"{engine.run_folder}/kafka", image, tell) if name == "kafka" else f"{HERE}/{name}"
-
-
-def _build_ours(engine, project, image):
-    # The first stage gets a name too: an image without one is pruned, and with it the cache of what apt installed.
-    _build(engine, "leasehold-builder:local", project, "--target", "builder")
-    _build(engine, image, project)
-
-
-def build(engine, project, tell, wanted=CORE):
-    """Builds what project/docker-compose.yml names, or a part of it; what has not changed comes from the engine's cache."""
+def build(engine, project, tell, profiles=()):
+    """Builds the stand-ins, and has Compose build our own images; what has not changed comes from the engine's cache."""
     names = names_in(f"{project}/docker-compose.yml")
     base_image.load(engine, tell)
-    tell(f"building {' and '.join(names[name] for name in wanted)}")
-    for name in wanted:
-        if name == "leasehold":
-            _build_ours(engine, project, names[name])
-        else:
-            _build(engine, names[name], _context(engine, project, name, names[name], tell))
+    for name in CORE + (METRICS if "metrics" in profiles else ()):
+        tell(f"building {names[name]}")
+        _build(engine, names[name], _kafka_context(f"{engine.run_folder}/kafka", names[name], tell) if name == "kafka" else f"{HERE}/{name}")
+    tell("docker compose build")
+    Stack(engine, project, profiles).compose("build", limit=1800)
     engine.docker("image", "prune", "--force")
 
 
@@ -74,4 +60,4 @@ def build_version(engine, project, version, image, tell):
     assert count == 1, "CMakeLists.txt names no version"
     with open(path, "w", encoding="utf-8") as file:
         file.write(text)
-    _build_ours(engine, folder, image)
+    _build(engine, image, folder)

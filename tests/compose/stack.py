@@ -5,19 +5,28 @@ import os
 import shutil
 import subprocess
 
+import yaml
+
+import base_image
 from engine import Engine
-from processes import find_program, run
+from processes import run
 from waiting import eventually
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # What is no part of the sources: it would only make the copy large, or is somebody's secret.
 LEFT_OUT = shutil.ignore_patterns(".git", ".cache", "build*", "secrets", "__pycache__", ".pytest_cache", "worktrees")
+OWNER = 1234      # of the copy: an ordinary user of the host
 
 
 def copy_project(folder):
-    """A copy of the sources with secrets of its own, so that those of the developer stay as they are."""
+    """A copy of the sources as a fresh clone has them, without secrets. Its override file only lets builds reach this machine's mirrors."""
     shutil.copytree(ROOT, folder, ignore=LEFT_OUT, symlinks=True)
-    run([f"{folder}/deploy/make-secrets"])
+    run(["chown", "-R", f"{OWNER}:{OWNER}", folder])
+    with open(f"{folder}/docker-compose.yml", encoding="utf-8") as file:
+        services = yaml.safe_load(file)["services"]
+    reach = {"build": {"network": "host", "args": base_image.proxy_environment()}}
+    with open(f"{folder}/docker-compose.override.yml", "w", encoding="utf-8") as file:
+        json.dump({"services": {name: reach for name, service in services.items() if "build" in service}}, file)
     return folder
 
 
@@ -27,14 +36,9 @@ class Stack:
         self.project = project
         self.profiles = [word for profile in profiles for word in ("--profile", profile)]
 
-    def _command(self, words):
-        return [find_program("docker-compose", "/usr/bin"), "--project-directory", self.project,
-                "--file", f"{self.project}/docker-compose.yml", "--project-name", "leasehold", "--ansi", "never", *self.profiles,
-                *words]
-
     def compose(self, *words, limit=180):
-        """Runs docker-compose and returns what it printed; raises with that when it fails."""
-        return run(self._command(words), env=self.engine.environment, limit=limit)
+        """Runs docker compose and returns what it printed; raises with that when it fails."""
+        return run(self.engine.command("compose", *self.profiles, *words), env=self.engine.environment, cwd=self.project, limit=limit)
 
     def up(self, *words):
         self.compose("up", "--detach", *words, limit=600)
@@ -81,7 +85,7 @@ def running(project, tell, has_failed, profiles=(), prepare=lambda engine: None)
         stack = Stack(engine, project, profiles)
         try:
             prepare(engine)
-            tell("docker-compose up")
+            tell("docker compose up")
             stack.up()
             yield stack
             if has_failed():

@@ -16,8 +16,10 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [HERE, os.path.join(os.path.dirname(HERE), "support")]
 
 import images  # noqa: E402
+import release  # noqa: E402
 import stack as stacks  # noqa: E402
 from engine import Engine, missing  # noqa: E402
+from processes import run  # noqa: E402
 from waiting import eventually  # noqa: E402
 
 COORDINATORS = ("coordinator-1", "coordinator-2")
@@ -44,6 +46,8 @@ def project():
 def stack(project, request):
     with Engine("host") as builder:
         images.build(builder, project, tell)
+        builder.docker("image", "rm", "leasehold:local")      # `up` must build it, here from the cache of layers
+    assert not os.path.exists(f"{project}/deploy/secrets")
     with stacks.running(project, tell, lambda: request.session.testsfailed) as stack:
         yield stack
     check_nothing_is_left(stack.engine)
@@ -105,6 +109,20 @@ def test_no_secret_is_in_a_containers_environment_or_arguments(stack, project):
         assert not [name for name, value in secrets.items() if value in text], service
 
 
+def test_secrets_belong_to_the_owner_of_the_checkout_and_a_service_sees_only_its_own(stack, project):
+    folder = f"{project}/deploy/secrets"
+    assert os.stat(folder).st_mode & 0o777 == 0o700
+    assert {os.stat(f"{folder}/{name}").st_uid for name in (".", *os.listdir(folder))} == {stacks.OWNER}
+    assert stack.run_in("coordinator-1", "ls", "-A", "/run/secrets") == (0, "coordinator_database\ntoken_key\n")
+    assert stack.run_in("coordinator-1", "rm", "-f", "/run/secrets/token_key")[0] != 0
+
+
+def test_no_two_services_build_one_tag(stack):
+    services = json.loads(stack.compose("--profile", "*", "config", "--format", "json"))["services"]
+    tags = [service.get("image", name) for name, service in services.items() if "build" in service]
+    assert len(tags) == len(set(tags)) > 1
+
+
 def test_ports_are_published_on_the_loopback_interface_only(stack):
     addresses = set()
     for service in SERVICES:
@@ -154,6 +172,23 @@ def test_coordinators_stop_when_they_are_asked(stack):
 
 def test_down_leaves_nothing(stack):
     stack.down()
-    tell("docker-compose down")
+    tell("docker compose down")
     assert stack.engine.docker("ps", "--all", "--quiet") == ""
     assert stack.engine.docker("volume", "ls", "--quiet") == ""
+
+
+def test_a_deployment_made_with_the_released_file_keeps_its_secrets_and_grants(stack, project):
+    folder = f"{project}/deploy/secrets"
+    run(["rm", "-r", folder])
+    run([release.source() / "deploy/make-secrets", folder])
+    before = run(["sh", "-c", "sha256sum *"], cwd=folder)
+    stack.compose("--file", release.source() / "docker-compose.yml", "--project-directory", project, "up", "--detach", "--no-build", limit=600)
+    stack.wait_healthy(*COORDINATORS, limit=UP_LIMIT)
+    code, grant = stack.run_in("coordinator-1", "sh", "-ec", "leasectl send settlement.start kept holder=a ttl_ms=3000000 --wait=60"
+                               " --grant-to=/tmp/grant >&2; cat /tmp/grant")
+    assert code == 0
+    stack.up()
+    stack.wait_healthy(*COORDINATORS, limit=UP_LIMIT)
+    assert run(["sh", "-c", "sha256sum *"], cwd=folder) == before
+    assert {mount["Destination"] for mount in stack.inspect("coordinator-1")["Mounts"]} == {"/run/secrets"}
+    assert stack.run_in("coordinator-1", "sh", "-c", 'printf %s "$0" | leasectl send settlement.finish --grant - --wait=60', grant)[0] == 0

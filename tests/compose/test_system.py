@@ -38,7 +38,7 @@ def fixture_stack(project, request):
     name = images.names_in(f"{project}/docker-compose.yml")["leasehold"]
     with Engine("host") as builder:
         images.build_version(builder, project, PREVIOUS, OLDER_IMAGE, tell)
-        images.build(builder, project, tell, tuple(images.names_in(f"{project}/docker-compose.yml")))
+        images.build(builder, project, tell, PROFILES)
 
     def begin_with_the_older(engine):
         engine.docker("tag", name, NEWER_IMAGE)
