@@ -5,6 +5,7 @@ import psycopg2
 import pytest
 
 from rules import Grant, claim, command, moment, request, spent, start
+import speed
 
 MICROSECOND = 1e-6
 
@@ -189,7 +190,7 @@ def test_ten_thousand_starts_on_one_key_take_linear_time(lane):
     seconds(100)
     short, long = seconds(1000), seconds(10_000)
     print(f"1,000: {short:.3f} s, 10,000: {long:.3f} s")
-    assert long < 10 * short * 3 + 1
+    speed.at_most("CPU seconds for 10,000 starts on one key", long, 10 * short * 3 + 1)
 
 
 # ---- pool ----
