@@ -4,8 +4,8 @@
 import pytest
 from confluent_kafka.admin import NewTopic
 
+import audit
 import release
-from audit import Books
 from fileserver import FileServer
 from leasectl import NO, TOPICS, YES, Leasectl
 from stage import Stage
@@ -52,5 +52,5 @@ def test_a_leaderless_partition_is_reported_and_burns_no_attempt(bare_wide_place
     place.wait_idle()
     eventually(lambda: place.ctl_json("stuck") == [])
     leasectl("doctor").check(YES)
-    found = Books(place).audit()
+    found = audit.run([], place.environment())
     assert found.code == 0, found

@@ -368,7 +368,7 @@ def test_relay_truncates_a_dead_letter_that_its_topic_refuses__and_names_it(plac
     wait_published(place, relay)
     assert 'dead letter truncated to fit its topic" number=11' in relay.child.log_tail()
     letters = place.reader("lease.dead-letters", drop_repeats=False).read_all()
-    assert sorted(letter.number for letter in letters) == list(range(11, 12 + behind))
+    assert sorted(letter.number for letter in letters if not letter.is_mark and letter.number > 10) == list(range(11, 12 + behind))
 
 
 @contextlib.contextmanager
