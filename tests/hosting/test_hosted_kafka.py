@@ -149,7 +149,14 @@ def test_each_missing_acl_is_named(hosted):
     def allow(operation, topics=(*TOPICS, "new.events")):
         rules = "".join(f"customer {operation} topic {topic}\n" for topic in topics)
         rules += "customer Read group lease-coordinator\n"
-        command = ["java", "-cp", f"{jars()}/*", HERE.parent / "integration" / "Access.java", hosted.kafka.brokers]
+        command = [
+            "java",
+            audit.QUICK,
+            "-cp",
+            f"{jars()}/*",
+            HERE.parent / "integration" / "Access.java",
+            hosted.kafka.brokers,
+        ]
         subprocess.run(command, input=rules.encode(), check=True, timeout=120)
 
     is_missing("Describe on topic settlement.events", "topics")
@@ -159,7 +166,7 @@ def test_each_missing_acl_is_named(hosted):
     is_missing("Write on", SEND)
     allow("Write", ["cleanup.events"])
     is_missing("Write on topic settlement.events", SEND)
-    allow("DescribeConfigs")
+    allow("Describe_Configs")
     is_missing("Create on topic new.events", "topics apply --kind new")
     allow("Create")
     eventually(lambda: leasectl("topics", "apply", "--kind", "new").check(YES))

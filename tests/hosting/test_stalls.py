@@ -32,3 +32,11 @@ def test_stopped_coordinators_are_reported_until_one_is_back(small_place):
     assert problems(small_place) == [("no_coordinator", "coordinators")]
     coordinator.start()
     eventually(lambda: problems(small_place) == [])
+
+
+def test_a_silent_worker_still_uses_up_attempts_on_a_healthy_system(small_place):
+    small_place.database.query("UPDATE lease.kind SET attempts_max = 2, backoff_base_ms = 1")
+    stage = Stage(small_place)
+    stage.ask("cleanup", "request", "item", {})
+    stage.ask("cleanup", "claim", "w", {"credit_total": 100, "refresh": 1, "ttl_ms": 500, "wait_ms": 60000})
+    assert stage.event("dead", "cleanup", "item")["attempt"] == 2
