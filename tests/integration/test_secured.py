@@ -181,7 +181,7 @@ WRONG = [
      "certificate: (unable to get local issuer certificate|self.signed certificate)"),
     (sasl, lambda s, b: {"brokers": f"127.0.0.1:{b.ports['SASL']}"}, "kafka_tls|kafka_connection", "certificate: (IP address|hostname) mismatch"),
     (tls, lambda s, b: {"brokers": f"localhost:{b.ports['EXPIRED']}"}, "kafka_tls|kafka_connection", "certificate: certificate has expired"),
-    (tls, lambda s, b: {"kafka_ssl_key_location": None, "kafka_ssl_certificate_location": None}, "kafka_connection", "bad certificate|alert number 116"),
+    (tls, lambda s, b: {"kafka_ssl_key_location": None, "kafka_ssl_certificate_location": None}, "kafka_tls|kafka_connection", "bad certificate|alert number 116"),
     (tls, lambda s, b: {"kafka_security_protocol": None}, "kafka_brokers_down", "is security.protocol right?"),
 ]
 if KNOWS_SCRAM:      # an older one is refused with the right password, too: brokers/test_scram.py

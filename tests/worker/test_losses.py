@@ -116,8 +116,10 @@ def test_loss__an_outage_longer_than_the_ttl_ends_leases_and_then_work_goes_on(s
     assert probe.wait_for("settled", attempt=first)["outcome"] == "none"     # its fail would say nothing new
     coordinator.start()
     again = probe.wait_for("begin", count=2, lease="file-1")             # granted again, also to ourselves
-    assert again["attempt"] > first
-    assert len(probe.find("lost", attempt=first)) == 1
+    # By fence: the attempt is refunded if the restart took long enough to count as an outage.
+    first_fence = probe.find("begin")[0]["fence"]
+    assert again["fence"] > first_fence
+    assert len(probe.find("lost", fence=first_fence)) == 1
 
 
 def test_loss__a_finish_that_is_not_answered_is_sent_again_and_counts_once(stage):
