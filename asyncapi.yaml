@@ -258,7 +258,7 @@ components:
   messages:
     command:
       title: A command
-      summary: <kind>.<command>; the record's key equals its subject
+      summary: <kind>.<command>; the record's key is its subject, or unset
       contentType: application/cloudevents+json
       bindings:
         kafka:
@@ -267,7 +267,7 @@ components:
       payload: {$ref: './schemas/event.json'}
     shareRatioCommand:
       title: A command of kind share-ratio
-      summary: share-ratio.<command>; the record's key equals its subject
+      summary: share-ratio.<command>; the record's key is its subject, or unset
       contentType: application/cloudevents+json
       bindings:
         kafka:
@@ -276,7 +276,7 @@ components:
       payload: {$ref: './schemas/kind.share-ratio.json'}
     renewal:
       title: A renewal
-      summary: <kind>.renew; the record's key equals its subject
+      summary: <kind>.renew; the record's key is its subject, or unset
       contentType: application/cloudevents+json
       bindings:
         kafka:
@@ -356,6 +356,12 @@ components:
       type: object
       required: [lease_mark, lease_number, lease_epoch]
       properties:
+        ce_specversion: {const: '1.0'}
+        ce_id: {type: string, description: <key>/<epoch>/<number>}
+        ce_source: {const: /leasehold}
+        ce_type: {const: leasehold.mark}
+        ce_subject: {type: string, description: the record's key}
+        content-type: {const: application/json}
         lease_mark: {const: '1'}
         lease_number: {type: string, pattern: '^[0-9]+$'}
         lease_epoch: {type: string, pattern: '^[0-9]+$'}

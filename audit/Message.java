@@ -1,20 +1,25 @@
 import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.json.JsonMapper;
+import java.math.BigDecimal;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Base64;
 import java.util.List;
 import java.util.Locale;
+import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.common.header.Header;
 
 /** A message of an input topic, as its sender wrote it: by the schemas, and by nobody's parser but this one. */
 final class Message {
     static final ObjectMapper JSON = JsonMapper.builder().enable(JsonParser.Feature.STRICT_DUPLICATE_DETECTION).build();
+    private static final Pattern REASON = Pattern.compile("([{,]\\s*+\"reason\"\\s*+:\\s*+)\"(?:[^\"\\\\]++|\\\\.)*+\"", Pattern.DOTALL);
 
     /** The grant that a command, or one item of it, names. lease: of an item. */
     record Grant(String lease, String holder, long fence, String claimId, String token) {}
@@ -41,10 +46,7 @@ final class Message {
     }
 
     private void parse(ConsumerRecord<byte[], byte[]> record, Header[] headers) throws java.io.IOException {
-        if (record.value() == null) {
-            return;
-        }
-        JsonNode value = JSON.readTree(record.value());
+        JsonNode value = read(record.value() == null ? new byte[0] : record.value());
         JsonNode data;
         String type;
         String binaryType = header(headers, "ce_type");
@@ -59,7 +61,7 @@ final class Message {
             subject = text(value, "subject");
             source = text(value, "source");
             id = text(value, "id");
-            data = value.path("data");
+            data = dataOf(value);
         }
         int dot = type == null ? -1 : type.lastIndexOf('.');
         if (dot < 0) {
@@ -78,7 +80,35 @@ final class Message {
         }
         resources = texts(data.path("resources"));
         tables = data.path("more").asBoolean() ? texts(data.path("tables")) : List.of();
-        isWaiting = data.path("wait_ms").asLong() > 0;
+        isWaiting = wholeNumber(data.path("wait_ms")) > 0;
+    }
+
+    /** Skips a schema registry's frame. Drops reasons, since a fail counts whatever its reason holds. */
+    private static JsonNode read(byte[] bytes) throws java.io.IOException {
+        int frame = bytes.length > 5 && bytes[0] == 0 ? 5 : 0;
+        return JSON.reader().with(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
+                .readTree(REASON.matcher(new String(bytes, frame, bytes.length - frame, StandardCharsets.UTF_8)).replaceAll("$1null"));
+    }
+
+    private static JsonNode dataOf(JsonNode event) {
+        String encoded = text(event, "data_base64");
+        try {
+            return encoded == null ? event.path("data") : read(Base64.getDecoder().decode(encoded));
+        } catch (java.io.IOException | IllegalArgumentException malformed) {
+            return JSON.missingNode();
+        }
+    }
+
+    /** 45000, 45000.0, 4.5e4 or "45000". */
+    private static long wholeNumber(JsonNode node) {
+        if (!node.isNumber() && !node.isTextual()) {
+            return Fact.NONE;
+        }
+        try {
+            return new BigDecimal(node.asText()).longValueExact();
+        } catch (NumberFormatException | ArithmeticException malformed) {
+            return Fact.NONE;
+        }
     }
 
     /** The content type says so, whatever attributes a bridge on the way has put into headers as well. */
@@ -96,8 +126,7 @@ final class Message {
     }
 
     private static Grant grantOf(JsonNode node, String lease, String holder) {
-        JsonNode fence = node.path("fence");
-        return new Grant(lease, holder, fence.isIntegralNumber() && fence.canConvertToLong() ? fence.asLong() : Fact.NONE,
+        return new Grant(lease, holder, wholeNumber(node.path("fence")),
                 text(node, "claim_id"), text(node, "token"));
     }
 

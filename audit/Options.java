@@ -184,13 +184,17 @@ final class Options {
         }
     }
 
-    /** As the coordinator reads a key: without the newline at the end of its file. */
+    /** As the coordinator reads a key: without the newline at the end of its file, and with and without a byte order mark. */
     private void addKey(byte[] bytes) throws GeneralSecurityException {
         int size = bytes.length;
         while (size > 0 && (bytes[size - 1] == '\n' || bytes[size - 1] == '\r')) {
             size--;
         }
-        tokens.addKey(java.util.Arrays.copyOf(bytes, size));
+        byte[] mark = {(byte) 0xEF, (byte) 0xBB, (byte) 0xBF};
+        int start = size > mark.length && java.util.Arrays.equals(bytes, 0, mark.length, mark, 0, mark.length) ? mark.length : 0;
+        byte[] key = java.util.Arrays.copyOfRange(bytes, start, size);
+        tokens.addKey(key);
+        tokens.addKey(java.nio.ByteBuffer.allocate(mark.length + key.length).put(mark).put(key).array());
     }
 
     private void keysOfEnvironment(boolean isGiven) throws IOException, GeneralSecurityException {

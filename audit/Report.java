@@ -6,6 +6,9 @@ import java.util.Map;
 
 /** What is said of each invariant: how often it was judged, what could not be, and the first counterexample by journal number. */
 final class Report {
+    /** Controls and bidirectional marks in a name, which a terminal would obey. */
+    private static final java.util.regex.Pattern HIDDEN = java.util.regex.Pattern.compile("[\\p{Cc}\\p{Cf}]");
+
     enum Invariant {
         I1("fences of successive grants of a resource rise, and no two claims share one"),
         I2("at most one live lease covers a resource; what lapsed is never live again"),
@@ -59,7 +62,7 @@ final class Report {
         long at = number == Fact.NONE ? Long.MAX_VALUE : number;
         if (finding.first == null || at < finding.firstAt) {
             finding.firstAt = at;
-            finding.first = String.format(how, words);
+            finding.first = HIDDEN.matcher(String.format(how, words)).replaceAll(found -> String.format("\\\\u{%04x}", found.group().codePointAt(0)));
         }
     }
 

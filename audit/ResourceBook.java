@@ -83,7 +83,8 @@ final class ResourceBook extends Book {
     }
 
     private boolean isGuarded() {
-        return !resource.endsWith(WHOLE_TABLE) && cut.guarded.contains(resource.split("/", 2)[0]);
+        String type = resource.split("/", 2)[0];
+        return !resource.equals(type + WHOLE_TABLE) && cut.guarded.contains(type);
     }
 
     @Override

@@ -148,6 +148,23 @@ size_t utf8_sequence(const unsigned char *bytes, size_t size) {
     return length;
 }
 
+uint32_t utf8_point(const unsigned char *bytes, size_t length) {
+    uint32_t point = length == 1 ? bytes[0] : bytes[0] & (0xFFU >> (length + 1));
+    for (size_t i = 1; i < length; i++)
+        point = point << 6 | (bytes[i] & 0x3FU);
+    return point;
+}
+
+bool unicode_is_control(uint32_t point) {
+    return point < 0x20 || (point >= 0x7F && point < 0xA0);
+}
+
+bool unicode_is_hidden(uint32_t point) {
+    return unicode_is_control(point) || point == 0xAD || point == 0x061C || point == 0xFEFF ||
+           (point >= 0x200B && point <= 0x200F) || (point >= 0x2028 && point <= 0x202E) ||
+           (point >= 0x2060 && point <= 0x206F);
+}
+
 static void append_escaped(struct buf *buf, unsigned int code) {
     switch (code) {
     case '"': buf_append(buf, "\\\"", 2); return;
@@ -183,15 +200,41 @@ void buf_json_string(struct buf *buf, const char *text, size_t size) {
             at++;
             continue;
         }
-        if (length == 1)
-            append_escaped(buf, bytes[at]);
-        else if (length == 2 && bytes[at] == 0xC2 && bytes[at + 1] < 0xA0)
-            append_escaped(buf, bytes[at + 1]); /* C1 controls move a terminal's cursor too */
+        uint32_t point = utf8_point(bytes + at, length);
+        if (length == 1 || unicode_is_hidden(point))
+            append_escaped(buf, point);
         else
             buf_append(buf, bytes + at, length);
         at += length;
     }
     buf_append_byte(buf, '"');
+}
+
+size_t buf_json_string_size(const char *text) {
+    size_t size = 0;
+    while (is_plain((unsigned char)text[size]))
+        size++;
+    if (text[size] == '\0')
+        return size + 2;
+    struct buf written = BUF_INIT;
+    buf_json_string(&written, text, strlen(text));
+    size = written.size;
+    buf_release(&written);
+    return size;
+}
+
+void buf_json_text(struct buf *buf, const char *json, size_t size) {
+    const unsigned char *bytes = (const unsigned char *)json;
+    size_t kept = 0;
+    for (size_t at = 0; at < size; at++) {
+        size_t length = bytes[at] >= 0x7F ? utf8_sequence(bytes + at, size - at) : 0;
+        if (length == 0 || !unicode_is_hidden(utf8_point(bytes + at, length)))
+            continue;
+        buf_append(buf, json + kept, at - kept);
+        append_escaped(buf, utf8_point(bytes + at, length));
+        kept = at + length;
+    }
+    buf_append(buf, json + kept, size - kept);
 }
 
 const char *buf_text(const struct buf *buf) {

@@ -6,6 +6,7 @@
 #ifndef LEASE_BUF_H
 #define LEASE_BUF_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -30,13 +31,27 @@ void buf_appendf(struct buf *buf, const char *format, ...) __attribute__((format
 /* Big-endian, as in Kafka's own formats. */
 void buf_append_u32(struct buf *buf, uint32_t number);
 
-/* Appends the bytes as a JSON string with its quotes. Control characters (C0, DEL, C1) are escaped, bytes that are
+/* Appends the bytes as a JSON string with its quotes. Hidden characters (unicode_is_hidden) are escaped, bytes that are
  * not UTF-8 become U+FFFD: the result is always valid JSON in UTF-8, and safe on a terminal. */
 void buf_json_string(struct buf *buf, const char *bytes, size_t size);
+
+/* How many bytes buf_json_string appends for the text. */
+size_t buf_json_string_size(const char *text);
+
+/* Appends valid JSON text with the hidden characters in its strings escaped. It parses to the same value. */
+void buf_json_text(struct buf *buf, const char *json, size_t size);
 
 /* Length of the well-formed UTF-8 sequence at the start of `size` > 0 bytes (no surrogates, nothing overlong, at most
  * U+10FFFF), 0 if there is none. */
 size_t utf8_sequence(const unsigned char *bytes, size_t size);
+
+#define UTF8_BYTE_ORDER_MARK "\xEF\xBB\xBF"
+
+/* The code point of a well-formed sequence of that length. */
+uint32_t utf8_point(const unsigned char *bytes, size_t length);
+
+bool unicode_is_control(uint32_t point); /* C0, DEL, C1 */
+bool unicode_is_hidden(uint32_t point);  /* a control, or a bidirectional or zero-width character */
 
 /* Borrowed, never NULL. */
 const char *buf_text(const struct buf *buf);

@@ -41,7 +41,7 @@ enum event_reason {
     EVENT_REASON_NONE,
     EVENT_NULL_VALUE,
     EVENT_EMPTY_VALUE,
-    EVENT_NULL_KEY,
+    EVENT_NULL_KEY, /* only in dead letters stored by release 0.1.0 */
     EVENT_KEY_TOO_LONG,
     EVENT_VALUE_TOO_LARGE,
     EVENT_HEADERS_TOO_LARGE,
@@ -130,6 +130,7 @@ struct command {
     enum event_verdict verdict;
     enum event_reason reason; /* EVENT_REASON_NONE when accepted */
     const char *field;        /* malformed: the member or attribute at fault; dead letter: a detail for people */
+    const char *detail;       /* the rule that was broken, with its limit; NULL if the reason says it all */
 
     /* Who says what about which lease. All there unless the verdict is dead_letter (then all absent). */
     const char *kind;

@@ -8,6 +8,10 @@ static struct slice slice_of(const void *bytes, size_t size) {
     return (struct slice){.data = bytes, .size = size};
 }
 
+static bool is_same(struct slice left, struct slice right) {
+    return left.size == right.size && memcmp(left.data, right.data, left.size) == 0;
+}
+
 /* ---- framing ---- */
 
 static bool headers_are_within(const struct message *message, const struct event_limits *limits) {
@@ -22,19 +26,29 @@ static bool headers_are_within(const struct message *message, const struct event
 bool event_check_framing(struct decoder *decoder) {
     const struct message *message = decoder->message;
     const struct event_limits *limits = decoder->limits;
-    if (message->value == NULL)
-        return event_fault_text(decoder, EVENT_NULL_VALUE, NULL);
-    if (message->value_size == 0)
-        return event_fault_text(decoder, EVENT_EMPTY_VALUE, NULL);
-    if (message->key == NULL)
-        return event_fault_text(decoder, EVENT_NULL_KEY, NULL);
     if (message->key_size > limits->key_bytes)
-        return event_fault_text(decoder, EVENT_KEY_TOO_LONG, NULL);
-    if (message->value_size > limits->value_bytes)
-        return event_fault_text(decoder, EVENT_VALUE_TOO_LARGE, NULL);
+        return EVENT_REFUSE(decoder, EVENT_KEY_TOO_LONG, NULL, "the key has %zu bytes; it must be the subject, of at most %d",
+                            message->key_size, LEASE_ID_MAX);
+    if (!decoder->repairs_reasons && !event_check_value_size(decoder, message->value_size))
+        return false;
     if (!headers_are_within(message, limits))
-        return event_fault_text(decoder, EVENT_HEADERS_TOO_LARGE, NULL);
+        return EVENT_REFUSE(decoder, EVENT_HEADERS_TOO_LARGE, NULL, "the limit is %zu headers of %zu bytes in total",
+                            limits->header_count, limits->header_bytes);
     return true;
+}
+
+bool event_check_value_size(struct decoder *decoder, size_t size) {
+    return size <= decoder->limits->value_bytes ||
+           EVENT_REFUSE(decoder, EVENT_VALUE_TOO_LARGE, NULL, "the value has %zu bytes; the limit is %zu", size,
+                        decoder->limits->value_bytes);
+}
+
+/* The frame is a zero byte and a schema id of four. JSON never starts with a zero byte. */
+struct slice event_unframe(const void *bytes, size_t size) {
+    enum { FRAME_SIZE = 5 };
+    const char *text = bytes;
+    bool is_framed = size > FRAME_SIZE && text[0] == '\0' && (text[FRAME_SIZE] == '{' || text[FRAME_SIZE] == '"');
+    return is_framed ? slice_of(text + FRAME_SIZE, size - FRAME_SIZE) : slice_of(text, size);
 }
 
 /* ---- media types ---- */
@@ -101,9 +115,13 @@ static bool take_once(struct decoder *decoder, const struct message_header *head
                       const char *name) {
     if (header->value == NULL)
         return true;
-    if (slice->data != NULL)
-        return event_fault_text(decoder, EVENT_INVALID_ATTRIBUTE, name);
-    *slice = slice_of(header->value, header->value_size);
+    struct slice value = slice_of(header->value, header->value_size);
+    if (slice->data == NULL || is_same(*slice, value))
+        *slice = value;
+    else if (slice == &decoder->attributes.traceparent)
+        *slice = slice_of("", 0); /* it decides nothing, so it is dropped */
+    else
+        return EVENT_REFUSE(decoder, EVENT_INVALID_ATTRIBUTE, name, "the header is given twice, with different values");
     return true;
 }
 
@@ -126,13 +144,25 @@ static bool has_event_headers(const struct message *message) {
     return false;
 }
 
+/* They are not read: the HTTP binding percent-encodes values, so the subject would be ambiguous. */
+bool event_explain_http_headers(struct decoder *decoder) {
+    const struct message *message = decoder->message;
+    for (size_t i = 0; i < message->header_count; i++) {
+        struct slice name = slice_of(message->headers[i].name, message->headers[i].name_size);
+        if (is_text(name, "ce-id") || is_text(name, "ce_id"))
+            return event_explain(decoder, "found the header %.5s; Kafka headers are lower case with an underscore, not a hyphen: "
+                                          "ce_id, ce_specversion, ce_source, ce_type, ce_subject", name.data);
+    }
+    return false;
+}
+
 bool event_find_mode(struct decoder *decoder, enum event_mode *ret_mode) {
     struct slice content_type;
     if (!find_content_type(decoder, &content_type))
         return false;
     struct slice type = content_type.data != NULL ? media_type(content_type) : content_type;
     if (type.data != NULL && starts_with(type, "application/cloudevents-batch"))
-        return event_fault_text(decoder, EVENT_BATCH_MODE, NULL);
+        return EVENT_REFUSE(decoder, EVENT_BATCH_MODE, NULL, "send one event per record");
     if (type.data != NULL && starts_with(type, "application/cloudevents")) {
         if (!is_text(type, "application/cloudevents+json") && !is_text(type, "application/cloudevents"))
             return event_fault_text(decoder, EVENT_NOT_CLOUDEVENTS, "content-type is not application/cloudevents+json");
@@ -142,7 +172,7 @@ bool event_find_mode(struct decoder *decoder, enum event_mode *ret_mode) {
         return true;
     }
     *ret_mode = has_event_headers(decoder->message) ? EVENT_MODE_BINARY : EVENT_MODE_UNDECLARED;
-    if (*ret_mode == EVENT_MODE_BINARY && type.data != NULL && !event_is_json_media(content_type))
+    if (*ret_mode == EVENT_MODE_BINARY && decoder->message->value_size > 0 && type.size > 0 && !event_is_json_media(content_type))
         return event_fault_text(decoder, EVENT_INVALID_ENCODING, "content-type is not JSON in UTF-8");
     return true;
 }
@@ -157,7 +187,6 @@ static const struct attribute_row attribute_rows[] = {
     {"ce_source", offsetof(struct attributes, source)},
     {"ce_type", offsetof(struct attributes, type)},
     {"ce_subject", offsetof(struct attributes, subject)},
-    {"ce_time", offsetof(struct attributes, time)},
     {"ce_traceparent", offsetof(struct attributes, traceparent)},
 };
 
@@ -181,14 +210,14 @@ bool event_read_headers(struct decoder *decoder) {
 
 /* ---- identity ---- */
 
-static bool check_attribute(struct decoder *decoder, struct slice value, const char *name,
-                            enum event_reason (*check)(struct slice)) {
+static bool check_attribute(struct decoder *decoder, struct slice value, const char *name) {
     if (value.data == NULL)
         return event_fault_text(decoder, EVENT_MISSING_ATTRIBUTE, name);
-    enum event_reason reason = check(value);
+    enum event_reason reason = event_text_id(value);
     if (reason == EVENT_EMPTY)
         return event_fault_text(decoder, EVENT_MISSING_ATTRIBUTE, name);
-    return reason == EVENT_REASON_NONE || event_fault_text(decoder, EVENT_INVALID_ATTRIBUTE, name);
+    return reason == EVENT_REASON_NONE ||
+           EVENT_REFUSE(decoder, EVENT_INVALID_ATTRIBUTE, name, "must be " EVENT_RULE_ID " (it has %zu bytes)", value.size);
 }
 
 static const struct event_kind *find_kind(const struct event_limits *limits, struct slice name) {
@@ -198,18 +227,23 @@ static const struct event_kind *find_kind(const struct event_limits *limits, str
     return NULL;
 }
 
+static bool refuse_type(struct decoder *decoder) {
+    event_fault(decoder, EVENT_UNKNOWN_TYPE, decoder->attributes.type.data, decoder->attributes.type.size);
+    return event_explain(decoder, "the type must be a known <kind>.<command>, such as settlement.start");
+}
+
 /* `<kind>.<command>`. */
 static bool split_type(struct decoder *decoder) {
     struct slice type = decoder->attributes.type;
     const char *dot = memrchr(type.data, '.', type.size);
     struct command *command = decoder->command;
     if (dot == NULL)
-        return event_fault(decoder, EVENT_UNKNOWN_TYPE, type.data, type.size);
+        return refuse_type(decoder);
     struct slice kind = slice_of(type.data, (size_t)(dot - type.data));
     size_t rest = type.size - kind.size - 1;
     if (!lease_kind_is_well_formed(kind.data, kind.size) || !lease_command_parse(dot + 1, rest, &command->command) ||
         (decoder->limits->kind_count > 0 && find_kind(decoder->limits, kind) == NULL))
-        return event_fault(decoder, EVENT_UNKNOWN_TYPE, type.data, type.size);
+        return refuse_type(decoder);
     command->kind = command_copy(command, kind.data, kind.size);
     return true;
 }
@@ -230,11 +264,11 @@ bool event_identify(struct decoder *decoder) {
     if (attributes->specversion.data == NULL)
         return event_fault_text(decoder, EVENT_MISSING_ATTRIBUTE, "specversion");
     if (attributes->specversion.size != 3 || memcmp(attributes->specversion.data, "1.0", 3) != 0)
-        return event_fault_text(decoder, EVENT_UNKNOWN_SPECVERSION, NULL);
-    if (!check_attribute(decoder, attributes->id, "id", event_text_attribute) ||
-        !check_attribute(decoder, attributes->source, "source", event_text_attribute) ||
-        !check_attribute(decoder, attributes->type, "type", event_text_attribute) ||
-        !check_attribute(decoder, attributes->subject, "subject", event_text_id) || !split_type(decoder))
+        return EVENT_REFUSE(decoder, EVENT_UNKNOWN_SPECVERSION, NULL, "specversion must be 1.0, without further quotes");
+    if (!check_attribute(decoder, attributes->id, "id") ||
+        !check_attribute(decoder, attributes->source, "source") ||
+        !check_attribute(decoder, attributes->type, "type") ||
+        !check_attribute(decoder, attributes->subject, "subject") || !split_type(decoder))
         return false;
     struct command *command = decoder->command;
     command->subject = command_copy(command, attributes->subject.data, attributes->subject.size);
@@ -244,18 +278,27 @@ bool event_identify(struct decoder *decoder) {
     return true;
 }
 
+/* No key, the subject, or the subject as a JSON serializer writes it. */
+static bool key_fits(const struct message *message, struct slice subject) {
+    struct slice key = event_unframe(message->key, message->key_size);
+    if (key.size == 0 || is_same(key, subject))
+        return true;
+    struct buf quoted = BUF_INIT;
+    buf_json_string(&quoted, subject.data, subject.size);
+    bool fits = is_same(key, slice_of(quoted.data, quoted.size));
+    buf_release(&quoted);
+    return fits;
+}
+
 bool event_check_identified(struct decoder *decoder) {
-    const struct message *message = decoder->message;
-    const struct attributes *attributes = &decoder->attributes;
-    if (message->key_size != attributes->subject.size ||
-        memcmp(message->key, attributes->subject.data, message->key_size) != 0)
-        return event_fault_text(decoder, EVENT_KEY_MISMATCH, "key");
+    if (!key_fits(decoder->message, decoder->attributes.subject))
+        return EVENT_REFUSE(decoder, EVENT_KEY_MISMATCH, "key",
+                            "must be unset or equal the subject byte for byte: no quotes, escapes, other Unicode normalization or "
+                            "Kafka Connect envelope (use a string serializer or StringConverter)");
     struct slice kind_name = slice_of(decoder->command->kind, strlen(decoder->command->kind));
     const struct event_kind *kind = find_kind(decoder->limits, kind_name);
     if (kind != NULL && !lease_command_is_of_mode(decoder->command->command, kind->mode))
-        return event_fault_text(decoder, EVENT_WRONG_KIND, "type");
-    if (attributes->time.data == NULL)
-        return true;
-    enum event_reason reason = event_text_time(attributes->time);
-    return reason == EVENT_REASON_NONE || event_fault_text(decoder, reason, "time");
+        return EVENT_REFUSE(decoder, EVENT_WRONG_KIND, "type", "the kind %s has no command %s", kind->name,
+                            lease_command_name(decoder->command->command));
+    return true;
 }

@@ -3,6 +3,7 @@
 #include "common/topics.h"
 
 #include <assert.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,7 +107,7 @@ void command_say_nothing(struct command *command) {
 /* ---- verdicts ---- */
 
 /* Names of members come from outside and may be long; who reads the answer needs their beginning. */
-enum { FIELD_MAX = 128 };
+enum { FIELD_MAX = 128, DETAIL_SIZE = 256 };
 
 static size_t cut_at_character(const char *text, size_t size) {
     if (size <= FIELD_MAX)
@@ -121,12 +122,23 @@ bool event_fault(struct decoder *decoder, enum event_reason reason, const char *
     struct command *command = decoder->command;
     command->reason = reason;
     command->verdict = event_reason_verdict(reason);
+    command->detail = NULL;
     command->field = field == NULL ? NULL : command_copy(command, field, cut_at_character(field, field_size));
     return false;
 }
 
 bool event_fault_text(struct decoder *decoder, enum event_reason reason, const char *field) {
     return event_fault(decoder, reason, field, field == NULL ? 0 : strlen(field));
+}
+
+bool event_explain(struct decoder *decoder, const char *format, ...) {
+    char detail[DETAIL_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(detail, sizeof detail, format, arguments);
+    va_end(arguments);
+    decoder->command->detail = command_copy(decoder->command, detail, strlen(detail));
+    return false;
 }
 
 static const uint8_t *copy_raw(struct command *command, const void *bytes, size_t size) {
@@ -195,6 +207,8 @@ void command_to_dead_letter(struct command *command, const struct message *messa
     headers_pack(message->headers, cut.header_count, &headers);
     letter.topic = command_copy(&letter, message->topic, strlen(message->topic));
     letter.field = detail == NULL ? NULL : command_copy(&letter, detail, strlen(detail));
+    if (command->reason == reason && command->detail != NULL)
+        letter.detail = command_copy(&letter, command->detail, strlen(command->detail));
     letter.raw_key = copy_raw(&letter, message->key, cut.key_size);
     letter.raw_value = copy_raw(&letter, message->value, cut.value_size);
     letter.raw_headers = copy_raw(&letter, buf_text(&headers), headers.size);

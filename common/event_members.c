@@ -3,6 +3,7 @@
 #include "common/json_text.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +27,7 @@ bool event_take_text(const json_t *value, struct slice *ret) {
 struct reading {
     struct decoder *decoder;
     struct slice text;   /* of the data object, as it came; of the item's */
+    json_t *object;      /* the same, parsed */
     void *target;        /* what the members are read into: the command, or the item */
     bool is_item;
     size_t item;         /* its place among the items */
@@ -56,27 +58,31 @@ static bool fault_of(struct reading *reading, const struct member *member, enum 
     return fault_at(reading, reason, member->name);
 }
 
+/* A fault of a member, with its detail. */
+#define REFUSE(reading, member, reason, ...) (fault_of(reading, member, reason), event_explain((reading)->decoder, __VA_ARGS__))
+
 static void *destination(struct reading *reading, const struct member *member) {
     return (char *)reading->target + member->offset;
 }
 
-static bool is_integer_text(const char *text) {
-    if (*text == '-')
-        text++;
-    return text[strspn(text, "0123456789")] == '\0';
+/* In any spelling, also inside a string, as protobuf's JSON writes 64-bit integers. */
+static bool take_whole_number(const json_t *value, int64_t *ret_number) {
+    *ret_number = json_integer_value(value);
+    if (!json_is_string(value))
+        return json_is_integer(value);
+    size_t mark = is_number(value) ? 1 : 0;
+    struct slice text = {json_string_value(value) + mark, json_string_length(value) - mark};
+    /* A plain integer is never marked, so the sender wrote that byte. */
+    bool is_forged = mark > 0 && text.size <= 18 && strspn(text.data, "0123456789") == text.size;
+    return !is_forged && json_text_whole_number(text.data, text.size, ret_number);
 }
 
 static bool read_integer(struct reading *reading, const struct member *member, const json_t *value) {
-    if (!is_number(value))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
-    if (!json_is_integer(value)) {
-        const char *written = json_string_value(value) + 1;
-        bool is_large = is_integer_text(written) && strcmp(written, "-0") != 0;
-        return fault_of(reading, member, is_large ? EVENT_OUT_OF_RANGE : EVENT_WRONG_TYPE);
-    }
-    int64_t number = json_integer_value(value);
-    if (number < member->min || number > member->max)
-        return fault_of(reading, member, EVENT_OUT_OF_RANGE);
+    int64_t number;
+    bool is_whole = take_whole_number(value, &number);
+    if (!is_whole || number < member->min || number > member->max)
+        return REFUSE(reading, member, is_whole ? EVENT_OUT_OF_RANGE : EVENT_WRONG_TYPE,
+                      "must be a whole number (an integer) from %" PRId64 " to %" PRId64, member->min, member->max);
     *(int64_t *)destination(reading, member) = number;
     return true;
 }
@@ -88,29 +94,29 @@ static bool read_seen_fence(struct reading *reading, const struct member *member
 
 static bool read_boolean(struct reading *reading, const struct member *member, const json_t *value) {
     if (!json_is_boolean(value))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be a JSON boolean: true or false, without quotes");
     *(int *)destination(reading, member) = json_is_true(value) ? 1 : 0;
     return true;
 }
 
 static bool read_checked(struct reading *reading, const struct member *member, const json_t *value,
-                         enum event_reason (*check)(struct slice)) {
+                         enum event_reason (*check)(struct slice), const char *rule) {
     struct slice text;
     if (!event_take_text(value, &text))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be a JSON string: %s", rule);
     enum event_reason reason = check(text);
     if (reason != EVENT_REASON_NONE)
-        return fault_of(reading, member, reason);
+        return REFUSE(reading, member, reason, "must be %s", rule);
     *(const char **)destination(reading, member) = command_copy(reading->decoder->command, text.data, text.size);
     return true;
 }
 
 static bool read_id(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, event_text_id);
+    return read_checked(reading, member, value, event_text_id, EVENT_RULE_ID);
 }
 
 static bool read_step(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, event_text_step);
+    return read_checked(reading, member, value, event_text_step, EVENT_RULE_STEP);
 }
 
 static enum event_reason check_verdict(struct slice text) {
@@ -122,17 +128,35 @@ static enum event_reason check_verdict(struct slice text) {
 }
 
 static bool read_verdict(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, check_verdict);
+    return read_checked(reading, member, value, check_verdict, "done, not_done, extend or release");
 }
 
 static bool read_reason(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, event_text_reason);
+    return read_checked(reading, member, value, event_text_reason, EVENT_RULE_REASON);
+}
+
+static const char *copy_clean_reason(struct command *command, struct slice text) {
+    struct buf clean = BUF_INIT;
+    event_text_clean_reason(&clean, text);
+    const char *copy = command_copy(command, clean.data, clean.size);
+    buf_release(&clean);
+    return copy;
+}
+
+/* Never refuses. A reason that is no string, such as an error code or object, is kept as its JSON text. */
+static bool read_failure(struct reading *reading, const struct member *member, const json_t *value) {
+    struct slice text = {0};
+    struct json_member found;
+    if (!event_take_text(value, &text) && json_text_find_member(reading->text.data, reading->text.size, member->name, &found))
+        text = (struct slice){found.value, found.value_size};
+    *(const char **)destination(reading, member) = copy_clean_reason(reading->decoder->command, text);
+    return true;
 }
 
 static bool read_claim_id(struct reading *reading, const struct member *member, const json_t *value) {
     struct slice text;
     if (!event_take_text(value, &text) || !claim_id_parse(text.data, text.size, destination(reading, member)))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be the grant's claim_id: a UUID of 36 characters, in lower case");
     if (!reading->is_item)
         reading->decoder->command->has_claim_id = true;
     return true;
@@ -141,7 +165,7 @@ static bool read_claim_id(struct reading *reading, const struct member *member, 
 static bool read_token(struct reading *reading, const struct member *member, const json_t *value) {
     struct slice text;
     if (!event_take_text(value, &text) || !token_is_well_formed(text.data, text.size))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be the grant's token: 64 hexadecimal digits, in lower case");
     char *token = destination(reading, member);
     memcpy(token, text.data, text.size);
     token[text.size] = '\0';
@@ -151,10 +175,10 @@ static bool read_token(struct reading *reading, const struct member *member, con
 /* The object's own text, so that no number is changed by having been read. */
 static bool read_object(struct reading *reading, const struct member *member, const json_t *value) {
     if (!json_is_object(value))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be a JSON object, not an array, a number or a string (JSON encoded twice)");
     struct json_member found;
     if (!json_text_find_member(reading->text.data, reading->text.size, member->name, &found))
-        return fault_of(reading, member, EVENT_NOT_ALLOWED_CHARACTERS); /* its name was written with escapes */
+        return REFUSE(reading, member, EVENT_NOT_ALLOWED_CHARACTERS, EVENT_ESCAPED_NAME);
     struct buf compact = BUF_INIT;
     json_text_compact(found.value, found.value_size, &compact);
     bool fits = compact.size <= LEASE_PAYLOAD_MAX;
@@ -162,12 +186,7 @@ static bool read_object(struct reading *reading, const struct member *member, co
         *(const char **)destination(reading, member) =
             command_copy(reading->decoder->command, buf_text(&compact), compact.size);
     buf_release(&compact);
-    return fits || fault_of(reading, member, EVENT_TOO_LONG);
-}
-
-/* The id of another message. */
-static bool read_message_id(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, event_text_attribute);
+    return fits || REFUSE(reading, member, EVENT_TOO_LONG, "the limit is %d bytes of compact JSON", LEASE_PAYLOAD_MAX);
 }
 
 /* ---- lists of names ---- */
@@ -177,10 +196,20 @@ struct list {
     size_t count;
 };
 
-static bool fault_at_item(struct reading *reading, const struct member *member, enum event_reason reason, size_t i) {
+static bool fault_at_item(struct reading *reading, const struct member *member, enum event_reason reason, size_t i,
+                          const char *rule) {
     char field[64];
     snprintf(field, sizeof field, "%s[%zu]", member->name, i);
-    return event_fault_text(reading->decoder, reason, field);
+    return EVENT_REFUSE(reading->decoder, reason, field, "must be %s", rule);
+}
+
+static bool check_array(struct reading *reading, const struct member *member, const json_t *value) {
+    size_t count = json_array_size(value);
+    if (count > 0 && count <= (size_t)member->max)
+        return true;
+    enum event_reason reason = !json_is_array(value) ? EVENT_WRONG_TYPE : count == 0 ? EVENT_EMPTY : EVENT_TOO_MANY;
+    return REFUSE(reading, member, reason, "must be an array of 1 to %" PRId64 " elements%s", member->max,
+                  member->is_required ? "" : ", or unset");
 }
 
 static int compare_items(const void *left, const void *right) {
@@ -208,35 +237,31 @@ static size_t first_repeated(const struct list *list) {
 }
 
 static bool read_list(struct reading *reading, const struct member *member, const json_t *value,
-                      enum event_reason (*check)(struct slice), struct list *ret_list) {
+                      enum event_reason (*check)(struct slice), const char *rule, struct list *ret_list) {
     struct command *command = reading->decoder->command;
-    if (!json_is_array(value))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
+    if (!check_array(reading, member, value))
+        return false;
     size_t count = json_array_size(value);
-    if (count == 0)
-        return fault_of(reading, member, EVENT_EMPTY);
-    if (count > (size_t)member->max)
-        return fault_of(reading, member, EVENT_TOO_MANY);
     struct list list = {.items = command_take(command, count * sizeof(char *)), .count = count};
     for (size_t i = 0; i < count; i++) {
         struct slice text;
         if (!event_take_text(json_array_get(value, i), &text))
-            return fault_at_item(reading, member, EVENT_WRONG_TYPE, i);
+            return fault_at_item(reading, member, EVENT_WRONG_TYPE, i, rule);
         enum event_reason reason = check(text);
         if (reason != EVENT_REASON_NONE)
-            return fault_at_item(reading, member, reason, i);
+            return fault_at_item(reading, member, reason, i, rule);
         list.items[i] = command_copy(command, text.data, text.size);
     }
     size_t repeated = first_repeated(&list);
     if (repeated < count)
-        return fault_at_item(reading, member, EVENT_REPEATED, repeated);
+        return fault_at_item(reading, member, EVENT_REPEATED, repeated, "listed only once");
     *ret_list = list;
     return true;
 }
 
 static bool read_resources(struct reading *reading, const struct member *member, const json_t *value) {
     struct list list = {0};
-    if (!read_list(reading, member, value, event_text_resource, &list))
+    if (!read_list(reading, member, value, event_text_resource, EVENT_RULE_RESOURCE, &list))
         return false;
     reading->decoder->command->resources = list.items;
     reading->decoder->command->resource_count = list.count;
@@ -245,7 +270,7 @@ static bool read_resources(struct reading *reading, const struct member *member,
 
 static bool read_tables(struct reading *reading, const struct member *member, const json_t *value) {
     struct list list = {0};
-    if (!read_list(reading, member, value, event_text_table, &list))
+    if (!read_list(reading, member, value, event_text_table, EVENT_RULE_TABLE, &list))
         return false;
     reading->decoder->command->tables = list.items;
     reading->decoder->command->table_count = list.count;
@@ -256,13 +281,8 @@ static bool read_tables(struct reading *reading, const struct member *member, co
 
 /* Left for the end, when the rest is known to be right. */
 static bool read_items(struct reading *reading, const struct member *member, const json_t *value) {
-    if (!json_is_array(value))
-        return fault_of(reading, member, EVENT_WRONG_TYPE);
-    size_t count = json_array_size(value);
-    if (count == 0)
-        return fault_of(reading, member, EVENT_EMPTY);
-    if (count > (size_t)member->max)
-        return fault_of(reading, member, EVENT_TOO_MANY);
+    if (!check_array(reading, member, value))
+        return false;
     reading->items = value;
     return true;
 }
@@ -304,7 +324,7 @@ static const struct member renew_members[] = {GRANT, TTL};
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(word), 0, 0}};
 static const struct member finish_members[] = {GRANT, OBJECT("result")};
 static const struct member fail_members[] = {
-    GRANT, {"reason", read_reason, true, AT(word), 0, 0}, {"retry", read_boolean, false, AT(flag), 0, 0}, DELAY,
+    GRANT, {"reason", read_failure, false, AT(word), 0, 0}, {"retry", read_boolean, false, AT(flag), 0, 0}, DELAY,
 };
 static const struct member release_members[] = {GRANT};
 /* Who and why are only looked at: they travel with the rest in the payload. */
@@ -320,10 +340,10 @@ static const struct member edit_members[] = {
     EDITOR,
     {"new", read_object, true, AT(payload), 0, 0},
     {"old", read_object, false, AT(old), 0, 0},
-    {"follows", read_message_id, false, AT(word), 0, 0},
+    {"follows", read_id, false, AT(word), 0, 0},
     {"park_ms", read_integer, false, AT(wait_ms), 1, LEASE_DELAY_MS_MAX},
 };
-static const struct member cancel_members[] = {EDITOR, {"edit", read_message_id, true, AT(word), 0, 0}};
+static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, AT(word), 0, 0}};
 static const struct member leave_members[] = {HOLDER};
 
 /* What stands between members, and defaults. */
@@ -332,7 +352,7 @@ static bool finish_start(struct reading *reading) {
     if (command->flag < 0)
         command->flag = 0;
     if (command->table_count > 0 && command->flag == 0)
-        return event_fault_text(reading->decoder, EVENT_MISSING, "more");
+        return EVENT_REFUSE(reading->decoder, EVENT_MISSING, "more", "a start with tables needs more: true");
     return true;
 }
 
@@ -341,14 +361,35 @@ static bool finish_claim(struct reading *reading) {
     if (command->holder == NULL)
         command->holder = command->subject;
     return strcmp(command->holder, command->subject) == 0 ||
-           event_fault_text(reading->decoder, EVENT_KEY_MISMATCH, "holder");
+           EVENT_REFUSE(reading->decoder, EVENT_KEY_MISMATCH, "holder", "must equal the subject in this command");
 }
 
 static bool finish_fail(struct reading *reading) {
     struct command *command = reading->decoder->command;
     if (command->flag < 0)
         command->flag = 1;
+    if (command->word == NULL)
+        command->word = copy_clean_reason(command, (struct slice){0});
     return true;
+}
+
+/* The operator's fields in their order, with plain integers and without those that are unset. */
+static void write_resolve(const struct command *command, json_t *data, struct buf *json) {
+    const char *name;
+    const json_t *value;
+    json_object_foreach(data, name, value) {
+        bool is_fence = strcmp(name, "fence") == 0;
+        if (json_is_null(value) && !is_fence)
+            continue;
+        buf_appendf(json, "%c\"%s\":", json->size == 0 ? '{' : ',', name);
+        if (json_is_null(value))
+            buf_append_text(json, "null");
+        else if (is_fence || strcmp(name, "ttl_ms") == 0)
+            buf_append_number(json, is_fence ? command->fence : command->ttl_ms);
+        else
+            buf_json_string(json, json_string_value(value), json_string_length(value));
+    }
+    buf_append_byte(json, '}');
 }
 
 /* The payload is all that the operator said: it is kept with the answer, whatever that is. */
@@ -356,9 +397,10 @@ static bool finish_resolve(struct reading *reading) {
     struct command *command = reading->decoder->command;
     bool is_extended = strcmp(command->word, "extend") == 0, has_ttl = command->ttl_ms != COMMAND_ABSENT;
     if (is_extended != has_ttl)
-        return event_fault_text(reading->decoder, is_extended ? EVENT_MISSING : EVENT_UNKNOWN_MEMBER, "ttl_ms");
+        return EVENT_REFUSE(reading->decoder, is_extended ? EVENT_MISSING : EVENT_UNKNOWN_MEMBER, "ttl_ms",
+                            "goes with the verdict extend, and with no other");
     struct buf compact = BUF_INIT;
-    json_text_compact(reading->text.data, reading->text.size, &compact);
+    write_resolve(command, reading->object, &compact);
     command->payload = command_copy(command, compact.data, compact.size);
     buf_release(&compact);
     return true;
@@ -383,13 +425,15 @@ static bool finish_edit(struct reading *reading) {
 static bool finish_many(struct reading *reading) {
     struct command *command = reading->decoder->command;
     return strcmp(command->holder, command->subject) == 0 ||
-           event_fault_text(reading->decoder, EVENT_KEY_MISMATCH, "holder");
+           EVENT_REFUSE(reading->decoder, EVENT_KEY_MISMATCH, "holder", "must equal the subject in this command");
 }
 
 static bool finish_failed_item(struct reading *reading) {
     struct command_item *item = reading->target;
     if (item->flag < 0)
         item->flag = 1;
+    if (item->word == NULL)
+        item->word = copy_clean_reason(reading->decoder->command, (struct slice){0});
     return true;
 }
 
@@ -429,7 +473,7 @@ static const struct member plain_item[] = {ITEM};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
 static const struct member fail_item[] = {
     ITEM,
-    {"reason", read_reason, true, ITEM_AT(word), 0, 0},
+    {"reason", read_failure, false, ITEM_AT(word), 0, 0},
     {"retry", read_boolean, false, ITEM_AT(flag), 0, 0},
     {"delay_ms", read_integer, false, ITEM_AT(amount), 0, LEASE_DELAY_MS_MAX},
 };
@@ -454,15 +498,29 @@ static size_t find_member(const struct members *members, const char *name) {
     return members->count;
 }
 
+static bool refuse_unknown(struct reading *reading, const struct members *members, const char *name) {
+    struct buf known = BUF_INIT;
+    for (size_t i = 0; i < members->count; i++)
+        buf_appendf(&known, "%s%s", i > 0 ? ", " : "", members->rows[i].name);
+    fault_at(reading, EVENT_UNKNOWN_MEMBER, name);
+    event_explain(reading->decoder, "the known fields are %s", buf_text(&known));
+    buf_release(&known);
+    return false;
+}
+
 /* Unknown names come first: a misspelt one explains the one that is missing. */
 static bool read_members(struct reading *reading, const struct members *members, json_t *data) {
     const json_t *found[MEMBERS_MAX] = {NULL};
     assert(members->count <= MEMBERS_MAX);
+    reading->object = data;
     for (void *at = json_object_iter(data); at != NULL; at = json_object_iter_next(data, at)) {
         const char *name = json_object_iter_key(at);
         size_t i = find_member(members, name);
+        bool null_has_meaning = i < members->count && members->rows[i].read == read_seen_fence;
+        if (json_is_null(json_object_iter_value(at)) && !null_has_meaning)
+            continue; /* unset, even if unknown: one class often serves all commands */
         if (i == members->count)
-            return fault_at(reading, EVENT_UNKNOWN_MEMBER, name);
+            return refuse_unknown(reading, members, name);
         found[i] = json_object_iter_value(at);
     }
     for (size_t i = 0; i < members->count; i++) {
@@ -470,7 +528,7 @@ static bool read_members(struct reading *reading, const struct members *members,
         if (found[i] != NULL && !member->read(reading, member, found[i]))
             return false;
         if (found[i] == NULL && member->is_required)
-            return fault_of(reading, member, EVENT_MISSING);
+            return REFUSE(reading, member, EVENT_MISSING, "this command needs it");
     }
     return members->finish == NULL || members->finish(reading);
 }
@@ -528,7 +586,7 @@ static bool read_many(struct reading *reading, const struct many *many, json_t *
         return false;
     struct json_member list;
     if (!json_text_find_member(reading->text.data, reading->text.size, "items", &list))
-        return fault_at(reading, EVENT_NOT_ALLOWED_CHARACTERS, "items"); /* its name was written with escapes */
+        return EVENT_REFUSE(reading->decoder, EVENT_NOT_ALLOWED_CHARACTERS, "items", EVENT_ESCAPED_NAME);
     return read_each_item(reading, &many->item, &list) && check_items_distinct(reading);
 }
 
@@ -536,7 +594,8 @@ bool event_read_members(struct decoder *decoder, json_t *data, struct slice text
     struct command *command = decoder->command;
     struct reading reading = {.decoder = decoder, .text = text, .target = command};
     const struct many *many = &many_of[command->command];
-    if (many->command.rows != NULL && json_object_get(data, "items") != NULL)
+    const json_t *items = json_object_get(data, "items");
+    if (many->command.rows != NULL && items != NULL && !json_is_null(items))
         return read_many(&reading, many, data);
     return read_members(&reading, &members_of[command->command], data);
 }

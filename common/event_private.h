@@ -15,7 +15,6 @@ struct attributes {
     struct slice source;
     struct slice type;
     struct slice subject;
-    struct slice time;
     struct slice traceparent;
 };
 
@@ -25,18 +24,31 @@ struct decoder {
     const struct event_limits *limits;
     struct command *command;
     struct attributes attributes;
+    bool repairs_reasons; /* the second attempt at a record that may be a fail with unreadable reason text */
 };
 
 /* Notes the verdict and returns false. `field` is copied (and cut at 128 bytes); NULL allowed. */
 bool event_fault(struct decoder *decoder, enum event_reason reason, const char *field, size_t field_size);
 bool event_fault_text(struct decoder *decoder, enum event_reason reason, const char *field);
 
+/* Adds the detail to the fault just noted, and returns false. Never quote the data in it: that may hold a token. */
+bool event_explain(struct decoder *decoder, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* A fault with its detail. */
+#define EVENT_REFUSE(decoder, reason, field, ...) (event_fault_text(decoder, reason, field), event_explain(decoder, __VA_ARGS__))
+#define EVENT_ESCAPED_NAME "the name of this field must be written without escapes"
+
 /* ---- event_attributes.c ---- */
 
 enum event_mode { EVENT_MODE_BINARY, EVENT_MODE_STRUCTURED, EVENT_MODE_UNDECLARED };
 
-/* What can be said without looking into key and value: sizes, nulls. */
+/* What can be said without looking into key and value: sizes. */
 bool event_check_framing(struct decoder *decoder);
+/* Refuses a value of this size if it is above the limit. */
+bool event_check_value_size(struct decoder *decoder, size_t size);
+/* Adds a detail to the fault just noted if the headers are named as in HTTP (ce-id). Returns false. */
+bool event_explain_http_headers(struct decoder *decoder);
+/* The bytes without the five that a schema registry's JSON serializer puts first, if they have them. */
+struct slice event_unframe(const void *bytes, size_t size);
 /* From the headers. Faults: batch mode, a content-type that is not ours. */
 bool event_find_mode(struct decoder *decoder, enum event_mode *ret_mode);
 /* Binary mode: fills decoder->attributes from ce_* headers; and checks that the data is declared as JSON. */
@@ -45,7 +57,7 @@ bool event_read_headers(struct decoder *decoder);
 bool event_is_json_media(struct slice media);
 /* Checks the attributes that identify, and copies them to the command. Faults are dead letters. */
 bool event_identify(struct decoder *decoder);
-/* What is wrong although it is identified: key, kind's mode, time. Faults are `malformed`. */
+/* What is wrong although it is identified: key, kind's mode. Faults are `malformed`. */
 bool event_check_identified(struct decoder *decoder);
 
 /* ---- event_members.c ---- */
@@ -53,7 +65,7 @@ bool event_check_identified(struct decoder *decoder);
 struct json_t; /* the JSON library's value */
 /* A string that is one: not a number in quotes (json_text.h). NULL value allowed. */
 bool event_take_text(const struct json_t *value, struct slice *ret);
-/* Reads the data object into the command; `text` is the object as it came. Faults are `malformed`. */
+/* Reads the data object (NULL: no data) into the command; `text` is the object as it came. Faults are `malformed`. */
 bool event_read_members(struct decoder *decoder, struct json_t *data, struct slice text);
 
 /* ---- event_command.c ---- */

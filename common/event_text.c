@@ -1,45 +1,31 @@
 /* Which characters and lengths a text of a message may have; see event_text.h. The same rules stand in schemas/ as
- * patterns, and tests/messages compares the two. Allow-lists: whatever is not named is refused, never changed. */
+ * patterns, and tests/messages compares the two. A name is accepted or refused, never changed. */
 #include "common/event_text.h"
-#include "common/rfc3339.h"
 
 #include <string.h>
 
-static bool is_alphanumeric(char byte) {
-    return (byte >= 'A' && byte <= 'Z') || (byte >= 'a' && byte <= 'z') || (byte >= '0' && byte <= '9');
+/* Bytes of the character at `at`; 0 for a control character or invalid UTF-8. */
+static size_t printable_size(struct slice text, size_t at) {
+    const unsigned char *bytes = (const unsigned char *)text.data + at;
+    if (bytes[0] >= ' ' && bytes[0] <= '~')
+        return 1;
+    size_t length = utf8_sequence(bytes, text.size - at);
+    return length > 0 && !unicode_is_control(utf8_point(bytes, length)) ? length : 0;
 }
 
-static bool is_of_id(char byte) {
-    return is_alphanumeric(byte) || (byte != '\0' && strchr("._:@/+=-", byte) != NULL);
-}
-
-/* No empty segment between slashes, no segment `..`. */
-static bool has_sound_segments(struct slice text) {
-    size_t start = 0;
-    for (size_t i = 0; i <= text.size; i++) {
-        if (i < text.size && text.data[i] != '/')
-            continue;
-        size_t size = i - start;
-        if (size == 2 && memcmp(text.data + start, "..", 2) == 0)
-            return false;
-        if (size == 0 && i < text.size)
-            return false;
-        start = i + 1;
+static enum event_reason check_line(struct slice text, size_t characters_max) {
+    size_t characters = 0;
+    for (size_t at = 0; at < text.size; characters++) {
+        size_t length = printable_size(text, at);
+        if (length == 0)
+            return EVENT_NOT_ALLOWED_CHARACTERS;
+        at += length;
     }
-    return true;
+    return characters == 0 ? EVENT_EMPTY : characters > characters_max ? EVENT_TOO_LONG : EVENT_REASON_NONE;
 }
 
 enum event_reason event_text_id(struct slice text) {
-    if (text.size == 0)
-        return EVENT_EMPTY;
-    if (text.size > LEASE_ID_MAX)
-        return EVENT_TOO_LONG;
-    if (!is_alphanumeric(text.data[0]))
-        return EVENT_NOT_ALLOWED_CHARACTERS;
-    for (size_t i = 1; i < text.size; i++)
-        if (!is_of_id(text.data[i]))
-            return EVENT_NOT_ALLOWED_CHARACTERS;
-    return has_sound_segments(text) ? EVENT_REASON_NONE : EVENT_NOT_ALLOWED_CHARACTERS;
+    return text.size > LEASE_ID_MAX ? EVENT_TOO_LONG : check_line(text, LEASE_ID_MAX);
 }
 
 enum event_reason event_text_resource(struct slice text) {
@@ -47,16 +33,20 @@ enum event_reason event_text_resource(struct slice text) {
     if (reason != EVENT_REASON_NONE)
         return reason;
     const char *slash = memchr(text.data, '/', text.size);
-    if (slash == NULL || slash == text.data + text.size - 1)
+    const char *last = text.data + text.size - 1;
+    if (slash == NULL || slash == text.data || slash == last)
         return EVENT_NOT_ALLOWED_CHARACTERS;
-    return EVENT_REASON_NONE;
+    bool is_whole_type = slash + 1 == last && *last == '*'; /* reserved for a start's `tables` */
+    return is_whole_type ? EVENT_NOT_ALLOWED_CHARACTERS : EVENT_REASON_NONE;
 }
 
 enum event_reason event_text_table(struct slice text) {
     enum event_reason reason = event_text_id(text);
     if (reason != EVENT_REASON_NONE)
         return reason;
-    return memchr(text.data, '/', text.size) == NULL ? EVENT_REASON_NONE : EVENT_NOT_ALLOWED_CHARACTERS;
+    /* A lease stores its tables joined by commas. */
+    bool has_separator = memchr(text.data, '/', text.size) != NULL || memchr(text.data, ',', text.size) != NULL;
+    return has_separator ? EVENT_NOT_ALLOWED_CHARACTERS : EVENT_REASON_NONE;
 }
 
 enum event_reason event_text_step(struct slice text) {
@@ -74,38 +64,21 @@ enum event_reason event_text_step(struct slice text) {
 }
 
 enum event_reason event_text_reason(struct slice text) {
-    if (text.size == 0)
-        return EVENT_EMPTY;
-    size_t characters = 0;
-    for (size_t i = 0; i < text.size; i++) {
-        unsigned char byte = (unsigned char)text.data[i];
-        bool is_c1 = byte == 0xC2 && i + 1 < text.size && (unsigned char)text.data[i + 1] < 0xA0;
-        if (byte < 0x20 || byte == 0x7F || is_c1)
-            return EVENT_NOT_ALLOWED_CHARACTERS;
-        characters += (byte & 0xC0) != 0x80;
-    }
-    return characters <= LEASE_REASON_MAX ? EVENT_REASON_NONE : EVENT_TOO_LONG;
+    return check_line(text, LEASE_REASON_MAX);
 }
 
-enum event_reason event_text_attribute(struct slice text) {
+void event_text_clean_reason(struct buf *reason, struct slice text) {
     if (text.size == 0)
-        return EVENT_EMPTY;
-    if (text.size > LEASE_MESSAGE_ID_MAX)
-        return EVENT_TOO_LONG;
-    for (size_t i = 0; i < text.size; i++)
-        if (text.data[i] < '!' || text.data[i] > '~')
-            return EVENT_NOT_ALLOWED_CHARACTERS;
-    return EVENT_REASON_NONE;
-}
-
-enum event_reason event_text_time(struct slice text) {
-    int64_t ignored;
-    switch (rfc3339_parse(text.data, text.size, &ignored)) {
-    case RFC3339_FORM: return EVENT_WRONG_TYPE;
-    case RFC3339_RANGE: return EVENT_OUT_OF_RANGE;
-    case RFC3339_OK: break;
+        buf_append_text(reason, "no reason given");
+    for (size_t at = 0, characters = 0; at < text.size && characters < LEASE_REASON_MAX; characters++) {
+        size_t length = utf8_sequence((const unsigned char *)text.data + at, text.size - at);
+        char byte = text.data[at];
+        if (printable_size(text, at) > 0)
+            buf_append(reason, text.data + at, length);
+        else
+            buf_append_byte(reason, byte == '\n' || byte == '\r' || byte == '\t' ? ' ' : '?');
+        at += length > 0 ? length : 1;
     }
-    return EVENT_REASON_NONE;
 }
 
 static bool is_hex(const char *bytes, size_t size) {

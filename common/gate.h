@@ -43,7 +43,7 @@ const char *gate_verdict_name(enum gate_verdict verdict); /* "not-ready", "stale
  * record's, `<kind>/<lease>`, no NUL behind. Several leases may map to one resource. */
 typedef bool gate_resource_fn(void *context, const char *key, size_t key_size, struct buf *resource);
 
-enum { GATE_RESOURCES_DEFAULT = 100000, GATE_RESOURCES_MIN = 8, GATE_RESOURCE_NAME_MAX = 1000 };
+enum { GATE_RESOURCES_DEFAULT = 100000, GATE_RESOURCES_MIN = 8, GATE_RESOURCE_NAME_MAX = 1300 };
 
 struct gate_options {
     size_t resources_max;       /* 0 = GATE_RESOURCES_DEFAULT; less than GATE_RESOURCES_MIN counts as that */

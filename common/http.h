@@ -20,7 +20,7 @@
 
 enum {
     HTTP_CONNECTIONS_MAX = 32,      /* a handful of scrapers, probes and browsers; more wait in the listen queue */
-    HTTP_HEADER_BYTES_MAX = 8192,   /* memory of one connection, request line and headers included */
+    HTTP_HEADER_BYTES_MAX = 16384,  /* memory of one connection, request line and headers included */
     HTTP_BODY_BYTES_MAX = 8192,     /* of a request; only routes of POST take one */
     HTTP_DEADLINE_MS = 10 * 1000,   /* Prometheus' own default scrape timeout */
     HTTP_TICK_MS = 100,             /* how late a deadline, an unfinished answer or http_stop may be noticed */

@@ -2,6 +2,7 @@
 #include "common/json_text.h"
 
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* 64 bytes hold every double and every amount of money; four digits of exponent are within PostgreSQL's numeric. */
@@ -75,6 +76,62 @@ static enum number_form number_form(const char *text, size_t size) {
     return size > NUMBER_MAX || exponent > EXPONENT_DIGITS_MAX ? NUMBER_BEYOND : NUMBER_ODD;
 }
 
+static int64_t push_digit(int64_t number, int digit) {
+    return number >= INT64_MAX / 10 ? INT64_MAX : number * 10 + digit;
+}
+
+bool json_text_whole_number(const char *text, size_t size, int64_t *ret_number) {
+    enum number_form form = number_form(text, size);
+    if (form != NUMBER_PLAIN && form != NUMBER_ODD)
+        return false;
+    char written[NUMBER_MAX + 1] = "";
+    memcpy(written, text, size);
+    const char *digits = written + (written[0] == '-');
+    const char *exponent = digits + strcspn(digits, "eE");
+    long whole_digits = (long)strspn(digits, "0123456789") + (*exponent != '\0' ? strtol(exponent + 1, NULL, 10) : 0);
+    int64_t number = 0;
+    for (const char *at = digits; at < exponent; at++) {
+        if (*at == '.')
+            continue;
+        if (whole_digits-- > 0)
+            number = push_digit(number, *at - '0');
+        else if (*at != '0')
+            return false;
+    }
+    for (; whole_digits > 0 && number != 0 && number != INT64_MAX; whole_digits--)
+        number = push_digit(number, 0);
+    *ret_number = written[0] == '-' ? -number : number;
+    return true;
+}
+
+enum { UNIT_SIZE = 6, PAIR_SIZE = 12 };
+
+/* The UTF-16 unit of a \uXXXX escape; -1 if the text starts with none. */
+static long escaped_unit(const char *text, size_t size) {
+    char hex[5] = "";
+    if (size < UNIT_SIZE || text[0] != '\\' || text[1] != 'u')
+        return -1;
+    memcpy(hex, text + 2, 4);
+    return strspn(hex, "0123456789abcdefABCDEF") == 4 ? strtol(hex, NULL, 16) : -1;
+}
+
+/* The size of the escape at a backslash, and what is wrong with it. A surrogate pair is one escape. */
+static enum json_fault measure_escape(const char *text, size_t size, size_t *ret_size) {
+    long unit = escaped_unit(text, size);
+    if (unit < 0) {
+        *ret_size = size >= 2 && text[1] != '\0' && (unsigned char)text[1] < 0x80 ? 2 : 1;
+        return JSON_FAULT_NONE;
+    }
+    *ret_size = UNIT_SIZE;
+    if (unit < 0xD800 || unit > 0xDFFF)
+        return unit == 0 ? JSON_FAULT_ESCAPED_NUL : JSON_FAULT_NONE;
+    long next = escaped_unit(text + UNIT_SIZE, size - UNIT_SIZE);
+    if (unit >= 0xDC00 || next < 0xDC00 || next > 0xDFFF)
+        return JSON_FAULT_SURROGATE;
+    *ret_size = PAIR_SIZE;
+    return JSON_FAULT_NONE;
+}
+
 /* ---- checking ---- */
 
 struct walk {
@@ -105,12 +162,11 @@ static bool check_not_ascii(struct walk *walk) {
 }
 
 static bool check_escape(struct walk *walk) {
-    const char *escape = walk->text + walk->at;
-    if (walk->size - walk->at >= 6 && memcmp(escape, "\\u0000", 6) == 0)
-        return fault(walk, JSON_FAULT_ESCAPED_NUL);
-    if (walk->size - walk->at >= 2 && escape[1] != '\0' && (unsigned char)escape[1] < 0x80)
-        walk->at++;
-    walk->at++;
+    size_t size;
+    enum json_fault what = measure_escape(walk->text + walk->at, walk->size - walk->at, &size);
+    if (what != JSON_FAULT_NONE)
+        return fault(walk, what);
+    walk->at += size;
     return true;
 }
 
@@ -241,6 +297,41 @@ void json_text_quote_numbers(const char *text, size_t size, struct buf *buf) {
             kept = at + token;
         }
         at += token;
+    }
+    buf_append(buf, text + kept, size - kept);
+}
+
+/* Of the text between a string's quotes. */
+static void repair_string(const char *text, size_t size, size_t characters_max, struct buf *buf) {
+    for (size_t at = 0, characters = 0; at < size && characters < characters_max; characters++) {
+        size_t length = utf8_sequence((const unsigned char *)text + at, size - at);
+        bool is_valid = text[at] == '\\' ? measure_escape(text + at, size - at, &length) == JSON_FAULT_NONE
+                                         : length > 0 && (unsigned char)text[at] >= ' ';
+        if (text[at] == '\\' && length <= 2)
+            is_valid = length == 2 && strchr("\"\\/bfnrt", text[at + 1]) != NULL;
+        if (is_valid)
+            buf_append(buf, text + at, length);
+        else
+            buf_append_byte(buf, is_gap(text[at]) ? ' ' : '?');
+        at += length > 0 ? length : 1;
+    }
+}
+
+void json_text_repair_strings(const char *text, size_t size, const char *name, size_t characters_max, struct buf *buf) {
+    size_t name_size = strlen(name), kept = 0;
+    bool follows_name = false;
+    buf_reserve(buf, size); /* at once: growing would leave copies of a token in freed memory */
+    for (size_t at = 0, token; at < size; at += token) {
+        token = token_size(text + at, size - at);
+        if (is_gap(text[at]) || text[at] == ':')
+            continue;
+        bool is_string = text[at] == '"' && token >= 2;
+        if (is_string && follows_name) {
+            buf_append(buf, text + kept, at + 1 - kept);
+            repair_string(text + at + 1, token - 2, characters_max, buf);
+            kept = at + token - 1;
+        }
+        follows_name = is_string && token == name_size + 2 && memcmp(text + at + 1, name, name_size) == 0;
     }
     buf_append(buf, text + kept, size - kept);
 }

@@ -11,6 +11,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum json_fault {
     JSON_FAULT_NONE,
@@ -19,6 +20,7 @@ enum json_fault {
     JSON_FAULT_UTF8,         /* invalid, overlong, surrogate */
     JSON_FAULT_CONTROL,      /* raw control character in a string */
     JSON_FAULT_ESCAPED_NUL,  /* \u0000, which neither text nor jsonb can hold */
+    JSON_FAULT_SURROGATE,    /* the escape of half a surrogate pair */
     JSON_FAULT_NUMBER,       /* +1, 01, 1., .5, 1e */
     JSON_FAULT_DEPTH,
     JSON_FAULT_ELEMENTS,
@@ -48,6 +50,14 @@ void json_text_quote_numbers(const char *text, size_t size, struct buf *buf);
 
 /* Does the text (as parsed) stand for a number? */
 bool json_text_is_quoted_number(const char *text, size_t size);
+
+/* The exact value of a JSON number that is whole: 45000, 45000.0, 4.5e4. False for a fraction and for any other text.
+ * Beyond 18 digits the value saturates at INT64_MAX or its negative. */
+bool json_text_whole_number(const char *text, size_t size, int64_t *ret_number);
+
+/* Appends unchecked text, repairing the string value of every member called `name`: it is cut to `characters_max`, and
+ * what a JSON string of ours cannot hold becomes '?' (raw white space becomes a space). */
+void json_text_repair_strings(const char *text, size_t size, const char *name, size_t characters_max, struct buf *buf);
 
 /* Appends the valid JSON text without the white space between its tokens. */
 void json_text_compact(const char *text, size_t size, struct buf *buf);

@@ -107,8 +107,10 @@ const char *claim_id_format(const struct claim_id *claim_id, char ret_text[stati
 #define LEASE_FENCE_MAX INT64_C(9007199254740991) /* 2^53 - 1: JSON readers keep it exact */
 enum {
     LEASE_KIND_MAX = 32,
-    LEASE_ID_MAX = 200,               /* subject, holder, resource, in bytes */
-    LEASE_MESSAGE_ID_MAX = 128,       /* CloudEvents id and source, in bytes */
+    /* Of a name (subject, holder, resource, CloudEvents id and source), in bytes. A 1,024-byte object key fits with its
+     * bucket and type, and two names fit one entry of a PostgreSQL index (2,704 bytes). */
+    LEASE_ID_MAX = 1200,
+    LEASE_MESSAGE_ID_MAX = LEASE_ID_MAX,
     LEASE_STEP_MAX = 64,
     LEASE_REASON_MAX = 500,           /* of a fail, in characters */
     LEASE_RESOURCES_MAX = 10000,      /* of one message */

@@ -6,6 +6,8 @@
 #include "common/rfc3339.h"
 
 #include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -360,6 +362,7 @@ bool record_encode_result(struct record *record, const struct journal_row *row, 
     member_number(json, "refresh", row->refresh);
     member_text(json, "reason", row->reason);
     member_text(json, "field", row->field);
+    member_text(json, "detail", row->detail);
     member_blocker(json, row);
     member_original(json, row);
     members_of_basis(json, row);
@@ -493,7 +496,7 @@ void record_witness_key(struct buf *buf, const char *topic_name, int32_t partiti
 
 void record_encode_mark(struct record *record, enum topic_id topic, const struct mark *mark, const char *topic_name,
                         int32_t partition) {
-    begin_record(record, topic, FIXED_HEADER_BYTES);
+    begin_record(record, topic, FIXED_HEADER_BYTES + (topic == TOPIC_STATE ? strlen(topic_name) : 0));
     header_constant(record, HEADER_MARK, "1");
     header_number(record, HEADER_NUMBER, mark->number);
     header_number(record, HEADER_EPOCH, mark->epoch);
@@ -501,6 +504,16 @@ void record_encode_mark(struct record *record, enum topic_id topic, const struct
         record_witness_key(&record->key_text, topic_name, partition);
     else
         buf_append_text(&record->key_text, MARK_KEY);
+
+    /* A CloudEvent like every other record: stock deserializers throw on anything else. */
+    char position[48];
+    snprintf(position, sizeof position, "/%" PRId64 "/%" PRId64, mark->epoch, mark->number);
+    header_constant(record, "ce_specversion", "1.0");
+    header_pieces(record, "ce_id", buf_text(&record->key_text), position, "");
+    header_constant(record, "ce_source", SOURCE);
+    header_constant(record, "ce_type", "leasehold.mark");
+    header_constant(record, "ce_subject", buf_text(&record->key_text));
+    header_constant(record, "content-type", "application/json");
 
     struct buf *json = &record->value_text;
     open_object(json);

@@ -52,6 +52,7 @@ struct journal_row {
     int64_t refresh;
     const char *reason;
     const char *field;
+    const char *detail;   /* of a malformed command: the rule that it broke */
     const char *blocker;  /* JSON object text as PostgreSQL prints jsonb: kind, lease, resource?, holder, fence, since, until */
     const char *original; /* JSON object text: outcome, fence, claim_id */
     const char *basis;    /* JSON object text: basis, edits?, changes?; of a run that covered rows of guarded tables and finished */

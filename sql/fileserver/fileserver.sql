@@ -91,9 +91,11 @@ CREATE TABLE IF NOT EXISTS fileserver.physical_name (
   physical_name text COLLATE "C" PRIMARY KEY,
   file          text COLLATE "C" NOT NULL,
   CONSTRAINT name_stays_beneath_the_root CHECK (physical_name ~ '^[^/[:cntrl:]]+(/[^/[:cntrl:]]+)*$' AND physical_name !~ '(^|/)[.][.]?(/|$)'),
-  CONSTRAINT name_has_room_for_a_fence CHECK (octet_length(physical_name) <= 1000 AND octet_length(substring(physical_name FROM '[^/]*$')) <= 200),
   CONSTRAINT name_carries_no_fence CHECK (physical_name !~ '[.]~[0-9]+$')
 );
+-- Apart from the table, so that loading this file again replaces the older, stricter rule. Existing rows need no scan.
+ALTER TABLE fileserver.physical_name DROP CONSTRAINT IF EXISTS name_has_room_for_a_fence, ADD CONSTRAINT name_has_room_for_a_fence
+  CHECK (octet_length(physical_name) <= 1200 AND octet_length(substring(physical_name FROM '[^/]*$')) <= 237) NOT VALID;
 CREATE INDEX IF NOT EXISTS physical_name_file ON fileserver.physical_name (file);
 
 -- What happened, in order for each file. A row is written in the transaction of what it tells, under the gate's lock; also where a

@@ -461,7 +461,7 @@ BEGIN
                FROM due d
              UNION ALL
              -- One that was refused is answered by what is surely no longer than a message's.
-             SELECT v_kind_asked, t.no, t.command, CASE WHEN b.is_bad THEN left(t.subject, 200) ELSE t.subject END, CASE WHEN b.is_bad THEN left(t.editor, 200) ELSE t.editor END,
+             SELECT v_kind_asked, t.no, t.command, CASE WHEN b.is_bad AND NOT lease.is_name(t.subject) THEN left(t.subject, 200) ELSE t.subject END, CASE WHEN b.is_bad THEN left(t.editor, 200) ELSE t.editor END,
                     '/leasehold/inbox', CASE WHEN b.is_bad THEN left(t.message_id, 128) ELSE t.message_id END, NULL,
                     CASE WHEN NOT b.is_bad THEN t.payload::text END, CASE WHEN NOT b.is_bad THEN t.names END, CASE WHEN NOT b.is_bad THEN t.park_ms END,
                     CASE WHEN b.is_bad THEN 'malformed' END
@@ -518,7 +518,7 @@ DECLARE
   v_id constant text := gen_random_uuid()::text;
 BEGIN
   IF NOT lease.is_resource(p_resource) OR jsonb_typeof(p_new) IS DISTINCT FROM 'object' OR p_new = '{}' OR p_old IS NOT NULL AND jsonb_typeof(p_old) <> 'object'
-     OR p_old IS NULL AND p_follows IS NULL OR p_follows IS NOT NULL AND NOT lease.is_message_id(p_follows) THEN
+     OR p_old IS NULL AND p_follows IS NULL OR p_follows IS NOT NULL AND NOT lease.is_name(p_follows) THEN
     RAISE EXCEPTION 'an edit names a row, its new values, and what they were or the edit that it follows' USING ERRCODE = 'invalid_parameter_value',
       HINT = 'SELECT lease.ask_edit(''album-contract/42'', ''{"rate": "60"}'', ''{"rate": "70"}'')';
   END IF;
@@ -556,7 +556,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   v_id constant text := gen_random_uuid()::text;
 BEGIN
-  IF NOT (lease.is_resource(p_resource) AND lease.is_message_id(p_edit)) THEN
+  IF NOT (lease.is_resource(p_resource) AND lease.is_name(p_edit)) THEN
     RAISE EXCEPTION 'a row and the id of a parked edit are named' USING ERRCODE = 'invalid_parameter_value', HINT = 'SELECT lease.cancel(''album-contract/42'', ''<id>'')';
   END IF;
   PERFORM lease.assert_inbox_has_room();

@@ -210,7 +210,7 @@ BEGIN
               ELSE format('until %s, in %s s, unless it is renewed.', lease.utc(l.lease_until),
                           greatest(0, round(extract(epoch FROM l.lease_until - clock_timestamp()), 3))) END,
     HINT = CASE WHEN p_may_edit THEN 'You may change its columns meanwhile, but neither delete it nor give it another key: it would be out of the lease''s reach.'
-                ELSE format('Only its columns %s are guarded. More: leasectl show %s/%s', array_to_string(g.columns, ', '), l.kind, l.lease) END;
+                ELSE format('Only its columns %s are guarded. More: leasectl show %s', array_to_string(g.columns, ', '), lease.shell_word(l.kind || '/' || l.lease)) END;
 END
 $$;
 

@@ -62,7 +62,7 @@ BEGIN
   PERFORM lease.refuse_guard(format('items of the kind %s cover the type %s', k.kind, p_type), 'Guard the table as another type.')
     FROM lease.kind k WHERE k.covers = p_type;
   PERFORM lease.refuse_guard(format('%s is covered by %s %s, which knows nothing of a table', x.resource, l.kind, l.lease),
-                             format('Guard the table when that has ended, or as another type. More: leasectl show %s/%s', l.kind, l.lease))
+                             format('Guard the table when that has ended, or as another type. More: leasectl show %s', lease.shell_word(l.kind || '/' || l.lease)))
     FROM lease.resource x JOIN lease.lease l ON l.fence = x.fence
    WHERE x.resource >= p_type || '/' AND x.resource < p_type || '0'   -- the character behind '/'
      AND (l.state = 'held' AND (NOT l.guarded OR lease.stamp_is_live(l.fence, l.lease_until))
@@ -455,7 +455,7 @@ BEGIN
                    ' WHERE l.state = ''held'' AND lease.stamp_is_live(l.fence, l.lease_until) LIMIT 1', g.relation) INTO l;
     IF l.lease IS NOT NULL THEN
       RAISE EXCEPTION '% is in use by % %', g.relation, l.kind, l.lease
-        USING ERRCODE = 'LE021', HINT = format('Wait for its end. More: leasectl show %s/%s', l.kind, l.lease);
+        USING ERRCODE = 'LE021', HINT = format('Wait for its end. More: leasectl show %s', lease.shell_word(l.kind || '/' || l.lease));
     END IF;
     v_unfinished := ARRAY(SELECT x.fence FROM lease.lease x WHERE x.state IN ('held', 'free') AND x.claim_id IS NOT NULL AND NOT x.overtaken);
     -- Whoever is granted one of these names from now on finds their stamps where those of all other names are.

@@ -48,8 +48,6 @@ RETURNS TABLE (became text, rows bigint)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
-  nameable constant text := '^[A-Za-z0-9][A-Za-z0-9._:@/+=-]{0,199}$';
-  unnameable constant text := '//|(^|/)[.][.](/|$)';
   c constant jsonb := lease.claim_columns(p_table, p_columns);
   states constant jsonb := coalesce(p_states, '{"IN_PROGRESS": "held", "PENDING": "ready", "RETRY": "ready", "DONE": "finished", "COMPLETED": "finished"}');
   v_at constant timestamptz := clock_timestamp();
@@ -60,7 +58,7 @@ BEGIN
   SELECT * INTO v_kind FROM lease.kind k WHERE k.kind = p_kind AND k.mode = 'pool';
   IF NOT FOUND THEN
     RAISE EXCEPTION '% is no kind with a pool', p_kind USING ERRCODE = '22023';
-  ELSIF coalesce(p_actor, '') !~ nameable OR coalesce(p_reason, '') !~ '^[^[:cntrl:]]+$' OR length(p_reason) > 500 THEN
+  ELSIF NOT lease.is_name(p_actor) OR coalesce(p_reason, '') !~ '^[^[:cntrl:]]+$' OR length(p_reason) > 500 THEN
     RAISE EXCEPTION 'who imports, and why, is written down: p_actor is a name as holders have, p_reason a line of text' USING ERRCODE = '22023';
   ELSIF EXISTS (SELECT FROM jsonb_each_text(states) s WHERE s.value NOT IN ('held', 'ready', 'finished', 'dead')) THEN
     RAISE EXCEPTION 'p_states leads to held, ready, finished or dead' USING ERRCODE = '22023';
@@ -74,8 +72,8 @@ BEGIN
     format('%L, %L, %L', c ->> 'owner', c ->> 'until', c ->> 'attempt'), p_table);
 
   EXECUTE format('SELECT min(coalesce(r.status, ''NULL'')) FILTER (WHERE NOT coalesce($1 ? r.status, false)), '
-                 'count(*) FILTER (WHERE NOT coalesce(r.lease ~ $2 AND r.lease !~ $3, false)) FROM %s AS r', v_from)
-    INTO v_status, v_unnameable USING states, nameable, unnameable;
+                 'count(*) FILTER (WHERE NOT lease.is_name(r.lease)) FROM %s AS r', v_from)
+    INTO v_status, v_unnameable USING states;
   IF v_status IS NOT NULL THEN
     RAISE EXCEPTION '% has rows of status %, which p_states does not know', p_table, v_status USING ERRCODE = '22023',
       HINT = 'p_states => ''{"' || v_status || '": "held|ready|finished|dead", ...}'' with all of the table''s words.';
@@ -89,15 +87,15 @@ BEGIN
                                        fence bigint, resource text COLLATE "C", no bigint) ON COMMIT DROP;
   EXECUTE format($q$
     INSERT INTO pg_temp.lease_import (lease, state, holder, until, since, attempt, payload)
-    SELECT r.lease, $1 ->> r.status, CASE WHEN r.owner ~ $2 AND r.owner !~ $3 THEN r.owner ELSE 'unknown' END,
+    SELECT r.lease, $1 ->> r.status, CASE WHEN lease.is_name(r.owner) THEN r.owner ELSE 'unknown' END,
            CASE WHEN isfinite(r.until) THEN r.until END, CASE WHEN isfinite(r.since) THEN r.since END,
-           least(greatest(r.attempt, 0), $4)::int, CASE WHEN octet_length(r.payload::text) <= 65536 THEN r.payload::text END
+           least(greatest(r.attempt, 0), $2)::int, CASE WHEN octet_length(r.payload::text) <= 65536 THEN r.payload::text END
       FROM %s AS r
-     WHERE r.lease ~ $2 AND r.lease !~ $3 AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.kind = $5 AND l.lease = r.lease)
+     WHERE lease.is_name(r.lease) AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.kind = $3 AND l.lease = r.lease)
      ORDER BY $1 ->> r.status = 'held' AND EXISTS (SELECT FROM lease.resource x JOIN lease.lease l ON l.fence = x.fence AND l.state = 'held'
-                                                    WHERE x.resource = $7 || '/' || r.lease), r.lease   -- what stays out keeps no others out
-     LIMIT $6 $q$, v_from)
-    USING states, nameable, unnameable, v_kind.attempts_max, p_kind, p_limit, v_kind.covers;
+                                                    WHERE x.resource = $5 || '/' || r.lease), r.lease   -- what stays out keeps no others out
+     LIMIT $4 $q$, v_from)
+    USING states, v_kind.attempts_max, p_kind, p_limit, v_kind.covers;
   UPDATE pg_temp.lease_import i SET resource = v_kind.covers || '/' || i.lease, attempt = greatest(i.attempt, 1) WHERE i.state = 'held';
 
   -- Resources that somebody live covers keep their rows out; who lapsed over one of the others is overtaken.

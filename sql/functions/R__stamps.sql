@@ -28,7 +28,7 @@ BEGIN
   IF v_found = cardinality(p_names) THEN
     v_split.plain := '{}';
   ELSIF v_found > 0 THEN
-    v_split.plain := ARRAY(SELECT u FROM unnest(p_names) u WHERE right(u, 2) = '/*' OR split_part(u, '/', 1) <> ALL (p_guards));
+    v_split.plain := ARRAY(SELECT u FROM unnest(p_names) u WHERE lease.is_whole_type(u) OR split_part(u, '/', 1) <> ALL (p_guards));
   END IF;
   RETURN v_split;
 END

@@ -141,7 +141,7 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   RAISE EXCEPTION 'the gate cannot judge resource %, fence %, claim id %, effect %', coalesce(quote_literal(left(p_resource, 100)), 'null'),
     coalesce(p_fence::text, 'null'), coalesce(p_claim_id::text, 'null'), coalesce(quote_literal(left(p_effect, 100)), 'none')
-    USING ERRCODE = '22023', HINT = 'Names have 1 to 1000 bytes, fences are 1 to 2^53 - 1, and only the effect may be null.';
+    USING ERRCODE = '22023', HINT = 'Names have 1 to 1300 bytes, fences are 1 to 2^53 - 1, and only the effect may be null.';
 END
 $$;
 
@@ -167,8 +167,8 @@ LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 DECLARE
   v_fence bigint; v_claim uuid; v_floor bigint; v_base bigint;
 BEGIN
-  IF (p_fence BETWEEN 1 AND 9007199254740991 AND p_claim_id IS NOT NULL AND octet_length(p_resource) BETWEEN 1 AND 1000
-      AND (p_effect IS NULL OR octet_length(p_effect) BETWEEN 1 AND 1000)) IS NOT TRUE THEN
+  IF (p_fence BETWEEN 1 AND 9007199254740991 AND p_claim_id IS NOT NULL AND octet_length(p_resource) BETWEEN 1 AND 1300
+      AND (p_effect IS NULL OR octet_length(p_effect) BETWEEN 1 AND 1300)) IS NOT TRUE THEN
     PERFORM lease_gate.refuse_argument(p_resource, p_fence, p_claim_id, p_effect);
   END IF;
 
@@ -234,8 +234,8 @@ BEGIN
   END IF;
   SELECT u.ord INTO v_bad
     FROM unnest(p_resources, p_fences, p_claim_ids, p_effects) WITH ORDINALITY u (resource, fence, claim, effect, ord)
-   WHERE (u.fence BETWEEN 1 AND 9007199254740991 AND u.claim IS NOT NULL AND octet_length(u.resource) BETWEEN 1 AND 1000
-          AND (u.effect IS NULL OR octet_length(u.effect) BETWEEN 1 AND 1000)) IS NOT TRUE
+   WHERE (u.fence BETWEEN 1 AND 9007199254740991 AND u.claim IS NOT NULL AND octet_length(u.resource) BETWEEN 1 AND 1300
+          AND (u.effect IS NULL OR octet_length(u.effect) BETWEEN 1 AND 1300)) IS NOT TRUE
    ORDER BY u.ord LIMIT 1;
   IF FOUND THEN
     PERFORM lease_gate.refuse_argument(p_resources[v_bad], p_fences[v_bad], p_claim_ids[v_bad], p_effects[v_bad]);
@@ -336,8 +336,8 @@ DECLARE
 BEGIN
   IF coalesce(cardinality(p_resources), 0) <> coalesce(cardinality(p_min_fences), 0)
      OR EXISTS (SELECT 1 FROM unnest(p_resources, p_min_fences) u (resource, floor)
-                 WHERE (octet_length(u.resource) BETWEEN 1 AND 1000 AND coalesce(u.floor, 1) BETWEEN 0 AND 9007199254740992) IS NOT TRUE) THEN
-    RAISE EXCEPTION 'the gate needs a floor of 0 to 2^53 or null for each resource, whose name has 1 to 1000 bytes' USING ERRCODE = '22023';
+                 WHERE (octet_length(u.resource) BETWEEN 1 AND 1300 AND coalesce(u.floor, 1) BETWEEN 0 AND 9007199254740992) IS NOT TRUE) THEN
+    RAISE EXCEPTION 'the gate needs a floor of 0 to 2^53 or null for each resource, whose name has 1 to 1300 bytes' USING ERRCODE = '22023';
   END IF;
   INSERT INTO lease_gate.resource AS r (resource, min_fence)
   SELECT u.resource COLLATE "C", max(u.floor) FROM unnest(p_resources, p_min_fences) u (resource, floor) WHERE u.floor > 0 GROUP BY 1 ORDER BY 1

@@ -74,11 +74,21 @@ CREATE TABLE IF NOT EXISTS royalty.album_contract (
   payee    text NOT NULL,
   rate     numeric(7,6) NOT NULL,
   note     text,
-  CONSTRAINT rate_is_a_share CHECK (rate BETWEEN 0 AND 1),
-  CONSTRAINT contract_can_be_a_resource CHECK (contract ~ '^[A-Za-z0-9][A-Za-z0-9._:@+=-]{0,99}$')
+  CONSTRAINT rate_is_a_share CHECK (rate BETWEEN 0 AND 1)
 );
 CREATE TABLE IF NOT EXISTS royalty.track_contract (LIKE royalty.album_contract INCLUDING ALL);
 CREATE TABLE IF NOT EXISTS royalty.video_contract (LIKE royalty.album_contract INCLUDING ALL);
+
+-- Apart from the tables, so that loading this file again replaces an older rule. Lists of contracts are separated by commas.
+DO $$
+DECLARE
+  v_table text;
+BEGIN
+  FOREACH v_table IN ARRAY ARRAY['album_contract', 'track_contract', 'video_contract'] LOOP
+    EXECUTE format('ALTER TABLE royalty.%I DROP CONSTRAINT IF EXISTS contract_can_be_a_resource, ADD CONSTRAINT contract_can_be_a_resource '
+                   'CHECK (octet_length(contract) BETWEEN 1 AND 100 AND contract !~ %L)', v_table, '[\x01-\x1f\x7f-\x9f/,]|^[*]$');
+  END LOOP;
+END $$;
 
 -- All of them, by the type of the resource.
 CREATE OR REPLACE VIEW royalty.contract AS

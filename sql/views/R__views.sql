@@ -60,7 +60,7 @@ CREATE OR REPLACE VIEW lease.open_cases AS
    WHERE l.condition = 'unfenced' OR k.mode = 'run' AND NOT k.by_operators AND (l.condition = 'lapsed' OR l.state = 'free');
 
 -- The same with what is known of them. renewed_at: by a command of its own; a renewal of many at once leaves no row. last_*: the newest row that the
--- journal still has.
+-- journal still has. file_id: the file that lease-worker would delete. path: as an imported table had it; no worker reads it.
 CREATE OR REPLACE VIEW lease.cases AS
   SELECT l.kind, l.lease, l.what, l.holder, l.claimed_at, l.fence, l.claim_id, l.lease_until, l.remaining_ms, l.attempt, l.step,
          (SELECT j.at FROM lease.journal j
@@ -70,7 +70,8 @@ CREATE OR REPLACE VIEW lease.cases AS
          j.source AS last_source, j.message_id AS last_message_id,
          j.origin_topic AS last_topic, j.origin_partition AS last_partition, j.origin_offset AS last_offset,
          j.number <= coalesce((SELECT p.published FROM lease.relay_progress p ORDER BY p.no DESC LIMIT 1), 0) AS is_published,
-         (SELECT x.payload ->> 'path' FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease) AS path
+         (SELECT x.payload ->> 'path' FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease) AS path,
+         (SELECT coalesce(x.payload ->> 'file', x.lease) FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease AND x.kind = 'cleanup') AS file_id
     FROM lease.open_cases l
     LEFT JOIN LATERAL (SELECT * FROM lease.journal j WHERE j.subject = l.lease AND j.kind = l.kind ORDER BY j.number DESC LIMIT 1) j ON true;
 

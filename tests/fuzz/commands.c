@@ -88,8 +88,8 @@ static void check_identity(const struct command *command, const struct event_lim
     CHECK(limits->kind_count == 0 || is_known);
     CHECK(command->verdict != EVENT_ACCEPTED || !is_known || lease_command_is_of_mode(command->command, mode));
     CHECK(command->subject != NULL && event_text_id(slice_of_text(command->subject)) == EVENT_REASON_NONE);
-    CHECK(command->source != NULL && event_text_attribute(slice_of_text(command->source)) == EVENT_REASON_NONE);
-    CHECK(command->message_id != NULL && event_text_attribute(slice_of_text(command->message_id)) == EVENT_REASON_NONE);
+    CHECK(command->source != NULL && event_text_id(slice_of_text(command->source)) == EVENT_REASON_NONE);
+    CHECK(command->message_id != NULL && event_text_id(slice_of_text(command->message_id)) == EVENT_REASON_NONE);
     CHECK(command->traceparent == NULL || event_text_is_traceparent(slice_of_text(command->traceparent)));
     CHECK(!is_zeroed(command->digest, sizeof command->digest));
     CHECK(command->raw_key == NULL && command->raw_value == NULL && command->raw_headers == NULL);
@@ -364,11 +364,6 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_number(json, "refresh", command->refresh);
     }
     buf_append_byte(json, '}');
-}
-
-bool commands_keep_digest(const struct command *command) {
-    return command->command != LEASE_COMMAND_START && command->command != LEASE_COMMAND_CLAIM &&
-           command->command != LEASE_COMMAND_FAIL;
 }
 
 void commands_write_event(const struct command *command, const char *data, size_t data_size, struct buf *json) {

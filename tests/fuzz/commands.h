@@ -14,9 +14,6 @@ void commands_check_same(const struct command *left, const struct command *right
 /* Appends the data of an accepted command, member by member from what it says (tokens unchecked yet). */
 void commands_write_data(const struct command *command, struct buf *json);
 
-/* Is the digest of what commands_write_data writes the command's own? Not where a default was filled in. */
-bool commands_keep_digest(const struct command *command);
-
 /* Appends a structured event of the command's attributes around the text of its data. */
 void commands_write_event(const struct command *command, const char *data, size_t data_size, struct buf *json);
 

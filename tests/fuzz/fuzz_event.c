@@ -8,6 +8,7 @@
 
 #include "common/json_text.h"
 
+#include <jansson.h>
 #include <string.h>
 
 static const struct event_kind kinds[] = {{"settlement", LEASE_MODE_RUN}, {"cleanup", LEASE_MODE_POOL}, {"contract", LEASE_MODE_EDIT}};
@@ -83,15 +84,26 @@ static bool find_data(const struct message *message, struct json_member *ret_dat
     return json_text_find_member(message->value, message->value_size, "data", ret_data);
 }
 
+/* NULL unless the text is an object in plain JSON: not framed, repaired, absent or with odd numbers. */
+static json_t *load_plain(const char *text, size_t size) {
+    const struct json_bounds bounds = {.depth = EVENT_DEPTH_MAX, .elements = EVENT_ELEMENTS_MAX, .gap_bytes = 4096};
+    struct json_check check;
+    return size > 0 && json_text_check(text, size, &bounds, &check) && check.odd_numbers == 0 ? json_loadb(text, size, 0, NULL) : NULL;
+}
+
 static void check_meaning(const struct command *command, const struct message *message) {
-    struct json_member data;
-    if (find_data(message, &data)) {
+    struct json_member data = {0};
+    json_t *sent = find_data(message, &data) ? load_plain(data.value, data.value_size) : NULL;
+    if (sent != NULL) {
         check_structured(command, data.value, data.value_size, true);
         check_binary(command, data.value, data.value_size);
     }
     struct buf anew = BUF_INIT;
     commands_write_data(command, &anew);
-    check_structured(command, buf_text(&anew), anew.size, commands_keep_digest(command));
+    json_t *written = load_plain(anew.data, anew.size);
+    check_structured(command, buf_text(&anew), anew.size, json_equal(sent, written) != 0);
+    json_decref(sent);
+    json_decref(written);
     buf_release(&anew);
 }
 

@@ -53,10 +53,6 @@ static int64_t floor_seconds(int64_t us) {
 static void check_time(const char *text, size_t size) {
     int64_t us = INT64_MIN;
     enum rfc3339_fault fault = rfc3339_parse(text, size, &us);
-    enum event_reason reason = event_text_time((struct slice){.data = text, .size = size});
-    CHECK(reason == (fault == RFC3339_OK     ? EVENT_REASON_NONE
-                     : fault == RFC3339_FORM ? EVENT_WRONG_TYPE
-                                             : EVENT_OUT_OF_RANGE));
     CHECK((us == INT64_MIN) == (fault != RFC3339_OK));
     if (fault != RFC3339_OK)
         return;

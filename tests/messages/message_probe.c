@@ -148,6 +148,7 @@ static json_t *describe(const struct command *command) {
     json_t *object = json_object();
     json_object_set_new(object, "verdict", json_string(verdict == NULL ? "accepted" : verdict));
     json_object_set_new(object, "reason", text_or_null(event_reason_name(command->reason)));
+    json_object_set_new(object, "detail", text_or_null(command->detail));
     json_object_set_new(object, "field", text_or_null(command->field));
     json_object_set_new(object, "kind", text_or_null(command->kind));
     json_object_set_new(object, "command",

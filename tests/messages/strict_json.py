@@ -24,6 +24,9 @@ class Name(str):
 class Real(float):
     """A number that is not written as a plain integer: 1.5, but also 1.0, 1e0 and -0."""
 
+    def __init__(self, text):
+        self.text = text
+
 
 def parse(data):
     """The value and the texts of all its numbers. NotJson says why not."""

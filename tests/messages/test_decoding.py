@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import canonical
 import examples
 
 STRUCTURED = [("content-type", "application/cloudevents+json")]
@@ -89,9 +90,9 @@ def test_fault_in_the_envelope__is_refused_by_both(what, change, verdict, reason
     assert (decoded["verdict"], decoded["reason"], decoded["field"]) == (verdict, reason, field)
 
 
-# No reals without a fraction (the schema takes them for integers), no holder of a claim or of many items (compared with the subject).
+# No holder of a claim or of many items (compared with the subject).
 VALUES = [None, True, False, 0, 1, -1, 7, 2 ** 53 - 1, 2 ** 53, 2 ** 63, 2 ** 70, 1.5, -0.5, "", "a", "A-1", "..", "a/b", "a/../b",
-          "a//b", "a/", "/a", "\u00e9", "a\n", "a b", "x" * 64, "x" * 65, "x" * 200, "x" * 201, "posted", "done", "extend", "12", [], [[]], {},
+          "a//b", "a/", "/a", "\u00e9", "a\n", "a b", "x" * 64, "x" * 65, "x" * 1200, "x" * 1201, 7.0, "posted", "done", "extend", "12", [], [[]], {},
           {"a": 1.25}, ["a/1"], ["a/1", "a/2"], ["a/1", "a/1"], ["a"], [1], [None], [{}], ["a/1", "*"], examples.CLAIM_ID,
           [examples.item()], [examples.item("a"), examples.item("b")], [examples.item("a"), examples.item("a")],
           [examples.item(reason="r")], [examples.item(), {}], [examples.item(fence=0)], [examples.item(result={})],
@@ -129,7 +130,7 @@ def test_random_changes__schema_and_decoder_agree(schemas, probe):
     decoded = probe.decode([_structured(examples.event(command, data)) for command, data in cases])
     accepted = 0
     for (command, data), said in zip(cases, decoded):
-        error = schemas.error(f"command.{command}.json", data)
+        error = schemas.error(f"command.{command}.json", canonical.data(command, data))
         assert said["verdict"] in ("accepted", "malformed")
         assert (error is None) == (said["verdict"] == "accepted"), (seed, command, data, error, said)
         accepted += error is None

@@ -3,19 +3,18 @@ Python's jsonschema and the files of schemas/. Where these disagree it is for on
 
 By hand, for longer: pytest -s test_differential.py --count 200000 [--seed N]"""
 import copy
-import datetime
 import json
 import random
 import re
 
 import pytest
 
+import canonical
 import examples
 import strict_json
 
 STRUCTURED = [("content-type", "application/cloudevents+json")]
 IDENTITY = ("specversion", "id", "source", "type", "subject")
-INTEGERS = {"fence", "ttl_ms", "count", "delay_ms", "credit_total", "refresh", "wait_ms", "park_ms"}
 BY_TEXT = {"payload", "result", "new", "old", "items"}      # members whose own text is looked up
 MEDIA = ["application/json", "text/json", "application/x+json", "APPLICATION/Json", " application/json ", "application/json;charset=UTF-8",
          "application/json; charset=\"utf-8\"", "application/json; charset=utf-16", "application/xml", "json", "", "application/jsonx"]
@@ -31,7 +30,7 @@ class Case:
         self.event = self.why = None
         self.numbers = []
         try:
-            root, self.numbers = strict_json.parse(value)
+            root, self.numbers = strict_json.parse(b"{}" if headers is not None and value.strip() == b"null" or headers is not None and not value else value)
         except (strict_json.NotJson, RecursionError) as error:
             self.why = str(error) or "nested"
             return
@@ -45,7 +44,7 @@ class Case:
     @property
     def data(self):
         data = self.event.get("data") if self.event else None
-        return data if isinstance(data, dict) else {}
+        return canonical.data("", data) if isinstance(data, dict) else {}
 
     @property
     def items(self):
@@ -68,7 +67,7 @@ class Judge:
         for name in IDENTITY:
             if name not in case.event or not self.parts[name].is_valid(case.event[name]):
                 return "dead_letter", name
-        error = next(self.event.iter_errors(case.event), None)
+        error = next(self.event.iter_errors(canonical.event(case.event)), None)
         return ("accepted", None) if error is None else ("malformed", f"{error.json_path}: {error.message}")
 
 
@@ -119,18 +118,14 @@ def _lease_stands_twice(case):
     return len(set(map(str, leases))) < len(leases)
 
 
-def _is_no_time(case):
-    """In the form, and yet no moment: PostgreSQL would change it."""
-    time = case.event.get("time")
-    match = re.fullmatch(r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:\.\d{1,9})?(?:[Zz]|[+-](\d\d):(\d\d))", time, re.ASCII) if isinstance(time, str) else None
-    if match is None:
-        return False
-    numbers = [int(part or 0) for part in match.groups()]
-    try:
-        datetime.datetime(*numbers[:6])
-    except ValueError:
-        return True
-    return numbers[6] > 23 or numbers[7] > 59
+def _is_long(name):
+    return isinstance(name, str) and len(name.encode("utf-8", "surrogatepass")) > 1200
+
+
+def _has_long_name(case):
+    lists = [names for names in map(case.data.get, ("resources", "tables")) if isinstance(names, list)]
+    fields = [part.get(name) for part in (case.data, *case.items) for name in ("holder", "lease", "actor", "editor", "follows", "edit")]
+    return any(map(_is_long, sum(lists, fields)))
 
 
 def _media(case):
@@ -169,18 +164,15 @@ DIFFERENCES = [
      ("request", {"payload": {}}, lambda text: text.replace(b"{", b"{" + b" " * 4097, 1))),
     ("dead_letter", lambda case: any(map(_is_long_number, case.numbers)), "likewise, of digits: no reader of ours holds such a number",
      ("request", {"payload": {"a": 5}}, lambda text: re.sub(rb"\b5\b", b"1e00001", text))),
+    ("dead_letter", lambda case: any(_is_long(case.event.get(name)) for name in IDENTITY), "names are bounded in bytes; schemas count characters",
+     ("request", {}, lambda text: text.replace(b"message-1", "정".encode() * 401))),
     ("malformed", lambda case: case.key != case.event["subject"], "key and subject are compared; a schema sees no key",
      ("renew", examples.GRANT, lambda text: text.replace(b"settlement/2026-06", b"settlement/2026-07", 1))),
-    ("malformed", _is_no_time, "a pattern knows no calendar",
-     ("renew", examples.GRANT, lambda text: text[:-1] + b', "time": "2026-02-29T00:00:00Z"}')),
+    ("malformed", _has_long_name, "a name in the data is bounded in bytes, too", ("leave", {"holder": "정" * 401}, None)),
     ("malformed", _is_other_charset, "a charset other than UTF-8; the pattern ends at the first semicolon",
      ("renew", examples.GRANT, lambda text: text[:-1] + b', "datacontenttype": "application/json; charset=utf-16"}')),
     ("malformed", _has_escaped_name, "a member that is kept as its own text is looked up by its plain name",
      ("finish", {**examples.GRANT, "result": {}}, lambda text: text.replace(b'"result"', b'"r\\u0065sult"'))),
-    ("malformed", lambda case: any(isinstance(value, strict_json.Real) for part in (case.data, *case.items)
-                                   for name, value in part.items() if name in INTEGERS),
-     "1.0, 1e0 and -0 are integers for a schema; here a number of the protocol is written as one",
-     ("begin", {**examples.GRANT, "count": 7}, lambda text: re.sub(rb"\b7\b", b"7.0", text))),
     ("malformed", _holder_is_another, "two members are compared", ("claim", {"holder": "other", "credit_total": 1, "refresh": 0}, None)),
     ("malformed", _lease_stands_twice, "items are compared by one member of theirs",
      ("renew", examples.many(examples.item("a"), examples.item("a", fence=1)), None)),
@@ -192,6 +184,13 @@ DIFFERENCES = [
 
 def expected(case, judge):
     """The verdict that the decoder must give, and why."""
+    plain = Case(canonical.without_reason_text(case.value), case.headers) if b'"reason"' in case.value else None
+    if plain and plain.event and str(plain.event.get("type")).endswith(".fail") and _expected(plain, judge)[0] == "accepted":
+        return "accepted", "a fail is never refused for its reason"
+    return _expected(case, judge)
+
+
+def _expected(case, judge):
     verdict, why = judge.verdict(case)
     if verdict == "malformed" and _is_loosely_json(case):
         # The one thing that the decoder takes and the schema does not: names of media types are of either case, with space around them.
@@ -218,7 +217,7 @@ def _texts(chance):
     letters = "aZ0._:@/+=-" * 3 + " \u00e9\u202e\u0301\t\x1b\x7f\x9b\0%'<*\uff11\U0001f600"
     if chance.random() < 0.5:
         return chance.choice(("", "..", "a/b", "a/../b", "a//b", "/a", "a/", "a", "done", "extend", "infinity", "2026-06-30T23:59:60Z", "2024-02-29t01:02:03.5+23:59",
-                              "0000-01-01T00:00:00Z", "x" * 64, "x" * 65, "x" * 128, "x" * 129, "x" * 200, "x" * 201, "\u00fc" * 500, "\u00fc" * 501, "1.0", "0.3",
+                              "0000-01-01T00:00:00Z", "x" * 64, "x" * 65, "x" * 128, "x" * 129, "x" * 1200, "x" * 1201, "\u00fc" * 500, "\u00fc" * 501, "1.0", "0.3",
                               "settlement.renew", "cleanup.claim", "settlement.explode", "Settlement.renew", ".renew", "k" * 33 + ".renew", examples.CLAIM_ID, examples.CLAIM_ID.upper(),
                               "00000000-0000-0000-0000-000000000000", examples.TOKEN, examples.SUBJECT, *MEDIA))
     return "".join(chance.choice(letters) for _ in range(chance.randrange(1, 8)))

@@ -98,7 +98,7 @@ def cleanup(teller):
     says, types = teller.says, teller.types
     teller.chapter("A file to clean up, and a worker that died")
     says("A file is to be deleted and its quota settled: an item in the pool. Worker 1 claims it, and dies.")
-    types("send cleanup.request file/2101 payload:='{\"path\":\"/srv/2101\",\"bytes\":4096}' --wait", "requested")
+    types("send cleanup.request file/2101 payload:='{\"file\":\"2101\"}' --wait", "requested")
     types("send cleanup.claim worker-1 credit_total=1 refresh=1 ttl_ms=4000 --wait --grant-to worker-1.json", "granted")
     says("Worker 2 asks too. Nothing is there now, so its demand stays open. Worker 1's lease lapses, the item is ready "
          "again after a pause, and goes to worker 2 with a higher fence: attempt 2.")

@@ -43,7 +43,7 @@ static void test_contracts__are_all_where_none_is_named(void **state) {
 static void test_contracts__that_are_none_are_refused(void **state) {
     (void)state;
     static const char *const lists[] = {"",       "a",           "track-contract", "track-contract/", "song/1", "track-contract/a,",
-                                        ",",      "track/a",     "track-contract/a b", "track-contract/{a}", "track-contract/a\"", "track-contractor/a"};
+                                        ",",      "track/a",     "track-contract/a\tb", "track-contract/*", "track-contractor/a"};
     char longest[200] = "track-contract/";
     struct contracts contracts;
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {

@@ -1,6 +1,7 @@
 /* Every kind of bad input that can be told from the record alone, one row each with its outcome, in both content modes
  * where both can carry it; and what a good command decodes to. */
 #include "common/event.h"
+#include "common/rfc3339.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -134,7 +135,8 @@ static void expect(const char *name, struct sample *sample, enum event_reason re
         assert_int_equal(command.raw_key_size, sample->message.key_size);
     } else {
         assert_string_equal(command.subject, SUBJECT);
-        assert_string_equal(command.message_id, "message-1");
+        if (strncmp(name, "id with", 7) != 0)
+            assert_string_equal(command.message_id, "message-1");
         assert_null(command.raw_value);
     }
     command_release(&command);
@@ -154,8 +156,8 @@ static void drop_key(struct sample *sample) {
     sample->message.key_size = 0;
 }
 static void long_key(struct sample *sample) {
-    static char key[258];
-    memset(key, 'k', 257);
+    static char key[4098];
+    memset(key, 'k', 4097);
     set_key(sample, key);
 }
 static void large_value(struct sample *sample) {
@@ -240,8 +242,8 @@ static void id_not_ascii(struct sample *sample) {
     sample_set_header(sample, "ce_id", "message-\xEF\xBC\x91");
 }
 static void id_too_long(struct sample *sample) {
-    static char id[130];
-    memset(id, 'i', 129);
+    static char id[LEASE_ID_MAX + 2];
+    memset(id, 'i', LEASE_ID_MAX + 1);
     sample_set_header(sample, "ce_id", id);
 }
 static void source_with_newline(struct sample *sample) {
@@ -270,10 +272,10 @@ struct framing_row {
     const char *detail;
 };
 static const struct framing_row framing_rows[] = {
-    {"null value", drop_value, EVENT_NULL_VALUE, NULL},
-    {"empty value", empty_value, EVENT_EMPTY_VALUE, NULL},
-    {"null key", drop_key, EVENT_NULL_KEY, NULL},
-    {"key of 257 bytes", long_key, EVENT_KEY_TOO_LONG, NULL},
+    {"null value", drop_value, EVENT_MISSING, "data"},
+    {"empty value", empty_value, EVENT_MISSING, "data"},
+    {"null key", drop_key, EVENT_REASON_NONE, NULL},
+    {"key of 4,097 bytes", long_key, EVENT_KEY_TOO_LONG, NULL},
     {"value over the cap", large_value, EVENT_VALUE_TOO_LARGE, NULL},
     {"100 headers", many_headers, EVENT_HEADERS_TOO_LARGE, NULL},
     {"a header of 9 KB", huge_header, EVENT_HEADERS_TOO_LARGE, NULL},
@@ -295,14 +297,14 @@ static const struct framing_row framing_rows[] = {
     {"empty id", empty_id, EVENT_MISSING_ATTRIBUTE, "id"},
     {"null id", null_id, EVENT_MISSING_ATTRIBUTE, "id"},
     {"two ids", two_ids, EVENT_INVALID_ATTRIBUTE, "id"},
-    {"id with a space", id_with_space, EVENT_INVALID_ATTRIBUTE, "id"},
-    {"id with a full-width digit", id_not_ascii, EVENT_INVALID_ATTRIBUTE, "id"},
-    {"id of 129 bytes", id_too_long, EVENT_INVALID_ATTRIBUTE, "id"},
+    {"id with a space", id_with_space, EVENT_REASON_NONE, NULL},
+    {"id with a full-width digit", id_not_ascii, EVENT_REASON_NONE, NULL},
+    {"id of 1,201 bytes", id_too_long, EVENT_INVALID_ATTRIBUTE, "id"},
     {"source with a newline", source_with_newline, EVENT_INVALID_ATTRIBUTE, "source"},
     {"unknown command", unknown_command, EVENT_UNKNOWN_TYPE, "settlement.explode"},
     {"kind in upper case", unknown_kind_name, EVENT_UNKNOWN_TYPE, "Settlement.renew"},
     {"type without a dot", type_without_dot, EVENT_UNKNOWN_TYPE, "settlement"},
-    {"type with a space", type_with_spaces, EVENT_INVALID_ATTRIBUTE, "type"},
+    {"type with a space", type_with_spaces, EVENT_UNKNOWN_TYPE, NULL},
     {"structured mode without specversion", structured_without_specversion, EVENT_MISSING_ATTRIBUTE, "specversion"},
 };
 
@@ -337,7 +339,7 @@ static const struct json_row json_rows[] = {
     {"top-level array", "[1]", 0, EVENT_INVALID_JSON, EVENT_WRONG_TYPE},
     {"top-level string", "\"renew\"", 0, EVENT_INVALID_JSON, EVENT_WRONG_TYPE},
     {"top-level number", "12", 0, EVENT_INVALID_JSON, EVENT_WRONG_TYPE},
-    {"top-level null", "null", 0, EVENT_INVALID_JSON, EVENT_WRONG_TYPE},
+    {"top-level null", "null", 0, BOTH(EVENT_MISSING)},
     {"only white space", "   ", 0, BOTH(EVENT_INVALID_JSON)},
     {"byte order mark", "\xEF\xBB\xBF{" GRANT "}", 0, EVENT_INVALID_ENCODING, EVENT_INVALID_JSON},
     {"UTF-16, little endian, with mark", "\xFF\xFE{\0}\0", 6, BOTH(EVENT_INVALID_ENCODING)},
@@ -477,7 +479,7 @@ struct data_row {
 
 static const struct data_row data_rows[] = {
     /* numbers */
-    {"fence as a string", "settlement.renew", FENCE("\"12\""), EVENT_WRONG_TYPE, "fence"},
+    {"fence as a string", "settlement.renew", FENCE("\"12\""), EVENT_REASON_NONE, NULL},
     {"fence in full width", "settlement.renew", FENCE("\"\xEF\xBC\x91\xEF\xBC\x92\""), EVENT_WRONG_TYPE, "fence"},
     {"fence 2^53 - 1", "settlement.renew", FENCE("9007199254740991"), EVENT_REASON_NONE, NULL},
     {"fence 2^53", "settlement.renew", FENCE("9007199254740992"), EVENT_OUT_OF_RANGE, "fence"},
@@ -487,24 +489,24 @@ static const struct data_row data_rows[] = {
     {"fence -2^64", "settlement.renew", FENCE("-18446744073709551616"), EVENT_OUT_OF_RANGE, "fence"},
     {"fence -1", "settlement.renew", FENCE("-1"), EVENT_OUT_OF_RANGE, "fence"},
     {"fence 0", "settlement.renew", FENCE("0"), EVENT_OUT_OF_RANGE, "fence"},
-    {"fence 1.0", "settlement.renew", FENCE("1.0"), EVENT_WRONG_TYPE, "fence"},
-    {"fence 1e3", "settlement.renew", FENCE("1e3"), EVENT_WRONG_TYPE, "fence"},
-    {"fence 1E+3", "settlement.renew", FENCE("1E+3"), EVENT_WRONG_TYPE, "fence"},
-    {"fence 1e400", "settlement.renew", FENCE("1e400"), EVENT_WRONG_TYPE, "fence"},
-    {"fence -0", "settlement.renew", FENCE("-0"), EVENT_WRONG_TYPE, "fence"},
-    {"fence -0.0", "settlement.renew", FENCE("-0.0"), EVENT_WRONG_TYPE, "fence"},
-    {"fence null", "settlement.renew", FENCE("null"), EVENT_WRONG_TYPE, "fence"},
+    {"fence 1.0", "settlement.renew", FENCE("1.0"), EVENT_REASON_NONE, NULL},
+    {"fence 1e3", "settlement.renew", FENCE("1e3"), EVENT_REASON_NONE, NULL},
+    {"fence 1E+3", "settlement.renew", FENCE("1E+3"), EVENT_REASON_NONE, NULL},
+    {"fence 1e400", "settlement.renew", FENCE("1e400"), EVENT_OUT_OF_RANGE, "fence"},
+    {"fence -0", "settlement.renew", FENCE("-0"), EVENT_OUT_OF_RANGE, "fence"},
+    {"fence -0.0", "settlement.renew", FENCE("-0.0"), EVENT_OUT_OF_RANGE, "fence"},
+    {"fence null", "settlement.renew", FENCE("null"), EVENT_MISSING, "fence"},
     {"fence true", "settlement.renew", FENCE("true"), EVENT_WRONG_TYPE, "fence"},
     {"fence an array", "settlement.renew", FENCE("[7]"), EVENT_WRONG_TYPE, "fence"},
-    {"fence written as the parser's mark", "settlement.renew", FENCE("\"\\u00017\""), EVENT_OUT_OF_RANGE, "fence"},
+    {"fence written as the parser's mark", "settlement.renew", FENCE("\"\\u00017\""), EVENT_WRONG_TYPE, "fence"},
     {"ttl 0", "settlement.renew", WITH_GRANT(",\"ttl_ms\":0"), EVENT_OUT_OF_RANGE, "ttl_ms"},
     {"ttl negative", "settlement.renew", WITH_GRANT(",\"ttl_ms\":-30000"), EVENT_OUT_OF_RANGE, "ttl_ms"},
     {"ttl of a day", "settlement.renew", WITH_GRANT(",\"ttl_ms\":86400000"), EVENT_REASON_NONE, NULL},
     {"ttl above a day", "settlement.renew", WITH_GRANT(",\"ttl_ms\":86400001"), EVENT_OUT_OF_RANGE, "ttl_ms"},
     {"ttl 2^31", "settlement.renew", WITH_GRANT(",\"ttl_ms\":2147483648"), EVENT_OUT_OF_RANGE, "ttl_ms"},
-    {"ttl as a string", "settlement.renew", WITH_GRANT(",\"ttl_ms\":\"30000\""), EVENT_WRONG_TYPE, "ttl_ms"},
+    {"ttl as a string", "settlement.renew", WITH_GRANT(",\"ttl_ms\":\"30000\""), EVENT_REASON_NONE, NULL},
     {"ttl as a real", "settlement.renew", WITH_GRANT(",\"ttl_ms\":30000.5"), EVENT_WRONG_TYPE, "ttl_ms"},
-    {"ttl null", "settlement.renew", WITH_GRANT(",\"ttl_ms\":null"), EVENT_WRONG_TYPE, "ttl_ms"},
+    {"ttl null", "settlement.renew", WITH_GRANT(",\"ttl_ms\":null"), EVENT_REASON_NONE, NULL},
     {"count negative", "settlement.begin", WITH_GRANT(",\"count\":-1"), EVENT_OUT_OF_RANGE, "count"},
     {"count missing", "settlement.begin", WITH_GRANT(""), EVENT_MISSING, "count"},
     {"delay above 30 days", "cleanup.request", "{\"delay_ms\":2592000001}", EVENT_OUT_OF_RANGE, "delay_ms"},
@@ -515,20 +517,20 @@ static const struct data_row data_rows[] = {
     /* strings where strings are due */
     {"holder a number", "settlement.start", HELD_BY("7"), EVENT_WRONG_TYPE, "holder"},
     {"holder a real", "settlement.start", HELD_BY("7.5"), EVENT_WRONG_TYPE, "holder"},
-    {"holder null", "settlement.start", HELD_BY("null"), EVENT_WRONG_TYPE, "holder"},
+    {"holder null", "settlement.start", HELD_BY("null"), EVENT_MISSING, "holder"},
     {"holder missing", "settlement.start", "{}", EVENT_MISSING, "holder"},
-    {"reason a number", "settlement.fail", WITH_GRANT(",\"reason\":1.0"), EVENT_WRONG_TYPE, "reason"},
-    {"reason missing", "settlement.fail", WITH_GRANT(""), EVENT_MISSING, "reason"},
-    {"reason empty", "settlement.fail", WITH_GRANT(",\"reason\":\"\""), EVENT_EMPTY, "reason"},
+    {"reason a number", "settlement.fail", WITH_GRANT(",\"reason\":1.0"), EVENT_REASON_NONE, NULL},
+    {"reason missing", "settlement.fail", WITH_GRANT(""), EVENT_REASON_NONE, NULL},
+    {"reason empty", "settlement.fail", WITH_GRANT(",\"reason\":\"\""), EVENT_REASON_NONE, NULL},
     {"reason with an ANSI escape", "settlement.fail", WITH_GRANT(",\"reason\":\"\\u001b[2J\""),
-     EVENT_NOT_ALLOWED_CHARACTERS, "reason"},
+     EVENT_REASON_NONE, NULL},
     {"reason with a C1 control", "settlement.fail", WITH_GRANT(",\"reason\":\"\\u009b2J\""),
-     EVENT_NOT_ALLOWED_CHARACTERS, "reason"},
+     EVENT_REASON_NONE, NULL},
     {"retry a number", "settlement.fail", WITH_GRANT(",\"reason\":\"x\",\"retry\":0"), EVENT_WRONG_TYPE, "retry"},
     {"more as a string", "settlement.start", START(",\"more\":\"true\""), EVENT_WRONG_TYPE, "more"},
-    {"more null", "settlement.start", START(",\"more\":null"), EVENT_WRONG_TYPE, "more"},
+    {"more null", "settlement.start", START(",\"more\":null"), EVENT_REASON_NONE, NULL},
     {"payload an array", "settlement.start", START(",\"payload\":[1]"), EVENT_WRONG_TYPE, "payload"},
-    {"payload null", "settlement.start", START(",\"payload\":null"), EVENT_WRONG_TYPE, "payload"},
+    {"payload null", "settlement.start", START(",\"payload\":null"), EVENT_REASON_NONE, NULL},
     {"payload named with an escape", "settlement.start", START(",\"pay\\u006coad\":{}"),
      EVENT_NOT_ALLOWED_CHARACTERS, "payload"},
     {"money as a real stays payload", "settlement.start", START(",\"payload\":{\"share\":0.7}"), EVENT_REASON_NONE,
@@ -546,8 +548,8 @@ static const struct data_row data_rows[] = {
     {"claim id without hyphens", "settlement.renew", CLAIM("\"0198c0de000070008000000000000001\""),
      EVENT_WRONG_TYPE, "claim_id"},
     {"claim id as a URN", "settlement.renew", CLAIM("\"urn:uuid:" CLAIM_ID "\""), EVENT_WRONG_TYPE, "claim_id"},
-    {"claim id null", "settlement.renew", CLAIM("null"), EVENT_WRONG_TYPE, "claim_id"},
-    {"token null", "settlement.renew", TOKEN_OF("null"), EVENT_WRONG_TYPE, "token"},
+    {"claim id null", "settlement.renew", CLAIM("null"), EVENT_MISSING, "claim_id"},
+    {"token null", "settlement.renew", TOKEN_OF("null"), EVENT_MISSING, "token"},
     {"token short", "settlement.renew", TOKEN_OF("\"0123\""), EVENT_WRONG_TYPE, "token"},
     {"token long", "settlement.renew", TOKEN_OF("\"" TOKEN "0\""), EVENT_WRONG_TYPE, "token"},
     {"token in upper case", "settlement.renew",
@@ -569,29 +571,27 @@ static const struct data_row data_rows[] = {
     {"a table with a slash", "settlement.start", START(",\"tables\":[\"album/1\"],\"more\":true"),
      EVENT_NOT_ALLOWED_CHARACTERS, "tables[0]"},
     /* ids */
-    {"holder /", "settlement.start", HELD_BY("\"/\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder ..", "settlement.start", HELD_BY("\"..\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder with a .. segment", "settlement.start", HELD_BY("\"a/../b\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder ending in ..", "settlement.start", HELD_BY("\"a/..\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
+    {"holder /", "settlement.start", HELD_BY("\"/\""), EVENT_REASON_NONE, NULL},
+    {"holder ..", "settlement.start", HELD_BY("\"..\""), EVENT_REASON_NONE, NULL},
+    {"holder with a .. segment", "settlement.start", HELD_BY("\"a/../b\""), EVENT_REASON_NONE, NULL},
+    {"holder ending in ..", "settlement.start", HELD_BY("\"a/..\""), EVENT_REASON_NONE, NULL},
     {"holder with ... is a name", "settlement.start", HELD_BY("\"a/...\""), EVENT_REASON_NONE, NULL},
-    {"holder with //", "settlement.start", HELD_BY("\"a//b\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder with %00", "settlement.start", HELD_BY("\"a%00b\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
+    {"holder with //", "settlement.start", HELD_BY("\"a//b\""), EVENT_REASON_NONE, NULL},
+    {"holder with %00", "settlement.start", HELD_BY("\"a%00b\""), EVENT_REASON_NONE, NULL},
     {"holder with a newline", "settlement.start", HELD_BY("\"a\\n\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
     {"holder with an ANSI escape", "settlement.start", HELD_BY("\"a\\u001b[31m\""), EVENT_NOT_ALLOWED_CHARACTERS,
      "holder"},
-    {"holder with a right-to-left mark", "settlement.start", HELD_BY("\"a\\u202eb\""), EVENT_NOT_ALLOWED_CHARACTERS,
-     "holder"},
-    {"holder with a zero-width space", "settlement.start", HELD_BY("\"a\\u200bb\""), EVENT_NOT_ALLOWED_CHARACTERS,
-     "holder"},
-    {"holder in NFC", "settlement.start", HELD_BY("\"caf\xC3\xA9\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder in NFD", "settlement.start", HELD_BY("\"cafe\xCC\x81\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
+    {"holder with a right-to-left mark", "settlement.start", HELD_BY("\"a\\u202eb\""), EVENT_REASON_NONE, NULL},
+    {"holder with a zero-width space", "settlement.start", HELD_BY("\"a\\u200bb\""), EVENT_REASON_NONE, NULL},
+    {"holder in NFC", "settlement.start", HELD_BY("\"caf\xC3\xA9\""), EVENT_REASON_NONE, NULL},
+    {"holder in NFD", "settlement.start", HELD_BY("\"cafe\xCC\x81\""), EVENT_REASON_NONE, NULL},
     {"holder with SQL", "settlement.start", HELD_BY("\"'; drop table lease.leases; --\""),
-     EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder with $$", "settlement.start", HELD_BY("\"a$$b\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder with %n%s", "settlement.start", HELD_BY("\"a%n%s\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
+     EVENT_REASON_NONE, NULL},
+    {"holder with $$", "settlement.start", HELD_BY("\"a$$b\""), EVENT_REASON_NONE, NULL},
+    {"holder with %n%s", "settlement.start", HELD_BY("\"a%n%s\""), EVENT_REASON_NONE, NULL},
     {"holder with HTML", "settlement.start", HELD_BY("\"<script>alert(1)</script>\""),
-     EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
-    {"holder with a space", "settlement.start", HELD_BY("\"a b\""), EVENT_NOT_ALLOWED_CHARACTERS, "holder"},
+     EVENT_REASON_NONE, NULL},
+    {"holder with a space", "settlement.start", HELD_BY("\"a b\""), EVENT_REASON_NONE, NULL},
     {"holder empty", "settlement.start", HELD_BY("\"\""), EVENT_EMPTY, "holder"},
     {"resource a wildcard", "settlement.start", RESOURCE("\"album/*\""), EVENT_NOT_ALLOWED_CHARACTERS,
      "resources[0]"},
@@ -633,42 +633,43 @@ static void event_decode__data_that_is_not_as_it_should_be__is_malformed_with_it
 
 struct time_row {
     const char *time;
-    enum event_reason reason;
+    enum rfc3339_fault fault;
 };
 static const struct time_row time_rows[] = {
-    {"2026-06-30T23:59:59Z", EVENT_REASON_NONE},
-    {"2026-06-30t23:59:59.123456789z", EVENT_REASON_NONE},
-    {"2026-06-30T23:59:59+09:00", EVENT_REASON_NONE},
-    {"2024-02-29T00:00:00Z", EVENT_REASON_NONE},
-    {"0001-01-01T00:00:00Z", EVENT_REASON_NONE},
-    {"9999-12-31T23:59:59Z", EVENT_REASON_NONE},
-    {"infinity", EVENT_WRONG_TYPE},
-    {"epoch", EVENT_WRONG_TYPE},
-    {"today", EVENT_WRONG_TYPE},
-    {"", EVENT_WRONG_TYPE},
-    {"2026-06-30T23:59:59", EVENT_WRONG_TYPE},
-    {"2026-06-30", EVENT_WRONG_TYPE},
-    {"2026-06-30 23:59:59Z", EVENT_WRONG_TYPE},
-    {"10000-01-01T00:00:00Z", EVENT_WRONG_TYPE},
-    {"2026-06-30T23:59:59.Z", EVENT_WRONG_TYPE},
-    {"2026-06-30T23:59:59.1234567890Z", EVENT_WRONG_TYPE},
-    {"2026-06-30T23:59:59Z ", EVENT_WRONG_TYPE},
-    {"0000-01-01T00:00:00Z", EVENT_OUT_OF_RANGE},
-    {"2026-06-30T23:59:60Z", EVENT_OUT_OF_RANGE},
-    {"2026-06-30T24:00:00Z", EVENT_OUT_OF_RANGE},
-    {"2026-13-01T00:00:00Z", EVENT_OUT_OF_RANGE},
-    {"2026-02-29T00:00:00Z", EVENT_OUT_OF_RANGE},
-    {"2026-06-30T23:59:59+24:00", EVENT_OUT_OF_RANGE},
+    {"2026-06-30T23:59:59Z", RFC3339_OK},
+    {"2026-06-30t23:59:59.123456789z", RFC3339_OK},
+    {"2026-06-30T23:59:59+09:00", RFC3339_OK},
+    {"2024-02-29T00:00:00Z", RFC3339_OK},
+    {"0001-01-01T00:00:00Z", RFC3339_OK},
+    {"9999-12-31T23:59:59Z", RFC3339_OK},
+    {"infinity", RFC3339_FORM},
+    {"epoch", RFC3339_FORM},
+    {"today", RFC3339_FORM},
+    {"", RFC3339_FORM},
+    {"2026-06-30T23:59:59", RFC3339_FORM},
+    {"2026-06-30", RFC3339_FORM},
+    {"2026-06-30 23:59:59Z", RFC3339_FORM},
+    {"10000-01-01T00:00:00Z", RFC3339_FORM},
+    {"2026-06-30T23:59:59.Z", RFC3339_FORM},
+    {"2026-06-30T23:59:59.1234567890Z", RFC3339_FORM},
+    {"2026-06-30T23:59:59Z ", RFC3339_FORM},
+    {"0000-01-01T00:00:00Z", RFC3339_RANGE},
+    {"2026-06-30T23:59:60Z", RFC3339_RANGE},
+    {"2026-06-30T24:00:00Z", RFC3339_RANGE},
+    {"2026-13-01T00:00:00Z", RFC3339_RANGE},
+    {"2026-02-29T00:00:00Z", RFC3339_RANGE},
+    {"2026-06-30T23:59:59+24:00", RFC3339_RANGE},
 };
 
-static void event_decode__a_time_that_is_none__is_malformed(void **state) {
+static void event_decode__a_time_that_is_none__refuses_nothing(void **state) {
     (void)state;
     for (size_t i = 0; i < LENGTH(time_rows); i++) {
         struct sample sample;
         sample_binary(&sample, "settlement.renew", "{" GRANT "}", strlen("{" GRANT "}"));
         sample_header(&sample, "ce_time", time_rows[i].time);
-        expect(time_rows[i].time, &sample, time_rows[i].reason,
-               time_rows[i].reason == EVENT_REASON_NONE ? NULL : "time");
+        expect(time_rows[i].time, &sample, EVENT_REASON_NONE, NULL);
+        int64_t us;
+        assert_int_equal(rfc3339_parse(time_rows[i].time, strlen(time_rows[i].time), &us), time_rows[i].fault);
         sample_end(&sample);
     }
 }
@@ -690,11 +691,11 @@ static const struct data_row envelope_rows[] = {
     {"extension attributes of any type", "", ENVELOPE ",\"data\":{},\"myext\":1.5,\"other\":null", EVENT_REASON_NONE,
      NULL},
     {"time null", "", ENVELOPE ",\"data\":{},\"time\":null", EVENT_REASON_NONE, NULL},
-    {"time a number", "", ENVELOPE ",\"data\":{},\"time\":1719792000", EVENT_WRONG_TYPE, "time"},
-    {"time a real", "", ENVELOPE ",\"data\":{},\"time\":1719792000.5", EVENT_WRONG_TYPE, "time"},
-    {"data missing", "", ENVELOPE, EVENT_MISSING, "data"},
-    {"data null", "", ENVELOPE ",\"data\":null", EVENT_WRONG_TYPE, "data"},
-    {"data in base64", "", ENVELOPE ",\"data_base64\":\"e30=\"", EVENT_WRONG_TYPE, "data_base64"},
+    {"time a number", "", ENVELOPE ",\"data\":{},\"time\":1719792000", EVENT_REASON_NONE, NULL},
+    {"time a real", "", ENVELOPE ",\"data\":{},\"time\":1719792000.5", EVENT_REASON_NONE, NULL},
+    {"data missing", "", ENVELOPE, EVENT_REASON_NONE, NULL},
+    {"data null", "", ENVELOPE ",\"data\":null", EVENT_REASON_NONE, NULL},
+    {"data in base64", "", ENVELOPE ",\"data_base64\":\"e30=\"", EVENT_REASON_NONE, NULL},
     {"data of another media type", "", ENVELOPE ",\"data\":{},\"datacontenttype\":\"text/xml\"", EVENT_WRONG_TYPE,
      "datacontenttype"},
     {"data of a JSON media type", "", ENVELOPE ",\"data\":{},\"datacontenttype\":\"application/vnd.x+json\"",
@@ -706,10 +707,9 @@ static const struct data_row envelope_rows[] = {
     {"id null", "", "\"specversion\":\"1.0\",\"id\":null,\"source\":\"/s\",\"type\":\"cleanup.request\",\"subject\":\"s\"",
      EVENT_MISSING_ATTRIBUTE, "id"},
     {"specversion a number", "", "\"specversion\":1.0,\"id\":\"7\"", EVENT_INVALID_ATTRIBUTE, "specversion"},
-    {"subject with a space", "",
-     "\"specversion\":\"1.0\",\"id\":\"7\",\"source\":\"/s\",\"type\":\"cleanup.request\",\"subject\":\"a b\"",
+    {"subject with a tab", "",
+     "\"specversion\":\"1.0\",\"id\":\"7\",\"source\":\"/s\",\"type\":\"cleanup.request\",\"subject\":\"a\\tb\"",
      EVENT_INVALID_ATTRIBUTE, "subject"},
-    {"subject of 201 bytes is tested below", "", ENVELOPE ",\"data\":{}", EVENT_REASON_NONE, NULL},
     {"an attribute twice", "", ENVELOPE ",\"data\":{},\"id\":\"message-1\"", EVENT_DUPLICATE_MEMBER, NULL},
 };
 
@@ -725,7 +725,7 @@ static void event_decode__a_structured_envelope__is_judged_by_the_same_rules(voi
 
 static void event_decode__key_that_is_not_the_subject__is_malformed(void **state) {
     (void)state;
-    static const char *const keys[] = {"settlement/2026-07", "", "settlement/2026-06 ", "settlement/2026-0"};
+    static const char *const keys[] = {"settlement/2026-07", "\"\"", "settlement/2026-06 ", "settlement/2026-0"};
     for (size_t i = 0; i < LENGTH(keys); i++) {
         struct sample sample;
         sample_binary(&sample, "settlement.renew", "{" GRANT "}", strlen("{" GRANT "}"));
@@ -742,13 +742,11 @@ static void set_subject(struct sample *sample, const char *subject) {
 
 static void event_decode__subject_that_cannot_be_trusted__is_a_dead_letter(void **state) {
     (void)state;
-    char long_subject[202];
-    memset(long_subject, 's', 201);
-    long_subject[201] = '\0';
-    char *huge_subject = memory_alloc(2702);
-    memset(huge_subject, 's', 2701);
-    const char *const subjects[] = {"/", "..", "a/../b", "a//b", "a%00", "a\nb", "a\x1b[2J", "a\xE2\x80\xAE", "a\xE2\x80\x8B",
-                                    "caf\xC3\xA9", "cafe\xCC\x81", "'; drop --", "a$$", "%n%s", "<b>", "a b", long_subject, "*"};
+    char long_subject[LEASE_ID_MAX + 2] = "";
+    memset(long_subject, 's', LEASE_ID_MAX + 1);
+    char *huge_subject = memory_alloc(4098);
+    memset(huge_subject, 's', 4097);
+    const char *const subjects[] = {"a\nb", "a\x1b[2J", "a\x7f", "a\xC2\x9B", "caf\xE9", "\xED\xA0\x80", "\xC0\xAF", long_subject};
     for (size_t i = 0; i < LENGTH(subjects); i++) {
         struct sample sample;
         sample_binary(&sample, "settlement.renew", "{" GRANT "}", strlen("{" GRANT "}"));
@@ -759,7 +757,7 @@ static void event_decode__subject_that_cannot_be_trusted__is_a_dead_letter(void 
     struct sample sample;
     sample_binary(&sample, "settlement.renew", "{" GRANT "}", strlen("{" GRANT "}"));
     set_subject(&sample, huge_subject);
-    expect("2,701 bytes", &sample, EVENT_KEY_TOO_LONG, NULL);
+    expect("4,097 bytes", &sample, EVENT_KEY_TOO_LONG, NULL);
     sample_end(&sample);
     free(huge_subject);
 }
@@ -960,7 +958,7 @@ static void event_decode__longest_texts__are_taken_and_one_more_refused(void **s
         const char *field;
     } rows[] = {
         {"settlement.start", "{\"holder\":\"", "h", LEASE_ID_MAX, "\"}", "holder"},
-        {"settlement.fail", "{" GRANT ",\"reason\":\"", "\xC3\xBC", LEASE_REASON_MAX, "\"}", "reason"},
+        {"settlement.resolve", "{\"actor\":\"a\",\"verdict\":\"done\",\"fence\":1,\"reason\":\"", "\xC3\xBC", LEASE_REASON_MAX, "\"}", "reason"},
         {"settlement.advance", "{" GRANT ",\"step\":\"", "s", LEASE_STEP_MAX, "\"}", "step"},
     };
     for (size_t i = 0; i < LENGTH(rows); i++)
@@ -1147,10 +1145,9 @@ static const struct data_row items_rows[] = {
      EVENT_NOT_ALLOWED_CHARACTERS, "items[0].result"},
     {"renew, a result", "cleanup.renew", MANY(ITEM_OF("a", ",\"result\":{}")), EVENT_UNKNOWN_MEMBER, "items[0].result"},
     {"fail", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"r\",\"retry\":false,\"delay_ms\":1")), EVENT_REASON_NONE, NULL},
-    {"fail without a reason", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"r\"") "," ITEM_OF("b", "")), EVENT_MISSING,
-     "items[1].reason"},
+    {"fail without a reason", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"r\"") "," ITEM_OF("b", "")), EVENT_REASON_NONE, NULL},
     {"fail, a reason for all", "cleanup.fail", MANY_AND("[" ITEM_OF("a", "") "]", ",\"reason\":\"r\""), EVENT_UNKNOWN_MEMBER, "reason"},
-    {"fail, an empty reason", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"\"")), EVENT_EMPTY, "items[0].reason"},
+    {"fail, an empty reason", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"\"")), EVENT_REASON_NONE, NULL},
     {"fail, retry a number", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"r\",\"retry\":1")), EVENT_WRONG_TYPE, "items[0].retry"},
     {"fail, delay above 30 days", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"r\",\"delay_ms\":2592000001")), EVENT_OUT_OF_RANGE,
      "items[0].delay_ms"},
@@ -1162,7 +1159,7 @@ static const struct data_row items_rows[] = {
      EVENT_UNKNOWN_MEMBER, "claim_id"},
     {"items beside a token", "cleanup.fail", MANY_AND("[" ITEM_OF("a", "") "]", ",\"token\":\"" TOKEN "\""), EVENT_UNKNOWN_MEMBER,
      "token"},
-    {"items null", "cleanup.renew", MANY_AND("null", ""), EVENT_WRONG_TYPE, "items"},
+    {"items null", "cleanup.renew", MANY_AND("null", ""), EVENT_MISSING, "fence"},
     {"items of an advance", "settlement.advance", MANY_AND("[" ITEM_OF("a", "") "]", ",\"step\":\"posted\""), EVENT_UNKNOWN_MEMBER, "items"},
     {"items of a claim", "cleanup.claim", MANY(ITEM_OF("a", "")), EVENT_UNKNOWN_MEMBER, "items"},
     {"items of a request", "cleanup.request", "{\"items\":[]}", EVENT_UNKNOWN_MEMBER, "items"},
@@ -1188,7 +1185,7 @@ static const struct data_row items_rows[] = {
     {"a member with an empty name", "cleanup.renew", MANY(ITEM_OF("a", ",\"\":1")), EVENT_UNKNOWN_MEMBER, "items[0]."},
     {"no lease", "cleanup.renew", ITEM_WITH(PROOF), EVENT_MISSING, "items[1].lease"},
     {"a lease that is a number", "cleanup.renew", ITEM_WITH("\"lease\":1," PROOF), EVENT_WRONG_TYPE, "items[1].lease"},
-    {"a lease with a space", "cleanup.renew", ITEM_WITH("\"lease\":\"a b\"," PROOF), EVENT_NOT_ALLOWED_CHARACTERS, "items[1].lease"},
+    {"a lease with a space", "cleanup.renew", ITEM_WITH("\"lease\":\"a b\"," PROOF), EVENT_REASON_NONE, NULL},
     {"a lease without a name", "cleanup.renew", ITEM_WITH("\"lease\":\"\"," PROOF), EVENT_EMPTY, "items[1].lease"},
     {"no fence", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"claim_id\":\"" CLAIM_ID "\",\"token\":\"" TOKEN "\""), EVENT_MISSING,
      "items[1].fence"},
@@ -1196,10 +1193,10 @@ static const struct data_row items_rows[] = {
      EVENT_OUT_OF_RANGE, "items[1].fence"},
     {"fence 2^53", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":9007199254740992,\"claim_id\":\"" CLAIM_ID "\",\"token\":\"" TOKEN "\""),
      EVENT_OUT_OF_RANGE, "items[1].fence"},
-    {"fence 7.0", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7.0,\"claim_id\":\"" CLAIM_ID "\",\"token\":\"" TOKEN "\""),
+    {"fence 7.5", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7.5,\"claim_id\":\"" CLAIM_ID "\",\"token\":\"" TOKEN "\""),
      EVENT_WRONG_TYPE, "items[1].fence"},
     {"fence as a string", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":\"7\",\"claim_id\":\"" CLAIM_ID "\",\"token\":\"" TOKEN "\""),
-     EVENT_WRONG_TYPE, "items[1].fence"},
+     EVENT_REASON_NONE, NULL},
     {"no claim id", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7,\"token\":\"" TOKEN "\""), EVENT_MISSING, "items[1].claim_id"},
     {"claim id nil", "cleanup.renew",
      ITEM_WITH("\"lease\":\"b\",\"fence\":7,\"claim_id\":\"00000000-0000-0000-0000-000000000000\",\"token\":\"" TOKEN "\""), EVENT_WRONG_TYPE,
@@ -1207,8 +1204,7 @@ static const struct data_row items_rows[] = {
     {"no token", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7,\"claim_id\":\"" CLAIM_ID "\""), EVENT_MISSING, "items[1].token"},
     {"token short", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7,\"claim_id\":\"" CLAIM_ID "\",\"token\":\"0123\""), EVENT_WRONG_TYPE,
      "items[1].token"},
-    {"token null", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7,\"claim_id\":\"" CLAIM_ID "\",\"token\":null"), EVENT_WRONG_TYPE,
-     "items[1].token"},
+    {"token null", "cleanup.renew", ITEM_WITH("\"lease\":\"b\",\"fence\":7,\"claim_id\":\"" CLAIM_ID "\",\"token\":null"), EVENT_MISSING, "items[1].token"},
     {"a member twice", "cleanup.renew", MANY(ITEM_OF("a", ",\"fence\":8")), EVENT_DUPLICATE_MEMBER, NULL},
 };
 
@@ -1618,7 +1614,7 @@ int main(void) {
         cmocka_unit_test(event_decode__data_that_is_no_json_object__is_a_dead_letter),
         cmocka_unit_test(event_decode__json_bombs__are_dead_letters_in_linear_time),
         cmocka_unit_test(event_decode__data_that_is_not_as_it_should_be__is_malformed_with_its_field),
-        cmocka_unit_test(event_decode__a_time_that_is_none__is_malformed),
+        cmocka_unit_test(event_decode__a_time_that_is_none__refuses_nothing),
         cmocka_unit_test(event_decode__a_structured_envelope__is_judged_by_the_same_rules),
         cmocka_unit_test(event_decode__key_that_is_not_the_subject__is_malformed),
         cmocka_unit_test(event_decode__subject_that_cannot_be_trusted__is_a_dead_letter),

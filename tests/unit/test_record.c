@@ -432,7 +432,9 @@ static void record_mark__has_its_key_per_topic(void **state) {
     (void)state;
     static const struct mark mark = {
         .epoch = 7, .number = 100, .fence = 4294967297, .system_identifier = "7300000000000000001", .timeline = 2};
-    static const struct expected_header headers[] = {{"lease_mark", "1"}, {"lease_number", "100"}, {"lease_epoch", "7"}};
+    static const struct expected_header headers[] = {
+        {"lease_mark", "1"}, {"lease_number", "100"}, {"lease_epoch", "7"}, {"ce_specversion", "1.0"}, {"ce_id", "~mark/7/100"},
+        {"ce_source", "/leasehold"}, {"ce_type", "leasehold.mark"}, {"ce_subject", "~mark"}, {"content-type", "application/json"}};
     static const char value[] =
         "{\"epoch\":7,\"number\":100,\"fence\":4294967297,\"system_identifier\":\"7300000000000000001\",\"timeline\":2}";
     struct record record;
