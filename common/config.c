@@ -1,6 +1,8 @@
 /* Configuration from a table; see config.h. The only file that includes ini.h. One thread, at start. */
 #include "common/config.h"
 
+#include "common/config_text.h"
+
 #include <assert.h>
 #include <ctype.h>
 #include <errno.h>
@@ -150,6 +152,35 @@ static void spell_plainly(const char *key, struct buf *out) {
     buf_append_text(out, key);
 }
 
+static void warn(const struct config *config, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+static void warn(const struct config *config, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    fprintf(stderr, "%s: warning: ", config->schema->program);
+    vfprintf(stderr, format, arguments);
+    fputc('\n', stderr);
+    va_end(arguments);
+}
+
+/* It may be meant, in a password or a path, so the value stays as it is. */
+static void warn_of_invisible(const struct config *config, const char *where, const char *key, const char *value) {
+    const char *what = config_text_invisible(value);
+    if (what == NULL && *value != '\0' && (*value == ' ' || value[strlen(value) - 1] == ' '))
+        what = "a leading or trailing space";
+    if (what != NULL)
+        warn(config, "%s (%s) contains %s, which is kept as part of the value", key, where, what);
+}
+
+/* A token key that is long enough only with its byte order mark keeps it, or its tokens would be lost. */
+static void drop_byte_order_mark(char *secret, size_t size_min) {
+    size_t size = strlen(secret), mark = strlen(UTF8_BYTE_ORDER_MARK);
+    if (strncmp(secret, UTF8_BYTE_ORDER_MARK, mark) != 0 || size - mark < size_min)
+        return;
+    memmove(secret, secret + mark, size - mark);
+    memset(secret + size - mark, 0, mark);
+}
+
 /* ---- collecting -------------------------------------------------------------------------------------------- */
 
 struct config *config_new(const struct config_schema *schema) {
@@ -237,6 +268,7 @@ static bool add_property(struct config *config, enum config_origin origin, const
         free(secret_name);
         return error_prefix(error, "%s", where);
     }
+    drop_byte_order_mark(secret, 1);
     return store_property(config, origin, where, secret_name, secret, error);
 }
 
@@ -368,6 +400,25 @@ static bool is_ignored(const struct config_schema *schema, const char *name) {
     return is_service_variable(name);
 }
 
+/* Other programs use the prefix too, so a variable that is not ours stops nothing. */
+static void warn_of_variable(const struct config *config, const char *name, const char *key) {
+    if (is_ignored(config->schema, name))
+        return;
+    struct buf nearest = BUF_INIT;
+    config_environment_name(nearest_key(config->schema, key), &nearest);
+    warn(config, "ignoring the unknown variable %s; the nearest known one is %s", name, buf_text(&nearest));
+    buf_release(&nearest);
+}
+
+static bool is_known_property(const struct config_schema *schema, const char *name, const char *value) {
+    size_t length = without_file_suffix(name);
+    char *plain = memory_copy_bytes(name, length > 0 ? length : strlen(name));
+    struct error why;
+    bool is_known = schema->property_check(plain, value, &why) || strcmp(why.code, "kafka_key_unknown") != 0;
+    free(plain);
+    return is_known;
+}
+
 static bool read_variable(struct config *config, const char *name, const char *value, struct error *error) {
     const char *rest = name + sizeof environment_prefix - 1;
     struct buf key = BUF_INIT;
@@ -378,12 +429,12 @@ static bool read_variable(struct config *config, const char *name, const char *v
         append_mapped(&key, rest, '\0', '\0', tolower);
     bool is_path, is_read = true;
     const struct config_row *row = is_property ? NULL : find_row(config->schema, buf_text(&key), &is_path);
-    if (is_property)
+    if (is_property && is_known_property(config->schema, buf_text(&key), value))
         is_read = add_property(config, CONFIG_ENVIRONMENT, name, buf_text(&key), value, error);
+    else if (is_property && !is_service_variable(name))
+        warn(config, "ignoring %s: %s is not a librdkafka property that may be set", name, buf_text(&key));
     else if (row == NULL)
-        is_read = is_ignored(config->schema, name) ||
-                  refuse_unknown(config->schema, "configuration", "environment", name, buf_text(&key),
-                                 config_environment_name, error);
+        warn_of_variable(config, name, buf_text(&key));
     else if ((row->programs & config->schema->program_bit) != 0)
         is_read = add_setting(config, row, CONFIG_ENVIRONMENT, is_path, name, value, error);
     buf_release(&key);
@@ -433,16 +484,14 @@ static bool has_inline_comment(const char *line) {
 
 /* What inih would read otherwise than its writer meant. */
 static bool check_line(struct reader *reader, const char *line) {
-    size_t length = strlen(line), blank = strspn(line, " \t\r");
+    size_t length = strlen(line), blank = config_text_blank(line);
     for (size_t i = 0; i < length; i++)
-        if (iscntrl((unsigned char)line[i]) && strchr("\t\r", line[i]) == NULL)
+        if (iscntrl((unsigned char)line[i]) && line[i] != '\t')
             return refuse_line(reader, "control character");
-    if (line[blank] == '\0' || line[blank] == '#' || line[blank] == ';')
-        return true;
     if (blank > 0)
-        return refuse_line(reader, "a line must not begin with a space, it would continue the value above");
+        return refuse_line(reader, "a line must not begin with a space (or a no-break space), it would continue the value above");
     if (has_inline_comment(line))
-        return refuse_line(reader, "';' behind a space would begin a comment: comments have lines of their own");
+        return refuse_line(reader, "';' behind a space would begin a comment: start a comment behind a value with '#'");
     return true;
 }
 
@@ -451,18 +500,22 @@ static char *read_line(char *line, int size, void *stream) {
     struct reader *reader = stream;
     if (reader->is_refused || *reader->rest == '\0')
         return NULL;
-    size_t length = strcspn(reader->rest, "\n");
+    if (strncmp(reader->rest, UTF8_BYTE_ORDER_MARK, strlen(UTF8_BYTE_ORDER_MARK)) == 0)
+        reader->rest += strlen(UTF8_BYTE_ORDER_MARK);
+    size_t length = strcspn(reader->rest, "\r\n"), blank = config_text_blank(reader->rest);
     reader->line++;
-    bool is_comment = *reader->rest == '#' || *reader->rest == ';';
+    bool is_comment = blank == length || reader->rest[blank] == '#' || reader->rest[blank] == ';';
     if (!is_comment && length > CONFIG_LINE_MAX) {
-        refuse_line(reader, "the line is too long; a long secret can stand in a file of its own (<key>_file)");
+        static_assert(CONFIG_LINE_MAX == 190, "the message states the limit");
+        refuse_line(reader, "the line is too long (the limit is 190 bytes); a long secret can stand in a file of its own (<key>_file)");
         return NULL;
     }
-    size_t kept = is_comment ? 1 : length;
+    size_t kept = is_comment ? 0 : length;
     assert(size > CONFIG_LINE_MAX + 1);
     memcpy(line, reader->rest, kept);
     line[kept] = '\0';
-    reader->rest += length + (reader->rest[length] == '\n' ? 1 : 0);
+    reader->rest += length + (reader->rest[length] == '\r' ? 1 : 0);
+    reader->rest += *reader->rest == '\n' ? 1 : 0;
     return check_line(reader, line) ? line : NULL;
 }
 
@@ -489,12 +542,35 @@ static bool read_file_property(struct reader *reader, const char *where, const c
     return add_property(reader->config, CONFIG_FILE, where, name, value, reader->error);
 }
 
-static int read_pair(void *user, const char *section, const char *name, const char *value) {
+static bool names_secret(const struct config_schema *schema, const char *section, const char *name) {
+    if (*section != '\0')
+        return without_file_suffix(name) == 0 && schema->property_is_secret(name);
+    const struct config_row *row = row_named(schema, name, strlen(name));
+    return row != NULL && is_secret(row);
+}
+
+/* The value without its comment and the white space around it. A secret is never changed. Neither is a path such as
+ * "/srv/disk #2": without its end it would name another directory. */
+static char *clean_value(const struct reader *reader, const char *section, const char *name, const char *value) {
+    const char *comment = config_text_comment(value);
+    bool is_whole = names_secret(reader->config->schema, section, name);
+    bool may_have_comment = is_whole && comment != NULL && comment > value;
+    if (!is_whole && strcspn(value, "/") < strcspn(value, "#"))
+        is_whole = access(value, F_OK) == 0 || (comment != NULL && comment[1] != '\0' && config_text_blank(comment + 1) == 0);
+    char *clean = is_whole ? memory_copy_text(value) : config_text_trim(value, comment != NULL ? (size_t)(comment - value) : strlen(value));
+    if (may_have_comment || (!names_secret(reader->config->schema, section, name) && strchr(clean, '#') != NULL))
+        warn(reader->config, "%s:%d: the '#' and what follows are part of %s; if that is a comment, move it to its own line",
+             reader->path, reader->line, name);
+    return clean;
+}
+
+static int read_pair(void *user, const char *section, const char *raw_name, const char *raw_value) {
     struct reader *reader = user;
     if (reader->is_refused)
         return 0;
     struct buf where = BUF_INIT;
     buf_appendf(&where, "%s:%d", reader->path, reader->line);
+    char *name = config_text_trim(raw_name, strlen(raw_name)), *value = clean_value(reader, section, name, raw_value);
     bool is_read;
     if (strcmp(section, "kafka") == 0)
         is_read = read_file_property(reader, buf_text(&where), name, value);
@@ -504,6 +580,8 @@ static int read_pair(void *user, const char *section, const char *name, const ch
         is_read = error_set(reader->error, ERROR_FATAL, "configuration",
                             "%s: unknown section [%s], the only one is [kafka]", buf_text(&where), section);
     buf_release(&where);
+    free(name);
+    wipe_and_free(value);
     reader->is_refused = !is_read;
     return is_read;
 }
@@ -551,7 +629,7 @@ static bool slurp(const char *path, size_t limit, struct facts *ret_facts, struc
     if (out->size > limit)
         return error_set(error, ERROR_FATAL, "configuration", "%s is larger than %zu bytes", path, limit);
     if (memchr(out->data, '\0', out->size) != NULL)
-        return error_set(error, ERROR_FATAL, "configuration", "%s holds a NUL byte", path);
+        return error_set(error, ERROR_FATAL, "configuration", "%s holds a NUL byte: save it as UTF-8, not UTF-16", path);
     return true;
 }
 
@@ -625,11 +703,9 @@ bool config_read_secret(const char *path, char **ret_secret, struct error *error
     struct facts facts;
     if (!slurp(path, CONFIG_SECRET_MAX, &facts, &text, error) || !check_secret_file(path, &facts, error))
         goto refuse;
-    if (text.size > 0 && text.data[text.size - 1] == '\n')
+    while (text.size > 0 && (text.data[text.size - 1] == '\n' || text.data[text.size - 1] == '\r'))
         text.data[--text.size] = '\0';
-    if (text.size > 0 && text.data[text.size - 1] == '\r')
-        text.data[--text.size] = '\0';
-    if (text.size == 0) {
+    if (text.size == 0 || strcmp(text.data, UTF8_BYTE_ORDER_MARK) == 0) {
         error_set(error, ERROR_FATAL, "secret_file", "%s is empty", path);
         goto refuse;
     }
@@ -668,9 +744,6 @@ static bool store_text(const struct config_row *row, const char *where, const ch
     if (length < (size_t)row->minimum || length > (size_t)row->maximum)
         return refuse_value(row, where, error, "%zu bytes long, allowed are %lld to %lld", length,
                             (long long)row->minimum, (long long)row->maximum);
-    for (const char *at = value; *at != '\0'; at++)
-        if (iscntrl((unsigned char)*at))
-            return refuse_value(row, where, error, "control character");
     struct error why;
     if (row->check != NULL && !row->check(value, &why))
         return refuse_value(row, where, error, "%s", why.message);
@@ -694,8 +767,8 @@ static bool store_number(const struct config_row *row, const char *where, const 
 
 static bool store_bool(const struct config_row *row, const char *where, const char *value, void *field,
                        struct error *error) {
-    bool is_true = strcmp(value, "true") == 0 || strcmp(value, "1") == 0;
-    if (!is_true && strcmp(value, "false") != 0 && strcmp(value, "0") != 0)
+    bool is_true = strcasecmp(value, "true") == 0 || strcmp(value, "1") == 0;
+    if (!is_true && strcasecmp(value, "false") != 0 && strcmp(value, "0") != 0)
         return refuse_value(row, where, error, "\"%s\" is neither true nor false", value);
     memcpy(field, &is_true, sizeof is_true);
     return true;
@@ -709,7 +782,7 @@ static void append_choices(const struct config_row *row, struct buf *out) {
 static bool store_choice(const struct config_row *row, const char *where, const char *value, void *field,
                          struct error *error) {
     for (int i = 0; row->choices[i] != NULL; i++) {
-        if (strcmp(row->choices[i], value) != 0)
+        if (strcasecmp(row->choices[i], value) != 0)
             continue;
         memcpy(field, &i, sizeof i);
         return true;
@@ -724,6 +797,11 @@ static bool store_choice(const struct config_row *row, const char *where, const 
 static bool store_value(const struct config_row *row, const char *where, const char *value, void *target,
                         struct error *error) {
     void *field = (char *)target + row->offset;
+    for (const char *at = value; *at != '\0'; at++)
+        if (iscntrl((unsigned char)*at))
+            return refuse_value(row, where, error, "control character%s",
+                                *at == '\r' ? " (a carriage return, CR): the value must be one line, without a line end"
+                                : *at == '\n' ? " (a line break): the value must be one line" : "");
     switch (row->type) {
     case CONFIG_TEXT: return store_text(row, where, value, field, error);
     case CONFIG_NUMBER: return store_number(row, where, value, field, error);
@@ -757,6 +835,7 @@ static bool read_secret_setting(struct config *config, const struct config_row *
     char *secret;
     if (!config_read_secret(setting->value, &secret, error))
         return error_prefix(error, "%s (%s)", row->key, setting->where);
+    drop_byte_order_mark(secret, (size_t)row->minimum);
     free(setting->value);
     setting->value = secret;
     setting->is_path = false;
@@ -770,8 +849,10 @@ static bool store_row(struct config *config, const struct config_row *row, void 
     const struct setting *setting = winner(config, row, &origin);
     if (setting != NULL && setting->is_path && !read_secret_setting(config, row, origin, error))
         return false;
-    if (setting != NULL)
+    if (setting != NULL) {
+        warn_of_invisible(config, setting->where, row->key, setting->value);
         return store_value(row, setting->where, setting->value, target, error);
+    }
     if ((row->required & config->schema->program_bit) != 0)
         return refuse_missing(row, error);
     return row->initial == NULL || store_value(row, row->key, row->initial, target, error);
@@ -796,6 +877,7 @@ static bool choose_properties(struct config *config, struct error *error) {
     config->chosen_count = 0;
     for (size_t i = 0; i < config->property_count; i++) {
         const struct property *property = &config->properties[i];
+        warn_of_invisible(config, property->where, property->name, property->value);
         if (!config->schema->property_check(property->name, property->value, error))
             return error_prefix(error, "%s", property->where);
         if (stronger_property(config, property) == NULL)

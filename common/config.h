@@ -3,14 +3,15 @@
  *
  * A key `batch_messages` is the flag --batch-messages, the environment variable LEASE_BATCH_MESSAGES and the line
  * `batch_messages = …` of the file that `config` names. Flags beat the environment, which beats the file, which beats the
- * default. Unknown and repeated keys are errors that name the key and the nearest known one. An environment variable that
- * is empty counts as not set. A secret row also has `<key>_file`: the path of a file whose content is the value.
+ * default. Unknown and repeated keys are errors that name the key and the nearest known one. An unknown environment variable is
+ * only a warning, and an empty one counts as not set.
+ * A secret row also has `<key>_file`: the path of a file whose content is the value.
  *
  * librdkafka properties come as -X name=value, LEASE_KAFKA_NAME (dots as _) or lines of the file's section [kafka]; the
  * schema's functions say which are allowed and which are secret; `<secret property>_file` reads a file as above.
  *
- * The file is INI as inih reads it, less what would surprise: no indented lines, no comments behind a value, at most
- * CONFIG_LINE_MAX bytes a line.
+ * The file is INI as inih reads it, less what would surprise: no indented lines, at most CONFIG_LINE_MAX bytes a line.
+ * A '#' behind white space starts a comment, except in a secret. Warnings go to stderr, since no log is set up yet.
  *
  * Errors have kind ERROR_FATAL and the code "usage" (the command line is wrong), "configuration" or "secret_file". No
  * error holds the value of a secret. Runs at start, in one thread. */
@@ -35,7 +36,7 @@ enum {
 enum config_type {
     CONFIG_TEXT,   /* const char *: minimum and maximum bound its bytes; NULL when not set */
     CONFIG_NUMBER, /* int64_t, plain decimal, in the unit that the key's name ends in */
-    CONFIG_BOOL,   /* bool: true, false, 1, 0; the flag alone means true */
+    CONFIG_BOOL,   /* bool: true, false, 1, 0, in any case; the flag alone means true */
     CONFIG_CHOICE, /* int: index into choices */
 };
 
@@ -125,7 +126,7 @@ void config_help_each(const struct config_schema *schema, void (*each)(void *con
 
 /* Reads a secret file: a regular file, not behind a symbolic link, owned by this user or root, not writable by the group,
  * closed to others, not empty, without NUL bytes. On a read-only mount, link, owner and mode do not count: container
- * engines mount secrets so, with the modes and owners of wherever they come from. One trailing line end is dropped.
+ * engines mount secrets so, with the modes and owners of wherever they come from. Trailing line ends are dropped.
  * free() the text, better after wiping. */
 bool config_read_secret(const char *path, char **ret_secret, struct error *error) MUST_USE;
 

@@ -34,7 +34,7 @@ void token_derive(const struct token_keys *keys, const struct claim_id *claim_id
 int32_t token_keys_mark(const struct token_keys *keys, bool of_previous);
 
 /* Does the text (NUL-terminated) equal the claim id's token under the current or the previous key? Compares in
- * constant time, and always with both keys. */
+ * constant time: every wrong token is compared under all keys. */
 bool token_fits(const struct token_keys *keys, const struct claim_id *claim_id, const char *text);
 
 /* 64 lower-case hexadecimal digits? (Form only.) */

@@ -17,6 +17,17 @@
 #define SECRET "canary-0123456789-canary-0123456789-canary"
 enum { WORDS_MAX = 64 };
 
+/* Without its warnings, which would flood the fuzzer's output. */
+static bool load_quietly(struct options *options, enum options_program program, int *count, char **words, char *const *environment,
+                         struct error *error) {
+    FILE *usual = stderr;
+    stderr = fopen("/dev/null", "w");
+    bool is_loaded = options_load(options, program, count, words, environment, error);
+    fclose(stderr);
+    stderr = usual;
+    return is_loaded;
+}
+
 /* A list of words as main gets them. */
 struct words {
     char *items[WORDS_MAX + 8];
@@ -232,7 +243,7 @@ static void check_again(const struct options *options, enum options_program prog
     int count = (int)arguments.count;
     struct options again;
     struct error error = {0};
-    bool is_loaded = options_load(&again, program, &count, arguments.items, environment.items, &error);
+    bool is_loaded = load_quietly(&again, program, &count, arguments.items, environment.items, &error);
     if (!is_loaded)
         fprintf(stderr, "%s: %s\n", error.code, error.message);
     CHECK(is_loaded && count == 1);
@@ -261,7 +272,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     int count = (int)arguments.count;
     struct options options;
     struct error error = {0};
-    if (!options_load(&options, input.program, &count, arguments.items, input.environment.items, &error))
+    if (!load_quietly(&options, input.program, &count, arguments.items, input.environment.items, &error))
         check_refusal(&input, &error);
     else if (options.action == CONFIG_RUN || options.action == CONFIG_SHOW)
         check_taken(&input, &options);

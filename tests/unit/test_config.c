@@ -257,8 +257,6 @@ static void test_config__what_is_wrong_is_named_with_key_value_and_range(void **
         const char *file, *variable, *flag, *value, *code, *message;
     } cases[] = {
         {"nmae = x\n", NULL, NULL, NULL, "configuration", "lease.conf:1: unknown key nmae, the nearest known one is name"},
-        {NULL, "LEASE_LANSE=3", NULL, NULL, "configuration",
-         "environment: unknown key LEASE_LANSE, the nearest known one is LEASE_LANES"},
         {NULL, NULL, "--lane", "3", "usage", "unknown key --lane, the nearest known one is --lanes"},
         {NULL, NULL, "--trow-away=1", NULL, "usage", "unknown key --trow-away, the nearest known one is --throwaway"},
         {NULL, NULL, "--token_key", "x", "usage", "unknown key --token_key, the nearest known one is --token-key"},
@@ -279,7 +277,7 @@ static void test_config__what_is_wrong_is_named_with_key_value_and_range(void **
         {NULL, NULL, "--name", "hey!", "configuration", "name (--name): no shouting"},
         {NULL, NULL, "--name", "abcdefghijklmnopqrstu", "configuration",
          "name (--name): 21 bytes long, allowed are 1 to 20"},
-        {NULL, NULL, "--name", "a\nb", "configuration", "name (--name): control character"},
+        {NULL, NULL, "--name", "a\nb", "configuration", "name (--name): control character (a line break): the value must be one line"},
         {NULL, "LEASE_TOKEN_KEY=short", NULL, NULL, "configuration",
          "token_key (LEASE_TOKEN_KEY): 5 bytes long, allowed are 8 to 100"},
         {NULL, NULL, "--token-key", "canary-canary", "usage",
@@ -288,9 +286,9 @@ static void test_config__what_is_wrong_is_named_with_key_value_and_range(void **
         {"config = x\n", NULL, NULL, NULL, "configuration", "lease.conf:1: a file cannot name another file"},
         {"name x\n", NULL, NULL, NULL, "configuration", "lease.conf:1: neither key = value nor [section] nor a comment"},
         {"name = a\n  lanes = 3\n", NULL, NULL, NULL, "configuration",
-         "lease.conf:2: a line must not begin with a space, it would continue the value above"},
+         "lease.conf:2: a line must not begin with a space (or a no-break space), it would continue the value above"},
         {"name = a ; b\n", NULL, NULL, NULL, "configuration",
-         "lease.conf:1: ';' behind a space would begin a comment: comments have lines of their own"},
+         "lease.conf:1: ';' behind a space would begin a comment: start a comment behind a value with '#'"},
         {"name = \x1b[2J\n", NULL, NULL, NULL, "configuration", "lease.conf:1: control character"},
         {NULL, NULL, "-X", "acks=1", "kafka_key_protocol", "-X acks: acks is the protocol's"},
         {NULL, NULL, "-X", "a", "usage", "-X wants name=value"},
@@ -319,7 +317,7 @@ static void test_config__a_line_too_long_is_refused_but_a_comment_is_not(void **
     char line[400] = "\ndatabase = ";
     memset(line + strlen(line), 'x', 300);
     assert_refused(fixture, load(fixture, line, NO_ENVIRONMENT, NULL), "configuration",
-                   "lease.conf:2: the line is too long; a long secret can stand in a file of its own (<key>_file)");
+                   "lease.conf:2: the line is too long (the limit is 190 bytes); a long secret can stand in a file of its own (<key>_file)");
 }
 
 static void test_config__a_value_at_the_line_limit_is_whole(void **state) {
@@ -385,7 +383,7 @@ static void test_config__secrets_come_from_files(void **state) {
     const struct kafka_property *properties = config_properties(fixture->config, &count);
     assert_int_equal(count, 1);
     assert_string_equal(properties[0].key, "sasl.password");
-    assert_string_equal(properties[0].value, "p w\n");
+    assert_string_equal(properties[0].value, "p w");
 }
 
 static void test_config__a_secret_and_its_file_together_are_one_too_many(void **state) {
@@ -407,7 +405,7 @@ static void test_config__a_secret_file_must_be_closed_plain_and_not_empty(void *
         {"group", "0123456789", 10, 0620, "group is open to others (mode 0620): chmod 600"},
         {"empty", "\n", 1, 0600, "empty is empty"},
         {"none", "", 0, 0600, "none is empty"},
-        {"nul", "01234\0006789", 10, 0600, "nul holds a NUL byte"},
+        {"nul", "01234\0006789", 10, 0600, "nul holds a NUL byte: save it as UTF-8, not UTF-16"},
         {"link", NULL, 0, 0, "link is a symbolic link"},
         {"folder", NULL, 0, 0, "folder is not a regular file"},
         {"absent", NULL, 0, 0, "absent cannot be opened: No such file or directory"},
