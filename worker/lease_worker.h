@@ -120,7 +120,7 @@ struct lease_worker_options {
     size_t size; /* set by lease_worker_options_init */
     struct lease_connection connection;
     const char *kind; /* of mode pool, for example "cleanup"; required */
-    const char *name; /* of this service, up to 150 characters of an id; "worker" by default */
+    const char *name; /* of this service, up to 150 bytes of UTF-8; "worker" by default */
     lease_work_fn *work; /* required */
     lease_lost_fn *lost;       /* NULL: not wanted */
     lease_settled_fn *settled; /* NULL: not wanted */
@@ -197,7 +197,7 @@ LEASE_API int64_t lease_item_remaining_ms(struct lease_item *item);
  * is sent nevertheless: work that is done counts if nobody was granted the item since, and is answered `stale` otherwise. A fail or a
  * release of a lost item is not sent: the loss has said the same.
  *
- * result: a JSON object as text, or NULL. reason: 1 to 500 characters, without control characters (others are replaced). retry
+ * result: a JSON object as text, or NULL. reason: any text; it is stored as one line of at most 500 characters. retry
  * false: never again. delay_ms: before the next attempt; -1 = what the kind says. False from lease_item_finish: the result is no
  * JSON object of at most 65536 bytes; nothing was noted. */
 LEASE_API bool lease_item_finish(struct lease_item *item, const char *result);

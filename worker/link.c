@@ -122,9 +122,9 @@ static bool check_names(const struct link *link, const char *name, struct error 
     struct slice holder = {link->holder, strlen(link->holder)};
     if (!lease_kind_is_well_formed(link->kind, strlen(link->kind)))
         return error_set(error, ERROR_FATAL, "options", "'%s' is no name of a kind", link->kind);
-    if (event_text_id(holder) != EVENT_REASON_NONE || strlen(name) > 150)
+    if (event_text_id(holder) != EVENT_REASON_NONE || *name == '\0' || strlen(name) > 150)
         return error_set(error, ERROR_FATAL, "options",
-                         "'%s' cannot be a name: letters, digits and ._:@/+=-, a letter or digit first, 150 at most", name);
+                         "the service name must be UTF-8 text of 1 to 150 bytes without control characters, not '%s'", name);
     return true;
 }
 

@@ -80,9 +80,8 @@ void messages_begin_cover(struct buf *data, const struct lease_grant *grant) {
     buf_append_text(data, ",\"resources\":[");
 }
 
-/* Their characters need no escapes: quotes and a comma more than the text. */
 bool messages_has_room(const struct buf *data, const char *resource) {
-    return data->size + strlen(resource) + strlen("\"\",]}") <= EVENT_VALUE_MAX;
+    return data->size + buf_json_string_size(resource) + strlen(",]}") <= EVENT_VALUE_MAX;
 }
 
 void messages_add_resource(struct buf *data, const char *resource) {
@@ -179,18 +178,7 @@ bool messages_is_payload(const char *text) {
 }
 
 void messages_clean_reason(struct buf *reason, const char *text) {
-    size_t size = strlen(text), characters = 0;
-    for (size_t at = 0; at < size && characters < LEASE_REASON_MAX; characters++) {
-        size_t length = utf8_sequence((const unsigned char *)text + at, size - at);
-        struct slice one = {text + at, length};
-        if (length > 0 && event_text_reason(one) == EVENT_REASON_NONE)
-            buf_append(reason, text + at, length);
-        else
-            buf_append_byte(reason, '?');
-        at += length > 0 ? length : 1;
-    }
-    if (characters == 0)
-        buf_append_text(reason, "no reason given");
+    event_text_clean_reason(reason, (struct slice){text, strlen(text)});
 }
 
 /* ---- in ---- */

@@ -61,7 +61,7 @@ void messages_end_items(struct buf *data, unsigned ttl_ms /* 0: not said */);
 
 /* Is it a JSON object that the coordinator takes as payload or result? */
 bool messages_is_payload(const char *text);
-/* Appends a reason as the coordinator takes it: what is not allowed becomes '?', what is too long is cut. */
+/* Appends a reason as the coordinator stores it (event_text_clean_reason). */
 void messages_clean_reason(struct buf *reason, const char *text);
 
 /* ---- in ---- */

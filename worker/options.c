@@ -89,19 +89,19 @@ bool options_settle_client(const struct lease_client_options *given, struct leas
 bool options_check_resource(const char *resource, struct error *error) {
     if (event_text_resource((struct slice){resource, strlen(resource)}) == EVENT_REASON_NONE)
         return true;
-    return error_set(error, ERROR_REJECT, "options", "'%.200s' is no resource: <type>/<id>", resource);
+    return error_set(error, ERROR_REJECT, "options", "a resource must be " EVENT_RULE_RESOURCE ", not '%s'", resource);
 }
 
 static bool check_run_texts(const struct lease_run_options *run, struct error *error) {
     if (!run->lease || event_text_id((struct slice){run->lease, strlen(run->lease)}) != EVENT_REASON_NONE)
-        return error_set(error, ERROR_REJECT, "options", "the run has no name, or one that is not allowed");
+        return error_set(error, ERROR_REJECT, "options", "the run's name must be " EVENT_RULE_ID);
     if (run->next && run->resource_count > 0)
         return error_set(error, ERROR_REJECT, "options", "resources are named or listed, not both");
     if (run->table_count > LEASE_TABLES_MAX)
         return error_set(error, ERROR_REJECT, "options", "%zu tables, %d are allowed", run->table_count, LEASE_TABLES_MAX);
     for (size_t i = 0; i < run->table_count; i++)
         if (event_text_table((struct slice){run->tables[i], strlen(run->tables[i])}) != EVENT_REASON_NONE)
-            return error_set(error, ERROR_REJECT, "options", "'%.200s' is no type of resource", run->tables[i]);
+            return error_set(error, ERROR_REJECT, "options", "a table must be " EVENT_RULE_TABLE ", not '%s'", run->tables[i]);
     for (size_t i = 0; i < run->resource_count; i++)
         if (!options_check_resource(run->resources[i], error))
             return false;

@@ -60,8 +60,8 @@ static struct command_sent *new_command(struct lease_worker *worker, enum lease_
  * which may be others at any time while it runs. */
 static bool has_room(const struct command_sent *command, const struct lease_item *item, size_t *size, size_t *elements) {
     bool has_words = command->command != LEASE_COMMAND_RENEW;
-    size_t quoting = command->command == LEASE_COMMAND_FAIL ? 2 : 1; /* of a reason's quotes and backslashes; a result is JSON */
-    size_t item_size = strlen(item->grant.lease) + (has_words ? quoting * item->words_size : 0) + 200;
+    size_t quoting = command->command == LEASE_COMMAND_FAIL ? 3 : 1; /* of a reason's escapes; a result is JSON */
+    size_t item_size = buf_json_string_size(item->grant.lease) + (has_words ? quoting * item->words_size : 0) + 200;
     size_t item_elements = has_words ? item->elements : 0;
     if (command->count > 0 &&
         (command->count == SEND_ITEMS || item->is_alone || command->items[0]->is_alone ||

@@ -2,6 +2,7 @@
 """Receives what lease-worker delivers. What comes again is answered and not done again; who comes with an outdated fence is refused."""
 import argparse
 import http.server
+import urllib.parse
 
 from results import Gate
 
@@ -12,7 +13,7 @@ class Inbox(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"] or 0))
-        item, key = self.headers["Lease-Item"], self.headers["Idempotency-Key"]
+        item, key = urllib.parse.unquote(self.headers["Lease-Item"]), self.headers["Idempotency-Key"]
         if not self.gate.admits(item, int(self.headers["Lease-Fence"]), self.headers["Lease-Claim"]):
             self.send_error(409, "outdated fence")
             return

@@ -94,7 +94,7 @@ class Worker:
         try:
             self.done.put((item, "finish", {"result": work(item)}))
         except Exception as problem:  # pylint: disable=broad-except  # whatever it is: the item is tried again
-            self.done.put((item, "fail", {"reason": str(problem)[:200], "retry": True}))
+            self.done.put((item, "fail", {"reason": str(problem) or repr(problem), "retry": True}))
 
     def settle(self):
         """What is done is said under its grant, also if the lease has lapsed: done work counts if nobody else has begun it."""

@@ -239,7 +239,7 @@ static void test_messages__cleans_reasons(void **state) {
     static const struct {
         const char *text, *reason;
     } rows[] = {
-        {"the disk is full", "the disk is full"}, {"a\nb\tc\x7f", "a?b?c?"}, {"caf\xc3\xa9 \xff", "caf\xc3\xa9 ?"},
+        {"the disk is full", "the disk is full"}, {"a\nb\tc\x7f", "a b c?"}, {"caf\xc3\xa9 \xff", "caf\xc3\xa9 ?"},
         {"\xc2\x85", "?"}, {"", "no reason given"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

@@ -6,6 +6,7 @@
 
 #include <curl/curl.h>
 #include <inttypes.h>
+#include <openssl/sha.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 
 enum {
     RETRY_AFTER_MAX_S = 3600,
+    KEY_BYTES_MAX = 255, /* the usual limit of an idempotency key */
     CONNECT_PART = 2,   /* connecting gets half of the time: an exchange that is begun late is of no use */
     STATUS_FINAL = 200, /* one below it only announces an answer */
 };
@@ -103,20 +105,45 @@ static void add_number(struct curl_slist **headers, const char *name, int64_t nu
     add_header(headers, name, text);
 }
 
+/* HTTP servers trim spaces and read headers as Latin-1, which would merge or garble names. */
+static void append_encoded(struct buf *buf, const char *item) {
+    static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/+=-";
+    for (; *item != '\0'; item++)
+        if (strchr(plain, *item) != NULL)
+            buf_append_byte(buf, *item);
+        else
+            buf_appendf(buf, "%%%02X", (unsigned char)*item);
+}
+
+static void write_key(struct buf *key, const struct delivery_message *message, const struct buf *encoded) {
+    buf_appendf(key, "%s/", message->kind);
+    if (key->size + encoded->size <= KEY_BYTES_MAX) {
+        buf_append(key, encoded->data, encoded->size);
+        return;
+    }
+    unsigned char digest[SHA256_DIGEST_LENGTH];
+    memory_or_exit(SHA256((const unsigned char *)message->item, strlen(message->item), digest));
+    buf_append_byte(key, '~'); /* no encoded name has one */
+    for (size_t i = 0; i < sizeof digest; i++)
+        buf_appendf(key, "%02x", digest[i]);
+}
+
 static struct curl_slist *make_headers(const struct delivery *delivery, const struct delivery_message *message) {
     struct curl_slist *headers = NULL;
-    struct buf key = BUF_INIT;
-    buf_appendf(&key, "%s/%s", message->kind, message->item);
+    struct buf item = BUF_INIT, key = BUF_INIT;
+    append_encoded(&item, message->item);
+    write_key(&key, message, &item);
     add_header(&headers, "Content-Type", "application/json");
     add_header(&headers, "Expect", ""); /* no second round trip before the body */
     add_header(&headers, "Lease-Kind", message->kind);
-    add_header(&headers, "Lease-Item", message->item);
+    add_header(&headers, "Lease-Item", buf_text(&item));
     add_number(&headers, "Lease-Fence", message->fence);
     add_header(&headers, "Lease-Claim", message->claim_id);
     add_number(&headers, "Lease-Attempt", message->attempt);
     add_header(&headers, "Idempotency-Key", buf_text(&key));
     if (delivery->authorization != NULL)
         headers = memory_or_exit(curl_slist_append(headers, delivery->authorization));
+    buf_release(&item);
     buf_release(&key);
     return headers;
 }

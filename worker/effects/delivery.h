@@ -5,6 +5,9 @@
  *   Lease-Kind, Lease-Item, Lease-Fence, Lease-Claim, Lease-Attempt     whose grant this is
  *   Idempotency-Key: <kind>/<item>                                       the same in every attempt, under whatever grant
  *
+ * In both headers the item is percent-encoded, but for letters, digits and ._:@/+=-. Where that makes the key longer than 255
+ * bytes, it is <kind>/~<SHA-256 of the item, in hexadecimal>.
+ *
  * The receiver takes a message in once per idempotency key, behind a gate that compares fence and claim: an attempt whose answer was
  * lost is made again, and a sender that slept through its lease comes late. It answers 2xx in both cases where it has the message.
  *

@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 enum {
-    NAME_BYTES_MAX = 1000, /* of a whole name; the file server's own bound */
-    BASE_BYTES_MAX = 200,  /* of its last part: leaves room for a fence within the 255 bytes that file systems allow */
+    NAME_BYTES_MAX = 1200, /* of a whole name; the file server's own bound */
+    BASE_BYTES_MAX = 237,  /* of its last part: leaves room for a fence within the 255 bytes that file systems allow */
     BASE_SIZE = 256,
     ENTRIES_MAX = 1000000, /* that are looked through for one file: about a second, well within a pause of progress */
 };
@@ -44,7 +44,7 @@ static bool fail(const char *what, int number, struct error *error) {
         {ELOOP, ERROR_REJECT, "file_link"},     {EXDEV, ERROR_REJECT, "file_outside"}, {ENOTDIR, ERROR_REJECT, "file_not_regular"},
         {ENAMETOOLONG, ERROR_REJECT, "file_name"}, {EEXIST, ERROR_REJECT, "file_twice"}, {EACCES, ERROR_REJECT, "file_denied"},
         {EPERM, ERROR_REJECT, "file_denied"},    {EROFS, ERROR_REJECT, "file_denied"},   {ENOSYS, ERROR_FATAL, "file_kernel"},
-        {EINVAL, ERROR_FATAL, "file_system"}, /* a file system without RENAME_NOREPLACE */
+        {EINVAL, ERROR_REJECT, "file_name"},     {EILSEQ, ERROR_REJECT, "file_name"}, /* characters that this file system refuses */
         /* Of this process or machine: they say nothing about the disk. */
         {EMFILE, ERROR_RETRY, "file_machine"},   {ENFILE, ERROR_RETRY, "file_machine"},  {ENOMEM, ERROR_RETRY, "file_machine"},
     };
@@ -88,7 +88,7 @@ static bool check_name(const char *name, struct error *error) {
             break;
     }
     if (strlen(name) > NAME_BYTES_MAX || strlen(base) > BASE_BYTES_MAX)
-        return error_set(error, ERROR_REJECT, "file_name", "a name of a file is too long");
+        return error_set(error, ERROR_REJECT, "file_name", "a physical name may have %d bytes, and its last part %d", NAME_BYTES_MAX, BASE_BYTES_MAX);
     if (carries_fence(base))
         return error_set(error, ERROR_REJECT, "file_name", "a name of a file ends as if it carried a fence");
     return true;
@@ -164,7 +164,11 @@ static bool look_for_any(int above, const char *folder, bool *ret_has_any, struc
 static bool move_from(const struct place *place, const char *from, const char *to, bool *ret_is_there, struct error *error) {
     if (!look(place, from, ret_is_there, error) || !*ret_is_there)
         return error->kind == ERROR_NONE;
-    if (renameat2(place->directory, from, place->directory, to, RENAME_NOREPLACE) == 0)
+    /* NFS, CephFS and FUSE may lack RENAME_NOREPLACE. A check is as good: only the holder of this fence creates the name. */
+    struct stat found;
+    if (fstatat(place->directory, to, &found, AT_SYMLINK_NOFOLLOW) == 0)
+        errno = EEXIST;
+    else if (errno == ENOENT && renameat(place->directory, from, place->directory, to) == 0)
         return true;
     *ret_is_there = false;
     return errno == ENOENT /* somebody else has moved it on */ || fail("move a file", errno, error);
@@ -200,7 +204,10 @@ bool file_root_move(const struct file_root *root, const char *name, int64_t fenc
 /* ---- removing ---- */
 
 static bool synchronise(const struct place *place, struct error *error) {
-    return fsync(place->directory) == 0 || fail("synchronise a directory", errno, error);
+    if (fsync(place->directory) == 0)
+        return true;
+    return errno == EINVAL ? error_set(error, ERROR_FATAL, "file_system", "this file system cannot fsync a directory")
+                           : fail("synchronise a directory", errno, error);
 }
 
 /* As above, and the directory must be there. */

@@ -341,10 +341,13 @@ static bool close_it(struct royalty *royalty) {
 
 static void print(const struct royalty *royalty, const char *basis) {
     char total[MONEY_TEXT_SIZE];
-    printf("{\"settlement\":\"%s\",\"fence\":%" PRId64 ",\"lines\":%" PRId64 ",\"total\":\"%s\",\"basis\":%s%s%s}\n",
-           royalty->settings->settlement, royalty->grant.fence, royalty->lines, money_format(total, royalty->total),
+    struct buf name = BUF_INIT;
+    buf_json_string(&name, royalty->settings->settlement, strlen(royalty->settings->settlement));
+    printf("{\"settlement\":%s,\"fence\":%" PRId64 ",\"lines\":%" PRId64 ",\"total\":\"%s\",\"basis\":%s%s%s}\n",
+           buf_text(&name), royalty->grant.fence, royalty->lines, money_format(total, royalty->total),
            basis != NULL ? "\"" : "", basis != NULL ? basis : "null", basis != NULL ? "\"" : "");
     fflush(stdout);
+    buf_release(&name);
 }
 
 static bool note_basis(struct royalty *royalty, const char *basis) {

@@ -8,7 +8,7 @@
 static bool check_settlement(const char *value, struct error *error) {
     if (event_text_id((struct slice){value, strlen(value)}) == EVENT_REASON_NONE)
         return true;
-    return error_set(error, ERROR_FATAL, "configuration", "\"%s\" is no name of a lease", value);
+    return error_set(error, ERROR_FATAL, "configuration", "must be " EVENT_RULE_ID);
 }
 
 static bool check_period(const char *value, struct error *error) {
@@ -26,7 +26,7 @@ static bool check_period(const char *value, struct error *error) {
 #define NUMBER PROGRAM_NUMBER
 
 const struct config_row royalty_settings_rows[] = {
-    {FIELD(settlement), TEXT(1, 150), .required = PROGRAM_US, .check = check_settlement, .help = "name of the settlement, and of its lease"},
+    {FIELD(settlement), TEXT(1, LEASE_ID_MAX), .required = PROGRAM_US, .check = check_settlement, .help = "name of the settlement, and of its lease"},
     {FIELD(period), TEXT(7, 7), .required = PROGRAM_US, .check = check_period, .help = "the month that is settled, YYYY-MM"},
     {FIELD(contracts), TEXT(1, 1000000),
      .help = "settle these only: <type>/<contract>[,…] with type album-contract, track-contract or video-contract. Without it, all there are"},

@@ -1,4 +1,4 @@
-/* Calls into schema royalty; see store.h. Lists of names go as the text of an array: their characters need no quotes there. */
+/* Calls into schema royalty; see store.h. Lists of names go as the text of an array. */
 #include "worker/royalty/store.h"
 
 #include "common/buf.h"
@@ -75,8 +75,13 @@ static bool call(struct royalty_store *store, const char *name, const char *sql,
 
 static void add_list(struct db_params *params, const char *names) {
     struct buf text = BUF_INIT;
-    if (names != NULL)
-        buf_appendf(&text, "{%s}", names);
+    buf_append_byte(&text, '{');
+    for (const char *at = names; at != NULL && *at != '\0'; at++) {
+        if (strchr("\"\\{} ", *at) != NULL)
+            buf_append_byte(&text, '\\');
+        buf_append_byte(&text, *at);
+    }
+    buf_append_byte(&text, '}');
     db_param_text(params, names != NULL ? buf_text(&text) : NULL);
     buf_release(&text);
 }
