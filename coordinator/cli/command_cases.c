@@ -6,10 +6,12 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/watch.h"
+#include "coordinator/report/embedded.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,13 +22,14 @@ enum { TOLD = 5, POLL_MS = 200, READ_MS = 10000, CLOCKS_MS = 60000 };
 
 static const struct argument_option options[] = {
     {"kind", 'k', "KIND", "only this kind"},
-    {"root", 0, "DIRECTORY", "look whether the file is there: the payload's path, beneath this directory"},
+    {"root", 0, "DIRECTORY", "check whether each cleanup's file exists; the workers' file_root"},
+    {"file-database", 0, "CONNINFO", "the workers' file_database, if it is not this database; also LEASE_FILE_DATABASE"},
     {"limit", 'n', "N", "at most so many (100)"},
     {0},
 };
 
 /* What the query leaves open: the last columns of the report. */
-enum { CLAIMED_AT = 5, PATH = 21, FILE_THERE = 22, TOPICS = 23 };
+enum { LEASE = 2, CLAIMED_AT = 5, PATH = 21, FILE_THERE = 22, TOPICS = 23, FILE_ID = 24 };
 
 /* The last records of a topic about one lease; a ring. */
 struct told {
@@ -40,6 +43,8 @@ struct cases {
     char kind[LISTING_NAME_SIZE];
     const char *id;
     int root; /* of --root; -1: not given */
+    struct db *file_server; /* NULL: none is known */
+    struct buf finding;
     int64_t claimed_ms;
     struct told told[2];
     struct buf topics; /* what was told, as an array */
@@ -87,6 +92,62 @@ static const char *look_at_file(int root, const char *path) {
     if (fstatat(root, path, &status, AT_SYMLINK_NOFOLLOW) == 0)
         return "there";
     return errno == ENOENT || errno == ENOTDIR ? look_for_missing(root, path) : strerror(errno);
+}
+
+static bool connect_file_server(struct cases *cases, struct error *error) {
+    const char *given = arguments_text(&cases->cli->arguments, "file-database");
+    given = given != NULL ? given : getenv("LEASE_FILE_DATABASE");
+    struct cli other = *cases->cli;
+    bool is_given = given != NULL && *given != '\0';
+    if (is_given)
+        other.options.database = given;
+    struct db_result *found = NULL;
+    if (!cli_connect(&other, 0, CLI_QUERY_MS, &cases->file_server, error) ||
+        !db_query(cases->file_server, NULL, embedded_query("file_server"), NULL, &found, error))
+        return false;
+    bool is_there = db_bool(found, 0, 0);
+    db_result_free(found);
+    if (is_there)
+        return true;
+    db_free(cases->file_server);
+    cases->file_server = NULL;
+    return !is_given || error_set(error, ERROR_FATAL, "configuration", "--file-database: the table fileserver.file is missing, or this role may not read it");
+}
+
+/* As the worker finds a file: by its physical name. NULL: the file server has no such file. */
+static const char *look_at_stored(struct cases *cases, const char *file) {
+    struct db_params params;
+    struct db_result *place = NULL;
+    struct error error;
+    const char *finding = NULL;
+    db_params_init(&params);
+    db_param_text(&params, file);
+    if (!db_query(cases->file_server, NULL, embedded_query("file_place"), &params, &place, &error)) {
+        buf_reset(&cases->finding);
+        buf_appendf(&cases->finding, "not known: %s", error.message);
+        finding = buf_text(&cases->finding);
+    } else if (db_rows(place) > 0) {
+        finding = look_at_file(cases->root, db_text(place, 0, 0, NULL));
+        if (db_bool(place, 0, 1) && strcmp(finding, "gone") == 0)
+            finding = "not known: a worker began to delete it, and may only have renamed it";
+    }
+    db_result_free(place);
+    db_params_release(&params);
+    return finding;
+}
+
+static const char *look_at_case(struct cases *cases, const char *const *values) {
+    const char *file = values[FILE_ID];
+    const char *finding = file != NULL && cases->file_server != NULL ? look_at_stored(cases, file) : NULL;
+    if (finding != NULL)
+        return finding;
+    if (values[PATH] != NULL && (file == NULL || strcmp(file, values[LEASE]) == 0))
+        return look_at_file(cases->root, values[PATH]);
+    if (file == NULL)
+        return NULL;
+    if (strcmp(look_at_file(cases->root, file), "there") == 0)
+        return "there"; /* an id need not be a path, so its absence proves nothing */
+    return cases->file_server != NULL ? "not known: the file server has no such file" : "not known: give --file-database";
 }
 
 /* ---- what the topics say ---- */
@@ -147,8 +208,7 @@ static bool read_topics(struct cases *cases, struct watch *watch, struct error *
             break;
         case WATCH_NOTHING: break;
         }
-    return error_set(error, ERROR_RETRY, "kafka_timeout", "%d s were not enough; 'leasectl tail results --lease %s/%s' takes its time", READ_MS / 1000,
-                     cases->kind, cases->id);
+    return error_set(error, ERROR_RETRY, "kafka_timeout", "%d s were not enough; 'leasectl tail results' with --lease has no time limit", READ_MS / 1000);
 }
 
 /* `each` with every line kept, oldest first. */
@@ -186,8 +246,8 @@ static void ask_topics(struct cases *cases) {
 
 static void fill(void *context, const char **values) {
     struct cases *cases = context;
-    if (cases->root >= 0 && values[PATH] != NULL)
-        values[FILE_THERE] = look_at_file(cases->root, values[PATH]);
+    if (cases->root >= 0)
+        values[FILE_THERE] = look_at_case(cases, values);
     cases->claimed_ms = time_ms(values[CLAIMED_AT]);
     if (cases->id == NULL || output_is_table(cases->cli->format)) /* there they are read when the row is printed */
         return;
@@ -223,6 +283,8 @@ static enum cli_exit run_with(struct cases *cases) {
     struct error error;
     if (root != NULL && (cases->root = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return cli_fail(cases->cli, CLI_DATA, NULL, "--root: %s: %s", root, strerror(errno));
+    if (root != NULL && !connect_file_server(cases, &error))
+        return cli_fail_with(cases->cli, &error);
     if (arguments->word_count == 0)
         return listing_run(cases->cli, &listing, (const char *const[]){arguments_text(arguments, "kind"), NULL});
     if (!listing_split_lease(arguments->words[0], cases->kind, &cases->id, &error))
@@ -239,6 +301,8 @@ static enum cli_exit run(struct cli *cli) {
         for (size_t n = 0; n < TOLD; n++)
             buf_release(&cases.told[i].lines[n]);
     buf_release(&cases.topics);
+    buf_release(&cases.finding);
+    db_free(cases.file_server);
     return code;
 }
 
@@ -252,7 +316,9 @@ const struct cli_command command_cases = {
         "nobody has gone on with. With each: who claimed it and when, its fence, the last renewal and the last word of the journal, and\n"
         "which message asked for that. Of one case, also what the topics lease.results and lease.state said last about it,\n"
         "as far as ten seconds of reading tell.\n"
-        "--root looks whether the file of a cleanup is there, where its payload has a `path`. `gone` is said only where its directory is\n"
+        "--root checks the file that lease-worker would delete: the payload's `file`, or else the item's name, as the file server stores it.\n"
+        "For an imported item that the file server does not know, it checks the payload's `path`.\n"
+        "`gone` is said only where its directory is\n"
         "there and has anything in it: one that is away or empty may be a place where nothing is mounted now.\n"
         "'leasectl resolve' ends a case; it asks for the fence that is shown here.\n",
     .examples =

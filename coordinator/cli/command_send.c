@@ -27,6 +27,7 @@ static const struct argument_option options[] = {
     {"wait", 'w', "[SECONDS]", "wait for the answer (10 s) and print it; exit code 1 if it is a refusal"},
     {"grant-to", 0, "FILE", "with --wait: wait for the grant too and write it here, for --grant (mode 0600)"},
     {"id", 0, "ID", "the CloudEvents id; the same source and id again is a duplicate (default: a new one)"},
+    {"subject", 0, "NAME", "the subject, if it would read as an option or a field: -x, year=2026"},
     {"source", 0, "SOURCE", "the CloudEvents source (default: /leasectl)"},
     {"traceparent", 0, "TEXT", "W3C trace context, travels along"},
     {"binary", 0, NULL, "CloudEvents in binary mode: attributes in headers"},
@@ -94,6 +95,12 @@ static bool read_grant(struct send *send, const char *path, struct error *error)
     return true;
 }
 
+/* NAME=TEXT or NAME:=JSON. A subject may hold '=' too, as in exports/year=2026/a.csv. */
+static bool is_member(const char *word) {
+    const char *equals = strchr(word, '=');
+    return equals != NULL && word + strspn(word, "abcdefghijklmnopqrstuvwxyz_:") == equals;
+}
+
 /* TYPE [SUBJECT] WORD…; the subject may be left to the grant. */
 static bool read_words(struct send *send, struct error *error) {
     const struct arguments *arguments = &send->cli->arguments;
@@ -104,7 +111,8 @@ static bool read_words(struct send *send, struct error *error) {
         return error_set(error, ERROR_REJECT, "usage",
                          "'%s' is no type: KIND.COMMAND, such as settlement.start, cleanup.claim, settlement.renew",
                          send->compose.type);
-    if (arguments->word_count > 1 && strchr(arguments->words[1], '=') == NULL)
+    send->compose.subject = arguments_text(arguments, "subject");
+    if (send->compose.subject == NULL && arguments->word_count > 1 && !is_member(arguments->words[1]))
         send->compose.subject = arguments->words[next++];
     if (send->grant != NULL && !compose_add_grant(&send->compose, send->grant, error))
         return false;
@@ -333,11 +341,12 @@ static bool wants_more(const struct send *send) {
 static enum cli_exit leave_unanswered(struct send *send) {
     struct buf next = BUF_INIT;
     buf_append_text(&next, "is a coordinator running? ");
-    if (send->is_composed) /* of a fence that was seen, or under the same name: a second one finds the first */
-        buf_appendf(&next, "'leasectl timeline %.*s/%s' tells when it was decided; the same line again is safe",
-                    (int)strcspn(send->compose.type, "."), send->compose.type, send->compose.subject);
-    else
+    if (send->is_composed) { /* of a fence that was seen, or under the same name: a second one finds the first */
+        buf_append_text(&next, "the same line again is safe. To see whether it was decided: leasectl timeline ");
+        text_append_shell_lease(&next, send->compose.type, send->compose.subject);
+    } else {
         buf_append_text(&next, "sending it again with the same --source and --id is safe");
+    }
     cli_fail(send->cli, CLI_TEMPORARY, buf_text(&next), "no answer came within %lld ms; the command is %s/%d@%lld, id %s", (long long)send->wait_ms,
              buf_text(&send->topic), send->partition, (long long)send->offset, send->compose.id);
     buf_release(&next);
@@ -347,8 +356,10 @@ static enum cli_exit leave_unanswered(struct send *send) {
 static enum cli_exit leave_line(struct send *send) {
     if (is_interrupted) {
         struct buf next = BUF_INIT;
-        buf_appendf(&next, "the same again goes on waiting; 'leasectl leave %.*s/%s --holder %s' gives the place up",
-                    (int)strcspn(send->compose.type, "."), send->compose.type, send->compose.subject, document_text(send->compose.data, "holder"));
+        buf_append_text(&next, "run it again to keep waiting. To leave the queue: leasectl leave ");
+        text_append_shell_lease(&next, send->compose.type, send->compose.subject);
+        buf_append_text(&next, " --holder ");
+        text_append_shell_word(&next, document_text(send->compose.data, "holder"));
         cli_fail(send->cli, CLI_TEMPORARY, buf_text(&next), "the place in line remains: it may still be granted, and nobody will tell you");
         buf_release(&next);
         return CLI_TEMPORARY;
@@ -463,7 +474,7 @@ const struct cli_command command_send = {
         "  renews it\n"
         "$ leasectl send settlement.finish --grant g.json result:='{\"total\":\"70\"}' --wait=5\n"
         "  finishes it; exit code 1 and `stale` if somebody else was granted it since\n"
-        "$ leasectl send cleanup.request file-17 payload:='{\"path\":\"/a/b\"}'\n"
+        "$ leasectl send cleanup.request file-17-again payload:='{\"file\":\"file-17\"}'\n"
         "$ leasectl send cleanup.claim worker-1 credit_total=1 refresh=1 wait_ms=5000 --wait --grant-to g.json\n"
         "  puts an item into the pool; asks for one\n"
         "$ leasectl tail grants --holder run-a -o json | leasectl send settlement.release --grant -\n"

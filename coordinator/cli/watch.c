@@ -337,6 +337,7 @@ static void describe_result(const struct document *value, bool colored, struct b
     append_text(buf, "  originally ", document_text(value, "original.outcome"));
     append_text(buf, "  ", document_text(value, "reason"));
     append_text(buf, " in ", document_text(value, "field"));
+    append_text(buf, ": ", document_text(value, "detail"));
 }
 
 static void describe_grant(const struct document *value, bool colored, struct buf *buf) {

@@ -121,6 +121,6 @@ bool document_copy(struct document *document, const char *name, const struct doc
 
 void document_format(const struct document *document, struct buf *buf) {
     char *text = memory_or_exit(json_dumps(document->value, JSON_COMPACT | JSON_ENCODE_ANY));
-    buf_append_text(buf, text);
+    buf_json_text(buf, text, strlen(text));
     free(text);
 }

@@ -8,7 +8,7 @@
 
 static void append_attribute(struct buf *page, const char *name, const char *value) {
     buf_appendf(page, " data-%s=\"", name);
-    html_append(page, value != NULL ? value : "");
+    html_append_value(page, value != NULL ? value : "");
     buf_append_byte(page, '"');
 }
 

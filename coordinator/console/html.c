@@ -18,16 +18,20 @@ static const char *entity_of(char byte) {
     }
 }
 
-void html_append(struct buf *page, const char *text) {
-    struct buf shown = BUF_INIT;
-    text_append_escaped(&shown, text, strlen(text));
-    for (const char *at = buf_text(&shown); *at != '\0'; at++) {
+void html_append_value(struct buf *page, const char *text) {
+    for (const char *at = text; *at != '\0'; at++) {
         const char *entity = entity_of(*at);
         if (entity != NULL)
             buf_append_text(page, entity);
         else
             buf_append_byte(page, *at);
     }
+}
+
+void html_append(struct buf *page, const char *text) {
+    struct buf shown = BUF_INIT;
+    text_append_escaped(&shown, text, strlen(text));
+    html_append_value(page, buf_text(&shown));
     buf_release(&shown);
 }
 

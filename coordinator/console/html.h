@@ -7,6 +7,8 @@
 
 /* For contents, and for attributes in double quotes. */
 void html_append(struct buf *page, const char *text);
+/* For an attribute whose value is sent back: hidden characters stay, or it would name something else. */
+void html_append_value(struct buf *page, const char *text);
 /* A value behind '=' in an address. */
 void html_append_in_url(struct buf *page, const char *text);
 /* "cleanup/file-17" as a link to the page of that lease; other text as it is. */

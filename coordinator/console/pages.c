@@ -128,7 +128,7 @@ static void append_filters(const struct page *here, const struct http_request *r
         buf_append_text(page, "<label>");
         append_words(page, report->parameters[i].name);
         buf_appendf(page, " <input name=\"%s\" value=\"", report->parameters[i].name);
-        html_append(page, parameters[i] != NULL ? parameters[i] : "");
+        html_append_value(page, parameters[i] != NULL ? parameters[i] : "");
         buf_append_text(page, "\"></label>");
     }
     buf_append_text(page, "<button>Show</button></form>");

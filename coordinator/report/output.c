@@ -68,7 +68,7 @@ static void append_object(const struct output *output, const char *const *values
         if (is_text(output->columns[i].kind))
             buf_json_string(buf, values[i], strlen(values[i]));
         else
-            buf_append_text(buf, values[i]);
+            buf_json_text(buf, values[i], strlen(values[i]));
         separator = ",";
     }
     buf_append_byte(buf, '}');
@@ -83,6 +83,12 @@ static void append_tsv(struct buf *buf, const char *value) {
         text_append_escaped(buf, value, strlen(value));
 }
 
+/* A spreadsheet would evaluate such a cell, also behind spaces or inside quotes. Text that starts with an apostrophe
+ * gets one too, so that a script can always drop the first. */
+static bool needs_apostrophe(const char *text) {
+    return text != NULL && strspn(text + strspn(text, " "), "=+-@\"'") > 0;
+}
+
 static void print_tsv(struct output *output, const char *const *values) {
     struct buf line = BUF_INIT;
     const char *separator = "";
@@ -90,6 +96,8 @@ static void print_tsv(struct output *output, const char *const *values) {
         if (!is_shown(output, i))
             continue;
         buf_append_text(&line, separator);
+        if (is_text(output->columns[i].kind) && needs_apostrophe(values[i]))
+            buf_append_byte(&line, '\'');
         append_tsv(&line, values[i]);
         separator = "\t";
     }

@@ -168,6 +168,7 @@ static const struct output_column cases_columns[] = {
     {"path", "PATH", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"file", "FILE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"topics", "TOPICS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"file_id", "FILE ID", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_cases = {

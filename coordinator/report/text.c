@@ -3,9 +3,11 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <locale.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <wchar.h>
 
 enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
 
@@ -94,29 +96,10 @@ void text_append_plot(struct buf *buf, const int64_t *numbers, size_t count, boo
 
 /* Length of the UTF-8 sequence at `bytes`, its code point in *ret_point; 0 when it is not one. */
 static size_t decode_point(const unsigned char *bytes, size_t size, uint32_t *ret_point) {
-    unsigned char lead = bytes[0];
-    size_t length = lead < 0x80 ? 1 : (lead & 0xE0) == 0xC0 ? 2 : (lead & 0xF0) == 0xE0 ? 3 : (lead & 0xF8) == 0xF0 ? 4 : 0;
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    if (length == 0 || length > size)
-        return 0;
-    uint32_t point = length == 1 ? lead : lead & (0xFFu >> (length + 1));
-    for (size_t i = 1; i < length; i++) {
-        if ((bytes[i] & 0xC0) != 0x80)
-            return 0;
-        point = point << 6 | (bytes[i] & 0x3Fu);
-    }
-    if (point < least[length] || point > 0x10FFFF || (point >= 0xD800 && point <= 0xDFFF))
-        return 0;
-    *ret_point = point;
+    size_t length = utf8_sequence(bytes, size);
+    if (length > 0)
+        *ret_point = utf8_point(bytes, length);
     return length;
-}
-
-static bool point_is_shown(uint32_t point) {
-    if (point < 0x20 || (point >= 0x7F && point < 0xA0) || point == 0xAD || point == 0xFEFF)
-        return false;
-    bool turns_or_hides = (point >= 0x200B && point <= 0x200F) || (point >= 0x2028 && point <= 0x202E) ||
-                          (point >= 0x2060 && point <= 0x206F) || point == 0x061C;
-    return !turns_or_hides;
 }
 
 static void append_point_escaped(struct buf *buf, uint32_t point) {
@@ -138,7 +121,7 @@ void text_append_escaped(struct buf *buf, const char *bytes, size_t size) {
         if (length == 0) {
             buf_appendf(buf, "\\x%02x", (unsigned char)bytes[i]);
             length = 1;
-        } else if (!point_is_shown(point)) {
+        } else if (unicode_is_hidden(point)) {
             append_point_escaped(buf, point);
         } else {
             buf_append(buf, bytes + i, length);
@@ -185,9 +168,45 @@ void text_append_member(struct buf *buf, const char *name, const void *bytes, si
     buf_append_byte(buf, '"');
 }
 
+void text_append_shell_word(struct buf *buf, const char *text) {
+    static const char plain[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._:@/+=-";
+    if (isalnum((unsigned char)*text) && text[strspn(text, plain)] == '\0') {
+        buf_append_text(buf, text);
+        return;
+    }
+    buf_append_byte(buf, '\'');
+    for (; *text != '\0'; text++)
+        if (*text == '\'')
+            buf_append_text(buf, "'\"'\"'");
+        else
+            buf_append_byte(buf, *text);
+    buf_append_byte(buf, '\'');
+}
+
+void text_append_shell_lease(struct buf *buf, const char *kind, const char *name) {
+    struct buf word = BUF_INIT;
+    buf_appendf(&word, "%.*s/%s", (int)strcspn(kind, "."), kind, name);
+    text_append_shell_word(buf, buf_text(&word));
+    buf_release(&word);
+}
+
 size_t text_width(const char *text, size_t size) {
     size_t width = 0;
-    for (size_t i = 0; i < size; i++)
-        width += ((unsigned char)text[i] & 0xC0) != 0x80;
+    while (width < size && (unsigned char)text[width] < 0x80)
+        width++;
+    if (width == size)
+        return width;
+    /* Output is UTF-8 whatever the user's locale is. A character of unknown width counts as one column. */
+    locale_t utf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", NULL), before = uselocale(utf8);
+    for (size_t at = width; at < size;) {
+        uint32_t point = '?';
+        size_t length = decode_point((const unsigned char *)text + at, size - at, &point);
+        int columns = wcwidth((wchar_t)point);
+        width += columns < 0 ? 1 : (size_t)columns;
+        at += length > 0 ? length : 1;
+    }
+    uselocale(before);
+    if (utf8 != NULL)
+        freelocale(utf8);
     return width;
 }

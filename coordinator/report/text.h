@@ -35,7 +35,12 @@ void text_append_base64(struct buf *buf, const void *bytes, size_t size);
 /* A member of a JSON object that is not its first: "name" with a text, or "name_base64" where the bytes are no text. Nothing for NULL. */
 void text_append_member(struct buf *buf, const char *name, const void *bytes, size_t size);
 
-/* Columns that the text takes, counted in code points: our ids are ASCII, so this is exact where it matters. */
+/* Appends the text as one word of a shell command, in single quotes if it needs them. */
+void text_append_shell_word(struct buf *buf, const char *text);
+/* The same for KIND/NAME. `kind` may go on behind a dot, as a command's type does. */
+void text_append_shell_lease(struct buf *buf, const char *kind, const char *name);
+
+/* Columns that the text takes on a terminal: two for a Hangul syllable, none for a combining mark. */
 size_t text_width(const char *text, size_t size);
 
 #endif

@@ -118,7 +118,7 @@ function clear(form) {
 
 function open(button) {
   subject = {...button.dataset};
-  $('resolve-title').textContent = `${subject.kind}/${subject.lease}`;
+  $('resolve-title').textContent = `${subject.kind}/${subject.lease}`.replace(/\p{Cf}/gu, hidden => `\\u{${hidden.codePointAt(0).toString(16)}}`);
   $('resolve-evidence').replaceChildren(button.closest('article').querySelector('dl').cloneNode(true));
   $('resolve-extend').hidden = subject.what === 'lapsed';   // nobody has it, so nobody can go on
   clear($('resolve').querySelector('form'));
@@ -136,7 +136,7 @@ function wordOf(form) {
 }
 
 function explain(told) {
-  const why = [told.answer?.reason, told.answer?.field].filter(Boolean).join(', ');
+  const why = [told.answer?.reason, told.answer?.field, told.answer?.detail].filter(Boolean).join(', ');
   return why ? `${told.message} (${why})` : told.message;
 }
 

@@ -23,9 +23,9 @@ SELECT $1::text,
        CASE WHEN w.state = 'unknown' AND w.reason = 'locked' THEN 'try again in a moment'
             WHEN w.state = 'unknown' THEN 'SELECT * FROM lease.guard_findings'
             WHEN w.can IS DISTINCT FROM false THEN NULL
-            WHEN w.lease_until IS NULL THEN format('an operator has to resolve it: leasectl cases %s/%s', w.kind, w.lease)
-            WHEN w.edit_kind IS NOT NULL THEN format('ask for it, and it is made when the lease ends: leasectl send %1$s.edit %2$s editor=%3$s old:=''{"%4$s": "..."}'' new:=''{"%4$s": "..."}'' park_ms=3600000',
-                                                     w.edit_kind, $1, session_user, w.columns[1])
-            ELSE format('try again when the lease has ended: leasectl show %s/%s', w.kind, w.lease) END
+            WHEN w.lease_until IS NULL THEN format('an operator has to resolve it: leasectl cases %s', lease.shell_word(w.kind || '/' || w.lease))
+            WHEN w.edit_kind IS NOT NULL THEN format('ask for it, and it is made when the lease ends: leasectl send %1$s.edit %2$s editor=%3$s old:=%4$s new:=%4$s park_ms=3600000',
+                                                     w.edit_kind, lease.shell_word($1), lease.shell_word(session_user::text), lease.shell_word(jsonb_build_object(w.columns[1], '...')::text))
+            ELSE format('try again when the lease has ended: leasectl show %s', lease.shell_word(w.kind || '/' || w.lease)) END
   FROM (SELECT q.*, CASE q.state WHEN 'free' THEN true WHEN 'taken' THEN coalesce(q.is_excepted, false) END AS can FROM lease.who($1::text) AS q) AS w
  LIMIT $2::bigint

@@ -23,7 +23,8 @@ SELECT kind || '/' || lease,
        CASE WHEN is_published THEN 'true' WHEN NOT is_published THEN 'false' END,
        path,
        NULL,
-       NULL
+       NULL,
+       file_id
   FROM lease.cases
  WHERE ($1::text IS NULL OR kind = $1)
    AND ($2::text IS NULL OR lease = $2)

@@ -1,0 +1,2 @@
+# Users' own names and files, through every part.
+include(../python_tests.cmake)
