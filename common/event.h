@@ -111,15 +111,15 @@ struct command_item {
     int64_t fence;
     struct claim_id claim_id;
     bool token_fits; /* false until command_check_token */
-    int64_t amount;  /* fail: delay_ms */
-    const char *word; /* fail: reason */
-    int flag;         /* fail: retry (its default filled in); -1 for other commands */
+    int64_t delay_ms; /* fail */
+    const char *why;  /* fail: its reason */
+    int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result */
 
     char token[LEASE_TOKEN_TEXT_SIZE]; /* private, as a command's */
 };
 
-/* One decoded record: what one element of lease.apply's arrays takes, or, over many items, one and one for each item. Text is NUL-terminated UTF-8 without NUL in it,
+/* One decoded record: one lease.input, or, over many items, one and one for each item. Text is NUL-terminated UTF-8 without NUL in it,
  * or NULL when absent; all of it, and the arrays, belong to the command and live until command_release. */
 struct command {
     /* Where it came from; always there. */
@@ -148,12 +148,19 @@ struct command {
     struct claim_id claim_id;
     bool token_fits; /* false until command_check_token */
     int64_t ttl_ms;
-    int64_t amount; /* begin: count; claim: credit_total; request, fail: delay_ms; a dead letter that was cut: the record's bytes, as far as they could be read */
+    int64_t count;        /* begin */
+    int64_t credit_total; /* claim */
+    int64_t delay_ms;     /* request, fail */
     int64_t refresh;
     int64_t wait_ms;
-    const char *word; /* advance: step; fail: reason; resolve: verdict; edit: the message that it follows; cancel: the one that it takes back */
-    const char *old;  /* edit: what its author saw, JSON text; part of the payload then */
-    int flag;         /* start: more; fail: retry (their defaults filled in); -1 for other commands */
+    int64_t park_ms;        /* edit */
+    const char *step;       /* advance */
+    const char *why;        /* fail: its reason */
+    const char *resolution; /* resolve: its verdict */
+    const char *edit_id;    /* edit, cancel: the message id of the parked edit that it refers to */
+    const char *old;        /* edit: what its author saw, JSON text; part of the payload then */
+    int more;               /* start: 0 or 1, its default filled in; -1 for other commands */
+    int retry;              /* fail: likewise */
     const char **resources;
     size_t resource_count;
     const char **tables;
@@ -163,6 +170,7 @@ struct command {
     size_t item_count;          /* 0: over the subject alone */
 
     /* Dead letters only: the record as it came. NULL for a null key or value; headers packed (headers_pack). */
+    int64_t cut_from_bytes; /* if it was cut: the record's bytes, as far as they could be read */
     const uint8_t *raw_key;
     size_t raw_key_size;
     const uint8_t *raw_value;
@@ -188,7 +196,7 @@ void command_check_token(struct command *command, const struct token_keys *keys)
 
 /* Turns any decoded command into a dead letter of its record (killed_process, database_refused): clears what it says,
  * keeps where it came from, copies key, value and headers. `detail` may be NULL. Of a record that no output topic would
- * take, the beginnings are kept: the amount tells programs, and the detail people ("cut ..."; another letter's may begin likewise). */
+ * take, the beginnings are kept: cut_from_bytes tells programs, and the detail people ("cut ..."; another letter's may begin likewise). */
 void command_to_dead_letter(struct command *command, const struct message *message, enum event_reason reason,
                             const char *detail);
 

@@ -88,12 +88,12 @@ void command_say_nothing(struct command *command) {
     command->has_claim_id = false;
     memset(&command->claim_id, 0, sizeof command->claim_id);
     command->ttl_ms = COMMAND_ABSENT;
-    command->amount = COMMAND_ABSENT;
+    command->count = command->credit_total = command->delay_ms = command->park_ms = command->cut_from_bytes = COMMAND_ABSENT;
     command->refresh = COMMAND_ABSENT;
     command->wait_ms = COMMAND_ABSENT;
-    command->word = NULL;
+    command->step = command->why = command->resolution = command->edit_id = NULL;
     command->old = NULL;
-    command->flag = -1;
+    command->more = command->retry = -1;
     command->resources = NULL;
     command->resource_count = 0;
     command->tables = NULL;
@@ -202,7 +202,7 @@ void command_to_dead_letter(struct command *command, const struct message *messa
     };
     command_say_nothing(&letter);
     if (is_cut)
-        letter.amount = (int64_t)(message->key_size + message->value_size + headers_wire_size(message->headers, message->header_count));
+        letter.cut_from_bytes = (int64_t)(message->key_size + message->value_size + headers_wire_size(message->headers, message->header_count));
     struct buf headers = BUF_INIT;
     headers_pack(message->headers, cut.header_count, &headers);
     letter.topic = command_copy(&letter, message->topic, strlen(message->topic));

@@ -296,13 +296,13 @@ static bool read_items(struct reading *reading, const struct member *member, con
         {"claim_id", read_claim_id, true, AT(claim_id), 0, 0}, {"token", read_token, true, AT(token), 0, 0}
 #define COUNT(name, where, is_required) {name, read_integer, is_required, AT(where), 0, LEASE_FENCE_MAX}
 #define WAIT {"wait_ms", read_integer, false, AT(wait_ms), 0, LEASE_WAIT_MS_MAX}
-#define DELAY {"delay_ms", read_integer, false, AT(amount), 0, LEASE_DELAY_MS_MAX}
+#define DELAY {"delay_ms", read_integer, false, AT(delay_ms), 0, LEASE_DELAY_MS_MAX}
 #define OBJECT(name) {name, read_object, false, AT(payload), 0, 0}
 
 static const struct member start_members[] = {
     HOLDER, TTL,
     {"resources", read_resources, false, AT(resources), 1, LEASE_RESOURCES_MAX},
-    {"more", read_boolean, false, AT(flag), 0, 0},
+    {"more", read_boolean, false, AT(more), 0, 0},
     {"tables", read_tables, false, AT(tables), 1, LEASE_TABLES_MAX},
     WAIT,
     COUNT("refresh", refresh, false),
@@ -311,27 +311,27 @@ static const struct member start_members[] = {
 static const struct member cover_members[] = {
     GRANT, {"resources", read_resources, true, AT(resources), 1, LEASE_RESOURCES_MAX},
 };
-static const struct member begin_members[] = {GRANT, COUNT("count", amount, true)};
+static const struct member begin_members[] = {GRANT, COUNT("count", count, true)};
 static const struct member request_members[] = {OBJECT("payload"), DELAY};
 static const struct member claim_members[] = {
     {"holder", read_id, false, AT(holder), 0, 0},
-    COUNT("credit_total", amount, true),
+    COUNT("credit_total", credit_total, true),
     COUNT("refresh", refresh, true),
     WAIT,
     TTL,
 };
 static const struct member renew_members[] = {GRANT, TTL};
-static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(word), 0, 0}};
+static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
 static const struct member finish_members[] = {GRANT, OBJECT("result")};
 static const struct member fail_members[] = {
-    GRANT, {"reason", read_failure, false, AT(word), 0, 0}, {"retry", read_boolean, false, AT(flag), 0, 0}, DELAY,
+    GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
 };
 static const struct member release_members[] = {GRANT};
 /* Who and why are only looked at: they travel with the rest in the payload. */
 static const struct member resolve_members[] = {
     {"actor", read_id, true, AT(payload), 0, 0},
     {"reason", read_reason, true, AT(payload), 0, 0},
-    {"verdict", read_verdict, true, AT(word), 0, 0},
+    {"verdict", read_verdict, true, AT(resolution), 0, 0},
     {"fence", read_seen_fence, true, AT(fence), 1, LEASE_FENCE_MAX},
     TTL,
 };
@@ -340,18 +340,18 @@ static const struct member edit_members[] = {
     EDITOR,
     {"new", read_object, true, AT(payload), 0, 0},
     {"old", read_object, false, AT(old), 0, 0},
-    {"follows", read_id, false, AT(word), 0, 0},
-    {"park_ms", read_integer, false, AT(wait_ms), 1, LEASE_DELAY_MS_MAX},
+    {"follows", read_id, false, AT(edit_id), 0, 0},
+    {"park_ms", read_integer, false, AT(park_ms), 1, LEASE_DELAY_MS_MAX},
 };
-static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, AT(word), 0, 0}};
+static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, AT(edit_id), 0, 0}};
 static const struct member leave_members[] = {HOLDER};
 
 /* What stands between members, and defaults. */
 static bool finish_start(struct reading *reading) {
     struct command *command = reading->decoder->command;
-    if (command->flag < 0)
-        command->flag = 0;
-    if (command->table_count > 0 && command->flag == 0)
+    if (command->more < 0)
+        command->more = 0;
+    if (command->table_count > 0 && command->more == 0)
         return EVENT_REFUSE(reading->decoder, EVENT_MISSING, "more", "a start with tables needs more: true");
     return true;
 }
@@ -366,10 +366,10 @@ static bool finish_claim(struct reading *reading) {
 
 static bool finish_fail(struct reading *reading) {
     struct command *command = reading->decoder->command;
-    if (command->flag < 0)
-        command->flag = 1;
-    if (command->word == NULL)
-        command->word = copy_clean_reason(command, (struct slice){0});
+    if (command->retry < 0)
+        command->retry = 1;
+    if (command->why == NULL)
+        command->why = copy_clean_reason(command, (struct slice){0});
     return true;
 }
 
@@ -395,7 +395,7 @@ static void write_resolve(const struct command *command, json_t *data, struct bu
 /* The payload is all that the operator said: it is kept with the answer, whatever that is. */
 static bool finish_resolve(struct reading *reading) {
     struct command *command = reading->decoder->command;
-    bool is_extended = strcmp(command->word, "extend") == 0, has_ttl = command->ttl_ms != COMMAND_ABSENT;
+    bool is_extended = strcmp(command->resolution, "extend") == 0, has_ttl = command->ttl_ms != COMMAND_ABSENT;
     if (is_extended != has_ttl)
         return EVENT_REFUSE(reading->decoder, is_extended ? EVENT_MISSING : EVENT_UNKNOWN_MEMBER, "ttl_ms",
                             "goes with the verdict extend, and with no other");
@@ -409,7 +409,7 @@ static bool finish_resolve(struct reading *reading) {
 /* What the author saw is told, or is what another edit will have made; both stand in the payload, as SQL wants it. */
 static bool finish_edit(struct reading *reading) {
     struct command *command = reading->decoder->command;
-    if (command->old == NULL && command->word == NULL)
+    if (command->old == NULL && command->edit_id == NULL)
         return event_fault_text(reading->decoder, EVENT_MISSING, "old");
     struct buf payload = BUF_INIT;
     buf_appendf(&payload, "{\"new\":%s", command->payload);
@@ -430,10 +430,10 @@ static bool finish_many(struct reading *reading) {
 
 static bool finish_failed_item(struct reading *reading) {
     struct command_item *item = reading->target;
-    if (item->flag < 0)
-        item->flag = 1;
-    if (item->word == NULL)
-        item->word = copy_clean_reason(reading->decoder->command, (struct slice){0});
+    if (item->retry < 0)
+        item->retry = 1;
+    if (item->why == NULL)
+        item->why = copy_clean_reason(reading->decoder->command, (struct slice){0});
     return true;
 }
 
@@ -473,9 +473,9 @@ static const struct member plain_item[] = {ITEM};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
 static const struct member fail_item[] = {
     ITEM,
-    {"reason", read_failure, false, ITEM_AT(word), 0, 0},
-    {"retry", read_boolean, false, ITEM_AT(flag), 0, 0},
-    {"delay_ms", read_integer, false, ITEM_AT(amount), 0, LEASE_DELAY_MS_MAX},
+    {"reason", read_failure, false, ITEM_AT(why), 0, 0},
+    {"retry", read_boolean, false, ITEM_AT(retry), 0, 0},
+    {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX},
 };
 
 /* The other form of the commands that may name many items; an item's members are those of its command alone. */
@@ -555,8 +555,8 @@ static bool read_each_item(struct reading *reading, const struct members *member
             snprintf(field, sizeof field, "items[%zu]", i);
             return event_fault_text(reading->decoder, EVENT_WRONG_TYPE, field);
         }
-        command->items[i].amount = COMMAND_ABSENT;
-        command->items[i].flag = -1;
+        command->items[i].delay_ms = COMMAND_ABSENT;
+        command->items[i].retry = -1;
         struct reading of_item = {.decoder = reading->decoder,
                                   .text = {.data = element.value, .size = element.value_size},
                                   .target = &command->items[i],

@@ -147,13 +147,13 @@ enum journal_column {
     COLUMN_FENCE, COLUMN_SINCE, COLUMN_LEASE_UNTIL, COLUMN_MIN_FENCE, COLUMN_STATE, COLUMN_ATTEMPT, COLUMN_STEP,
     COLUMN_AMOUNT, COLUMN_REFRESH, COLUMN_REASON, COLUMN_FIELD, COLUMN_BLOCKER, COLUMN_ORIGINAL, COLUMN_BASIS, COLUMN_PAYLOAD,
     COLUMN_CHANGES_LEASE, COLUMN_IS_GRANT, COLUMN_RAW_KEY, COLUMN_RAW_VALUE, COLUMN_RAW_HEADERS, COLUMN_PREVIOUS_NUMBER,
-    COLUMN_IS_SYNCHRONOUS, COLUMN_COUNT
+    COLUMN_DETAIL, COLUMN_IS_SYNCHRONOUS, COLUMN_COUNT
 };
 
 static const char read_sql[] =
     "SELECT number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic, origin_partition,"
     " origin_offset, holder, claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason,"
-    " field, blocker, original, basis, payload, changes_lease, is_grant, raw_key, raw_value, raw_headers, previous_number,"
+    " field, blocker, original, basis, payload, changes_lease, is_grant, raw_key, raw_value, raw_headers, previous_number, detail,"
     " current_setting('synchronous_standby_names') <> ''"
     " FROM lease.relay_read($1, $2, $3, $4)";
 
@@ -239,6 +239,7 @@ void relay_store_row(const struct db_result *rows, size_t row, struct journal_ro
         .amount = number_of(rows, row, COLUMN_AMOUNT),
         .refresh = number_of(rows, row, COLUMN_REFRESH),
         .reason = text_of(rows, row, COLUMN_REASON),
+        .detail = text_of(rows, row, COLUMN_DETAIL),
         .field = text_of(rows, row, COLUMN_FIELD),
         .blocker = text_of(rows, row, COLUMN_BLOCKER),
         .original = text_of(rows, row, COLUMN_ORIGINAL),

@@ -5,6 +5,7 @@
 #include "common/clock.h"
 #include "common/crash.h"
 #include "common/db.h"
+#include "coordinator/input.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -80,8 +81,7 @@ static const char apply_sql[] =
     "WITH lost AS MATERIALIZED (SELECT topic, partition, epoch, next_offset FROM lease.claim_offsets($1, $2, $3, $4, $5, $6, $7, $8))"
     " SELECT NULL AS outcome, NULL::timestamptz AS lease_until, NULL::int AS ord, topic, partition, epoch, next_offset FROM lost"
     " UNION ALL SELECT outcome, lease_until, ord, NULL, NULL, NULL, NULL"
-    " FROM lease.apply($9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28, $29, $30, $31,"
-    " $32, $33, $34, $35, $36, $37, $38, $39, p_member => $40) WHERE NOT EXISTS (SELECT FROM lost)";
+    " FROM lease.apply($9::text::jsonb) WHERE NOT EXISTS (SELECT FROM lost)";
 
 enum { COLUMN_OUTCOME, COLUMN_UNTIL, COLUMN_ORD, COLUMN_TOPIC, COLUMN_PARTITION, COLUMN_EPOCH, COLUMN_NEXT };
 
@@ -157,140 +157,15 @@ static const struct command *next_command(const struct range *range, size_t *at)
     return NULL;
 }
 
-/* One element of each array: a command, and behind one over many items each of those. */
-struct row {
-    const struct command *command;
-    const struct command_item *item; /* NULL: the command itself */
-    size_t at, items;                /* private: the next command, the command's items so far */
-};
-
-static struct row before_first_row(const struct range *range) {
-    return (struct row){.at = range->from};
-}
-
-static bool next_row(const struct range *range, struct row *row) {
-    if (row->command != NULL && row->items < row->command->item_count) {
-        row->item = &row->command->items[row->items++];
-        return true;
-    }
-    row->item = NULL;
-    row->items = 0;
-    row->command = next_command(range, &row->at);
-    return row->command != NULL;
-}
-
-static void item_number(struct db_params *params, int64_t number) {
-    if (number == COMMAND_ABSENT)
-        db_item_null(params);
-    else
-        db_item_int8(params, number);
-}
-
-static void item_flag(struct db_params *params, int flag) {
-    if (flag < 0)
-        db_item_null(params);
-    else
-        db_item_bool(params, flag != 0);
-}
-
-static void add_lists(struct db_params *params, const struct range *range, bool is_tables) {
-    int32_t upto = 0;
-    db_array_begin(params, DB_INT4);
-    for (struct row row = before_first_row(range); next_row(range, &row);) {
-        if (row.item == NULL)
-            upto += (int32_t)(is_tables ? row.command->table_count : row.command->resource_count);
-        db_item_int4(params, upto);
-    }
-    db_array_end(params);
-    db_array_begin(params, DB_TEXT);
-    for (size_t at = range->from; true;) {
-        const struct command *command = next_command(range, &at);
-        if (command == NULL)
-            break;
-        const char **items = is_tables ? command->tables : command->resources;
-        size_t count = is_tables ? command->table_count : command->resource_count;
-        for (size_t i = 0; i < count; i++)
-            db_item_text(params, items[i]);
-    }
-    db_array_end(params);
-}
-
-static const uint8_t *claim_id_of(const struct command *command, const struct command_item *item) {
-    if (item != NULL)
-        return item->claim_id.bytes;
-    return command->has_claim_id ? command->claim_id.bytes : NULL;
-}
-
-/* An item is deduplicated with its command. */
-static const uint8_t *digest_of(const struct command *command, const struct command_item *item) {
-    return command->kind != NULL && item == NULL ? command->digest : NULL;
-}
-
-static int flag_of(const struct command *command, const struct command_item *item) {
-    if (item != NULL)
-        return item->flag;
-    return command->kind != NULL ? command->flag : -1;
-}
-
-/* NULL for a command over its subject alone, false for one over many items, true for each of these; empty where there
- * are none of them. */
-static void add_members(struct db_params *params, const struct range *range) {
-    bool has_items = false;
-    for (size_t at = range->from; !has_items;) {
-        const struct command *command = next_command(range, &at);
-        if (command == NULL)
-            break;
-        has_items = command->item_count > 0;
-    }
-    db_array_begin(params, DB_BOOL);
-    for (struct row row = before_first_row(range); has_items && next_row(range, &row);)
-        item_flag(params, row.command->item_count == 0 ? -1 : row.item != NULL);
-    db_array_end(params);
-}
-
-/* One column after the other: the parameters are column-wise on the wire. */
 static void add_commands(struct db_params *params, const struct range *range) {
-#define COLUMN(type, add, ...)                                                                                        \
-    db_array_begin(params, type);                                                                                     \
-    for (struct row row = before_first_row(range); next_row(range, &row);) {                                          \
-        const struct command *c = row.command;                                                                        \
-        add(params, __VA_ARGS__);                                                                                     \
-    }                                                                                                                 \
-    db_array_end(params)
-/* What an item says itself, or what only a command over its subject alone says. */
-#define OWN(of_item, of_command) (row.item != NULL ? row.item->of_item : c->of_command)
-    COLUMN(DB_TEXT, db_item_text, c->topic);
-    COLUMN(DB_INT4, db_item_int4, c->partition);
-    COLUMN(DB_INT8, db_item_int8, c->offset);
-    COLUMN(DB_TEXT, db_item_text, c->kind);
-    COLUMN(DB_TEXT, db_item_text, c->kind != NULL ? lease_command_name(c->command) : NULL);
-    COLUMN(DB_TEXT, db_item_text, OWN(lease, subject));
-    COLUMN(DB_TEXT, db_item_text, c->source);
-    COLUMN(DB_TEXT, db_item_text, c->message_id);
-    COLUMN(DB_BYTEA, db_item_bytea, digest_of(c, row.item), sizeof c->digest);
-    COLUMN(DB_TEXT, db_item_text, c->traceparent);
-    COLUMN(DB_TEXT, db_item_text, c->holder);
-    COLUMN(DB_INT8, item_number, OWN(fence, fence));
-    COLUMN(DB_UUID, db_item_uuid, claim_id_of(c, row.item));
-    COLUMN(DB_BOOL, db_item_bool, OWN(token_fits, token_fits));
-    COLUMN(DB_INT8, item_number, c->ttl_ms);
-    COLUMN(DB_INT8, item_number, OWN(amount, amount));
-    COLUMN(DB_INT8, item_number, c->refresh);
-    COLUMN(DB_INT8, item_number, c->wait_ms);
-    COLUMN(DB_TEXT, db_item_text, OWN(word, word));
-    COLUMN(DB_BOOL, item_flag, flag_of(c, row.item));
-    add_lists(params, range, false);
-    add_lists(params, range, true);
-    COLUMN(DB_TEXT, db_item_text, OWN(payload, payload));
-    COLUMN(DB_TEXT, db_item_text, event_verdict_name(c->verdict));
-    COLUMN(DB_TEXT, db_item_text, event_reason_name(c->reason));
-    COLUMN(DB_TEXT, db_item_text, c->field);
-    COLUMN(DB_BYTEA, db_item_bytea, c->raw_key, c->raw_key_size);
-    COLUMN(DB_BYTEA, db_item_bytea, c->raw_value, c->raw_value_size);
-    COLUMN(DB_BYTEA, db_item_bytea, c->raw_headers, c->raw_headers_size);
-#undef OWN
-#undef COLUMN
-    add_members(params, range);
+    struct buf array = BUF_INIT;
+    const struct command *command;
+    buf_append_byte(&array, '[');
+    for (size_t at = range->from; (command = next_command(range, &at)) != NULL;)
+        input_append(&array, command);
+    buf_append_byte(&array, ']');
+    db_param_text(params, buf_text(&array));
+    buf_release(&array);
 }
 
 static bool read_outcome(const struct db_result *rows, size_t row, int *ret_outcome) {

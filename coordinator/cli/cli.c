@@ -104,6 +104,8 @@ const char *cli_advice(const struct error *error) {
 
 /* ---- saying it ---- */
 
+enum { MESSAGE_SIZE = 4096 }; /* room for two of the longest names */
+
 /* Text of the data may be inside a message: a terminal must not obey it. */
 static void print_escaped(FILE *file, const char *text) {
     struct buf buf = BUF_INIT;
@@ -117,13 +119,16 @@ static void print_failure(struct cli *cli, const char *message, const char *next
     fprintf(cli->err, "leasectl%s%s: ", cli->command ? " " : "", cli->command ? cli->command->name : "");
     print_escaped(cli->err, message);
     fputc('\n', cli->err);
-    if (next != NULL)
-        fprintf(cli->err, "  what to do: %s\n", next);
+    if (next != NULL) {
+        fputs("  what to do: ", cli->err);
+        print_escaped(cli->err, next);
+        fputc('\n', cli->err);
+    }
     fflush(cli->err);
 }
 
 enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *next, const char *format, ...) {
-    char message[1024];
+    char message[MESSAGE_SIZE];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(message, sizeof message, format, arguments);
@@ -149,7 +154,9 @@ void cli_note(struct cli *cli, const char *format, ...) {
     fflush(cli->out); /* the two streams may be one terminal */
     va_start(arguments, format);
     fprintf(cli->err, "leasectl: ");
-    vfprintf(cli->err, format, arguments);
+    char message[MESSAGE_SIZE];
+    vsnprintf(message, sizeof message, format, arguments);
+    print_escaped(cli->err, message);
     fputc('\n', cli->err);
     va_end(arguments);
     fflush(cli->err);

@@ -440,8 +440,7 @@ DECLARE
   n int; v_room int := CASE p_limit WHEN 1 THEN 1 ELSE 3 * p_limit END;   -- one is one alone
   v_fault text := 'refused_' || lower(p_fault); v_bad bigint := p_refused;
   v_kind_asked constant text := (SELECT min(k.kind) FROM lease.kind k WHERE k.mode = 'edit');   -- who asks in SQL names none
-  v_kind text[]; v_command text[]; v_subject text[]; v_editor text[]; v_source text[]; v_message text[]; v_trace text[]; v_payload text[]; v_names text[]; v_park bigint[]; v_no bigint[];
-  v_verdict text[]; v_reason text[];
+  v_commands jsonb; v_first bigint;
 BEGIN
   served := 0; tried := 0;
   IF NOT pg_try_advisory_xact_lock(1279611205, 7) THEN
@@ -456,34 +455,33 @@ BEGIN
              DELETE FROM lease.edit_inbox i
               WHERE i.no IN (SELECT x.no FROM lease.edit_inbox x WHERE x.no >= coalesce(-p_refused, 0) ORDER BY x.no LIMIT greatest(0, least(p_limit, v_room - (SELECT count(*) FROM due)))) RETURNING i.*),
            work AS (
-             SELECT d.kind, d.no AS no, 'unpark' AS command, d.type || '/' || d.id AS subject, d.editor, d.source, d.message_id, d.traceparent,
-                    NULL::text AS payload, CASE WHEN d.no = v_bad THEN v_fault END AS names, NULL::bigint AS park_ms, NULL::text AS verdict
+             SELECT d.no, jsonb_build_object('kind', d.kind, 'command', 'unpark', 'is_internal', true, 'edit_no', d.no, 'subject', d.type || '/' || d.id,
+                      'holder', d.editor, 'source', d.source, 'message_id', d.message_id, 'traceparent', d.traceparent,
+                      'reason', CASE WHEN d.no = v_bad THEN v_fault END) AS command
                FROM due d
              UNION ALL
-             -- One that was refused is answered by what is surely no longer than a message's.
-             SELECT v_kind_asked, t.no, t.command, CASE WHEN b.is_bad AND NOT lease.is_name(t.subject) THEN left(t.subject, 200) ELSE t.subject END, CASE WHEN b.is_bad THEN left(t.editor, 200) ELSE t.editor END,
-                    '/leasehold/inbox', CASE WHEN b.is_bad THEN left(t.message_id, 128) ELSE t.message_id END, NULL,
-                    CASE WHEN NOT b.is_bad THEN t.payload::text END, CASE WHEN NOT b.is_bad THEN t.names END, CASE WHEN NOT b.is_bad THEN t.park_ms END,
-                    CASE WHEN b.is_bad THEN 'malformed' END
-               FROM taken t CROSS JOIN LATERAL (SELECT coalesce(t.no = -v_bad, false) AS is_bad) b
+             SELECT -t.no, jsonb_build_object('kind', v_kind_asked, 'command', t.command, 'source', '/leasehold/inbox')
+                    || CASE WHEN t.no = -v_bad   -- refused: answered with texts that are surely no longer than a message's
+                       THEN jsonb_build_object('subject', CASE WHEN lease.is_name(t.subject) THEN t.subject ELSE left(t.subject, 200) END,
+                              'holder', left(t.editor, 200), 'message_id', left(t.message_id, 128), 'refusal', 'malformed', 'reason', v_fault)
+                       ELSE jsonb_build_object('subject', t.subject, 'holder', t.editor, 'message_id', t.message_id, 'payload', t.payload::text,
+                              'digest', substr(sha256(convert_to(t.message_id, 'UTF8')), 1, 16), 'edit_id', t.names, 'park_ms', t.park_ms) END
+               FROM taken t
              UNION ALL
-             SELECT v_kind_asked, x.no, x.command, x.subject, x.editor, '/leasehold/exceptions', x.no::text, NULL, x.payload, x.why, NULL, NULL
+             SELECT -x.no, jsonb_build_object('kind', v_kind_asked, 'command', x.command, 'is_internal', true, 'subject', x.subject, 'holder', x.editor,
+                      'source', '/leasehold/exceptions', 'message_id', x.no::text, 'payload', x.payload, 'why', x.why)
                FROM lease.note_exceptions(greatest(0, least(p_limit, v_room - (SELECT count(*) FROM due) - (SELECT count(*) FROM taken)))::int) x)
-      SELECT count(*), array_agg(w.kind), array_agg(w.no), array_agg(w.command), array_agg(w.subject), array_agg(w.editor), array_agg(w.source), array_agg(w.message_id), array_agg(w.traceparent),
-             array_agg(w.payload), array_agg(w.names), array_agg(w.park_ms), array_agg(w.verdict), array_agg(CASE WHEN w.verdict IS NOT NULL THEN v_fault END)
-        INTO n, v_kind, v_no, v_command, v_subject, v_editor, v_source, v_message, v_trace, v_payload, v_names, v_park, v_verdict, v_reason
-        FROM (SELECT * FROM work ORDER BY work.command = 'unpark' DESC, work.no, work.command) w;
+      SELECT count(*), jsonb_agg(w.command), (array_agg(w.no))[1] INTO n, v_commands, v_first
+        FROM (SELECT * FROM work ORDER BY work.no < 0, abs(work.no), work.command ->> 'command') w;
       IF n > 0 THEN
-        SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(NULL, NULL, NULL, v_kind, v_command, v_subject, v_source, v_message,
-          ARRAY(SELECT substr(sha256(convert_to(u, 'UTF8')), 1, 16) FROM unnest(v_message) WITH ORDINALITY q (u, i) ORDER BY i), v_trace, v_editor,
-          NULL, NULL, NULL, NULL, v_no, NULL, v_park, v_names, NULL, NULL, NULL, NULL, NULL, v_payload, v_verdict, v_reason, NULL, NULL, NULL, NULL, p_at) AS a;
+        SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_commands, p_at) AS a;
       END IF;
       EXIT;
     EXCEPTION WHEN data_exception OR integrity_constraint_violation OR program_limit_exceeded THEN
       IF v_fault IS NOT NULL THEN
         RAISE;
       ELSIF v_room = 1 THEN   -- the one that it is: of the inbox, below zero
-        v_fault := 'refused_' || lower(SQLSTATE); v_bad := CASE WHEN v_command[1] = 'unpark' THEN v_no[1] ELSE -v_no[1] END;
+        v_fault := 'refused_' || lower(SQLSTATE); v_bad := v_first;
       END IF;
       v_room := greatest(1, least(v_room, n) / 2);
     END;
@@ -491,7 +489,7 @@ BEGIN
   IF n > 0 THEN   -- what lease.apply has set ended with the block above
     PERFORM lease.distrust_commit();
   END IF;
-  tried := n; alone := CASE WHEN n = 1 THEN CASE v_command[1] WHEN 'unpark' THEN v_no[1] ELSE -v_no[1] END END;
+  tried := n; alone := CASE WHEN n = 1 THEN v_first END;
   RETURN NEXT;
 END
 $$;

@@ -63,11 +63,11 @@ BEGIN
     no := x.no; subject := x.type || CASE WHEN cardinality(x.ids) = 1 THEN '/' || x.ids[1] ELSE '/*' END;
     payload := json_build_object('exception', x.no, 'login', x.login, 'ids', x.ids, 'until', lease.utc(x.valid_until));
     IF NOT x.is_noted THEN
-      command := 'except'; editor := x.granted_by; why := x.why;
+      command := 'excepted'; editor := x.granted_by; why := x.why;
       RETURN NEXT;
     END IF;
     IF x.ended_at IS NOT NULL THEN
-      command := 'except_no_more'; editor := x.ended_by; why := NULL;
+      command := 'exception_ended'; editor := x.ended_by; why := NULL;
       RETURN NEXT;
     END IF;
     UPDATE lease.guard_exception q SET is_noted = true, is_end_noted = x.ended_at IS NOT NULL WHERE q.no = x.no;

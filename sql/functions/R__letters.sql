@@ -34,21 +34,19 @@ $$;
 CREATE OR REPLACE FUNCTION lease.note_letter_acts(p_limit int, p_at timestamptz) RETURNS bigint
 LANGUAGE plpgsql AS $$
 DECLARE
-  v_letter bigint[]; v_state text[]; v_actor text[]; v_why text[];
+  v_acts jsonb;
 BEGIN
   WITH noted AS (
     UPDATE lease.letter_act a SET is_noted = true
       FROM (SELECT x.number, x.turn FROM lease.letter_act x WHERE NOT x.is_noted ORDER BY x.at LIMIT p_limit FOR UPDATE SKIP LOCKED) q
      WHERE a.number = q.number AND a.turn = q.turn
     RETURNING a.*)
-  SELECT array_agg(n.number ORDER BY n.at, n.number, n.turn), array_agg(n.state ORDER BY n.at, n.number, n.turn), array_agg(n.actor ORDER BY n.at, n.number, n.turn),
-         array_agg(n.why ORDER BY n.at, n.number, n.turn)
-    INTO v_letter, v_state, v_actor, v_why FROM noted n;
-  IF v_letter IS NULL THEN
+  SELECT jsonb_agg(jsonb_build_object('command', n.state, 'is_internal', true, 'letter_no', n.number, 'holder', n.actor, 'why', n.why) ORDER BY n.at, n.number, n.turn)
+    INTO v_acts FROM noted n;
+  IF v_acts IS NULL THEN
     RETURN NULL;   -- another session has them in hand
   END IF;
-  RETURN (SELECT max(a.number) FROM lease.apply(NULL, NULL, NULL, array_fill(NULL::text, ARRAY[cardinality(v_letter)]), NULL, NULL, NULL, NULL, NULL, NULL,
-    v_actor, NULL, NULL, NULL, NULL, v_letter, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, v_state, v_why, NULL, NULL, NULL, NULL, p_at) AS a);
+  RETURN (SELECT max(a.number) FROM lease.apply(v_acts, p_at) AS a);
 END
 $$;
 

@@ -105,8 +105,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET plan
 #variable_conflict use_column
 DECLARE
   v_cut timestamptz := coalesce(p_at, clock_timestamp());
-  v_kind text[]; v_lease text[]; v_holder text[]; v_ttl bigint[]; v_ticket bigint[]; v_refresh bigint[]; v_payload text[]; v_source text[]; v_message text[]; v_trace text[];
-  v_resource text[]; v_upto int[]; v_more boolean[]; v_table text[]; v_table_upto int[];
+  v_starts jsonb;
 BEGIN
   WITH due AS (
          SELECT w.* FROM lease.waiter w
@@ -114,19 +113,15 @@ BEGIN
             AND NOT EXISTS (SELECT FROM lease.waiter x WHERE x.ticket = w.behind AND x.open_until >= v_cut)
             AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.fence = w.blocked_by AND l.state = 'held' AND (l.lease_until IS NULL OR l.lease_until > v_cut))
           ORDER BY w.ticket LIMIT p_limit)
-  SELECT array_agg(d.kind ORDER BY d.ticket), array_agg(d.lease ORDER BY d.ticket), array_agg(d.holder ORDER BY d.ticket), array_agg(d.ttl_ms ORDER BY d.ticket),
-         array_agg(d.ticket ORDER BY d.ticket), array_agg(d.refresh ORDER BY d.ticket), array_agg(d.payload ORDER BY d.ticket), array_agg(d.source ORDER BY d.ticket),
-         array_agg(d.message_id ORDER BY d.ticket), array_agg(d.traceparent ORDER BY d.ticket),
-         (SELECT array_agg(u ORDER BY e.ticket) FROM due e, unnest(e.resources) u), array_agg(d.upto ORDER BY d.ticket),
-         array_agg(d.more ORDER BY d.ticket), (SELECT array_agg(u ORDER BY e.ticket) FROM due e, unnest(e.tables) u), array_agg(d.table_upto ORDER BY d.ticket)
-    INTO v_kind, v_lease, v_holder, v_ttl, v_ticket, v_refresh, v_payload, v_source, v_message, v_trace, v_resource, v_upto, v_more, v_table, v_table_upto
-    FROM (SELECT due.*, (sum(cardinality(resources)) OVER (ORDER BY ticket))::int AS upto, (sum(cardinality(tables)) OVER (ORDER BY ticket))::int AS table_upto FROM due) AS d;
-  tried := coalesce(cardinality(v_kind), 0); served := 0; alone := CASE WHEN tried = 1 THEN v_ticket[1] END;
+  SELECT jsonb_agg(q ORDER BY q.ticket), count(*), CASE count(*) WHEN 1 THEN min(q.ticket) END INTO v_starts, tried, alone
+    FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, refresh, payload, source, message_id, traceparent,
+                 resources, more, tables FROM due) q;
+  IF alone = p_refused THEN
+    v_starts[0] := v_starts[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);
+  END IF;
+  served := 0;
   IF tried > 0 THEN
-    SELECT count(*) FILTER (WHERE a.ord > 0) INTO served
-      FROM lease.apply(NULL, NULL, NULL, v_kind, array_fill('line'::text, ARRAY[tried]), v_lease, v_source, v_message, NULL, v_trace, v_holder,
-        NULL, NULL, NULL, v_ttl, v_ticket, v_refresh, NULL, NULL, v_more, v_upto, v_resource, v_table_upto, v_table, v_payload,
-        CASE WHEN alone = p_refused THEN ARRAY['malformed'] END, ARRAY['database_refused'], ARRAY[p_fault], NULL, NULL, NULL, p_at) AS a;
+    SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_starts, p_at) AS a;
   END IF;
   RETURN NEXT;
 END

@@ -13,20 +13,18 @@ RETURNS TABLE (turned int, granted int, last_number bigint, next_check timestamp
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan AS $$
 #variable_conflict use_column
 DECLARE
-  v_kind text[]; v_lease text[]; v_cut timestamptz := coalesce(p_at, clock_timestamp());
+  v_due jsonb; v_cut timestamptz := coalesce(p_at, clock_timestamp());
 BEGIN
   turned := 0; granted := 0;
-  SELECT array_agg(u.kind), array_agg(u.lease) INTO v_kind, v_lease
-    FROM (SELECT l.kind, l.lease FROM lease.lease l WHERE l.check_at <= v_cut ORDER BY l.check_at LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED) u;
-  looked := coalesce(cardinality(v_kind), 0);
+  SELECT jsonb_agg(u), count(*) INTO v_due, looked
+    FROM (SELECT l.kind, l.lease AS subject, 'lapse' AS command, true AS is_internal
+            FROM lease.lease l WHERE l.check_at <= v_cut ORDER BY l.check_at LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED) u;
   IF looked > 0
      OR EXISTS (SELECT 1 FROM lease.demand d WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.open_until >= v_cut
                  AND EXISTS (SELECT 1 FROM lease.lease l WHERE l.kind = d.kind AND l.state = 'ready' AND l.ready_at <= v_cut)) THEN
-    SELECT count(*) FILTER (WHERE a.ord > 0), count(*) FILTER (WHERE a.ord = 0 AND a.number IS NOT NULL), max(a.number)
+    SELECT count(*) FILTER (WHERE a.ord < 0), count(*) FILTER (WHERE a.ord = 0 AND a.number IS NOT NULL), max(a.number)
       INTO turned, granted, last_number
-      FROM lease.apply(NULL, NULL, NULL, v_kind, array_fill('lapse'::text, ARRAY[looked]), v_lease,
-        NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL,
-        NULL, NULL, NULL, NULL, NULL, NULL, p_at) AS a;
+      FROM lease.apply(v_due, p_at) AS a;
   END IF;
   IF EXISTS (SELECT FROM lease.letter_act a WHERE NOT a.is_noted) THEN
     last_number := greatest(last_number, lease.note_letter_acts(p_limit, p_at));

@@ -133,14 +133,13 @@ BEGIN
 END
 $$;
 
--- Whether this transaction has stamped rows with this fence, and not written its lease yet: then it is in lease.apply. Who is not is spared a look at all locks.
+-- Whether this transaction has stamped rows with this fence, and not written its lease yet: then it is in lease.apply. A login that cannot call it
+-- is spared a scan of all locks.
 CREATE OR REPLACE FUNCTION lease.is_being_granted(p_fence bigint) RETURNS boolean
 LANGUAGE plpgsql AS $$
-DECLARE
-  v_callers text;
 BEGIN
-  GET DIAGNOSTICS v_callers = PG_CONTEXT;
-  RETURN position('lease.apply(' IN v_callers) > 0 AND coalesce(lease.announced_from(true) <= p_fence, false);
+  RETURN (pg_has_role(session_user, 'lease_coordinator', 'MEMBER') OR pg_has_role(session_user, 'lease_owner', 'MEMBER'))
+         AND coalesce(lease.announced_from(true) <= p_fence, false);
 END
 $$;
 

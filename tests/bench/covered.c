@@ -9,13 +9,13 @@
 /* lease.apply for one command; how many microseconds it took. */
 static const char functions_sql[] =
     "CREATE OR REPLACE FUNCTION public.bench_one(p_command text, p_lease text, p_id text, p_resource text[], p_flag boolean, p_tables text[], p_amount bigint)"
-    " RETURNS bigint LANGUAGE plpgsql AS $$ DECLARE l record; t timestamptz; v_outcome text; BEGIN"
+    " RETURNS bigint LANGUAGE plpgsql AS $$ DECLARE l record; t timestamptz; v_outcome text; v_commands text; BEGIN"
     "  SELECT fence, claim_id, holder INTO l FROM lease.leases WHERE kind = 'settlement' AND lease = p_lease;"
+    "  v_commands := jsonb_build_array(jsonb_build_object('kind', 'settlement', 'command', p_command, 'subject', p_lease, 'source', '/bench/covered',"
+    "   'message_id', p_id, 'digest', '0123456789abcdef', 'holder', coalesce(l.holder, 'run-1'), 'fence', l.fence, 'claim_id', l.claim_id,"
+    "   'token_fits', true, 'ttl_ms', 3600000, 'count', p_amount, 'more', p_flag, 'resources', p_resource, 'tables', p_tables));"
     "  t := clock_timestamp();"
-    "  SELECT outcome INTO v_outcome FROM lease.apply(ARRAY['bench'], ARRAY[0], ARRAY[0::bigint], ARRAY['settlement'], ARRAY[p_command], ARRAY[p_lease],"
-    "   ARRAY['/bench/covered'], ARRAY[p_id], ARRAY['\\x00112233445566778899aabbccddeeff'::bytea], ARRAY[NULL::text], ARRAY[coalesce(l.holder, 'run-1')],"
-    "   ARRAY[l.fence], ARRAY[l.claim_id], ARRAY[true], ARRAY[3600000::bigint], ARRAY[p_amount], NULL, NULL, NULL, ARRAY[p_flag],"
-    "   ARRAY[coalesce(cardinality(p_resource), 0)], p_resource, ARRAY[coalesce(cardinality(p_tables), 0)], p_tables, NULL, NULL, NULL, NULL, NULL, NULL, NULL);"
+    "  SELECT outcome INTO v_outcome FROM lease.apply(v_commands::jsonb);"
     "  IF v_outcome NOT IN ('granted', 'covered', 'renewed', 'finished') THEN RAISE EXCEPTION '% of % answered %', p_command, p_lease, v_outcome; END IF;"
     "  RETURN extract(epoch FROM clock_timestamp() - t) * 1000000; END $$;"
     "CREATE OR REPLACE FUNCTION public.bench_names(p_from bigint, p_upto bigint) RETURNS text[] LANGUAGE sql AS $$"

@@ -26,13 +26,13 @@ FUNCTIONS = """
       RETURN extract(epoch FROM clock_timestamp() - t) * 1000000; END $$;
   CREATE FUNCTION public.bench_command(p_command text, p_lease text, p_resources text[] DEFAULT '{}', p_ttl_ms bigint DEFAULT NULL, p_table text DEFAULT NULL,
       p_count bigint DEFAULT NULL) RETURNS double precision LANGUAGE plpgsql AS $$
-    DECLARE t timestamptz; l record; v_outcome text; BEGIN
+    DECLARE t timestamptz; l record; v_outcome text; v_commands text; BEGIN
       SELECT holder, fence, claim_id INTO l FROM lease.leases WHERE kind = 'settlement' AND lease = p_lease;
+      v_commands := jsonb_build_array(jsonb_build_object('kind', 'settlement', 'command', p_command, 'subject', p_lease, 'source', '/bench/guard',
+        'message_id', gen_random_uuid(), 'digest', '0123456789abcdef', 'holder', coalesce(l.holder, 'bench'), 'fence', l.fence, 'claim_id', l.claim_id,
+        'token_fits', true, 'ttl_ms', p_ttl_ms, 'count', p_count, 'more', p_table IS NOT NULL, 'resources', p_resources, 'tables', array_remove(ARRAY[p_table], NULL)));
       t := clock_timestamp();
-      SELECT a.outcome INTO v_outcome FROM lease.apply(ARRAY['bench'], ARRAY[0], ARRAY[0::bigint], ARRAY['settlement'], ARRAY[p_command], ARRAY[p_lease],
-        ARRAY['/bench/guard'], ARRAY[gen_random_uuid()::text], ARRAY['\\x00112233445566778899aabbccddeeff'::bytea], ARRAY[NULL::text], ARRAY[coalesce(l.holder, 'bench')],
-        ARRAY[l.fence], ARRAY[l.claim_id], ARRAY[true], ARRAY[p_ttl_ms], ARRAY[p_count], NULL, NULL, NULL, ARRAY[p_table IS NOT NULL],
-        ARRAY[cardinality(p_resources)], p_resources, ARRAY[num_nonnulls(p_table)], array_remove(ARRAY[p_table], NULL), NULL, NULL, NULL, NULL, NULL, NULL, NULL) a;
+      SELECT a.outcome INTO v_outcome FROM lease.apply(v_commands::jsonb) a;
       IF v_outcome NOT IN ('granted', 'covered', 'finished') THEN RAISE EXCEPTION 'the % of % was answered %', p_command, p_lease, v_outcome; END IF;
       RETURN extract(epoch FROM clock_timestamp() - t) * 1000000; END $$;
   CREATE FUNCTION public.bench_update(p_ids bigint[]) RETURNS double precision LANGUAGE plpgsql AS $$

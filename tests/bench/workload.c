@@ -24,11 +24,10 @@ static long grant_of(size_t i) {
 /* Starts through lease.apply itself, a thousand at a time, and reads back what was granted. */
 struct grant *workload_fill(struct db *db, const struct token_keys *keys, const char *run, size_t count) {
     static const char fill_sql[] =
-        "SELECT count(*) FROM (SELECT array_agg('bench'::text) ot, array_agg(0) op, array_agg(i::bigint) oo, array_agg('settlement'::text) k,"
-        " array_agg('start'::text) c, array_agg($1 || '-held-' || i) s, array_agg('/bench/fill'::text) so, array_agg($1 || '-' || i) id,"
-        " array_agg('\\x00112233445566778899aabbccddeeff'::bytea) d, array_agg(NULL::text) t, array_agg('run-' || i) h, array_agg(3600000::bigint) ttl"
-        " FROM generate_series($2::bigint, $3::bigint) i) a, LATERAL lease.apply(ot, op, oo, k, c, s, so, id, d, t, h, NULL, NULL, NULL, ttl,"
-        " NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL) r WHERE r.outcome = 'granted'";
+        "SELECT count(*) FROM lease.apply((SELECT jsonb_agg(jsonb_build_object('origin_topic', 'bench', 'origin_partition', 0, 'origin_offset', i,"
+        " 'kind', 'settlement', 'command', 'start', 'subject', $1 || '-held-' || i, 'source', '/bench/fill', 'message_id', $1 || '-' || i,"
+        " 'digest', '0123456789abcdef', 'holder', 'run-' || i, 'ttl_ms', 3600000)) FROM generate_series($2::bigint, $3::bigint) i)) r"
+        " WHERE r.outcome = 'granted'";
     static const char read_sql[] = "SELECT lease, holder, claim_id::text AS claim_id, fence FROM lease.leases"
                                    " WHERE kind = 'settlement' AND lease LIKE $1 || '-held-%' ORDER BY fence";
     struct error error = {0};

@@ -83,16 +83,16 @@ def replace_in(database, function, old, new):
     database.query(text.replace(old, new))
 
 
-FITS = "p_fence[i] = s_fence[s] AND p_claim_id[i] = s_claim[s] AND p_holder[i] = s_holder[s] AND p_token_fits[i]"
+FITS = "c.fence = l.fence AND c.claim_id = l.claim_id AND c.holder = l.holder AND c.token_fits"
 
 
 def without_fence(storm):
     """A finish counts if its token is genuine, of whichever grant."""
-    replace_in(storm.place.database, "lease.apply", FITS, "p_token_fits[i]")
+    replace_in(storm.place.database, "lease.grant_fits", FITS, "c.token_fits")
 
 
 def without_token(storm):
-    replace_in(storm.place.database, "lease.apply", " AND p_token_fits[i]", "")
+    replace_in(storm.place.database, "lease.grant_fits", " AND c.token_fits", "")
 
 
 def without_gate(storm):
@@ -107,9 +107,7 @@ def without_null_expiry(storm):
     database = storm.place.database
     database.query("UPDATE lease.lease SET check_at = now() WHERE lease_until IS NULL AND state = 'held'")
     assert database.value("SELECT turned FROM lease.reap(1000)") == 0
-    replace_in(database, "lease.condition_no", "WHEN p_lease_until IS NULL THEN 5 WHEN p_claim_id IS NULL THEN 5 ", "")
-    replace_in(database, "lease.apply", "array_agg(l.lease_until)",
-               "array_agg(CASE WHEN l.state = 'held' THEN coalesce(l.lease_until, '2000-01-01') ELSE l.lease_until END)")
+    replace_in(database, "lease.expire_due", "l.lease_until <= p_batch.at", "coalesce(l.lease_until <= p_batch.at, true)")
 
 
 BATCH, REPLACED_MIN = 400, 25      # faults come until so many were replaced, who then do harm; in five batches of items, that happens

@@ -29,9 +29,11 @@ static bool is_between(int64_t number, int64_t least, int64_t most) {
 /* ---- what it does not say ---- */
 
 static void check_says_nothing(const struct command *command) {
-    CHECK(command->holder == NULL && command->word == NULL && command->payload == NULL && command->old == NULL);
+    CHECK(command->holder == NULL && command->why == NULL && command->payload == NULL && command->old == NULL);
     CHECK(command->fence == COMMAND_ABSENT && command->ttl_ms == COMMAND_ABSENT);
-    CHECK(command->refresh == COMMAND_ABSENT && command->wait_ms == COMMAND_ABSENT && command->flag == -1);
+    CHECK(command->refresh == COMMAND_ABSENT && command->wait_ms == COMMAND_ABSENT && command->retry == -1);
+    CHECK(command->step == NULL && command->resolution == NULL && command->edit_id == NULL && command->more == -1);
+    CHECK(command->count == COMMAND_ABSENT && command->credit_total == COMMAND_ABSENT && command->park_ms == COMMAND_ABSENT);
     CHECK(!command->has_claim_id && is_zeroed(&command->claim_id, sizeof command->claim_id));
     CHECK(command->resources == NULL && command->resource_count == 0 && command->tables == NULL && command->table_count == 0);
     CHECK(command->items == NULL && command->item_count == 0);
@@ -65,7 +67,7 @@ static void check_dead_letter(const struct command *command, const struct messag
     CHECK(is_same_bytes(command->raw_key, command->raw_key_size, message->key, message->key_size));
     CHECK(is_same_bytes(command->raw_value, command->raw_value_size, message->value, message->value_size));
     check_kept_headers(command, message);
-    CHECK((command->amount != COMMAND_ABSENT) == message->has_lost_headers);
+    CHECK((command->cut_from_bytes != COMMAND_ABSENT) == message->has_lost_headers);
     check_says_nothing(command);
 }
 
@@ -127,10 +129,10 @@ static void check_items(const struct command *command) {
         CHECK(is_between(item->fence, 1, LEASE_FENCE_MAX) && !item->token_fits);
         CHECK(!is_zeroed(&item->claim_id, sizeof item->claim_id));
         check_token(item->token);
-        CHECK(command->command == LEASE_COMMAND_FAIL ? item->word != NULL && is_between(item->flag, 0, 1)
-                                                     : item->word == NULL && item->flag == -1);
-        CHECK(item->word == NULL || event_text_reason(slice_of_text(item->word)) == EVENT_REASON_NONE);
-        CHECK(is_between(item->amount, COMMAND_ABSENT, LEASE_DELAY_MS_MAX));
+        CHECK(command->command == LEASE_COMMAND_FAIL ? item->why != NULL && is_between(item->retry, 0, 1)
+                                                     : item->why == NULL && item->retry == -1);
+        CHECK(item->why == NULL || event_text_reason(slice_of_text(item->why)) == EVENT_REASON_NONE);
+        CHECK(is_between(item->delay_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX));
         if (item->payload != NULL)
             check_object_text(item->payload, LEASE_PAYLOAD_MAX);
         for (size_t other = 0; other < i && command->item_count < 100; other++)
@@ -152,11 +154,12 @@ static void check_accepted(const struct command *command) {
     CHECK(!has_grant || (command->holder != NULL && is_between(command->fence, 1, LEASE_FENCE_MAX)));
     CHECK(is_between(command->fence, COMMAND_ABSENT, LEASE_FENCE_MAX) && command->fence != 0);
     CHECK(is_between(command->ttl_ms, COMMAND_ABSENT, LEASE_TTL_MS_MAX) && command->ttl_ms != 0);
-    CHECK(is_between(command->amount, COMMAND_ABSENT, LEASE_FENCE_MAX));
+    CHECK(is_between(command->count, COMMAND_ABSENT, LEASE_FENCE_MAX) && is_between(command->credit_total, COMMAND_ABSENT, LEASE_FENCE_MAX));
+    CHECK(is_between(command->delay_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX) && is_between(command->park_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX));
     CHECK(is_between(command->refresh, COMMAND_ABSENT, LEASE_FENCE_MAX));
-    CHECK(is_between(command->wait_ms, COMMAND_ABSENT, command->command == LEASE_COMMAND_EDIT ? LEASE_DELAY_MS_MAX : LEASE_WAIT_MS_MAX));
-    CHECK(is_between(command->flag, -1, 1));
-    CHECK(command->word == NULL || command->word[0] != '\0');
+    CHECK(is_between(command->wait_ms, COMMAND_ABSENT, LEASE_WAIT_MS_MAX));
+    CHECK(is_between(command->more, -1, 1) && is_between(command->retry, -1, 1));
+    CHECK(command->why == NULL || command->why[0] != '\0');
     if (has_grant)
         check_token(command->token);
     if (command->payload != NULL)
@@ -189,7 +192,7 @@ void commands_check(const struct command *command, const struct message *message
         check_accepted(command);
         break;
     case EVENT_MALFORMED:
-        CHECK(command->field != NULL && command->amount == COMMAND_ABSENT);
+        CHECK(command->field != NULL && command->delay_ms == COMMAND_ABSENT);
         check_identity(command, limits);
         check_says_nothing(command);
         break;
@@ -206,9 +209,9 @@ static void check_same_names(const char *const *left, size_t left_count, const c
 }
 
 static void check_same_item(const struct command_item *left, const struct command_item *right) {
-    CHECK(strcmp(left->lease, right->lease) == 0 && left->fence == right->fence && left->amount == right->amount);
-    CHECK(memcmp(&left->claim_id, &right->claim_id, sizeof left->claim_id) == 0 && left->flag == right->flag);
-    CHECK(fuzz_same_text(left->word, right->word) && fuzz_same_text(left->payload, right->payload));
+    CHECK(strcmp(left->lease, right->lease) == 0 && left->fence == right->fence && left->delay_ms == right->delay_ms);
+    CHECK(memcmp(&left->claim_id, &right->claim_id, sizeof left->claim_id) == 0 && left->retry == right->retry);
+    CHECK(fuzz_same_text(left->why, right->why) && fuzz_same_text(left->payload, right->payload));
     CHECK(strcmp(left->token, right->token) == 0);
 }
 
@@ -221,8 +224,11 @@ void commands_check_same(const struct command *left, const struct command *right
     CHECK(fuzz_same_text(left->holder, right->holder) && left->fence == right->fence);
     CHECK(left->has_claim_id == right->has_claim_id);
     CHECK(memcmp(&left->claim_id, &right->claim_id, sizeof left->claim_id) == 0);
-    CHECK(left->ttl_ms == right->ttl_ms && left->amount == right->amount && left->refresh == right->refresh);
-    CHECK(left->wait_ms == right->wait_ms && left->flag == right->flag && fuzz_same_text(left->word, right->word));
+    CHECK(left->ttl_ms == right->ttl_ms && left->delay_ms == right->delay_ms && left->refresh == right->refresh);
+    CHECK(left->count == right->count && left->credit_total == right->credit_total && left->park_ms == right->park_ms);
+    CHECK(left->more == right->more && fuzz_same_text(left->step, right->step));
+    CHECK(fuzz_same_text(left->resolution, right->resolution) && fuzz_same_text(left->edit_id, right->edit_id));
+    CHECK(left->wait_ms == right->wait_ms && left->retry == right->retry && fuzz_same_text(left->why, right->why));
     CHECK(fuzz_same_text(left->payload, right->payload) && strcmp(left->token, right->token) == 0);
     check_same_names(left->resources, left->resource_count, right->resources, right->resource_count);
     check_same_names(left->tables, left->table_count, right->tables, right->table_count);
@@ -292,9 +298,9 @@ static void write_items(const struct command *command, struct buf *json) {
         write_text(json, "lease", item->lease);
         write_grant(json, item->fence, &item->claim_id, item->token);
         write_json(json, "result", item->payload);
-        write_text(json, "reason", item->word);
-        write_boolean(json, "retry", item->flag);
-        write_number(json, "delay_ms", item->amount);
+        write_text(json, "reason", item->why);
+        write_boolean(json, "retry", item->retry);
+        write_number(json, "delay_ms", item->delay_ms);
         buf_append_byte(json, '}');
     }
     buf_append_byte(json, ']');
@@ -311,28 +317,28 @@ static void write_edit(const struct command *command, struct buf *json) {
         free(value);
     }
     write_text(json, "editor", command->holder);
-    write_text(json, "follows", command->word);
-    write_number(json, "park_ms", command->wait_ms);
+    write_text(json, "follows", command->edit_id);
+    write_number(json, "park_ms", command->park_ms);
 }
 
 static void write_members(const struct command *command, struct buf *json) {
     switch (command->command) {
     case LEASE_COMMAND_START:
-        write_boolean(json, "more", command->flag);
+        write_boolean(json, "more", command->more);
         write_json(json, "payload", command->payload);
         break;
-    case LEASE_COMMAND_BEGIN: write_number(json, "count", command->amount); break;
+    case LEASE_COMMAND_BEGIN: write_number(json, "count", command->count); break;
     case LEASE_COMMAND_REQUEST:
         write_json(json, "payload", command->payload);
-        write_number(json, "delay_ms", command->amount);
+        write_number(json, "delay_ms", command->delay_ms);
         break;
-    case LEASE_COMMAND_CLAIM: write_number(json, "credit_total", command->amount); break;
-    case LEASE_COMMAND_ADVANCE: write_text(json, "step", command->word); break;
+    case LEASE_COMMAND_CLAIM: write_number(json, "credit_total", command->credit_total); break;
+    case LEASE_COMMAND_ADVANCE: write_text(json, "step", command->step); break;
     case LEASE_COMMAND_FINISH: write_json(json, "result", command->payload); break;
     case LEASE_COMMAND_FAIL:
-        write_text(json, "reason", command->word);
-        write_boolean(json, "retry", command->flag);
-        write_number(json, "delay_ms", command->amount);
+        write_text(json, "reason", command->why);
+        write_boolean(json, "retry", command->retry);
+        write_number(json, "delay_ms", command->delay_ms);
         break;
     default: break;
     }
@@ -348,7 +354,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_edit(command, json);
     } else if (command->command == LEASE_COMMAND_CANCEL) {
         write_text(json, "editor", command->holder);
-        write_text(json, "edit", command->word);
+        write_text(json, "edit", command->edit_id);
     } else {
         if (command->has_claim_id)
             write_grant(json, command->fence, &command->claim_id, command->token);

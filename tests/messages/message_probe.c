@@ -135,9 +135,9 @@ static json_t *describe_item(const struct command_item *item) {
     json_object_set_new(object, "lease", text_or_null(item->lease));
     json_object_set_new(object, "fence", number_or_null(item->fence));
     json_object_set_new(object, "claim_id", json_string(claim_id_format(&item->claim_id, claim_id)));
-    json_object_set_new(object, "amount", number_or_null(item->amount));
-    json_object_set_new(object, "word", text_or_null(item->word));
-    json_object_set_new(object, "flag", number_or_null(item->flag));
+    json_object_set_new(object, "delay_ms", number_or_null(item->delay_ms));
+    json_object_set_new(object, "why", text_or_null(item->why));
+    json_object_set_new(object, "retry", number_or_null(item->retry));
     json_object_set_new(object, "payload", text_or_null(item->payload));
     return object;
 }
@@ -163,11 +163,18 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "claim_id",
                         command->has_claim_id ? json_string(claim_id_format(&command->claim_id, claim_id)) : json_null());
     json_object_set_new(object, "ttl_ms", number_or_null(command->ttl_ms));
-    json_object_set_new(object, "amount", number_or_null(command->amount));
+    json_object_set_new(object, "count", number_or_null(command->count));
+    json_object_set_new(object, "credit_total", number_or_null(command->credit_total));
+    json_object_set_new(object, "delay_ms", number_or_null(command->delay_ms));
+    json_object_set_new(object, "park_ms", number_or_null(command->park_ms));
+    json_object_set_new(object, "more", number_or_null(command->more));
+    json_object_set_new(object, "step", text_or_null(command->step));
+    json_object_set_new(object, "resolution", text_or_null(command->resolution));
+    json_object_set_new(object, "edit_id", text_or_null(command->edit_id));
     json_object_set_new(object, "refresh", number_or_null(command->refresh));
     json_object_set_new(object, "wait_ms", number_or_null(command->wait_ms));
-    json_object_set_new(object, "word", text_or_null(command->word));
-    json_object_set_new(object, "flag", number_or_null(command->flag));
+    json_object_set_new(object, "why", text_or_null(command->why));
+    json_object_set_new(object, "retry", number_or_null(command->retry));
     json_object_set_new(object, "resources", list_of(command->resources, command->resource_count));
     json_object_set_new(object, "tables", list_of(command->tables, command->table_count));
     json_object_set_new(object, "payload", text_or_null(command->payload));

@@ -43,8 +43,7 @@ def _same_as(command, data, decoded):
     """What was sent is what was understood, member by member."""
     assert decoded["command"] == command
     assert decoded["subject"] == examples.SUBJECT
-    places = {"count": "amount", "credit_total": "amount", "delay_ms": "amount", "step": "word", "reason": "word",
-              "result": "payload", "more": "flag", "retry": "flag", "editor": "holder", "follows": "word", "edit": "word", "park_ms": "wait_ms", "verdict": "word"}
+    places = {"reason": "why", "result": "payload", "editor": "holder", "follows": "edit_id", "edit": "edit_id", "verdict": "resolution"}
     if command == "edit":      # what was seen and what is wanted stand together in the payload
         both = {name: data[name] for name in ("old", "new") if name in data}
         data = {**{name: value for name, value in data.items() if name not in both}, "payload": both}

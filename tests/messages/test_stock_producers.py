@@ -112,7 +112,7 @@ def test_an_operator_decision_is_stored_in_canonical_form(probe):
     ],
 )
 def test_a_fail_is_accepted_with_any_reason(reason, stored, probe):
-    assert probe.decode([fail(reason)])[0]["word"] == stored
+    assert probe.decode([fail(reason)])[0]["why"] == stored
 
 
 def test_reasons_are_repaired_in_every_item_but_never_in_a_payload(probe):
@@ -122,7 +122,7 @@ def test_reasons_are_repaired_in_every_item_but_never_in_a_payload(probe):
             structured("request", {"payload": {"reason": "\ud83d"}}),
         ]
     )
-    assert [one["word"] for one in failed["items"]] == ["?", "no reason given"]
+    assert [one["why"] for one in failed["items"]] == ["?", "no reason given"]
     assert requested["verdict"] == "dead_letter"
 
 

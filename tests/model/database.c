@@ -156,7 +156,7 @@ struct database *database_template_new(const char *conninfo, const char *sql_fol
     run_files(connection, sql_folder, "../coordinator/report/queries/history_create.sql");
     run_files(connection, sql_folder, "migrations/V*.sql");
     run_files(connection, sql_folder, "functions/*.sql");
-    run_files(connection, sql_folder, "triggers/*.sql");
+    run_files(connection, sql_folder, "functions/*/*.sql");
     run_files(connection, sql_folder, "views/*.sql");
     run_files(connection, sql_folder, "grants.sql");
     insert_kinds(connection, kinds, kind_count);
@@ -206,30 +206,14 @@ int64_t database_fence(const struct database *database, int64_t model_fence) {
     return model_fence > 0 && model_fence < database->room ? database->fences[model_fence] : 0;
 }
 
-/* The arrays of lease.apply, in the order of its parameters. */
-enum {
-    P_ORIGIN_TOPIC, P_ORIGIN_PARTITION, P_ORIGIN_OFFSET, P_KIND, P_COMMAND, P_SUBJECT, P_SOURCE, P_MESSAGE_ID, P_DIGEST,
-    P_TRACEPARENT, P_HOLDER, P_FENCE, P_CLAIM_ID, P_TOKEN_FITS, P_TTL_MS, P_AMOUNT, P_REFRESH, P_WAIT_MS, P_WORD, P_FLAG,
-    P_RESOURCE_UPTO, P_RESOURCE, P_TABLE_UPTO, P_TABLE, P_PAYLOAD, P_VERDICT, P_REASON, P_FIELD, P_RAW_KEY, P_RAW_VALUE,
-    P_RAW_HEADERS, P_MEMBER, P_COUNT
-};
-static const char *const parameter_types[P_COUNT] = {
-    "text", "int", "bigint", "text", "text", "text", "text", "text", "bytea", "text", "text", "bigint", "uuid", "boolean", "bigint",
-    "bigint", "bigint", "bigint", "text", "boolean", "int", "text", "int", "text", "text", "text", "text", "text", "bytea", "bytea",
-    "bytea", "boolean"};
-
-/* Everything that is put here is free of quotes and backslashes, but for a bytea's prefix and a payload. */
-static void add(struct text *array, const char *value) {
-    append(array, array->length == 0 ? "{" : ",");
-    if (!value) append(array, "NULL");
-    else append(array, "\"%s\"", value);
+/* A field of a lease.input. No value needs escaping. */
+static void add(struct text *json, const char *field, const char *value) {
+    if (value) append(json, ",\"%s\":\"%s\"", field, value);
 }
-static void add_number(struct text *array, int64_t value) {
-    char digits[24];
-    snprintf(digits, sizeof digits, "%lld", (long long)value);
-    add(array, value == MODEL_NONE ? NULL : digits);
+static void add_number(struct text *json, const char *field, int64_t value) {
+    if (value != MODEL_NONE) append(json, ",\"%s\":%lld", field, (long long)value);
 }
-static void add_boolean(struct text *array, bool value) { add(array, value ? "t" : "f"); }
+static void add_boolean(struct text *json, const char *field, bool value) { add(json, field, value ? "t" : "f"); }
 
 void database_insert_outages(struct database *database) {
     struct text text = {0};
@@ -263,76 +247,67 @@ static const char *const verdicts[VERDICT_COUNT] = {"done", "not_done", "extend"
 static bool is_from_holder(enum model_command command) { return command >= COMMAND_COVER && command <= COMMAND_RELEASE; }
 
 static void add_message(const struct database *database, struct text *p, const struct model_kind *kinds,
-                        const struct model_message *message, int64_t offset, int *resources, int *table_count) {
+                        const struct model_message *message, int64_t offset) {
     const struct model_kind *kind = &kinds[message->kind];
     char name[NAME_SIZE];
-    add(&p[P_ORIGIN_TOPIC], "model.events");
-    add_number(&p[P_ORIGIN_PARTITION], 0);
-    add_number(&p[P_ORIGIN_OFFSET], offset);
-    add(&p[P_KIND], kind->name);
-    add(&p[P_COMMAND], model_command_names[message->command]);
+    add_number(p, "origin_partition", 0);
+    add_number(p, "origin_offset", offset);
+    add(p, "kind", kind->name);
+    add(p, "command", model_command_names[message->command]);
     bool is_head = message->role == ROLE_HEAD, is_member = message->role == ROLE_MEMBER;
     bool is_from_grant = is_from_holder(message->command) && !is_head;
     if (message->command == COMMAND_CLAIM || is_head) name_worker(name, message->subject);
     else name_lease(name, message->subject);
-    add(&p[P_SUBJECT], name);
-    add(&p[P_SOURCE], "/model");
+    add(p, "subject", name);
+    add(p, "source", "/model");
     snprintf(name, sizeof name, "m%lld", (long long)message->id);
-    add(&p[P_MESSAGE_ID], name);
+    add(p, "message_id", name);
     snprintf(name, sizeof name, "\\\\x%024llx%08x", (long long)message->id, (unsigned)message->digest);
-    add(&p[P_DIGEST], is_member ? NULL : name);
-    add(&p[P_TRACEPARENT], NULL);
+    add(p, "digest", is_member ? NULL : name);
     name_holder(name, kind, message->holder);
     if (message->command == COMMAND_CLAIM || is_head) name_worker(name, message->holder);
-    add(&p[P_HOLDER], message->holder == MODEL_NONE ? NULL : name);
-    add_number(&p[P_FENCE], fence_of(database, message->fence));
-    add(&p[P_CLAIM_ID], is_from_grant ? claim_id_of(database, message->claim) : NULL);
-    if (is_from_grant) add_boolean(&p[P_TOKEN_FITS], message->token_fits);
-    else add(&p[P_TOKEN_FITS], NULL);
-    add_number(&p[P_TTL_MS], message->ttl_ms);
-    add_number(&p[P_AMOUNT], message->amount);
-    add_number(&p[P_REFRESH], message->refresh);
-    add_number(&p[P_WAIT_MS], message->wait_ms);
-    if (message->command == COMMAND_ADVANCE) add(&p[P_WORD], message->step < 1 ? "nonsense" : name_step(message->step));
-    else if (message->command == COMMAND_RESOLVE) add(&p[P_WORD], verdicts[message->verdict]);
-    else add(&p[P_WORD], message->command == COMMAND_FAIL ? "broken" : NULL);
-    if (message->command == COMMAND_START || message->command == COMMAND_FAIL) add_boolean(&p[P_FLAG], message->flag);
-    else add(&p[P_FLAG], NULL);
+    add(p, "holder", message->holder == MODEL_NONE ? NULL : name);
+    add_number(p, "fence", fence_of(database, message->fence));
+    add(p, "claim_id", is_from_grant ? claim_id_of(database, message->claim) : NULL);
+    if (is_from_grant) add_boolean(p, "token_fits", message->token_fits);
+    add_number(p, "ttl_ms", message->ttl_ms);
+    add_number(p, message->command == COMMAND_BEGIN ? "count" : message->command == COMMAND_CLAIM ? "credit_total" : "delay_ms", message->amount);
+    add_number(p, "refresh", message->refresh);
+    add_number(p, "wait_ms", message->wait_ms);
+    if (message->command == COMMAND_ADVANCE) add(p, "step", message->step < 1 ? "nonsense" : name_step(message->step));
+    else if (message->command == COMMAND_RESOLVE) add(p, "verdict", verdicts[message->verdict]);
+    else add(p, "why", message->command == COMMAND_FAIL ? "broken" : NULL);
+    if (message->command == COMMAND_START) add_boolean(p, "more", message->flag);
+    if (message->command == COMMAND_FAIL) add_boolean(p, "retry", message->flag);
+    append(p, ",\"resources\":[");
     for (int i = 0; i < message->resource_count; i++) {
         name_resource(name, message->resources[i]);
-        add(&p[P_RESOURCE], name);
+        append(p, "%s\"%s\"", i ? "," : "", name);
     }
-    for (int i = 0; i < message->table_count; i++) add(&p[P_TABLE], tables[message->tables[i]]);
-    add_number(&p[P_RESOURCE_UPTO], *resources += message->resource_count);
-    add_number(&p[P_TABLE_UPTO], *table_count += message->table_count);
+    append(p, "],\"tables\":[");
+    for (int i = 0; i < message->table_count; i++) append(p, "%s\"%s\"", i ? "," : "", tables[message->tables[i]]);
+    append(p, "]");
     snprintf(name, sizeof name, "[%lld]", (long long)message->id);
     bool has_payload = message->command == COMMAND_START || message->command == COMMAND_REQUEST || message->command == COMMAND_RESOLVE;
-    add(&p[P_PAYLOAD], has_payload ? name : NULL);
-    add(&p[P_VERDICT], message->malformed ? "malformed" : NULL);
-    add(&p[P_REASON], message->malformed ? "wrong_type" : NULL);
-    add(&p[P_FIELD], message->malformed ? "holder" : NULL);
-    add(&p[P_RAW_KEY], NULL);
-    add(&p[P_RAW_VALUE], NULL);
-    add(&p[P_RAW_HEADERS], NULL);
-    add(&p[P_MEMBER], message->role == ROLE_ALONE ? NULL : is_member ? "t" : "f");
+    add(p, "payload", has_payload ? name : NULL);
+    add(p, "refusal", message->malformed ? "malformed" : NULL);
+    add(p, "reason", message->malformed ? "wrong_type" : NULL);
+    add(p, "field", message->malformed ? "holder" : NULL);
+    add_boolean(p, "is_item", is_member);
 }
 
 static void build(struct database *database, struct text *p, const struct model_kind *kinds, const struct model_message *messages,
                   size_t count) {
-    int resources = 0, table_count = 0;
-    for (size_t i = 0; i < count; i++) add_message(database, p, kinds, &messages[i], (int64_t)i, &resources, &table_count);
-    for (int i = 0; i < P_COUNT; i++) append(&p[i], p[i].length ? "}" : "{}");
-}
-
-/* The arrays, and the moment, which is parameter P_COUNT. */
-static void append_arguments(struct text *sql, const struct text *p, const char *moment) {
-    for (int i = 0; i < P_MEMBER; i++) {
-        if (p) append(sql, "'%s'::%s[], ", p[i].bytes, parameter_types[i]);
-        else append(sql, "$%d::%s[], ", i + 1, parameter_types[i]);
+    append(p, "[");
+    for (size_t i = 0; i < count; i++) {
+        append(p, "%s{\"origin_topic\":\"model.events\"", i ? "," : "");
+        add_message(database, p, kinds, &messages[i], (int64_t)i);
+        size_t items = 0;
+        while (i + items + 1 < count && messages[i + items + 1].role == ROLE_MEMBER) items++;
+        if (messages[i].role == ROLE_HEAD) add_number(p, "items", (int64_t)items);
+        append(p, "}");
     }
-    append(sql, "%s, p_member => ", moment);
-    if (p) append(sql, "'%s'::boolean[])", p[P_MEMBER].bytes);
-    else append(sql, "$%d::boolean[])", P_MEMBER + 1);
+    append(p, "]");
 }
 
 static const char *text_of(const PGresult *result, int row, int column) { return PQgetvalue(result, row, column); }
@@ -366,12 +341,6 @@ static PGresult *query(struct database *database, const char *sql, int count, ..
     return must(database->connection, PQexecParams(database->connection, sql, count, NULL, values, NULL, NULL, 0), sql);
 }
 
-static bool are_all_alone(const struct model_message *messages, size_t count) {
-    bool is_so = true;
-    for (size_t i = 0; i < count; i++) is_so = is_so && messages[i].role == ROLE_ALONE;
-    return is_so;
-}
-
 /* What the answers over many tell of each item. */
 static void read_items(struct database *database, const struct model_message *messages, size_t count, struct database_answer *answers) {
     for (size_t head = 0; head < count; head++) {
@@ -395,20 +364,14 @@ static void read_items(struct database *database, const struct model_message *me
 
 bool database_apply(struct database *database, const struct model_kind *kinds, const struct model_message *messages, size_t count,
                     int64_t at, struct database_answer *answers) {
-    struct text p[P_COUNT + 1] = {0}, sql = {0}, moment = {0};
-    const char *values[P_COUNT + 1];
-    build(database, p, kinds, messages, count);
-    append(&p[P_COUNT], "%lld", (long long)at);
-    append(&sql, "SELECT ord, outcome, number, fence, claim_id, " MICROSECONDS("lease_until") " FROM lease.apply(");
-    append(&moment, MOMENT("$%d"), P_COUNT + 1);
-    append_arguments(&sql, NULL, moment.bytes);
-    free(moment.bytes);
-    append(&sql, " WHERE ord > 0 ORDER BY ord");
-    for (int i = 0; i <= P_COUNT; i++) values[i] = p[i].bytes;
-    if (are_all_alone(messages, count)) values[P_MEMBER] = NULL;
-    PGresult *result = PQexecParams(database->connection, sql.bytes, P_COUNT + 1, NULL, values, NULL, NULL, 0);
-    for (int i = 0; i <= P_COUNT; i++) free(p[i].bytes);
-    free(sql.bytes);
+    struct text json = {0};
+    char moment[24];
+    build(database, &json, kinds, messages, count);
+    snprintf(moment, sizeof moment, "%lld", (long long)at);
+    PGresult *result = PQexecParams(database->connection,
+        "SELECT ord, outcome, number, fence, claim_id, " MICROSECONDS("lease_until") " FROM lease.apply($1, " MOMENT("$2") ") WHERE ord > 0 ORDER BY ord",
+        2, NULL, (const char *[]){json.bytes, moment}, NULL, NULL, 0);
+    free(json.bytes);
     if (!is_fine(database, result)) return false;
     int row = 0;
     for (size_t i = 0; i < count; i++) {
@@ -431,15 +394,10 @@ bool database_apply(struct database *database, const struct model_kind *kinds, c
 
 void database_print_apply(struct database *database, const struct model_kind *kinds, const struct model_message *messages,
                           size_t count, int64_t at) {
-    struct text p[P_COUNT] = {0};
-    build(database, p, kinds, messages, count);
-    struct text sql = {0}, moment = {0};
-    append(&moment, MOMENT("%lld"), (long long)at);
-    append_arguments(&sql, p, moment.bytes);
-    printf("SELECT * FROM lease.apply(%s;\n", sql.bytes);
-    free(sql.bytes);
-    free(moment.bytes);
-    for (int i = 0; i < P_COUNT; i++) free(p[i].bytes);
+    struct text json = {0};
+    build(database, &json, kinds, messages, count);
+    printf("SELECT * FROM lease.apply('%s', " MOMENT("%lld") ");\n", json.bytes, (long long)at);
+    free(json.bytes);
 }
 
 bool database_reap(struct database *database, int limit, int64_t at, int *ret_turned) {

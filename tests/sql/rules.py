@@ -10,6 +10,7 @@ import hashlib
 import itertools
 import json
 import os
+import pathlib
 import sys
 import threading
 import time
@@ -25,17 +26,9 @@ Answer = collections.namedtuple("Answer", "ord outcome number fence claim_id unt
 numbers = itertools.count(1)
 STATEMENT_MS = 60_000   # a test that waits for ever is a failed one
 
-# The parameters of lease.apply: where a command's dict has it, and its SQL type.
-PARAMETERS = [
-    ("topic", "text"), ("partition", "int"), ("offset", "bigint"),
-    ("kind", "text"), ("command", "text"), ("subject", "text"), ("source", "text"), ("id", "text"), ("digest", "bytea"),
-    ("traceparent", "text"), ("holder", "text"), ("fence", "bigint"), ("claim_id", "uuid"), ("token_fits", "boolean"),
-    ("ttl_ms", "bigint"), ("amount", "bigint"), ("refresh", "bigint"), ("wait_ms", "bigint"), ("word", "text"), ("flag", "boolean"),
-    ("resource_upto", "int"), (None, "text"), ("table_upto", "int"), (None, "text"), ("payload", "text"),
-    ("verdict", "text"), ("reason", "text"), ("field", "text"), ("raw_key", "bytea"), ("raw_value", "bytea"), ("raw_headers", "bytea"),
-]
-STATEMENT = ("SELECT ord, outcome, number, fence, claim_id::text, lease_until FROM lease.apply("
-             + ", ".join(f"%s::{sql_type}[]" for _, sql_type in PARAMETERS) + ", %s, %s::boolean[]) WHERE ord > 0 ORDER BY ord")
+# A command's dict has the fields of lease.input; these under a shorter name.
+FIELDS = {"topic": "origin_topic", "partition": "origin_partition", "offset": "origin_offset", "id": "message_id"}
+STATEMENT = "SELECT ord, outcome, number, fence, claim_id::text, lease_until FROM lease.apply(%s, %s) WHERE ord > 0 ORDER BY ord"
 
 
 def moment(seconds):
@@ -54,22 +47,22 @@ def command(kind, word, subject, /, **fields):
 
 
 def start(subject, holder="h1", resources=(), more=False, tables=(), ttl=None, kind="settlement", **fields):
-    return command(kind, "start", subject, holder=holder, resources=list(resources), flag=more, tables=list(tables),
+    return command(kind, "start", subject, holder=holder, resources=list(resources), more=more, tables=list(tables),
                    ttl_ms=ttl, **fields)
 
 
 def request(subject, delay_ms=None, kind="cleanup", **fields):
-    return command(kind, "request", subject, amount=delay_ms, payload=fields.pop("payload", '{"path": "a"}'), **fields)
+    return command(kind, "request", subject, delay_ms=delay_ms, payload=fields.pop("payload", '{"path": "a"}'), **fields)
 
 
 def claim(worker, credit, refresh=1, wait_ms=None, ttl=None, kind="cleanup", **fields):
-    return command(kind, "claim", worker, holder=worker, amount=credit, refresh=refresh, wait_ms=wait_ms, ttl_ms=ttl, **fields)
+    return command(kind, "claim", worker, holder=worker, credit_total=credit, refresh=refresh, wait_ms=wait_ms, ttl_ms=ttl, **fields)
 
 
 def resolve(kind, subject, verdict, fence=None, ttl=None, actor="ann", reason="seen on the disk", **fields):
     """An operator's word about a lease whose fence he saw (None: it had none)."""
     said = {"actor": actor, "reason": reason, "verdict": verdict, "fence": fence, **({"ttl_ms": ttl} if ttl else {})}
-    return command(kind, "resolve", subject, word=verdict, fence=fence, ttl_ms=ttl, payload=json.dumps(said), **fields)
+    return command(kind, "resolve", subject, verdict=verdict, fence=fence, ttl_ms=ttl, payload=json.dumps(said), **fields)
 
 
 def over(*said, **fields):
@@ -83,9 +76,9 @@ def expanded(commands):
     """A command over many is a head, and behind it each of its items, which comes from where the head does."""
     for one in commands:
         items = one.pop("items", None)
-        yield dict(one, member=None if items is None else False)
+        yield dict(one, items=items and len(items))
         for item in items or ():
-            yield dict(item, member=True, **{name: one.get(name) for name in ("topic", "partition", "offset", "source", "id", "verdict", "reason")})
+            yield dict(item, is_item=True, **{name: one.get(name) for name in ("topic", "partition", "offset", "source", "id", "refusal", "reason")})
 
 
 class Grant:
@@ -99,7 +92,7 @@ class Grant:
         return command(self.kind, word, self.subject, **fields)
 
     def fails(self, retry=True, delay_ms=None, **fields):
-        return self.says("fail", flag=retry, amount=delay_ms, word="broken", **fields)
+        return self.says("fail", retry=retry, delay_ms=delay_ms, why="broken", **fields)
 
 
 class Lane:
@@ -118,18 +111,10 @@ class Lane:
         return self.query(sql, parameters)[0][0]
 
     def apply(self, *commands, at=None):
-        resources, tables, columns = [], [], []
-        commands = list(expanded([dict(c) for c in commands]))
-        for c in commands:
-            resources += c["resources"]
-            tables += c["tables"]
-            c["resource_upto"], c["table_upto"] = len(resources), len(tables)
-        for name, _ in PARAMETERS:
-            columns.append([c.get(name) for c in commands] if name else None)
-        columns[21], columns[23] = resources, tables
-        members = [c["member"] for c in commands]
-        rows = [Answer(*row) for row in self.query(STATEMENT, columns + [moment(at), members if False in members else None])]
-        assert [row.ord for row in rows] == [place for place, member in enumerate(members, 1) if not member]
+        inputs = [{FIELDS.get(name, name): value for name, value in c.items()} for c in expanded([dict(c) for c in commands])]
+        text = json.dumps(inputs, default=lambda raw: "\\x" + raw.hex())
+        rows = [Answer(*row) for row in self.query(STATEMENT, (text, moment(at)))]
+        assert [row.ord for row in rows] == [place for place, c in enumerate(inputs, 1) if not c.get("is_item")]
         return rows if len(rows) != 1 else rows[0]
 
     def decide(self, *commands, at=None):
@@ -287,14 +272,8 @@ def spent(lane):
 
 def sql_files(folder=os.path.join(ROOT, "sql")):
     """sql/ in the order in which it is applied."""
-    files = []
-    for part in ("migrations", "functions", "triggers", "views"):
-        path = os.path.join(folder, part)
-        names = os.listdir(path) if os.path.isdir(path) else []
-        files += [os.path.join(path, name) for name in sorted(names, key=lambda n: (n[0] != "V", int(n[1:].split("__")[0]) if n[0] == "V" else 0, n))
-                  if name.endswith(".sql")]
-    grants = os.path.join(folder, "grants.sql")
-    return files + ([grants] if os.path.exists(grants) else [])
+    versioned = sorted(pathlib.Path(folder).rglob("V*__*.sql"), key=lambda path: int(path.name[1:].split("__")[0]))
+    return [str(path) for path in versioned + sorted(pathlib.Path(folder).rglob("R__*.sql"), key=lambda path: path.stem)]
 
 
 def install(database):

@@ -118,7 +118,7 @@ def test_only_one_run_at_a_time_is_covering_a_table(lane):
     grant = lane.grant_of(start("s1", more=True, tables=["album"]), at=0)
     assert lane.outcomes(start("s2", holder="h2", more=True, tables=["album", "track"]), at=1) == "held"
     assert lane.outcomes(start("s3", holder="h3", resources=["album/9"]), at=1) == "granted"      # single rows are no matter of it
-    assert [a.outcome for a in lane.decide(grant.says("cover", resources=["album/1"]), grant.says("begin", amount=1), at=2)] == ["covered", "granted"]
+    assert [a.outcome for a in lane.decide(grant.says("cover", resources=["album/1"]), grant.says("begin", count=1), at=2)] == ["covered", "granted"]
     assert lane.outcomes(start("s4", holder="h4", more=True, tables=["album"]), at=3) == "granted"
 
 
@@ -161,7 +161,7 @@ def test_one_source_s_ids_are_not_another_s(lane):
 
 def test_a_dead_letter_is_kept_byte_for_byte_and_the_batch_goes_on(lane):
     key, value, headers = bytes(range(256)), b"\x00\xff{" * 50, b"\x00\x00\x00\x01h\xff\xff\xff\xff"
-    letter = {"verdict": "dead_letter", "reason": "invalid_json", "field": "line 1", "raw_key": key, "raw_value": value, "raw_headers": headers,
+    letter = {"refusal": "dead_letter", "reason": "invalid_json", "field": "line 1", "raw_key": key, "raw_value": value, "raw_headers": headers,
               "topic": "settlement.events", "partition": 3, "offset": 17, "resources": [], "tables": []}
     answers = lane.decide(letter, start("s1"), at=0)
     assert [a.outcome for a in answers] == ["dead_letter", "granted"]
@@ -174,7 +174,7 @@ def test_a_dead_letter_is_kept_byte_for_byte_and_the_batch_goes_on(lane):
 
 def test_one_bad_message_among_500_changes_nothing_for_the_others(lane):
     batch = [start(f"s{i}") for i in range(499)]
-    batch.insert(250, command("settlement", "start", None, verdict="malformed", reason="missing", field="holder"))
+    batch.insert(250, command("settlement", "start", None, refusal="malformed", reason="missing", field="holder"))
     outcomes = lane.outcomes(*batch, at=0)
     assert outcomes[250] == "malformed"
     assert outcomes.count("granted") == 499
@@ -283,5 +283,5 @@ def test_a_renewal_does_not_rewrite_the_published_state(lane):
 
 
 def test_no_batch_at_all_is_no_trouble(lane):
-    assert lane.query("SELECT * FROM lease.apply(" + ", ".join(["NULL"] * 31) + ")") == []
+    assert lane.query("SELECT * FROM lease.apply('[]')") == []
     assert lane.journal() == []

@@ -154,7 +154,7 @@ def test_the_silent_holder_of_a_run_that_an_operator_set_free_is_not_heard_any_m
 
 def test_a_chain_of_steps_that_stopped_half_way_can_be_said_to_be_done(lane):
     grant = lane.grant_of(start("r1", kind="share-ratio", ttl=TTL), at=0)
-    assert lane.outcomes(grant.says("advance", word="deleting"), at=LIVE) == "advanced"
+    assert lane.outcomes(grant.says("advance", step="deleting"), at=LIVE) == "advanced"
     assert lane.outcomes(resolve("share-ratio", "r1", "extend", fence=grant.fence, ttl=TTL), at=LATE) == "out_of_step"
     assert [(case["what"], case["fence"]) for case in cases(lane)] == [("lapsed", grant.fence)]
     assert lane.outcomes(resolve("share-ratio", "r1", "done", fence=grant.fence), at=LATE) == "finished"
@@ -227,7 +227,7 @@ def test_an_extended_lease_lives_on_without_its_holder_and_is_never_shortened(la
     answers = [lane.decide(resolve("settlement", "s1", "extend", fence=grant.fence, ttl=ttl), at=LIVE) for ttl in (5 * TTL, TTL)]
     assert [(answer.outcome, answer.until) for answer in answers] == [("renewed", moment(51))] * 2
     assert lane.reap(at=50)[0] == 0 and lane.outcomes(start("s1", holder="h2"), at=50) == "held"
-    assert lane.outcomes(grant.says("advance", word="calculated"), at=50) == "advanced"
+    assert lane.outcomes(grant.says("advance", step="calculated"), at=50) == "advanced"
     assert lane.decide(grant.says("renew"), at=50).until == moment(60)      # by the ttl that its holder asked for
     assert lane.reap(at=60)[0] == 1
     assert lane.outcomes(resolve("settlement", "s1", "extend", fence=grant.fence, ttl=TTL), at=60) == "out_of_step"
@@ -302,8 +302,8 @@ def imported(lane, **options):
 
 
 def test_rows_of_the_old_shape_become_leases_each_once(lane):
-    table(lane, ("1", "IN_PROGRESS", None, None), ("2", "IN_PROGRESS", "host-3", None), ("3", "IN_PROGRESS", "host 4", moment(60)),
-          ("4", "PENDING", None, None), ("5", "DONE", "host-3", None), ("6//6", "DONE", None, None))
+    table(lane, ("1", "IN_PROGRESS", None, None), ("2", "IN_PROGRESS", "host-3", None), ("3", "IN_PROGRESS", "host\t4", moment(60)),
+          ("4", "PENDING", None, None), ("5", "DONE", "host-3", None), ("6\t6", "DONE", None, None))
     assert imported(lane) == {"held": 3, "ready": 1, "finished": 1, "unnameable": 1}
     assert imported(lane) == {"unnameable": 1}
     rows = {row["subject"]: row for row in lane.journal()}
@@ -398,7 +398,7 @@ def test_what_will_not_do_is_refused_whole(lane, options, code, words):
     assert refused.value.pgcode == code
 
 
-@pytest.mark.parametrize("actor, reason", [("", "why"), (None, "why"), ("ann", None), ("ann", ""), ("Ann B", "why"), ("ann", "two\nlines")])
+@pytest.mark.parametrize("actor, reason", [("", "why"), (None, "why"), ("ann", None), ("ann", ""), ("Ann\tB", "why"), ("ann", "two\nlines")])
 def test_who_and_why_are_asked_for(lane, actor, reason):
     table(lane)
     with pytest.raises(Exception, match="who imports") as refused:

@@ -24,11 +24,11 @@ def fixture_shop(lane):
 
 def edit(row, new, old=None, follows=None, editor="ann", park_ms=None, **fields):
     payload = {"new": new} if old is None else {"new": new, "old": old}
-    return command("contract", "edit", f"contract/{row}", holder=editor, payload=json.dumps(payload), word=follows, wait_ms=park_ms, **fields)
+    return command("contract", "edit", f"contract/{row}", holder=editor, payload=json.dumps(payload), edit_id=follows, park_ms=park_ms, **fields)
 
 
 def cancel(row, message, editor="ann"):
-    return command("contract", "cancel", f"contract/{row}", holder=editor, word=message)
+    return command("contract", "cancel", f"contract/{row}", holder=editor, edit_id=message)
 
 
 def held(shop, *rows, ttl=600000, lease="s1"):
@@ -309,10 +309,10 @@ UNASKABLE = [   # resource, new, old, follows, SQLSTATE
     ("contract/1", '{"rate": "60"}', 'null', None, "22023"),
     ("contract/1", '{"rate": "60"}', None, None, "22023"),
     ("contract/1", '{"rate": "60"}', None, "", "22023"),
-    ("contract/1", '{"rate": "60"}', None, 129 * "x", "22023"),
+    ("contract/1", '{"rate": "60"}', None, 1201 * "x", "22023"),
     (None, '{"rate": "60"}', '{"rate": "70"}', None, "22023"),
     ("contract/1\nx", '{"rate": "60"}', '{"rate": "70"}', None, "22023"),
-    ("contract/" + 200 * "1", '{"rate": "60"}', '{"rate": "70"}', None, "22023"),
+    ("contract/" + 1200 * "1", '{"rate": "60"}', '{"rate": "70"}', None, "22023"),
     ("contract/1", json.dumps({"rate": 70000 * "6"}), '{"rate": "70"}', None, "54000"),
     ("contract/1", json.dumps({3000000 * "k": "1"}), '{"rate": "70"}', None, "54000"),
 ]

@@ -140,7 +140,7 @@ def test_a_covered_row_stays_under_its_name_whoever_may_edit_it(shop, ann, opera
     (("contract", "postgres", [], "why", 10), "22023"),
     (("contract", "postgres", None, "why", -1), "22023"),
     (("contract", "postgres", None, "why", 60 * 24 * 31), "22023"),
-    (("contract", "postgres", ["1", 200 * "x"], "why", 10), "22023"),
+    (("contract", "postgres", ["1", 1200 * "x"], "why", 10), "22023"),
     (("contract", "postgres", None, 501 * "w", 10), "22023"),
 ])
 def test_an_exception_needs_a_table_a_login_a_reason_and_an_end(shop, operator, arguments, code):

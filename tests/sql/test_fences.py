@@ -29,7 +29,7 @@ def test_a_cover_of_what_was_granted_under_a_higher_fence_since_is_stale(lane, h
     assert dict(lane.query("SELECT resource, fence FROM lease.resource WHERE resource ~ '^album/[0-9]'")) == {
         "album/1": large.fence, "album/2": small.fence}
     assert lane.outcomes(large.says("cover", resources=["album/3"]), at=11) == "covered"
-    assert lane.outcomes(large.says("begin", amount=2), at=12) == "granted"
+    assert lane.outcomes(large.says("begin", count=2), at=12) == "granted"
     assert lane.outcomes(start("later", holder="c", resources=["album/2"]), at=13) == "granted"
 
 

@@ -92,7 +92,7 @@ def test_covers_add_rows_under_the_same_fence(shop):
     assert stamps(shop) == [grant.fence] * 3
     answer = shop.decide(start("s2", holder="h2", more=True, tables=["contract"]))
     assert answer.outcome == "held" and result_of(shop, answer)["blocker"]["resource"] == "contract/*"
-    assert shop.outcomes(grant.says("begin", amount=3)) == "granted"
+    assert shop.outcomes(grant.says("begin", count=3)) == "granted"
     assert result_of(shop, shop.decide(grant.says("finish")))["basis"] == {"basis": "unchanged"}
 
 
@@ -100,7 +100,7 @@ def test_a_run_that_covers_rows_and_then_something_else_is_still_one_over_rows(s
     grant = shop.grant_of(start("s1", more=True))
     for part in (contracts(1), ["elsewhere/x"]):
         assert shop.outcomes(grant.says("cover", resources=part)) == "covered"
-    assert shop.outcomes(grant.says("begin", amount=2)) == "granted"
+    assert shop.outcomes(grant.says("begin", count=2)) == "granted"
     assert result_of(shop, shop.decide(grant.says("finish")))["basis"] == {"basis": "unchanged"}
 
 
@@ -382,7 +382,7 @@ def test_the_same_run_started_again_is_judged_by_its_new_grant(shop):
 def test_cover_and_finish_in_one_batch_agree_about_the_rows(shop):
     """What the cover found is not in the table yet when the finish looks."""
     grant = shop.grant_of(start("s1", resources=["elsewhere/x"], more=True))
-    answers = shop.apply(grant.says("cover", resources=contracts(1)), grant.says("begin", amount=2), grant.says("finish"))
+    answers = shop.apply(grant.says("cover", resources=contracts(1)), grant.says("begin", count=2), grant.says("finish"))
     shop.commit()
     assert [answer.outcome for answer in answers] == ["covered", "granted", "finished"]
     assert result_of(shop, answers[2])["basis"] == {"basis": "unchanged"}

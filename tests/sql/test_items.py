@@ -122,7 +122,7 @@ def test_another_body_under_its_id_is_refused_as_a_whole(lane):
 def test_a_malformed_head_among_good_commands(lane):
     """As the coordinator hands it on: it has no items then. Were there any, they would not be looked at."""
     i1, i2 = held(lane, "i1", "i2")
-    bad = over(i1.says("finish"), verdict="malformed", reason="missing", field="items[0].token")
+    bad = over(i1.says("finish"), refusal="malformed", reason="missing", field="items[0].token")
     answers = lane.decide(over(i1.says("renew")), bad, over(i2.says("finish")), at=1)
     assert [answer.outcome for answer in answers] == ["answered", "malformed", "answered"]
     assert told(lane, answers[2]) == [("i2", "finished")]

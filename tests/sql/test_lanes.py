@@ -55,7 +55,7 @@ def test_F25_a_command_that_waited_behind_a_rolled_back_lane_is_judged_when_it_g
             break
         a.rollback()
     assert answer.outcome == "renewed"
-    said = grant.fails() if word == "fail" else grant.says(word, **({"word": "calculated"} if word == "advance" else {}))
+    said = grant.fails() if word == "fail" else grant.says(word, **({"step": "calculated"} if word == "advance" else {}))
     waiting = Meanwhile(b.decide, said)
     waits_for_a_lock(watcher, b)
     eventually(lambda: has_passed(watcher, grant.until), what="the expiry")

@@ -12,7 +12,7 @@ def fixture_operator(database, new_lane):
 
 
 def letter(lane, reason="invalid_json", **fields):
-    return lane.decide(command(None, None, None, verdict="dead_letter", reason=reason, field="byte 3", source=None, id=None, digest=None,
+    return lane.decide(command(None, None, None, refusal="dead_letter", reason=reason, field="byte 3", source=None, id=None, digest=None,
                                raw_key=b"k", raw_value=b"{\x00", raw_headers=b"\x00\x00\x00\x01h\xff\xff\xff\xff", **fields)).number
 
 
@@ -84,7 +84,7 @@ def test_a_letter_is_read_byte_for_byte_by_operators_and_nobody_else(lane, opera
             new_lane(database.login(role)).query("SELECT * FROM lease.read_letter(%s)", (number,))
 
 
-@pytest.mark.parametrize("wrong", [{"actor": "Ann B"}, {"actor": None}, {"why": ""}, {"why": "two\nlines"}, {"state": "open"}, {"state": None}])
+@pytest.mark.parametrize("wrong", [{"actor": "Ann\tB"}, {"actor": None}, {"why": ""}, {"why": "two\nlines"}, {"state": "open"}, {"state": None}])
 def test_who_and_why_are_asked_for(lane, operator, wrong):
     number = letter(lane)
     with pytest.raises(psycopg2.errors.InvalidParameterValue, match="by somebody, for a reason"):

@@ -186,7 +186,7 @@ def test_a_run_that_ends_while_it_is_waited_for_is_told_to_be_final(lane):
 def test_a_start_over_a_table_waits_until_nobody_covers_it(lane):
     one = lane.grant_of(start("s1", more=True, tables=["c"]), at=0)
     assert lane.outcomes(start("s2", holder="b", more=True, tables=["c"], **WAIT), at=1) == "waiting"
-    assert lane.outcomes(one.says("begin", amount=0), at=2) == "granted"
+    assert lane.outcomes(one.says("begin", count=0), at=2) == "granted"
     assert serve(lane, at=2)[0] == 0, "the table is free, its rows are not"
     lane.decide(one.says("finish"), at=3)
     assert serve(lane, at=3) == (1, 1)

@@ -55,7 +55,7 @@ class Player:
         word = r.choice(["renew", "renew", "finish", "fail", "release", "advance"])
         if word == "fail":
             return grant.fails(retry=r.random() < 0.8, delay_ms=r.choice([None, 0, 5]))
-        return grant.says(word, ttl_ms=r.randrange(5, self.ttl) if word == "renew" else None, word="calculated" if word == "advance" else None)
+        return grant.says(word, ttl_ms=r.randrange(5, self.ttl) if word == "renew" else None, step="calculated" if word == "advance" else None)
 
     def one_batch(self):
         commands = [self.any_command() for _ in range(self.random.choice([1, 1, 2, 5, 20]))]
@@ -121,7 +121,7 @@ class Books:
             self.check(self.applied[row["message_id"]] == 1, row, "I4: a message was applied twice")
         if row["command"] == "claim":
             if event not in ("duplicate", "malformed"):
-                self.credit[row["subject"]] = max(self.credit[row["subject"]], self.sent[row["message_id"]]["amount"])
+                self.credit[row["subject"]] = max(self.credit[row["subject"]], self.sent[row["message_id"]]["credit_total"])
             return
         if event == "granted":
             self.grant(row, key)

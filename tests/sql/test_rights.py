@@ -11,7 +11,7 @@ TABLES = "SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'l
 VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind = 'v' "
          "AND c.relname <> 'this_server'")
 ROLES = ("lease_coordinator", "lease_reader")
-LOOKS = {"who", "number_at", "stopping_findings"}
+LOOKS = {"shell_word", "who", "number_at", "stopping_findings"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
             "report_leaderless", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits"}
 # Whoever makes a partition of a guarded table has to be able to name its triggers, and whoever edits it evaluates their WHEN: what is there for

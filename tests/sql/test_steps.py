@@ -20,7 +20,7 @@ def begin(lane, holder="h1", at=0, kind="share-ratio"):
 
 
 def advance(grant, step, **wrong):
-    return grant.says("advance", word=step, **wrong)
+    return grant.says("advance", step=step, **wrong)
 
 
 def take(lane, grant, steps, at=1):
@@ -122,4 +122,4 @@ def test_the_rules_of_a_kind_are_checked_where_they_are_written(lane):
 def test_a_step_of_another_kind_is_out_of_step(lane):
     grant = begin(lane)
     assert lane.outcomes(advance(grant, "calculated"), at=1) == "out_of_step"
-    assert lane.outcomes(command("cleanup", "advance", "i1", holder="h1", word="deleting"), at=1) == "unknown"
+    assert lane.outcomes(command("cleanup", "advance", "i1", holder="h1", step="deleting"), at=1) == "unknown"

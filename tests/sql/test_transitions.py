@@ -127,7 +127,7 @@ class Scene:
         if word == "resolve":
             seen = self.lane.lease(self.kind, self.lease)
             return resolve(self.kind, self.lease, "done", wrong.get("fence", seen and seen["fence"]))
-        extra = {"cover": {"resources": ["album/1"]}, "begin": {"amount": 0}, "advance": {"word": "calculated"}}.get(word, {})
+        extra = {"cover": {"resources": ["album/1"]}, "begin": {"count": 0}, "advance": {"step": "calculated"}}.get(word, {})
         return grant.says(word, **extra, **wrong)
 
     def condition(self):
@@ -186,7 +186,7 @@ def test_a_command_that_the_table_does_not_know_is_malformed(lane):
     for mode, kind in (("run", "settlement"), ("pool", "cleanup")):
         for word in BY_HOLDER + ("start", "request", "claim", "resolve", "leave"):
             if (mode, word) not in known:
-                assert lane.decide(command(kind, word, "x", holder="h1", amount=1, refresh=1), at=0).outcome == "malformed"
+                assert lane.decide(command(kind, word, "x", holder="h1", credit_total=1, refresh=1), at=0).outcome == "malformed"
                 row = lane.journal()[-1]
                 assert (row["reason"], row["field"]) == ("wrong_kind", "type")
 
@@ -205,7 +205,7 @@ def grant_at_0(lane, lease="s1", **fields):
 
 
 def outcome_malformed(lane):
-    return lane.outcomes(command("settlement", "start", None, verdict="malformed", reason="missing", field="holder"), at=0)
+    return lane.outcomes(command("settlement", "start", None, refusal="malformed", reason="missing", field="holder"), at=0)
 
 
 def outcome_duplicate(lane):
@@ -242,11 +242,11 @@ def outcome_held(lane):
 def outcome_incomplete(lane):
     grant = grant_at_0(lane, more=True)
     assert lane.outcomes(grant.says("cover", resources=["album/1", "album/2"]), at=1) == "covered"
-    return lane.outcomes(grant.says("begin", amount=3), at=1)
+    return lane.outcomes(grant.says("begin", count=3), at=1)
 
 
 def outcome_out_of_step(lane):
-    return lane.outcomes(grant_at_0(lane).says("advance", word="posted"), at=1)
+    return lane.outcomes(grant_at_0(lane).says("advance", step="posted"), at=1)
 
 
 def outcome_waiting(lane):
@@ -270,7 +270,7 @@ def outcome_renewed(lane):
 
 
 def outcome_advanced(lane):
-    return lane.outcomes(grant_at_0(lane).says("advance", word="calculated"), at=1)
+    return lane.outcomes(grant_at_0(lane).says("advance", step="calculated"), at=1)
 
 
 def outcome_finished(lane):

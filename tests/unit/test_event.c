@@ -823,13 +823,13 @@ static void event_decode__start__takes_all_members(void **state) {
     assert_string_equal(command.resources[1], "track/a:b@c+d=e-f_g.h/i");
     assert_int_equal(command.table_count, 2);
     assert_string_equal(command.tables[1], "track");
-    assert_int_equal(command.flag, 1);
+    assert_int_equal(command.more, 1);
     assert_string_equal(command.payload,
                         "{\"share\":0.70,\"big\":123456789012345678901,\"a\":\"x  \\u0041 \\\" y\"}");
-    assert_true(command.fence == COMMAND_ABSENT && command.amount == COMMAND_ABSENT);
+    assert_true(command.fence == COMMAND_ABSENT && command.delay_ms == COMMAND_ABSENT);
     assert_true(command.refresh == COMMAND_ABSENT && command.wait_ms == COMMAND_ABSENT);
     assert_false(command.has_claim_id);
-    assert_null(command.word);
+    assert_null(command.why);
     assert_null(command.field);
     assert_true(command_size(&command) > 0);
     command_release(&command);
@@ -839,30 +839,30 @@ static void event_decode__start__takes_all_members(void **state) {
 static void event_decode__optional_members__have_their_defaults(void **state) {
     (void)state;
     struct command start = decode_data("settlement.start", HELD_BY("\"" HOLDER "\""));
-    assert_int_equal(start.flag, 0);
+    assert_int_equal(start.more, 0);
     assert_true(start.ttl_ms == COMMAND_ABSENT);
     assert_int_equal(start.resource_count, 0);
     assert_null(start.payload);
     command_release(&start);
 
     struct command failed = decode_data("settlement.fail", WITH_GRANT(",\"reason\":\"disk \\u00fc full\""));
-    assert_int_equal(failed.flag, 1);
-    assert_true(failed.amount == COMMAND_ABSENT);
-    assert_string_equal(failed.word, "disk \xC3\xBC full");
+    assert_int_equal(failed.retry, 1);
+    assert_true(failed.delay_ms == COMMAND_ABSENT);
+    assert_string_equal(failed.why, "disk \xC3\xBC full");
     command_release(&failed);
 
     struct command given_up =
         decode_data("cleanup.fail", WITH_GRANT(",\"reason\":\"x\",\"retry\":false,\"delay_ms\":0"));
-    assert_int_equal(given_up.flag, 0);
-    assert_int_equal(given_up.amount, 0);
+    assert_int_equal(given_up.retry, 0);
+    assert_int_equal(given_up.delay_ms, 0);
     command_release(&given_up);
 
     struct command claim = decode_data("cleanup.claim", "{\"credit_total\":12,\"refresh\":3,\"wait_ms\":500}");
     assert_string_equal(claim.holder, SUBJECT);
-    assert_int_equal(claim.amount, 12);
+    assert_int_equal(claim.credit_total, 12);
     assert_int_equal(claim.refresh, 3);
     assert_int_equal(claim.wait_ms, 500);
-    assert_int_equal(claim.flag, -1);
+    assert_int_equal(claim.retry, -1);
     command_release(&claim);
 }
 
@@ -895,8 +895,8 @@ static void event_decode__each_holders_command__carries_its_grant(void **state) 
         assert_true(command.has_claim_id);
         assert_string_equal(claim_id_format(&command.claim_id, claim_id), CLAIM_ID);
         assert_false(command.token_fits);
-        assert_true(command.amount == rows[i].amount);
-        assert_string_equal(or_none(command.word), or_none(rows[i].word));
+        assert_true((rows[i].command == LEASE_COMMAND_BEGIN ? command.count : command.delay_ms) == rows[i].amount);
+        assert_string_equal(or_none(rows[i].command == LEASE_COMMAND_ADVANCE ? command.step : command.why), or_none(rows[i].word));
         assert_string_equal(or_none(command.payload), or_none(rows[i].payload));
         command_release(&command);
     }
@@ -1231,9 +1231,9 @@ static void event_decode__items__say_what_a_command_over_each_would(void **state
         assert_string_equal(claim_id_format(&renewal.items[i].claim_id, claim_id), CLAIM_ID);
         assert_string_equal(renewal.items[i].token, TOKEN);
         assert_false(renewal.items[i].token_fits);
-        assert_true(renewal.items[i].amount == COMMAND_ABSENT);
-        assert_int_equal(renewal.items[i].flag, -1);
-        assert_null(renewal.items[i].word);
+        assert_true(renewal.items[i].delay_ms == COMMAND_ABSENT);
+        assert_int_equal(renewal.items[i].retry, -1);
+        assert_null(renewal.items[i].why);
         assert_null(renewal.items[i].payload);
     }
     command_release(&renewal);
@@ -1246,14 +1246,14 @@ static void event_decode__items__say_what_a_command_over_each_would(void **state
 
     struct command fail = decode_data(
         "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"disk\"") "," ITEM_OF("b", ",\"reason\":\"x\",\"retry\":false,\"delay_ms\":0")));
-    assert_int_equal(fail.flag, -1);
-    assert_null(fail.word);
-    assert_string_equal(fail.items[0].word, "disk");
-    assert_int_equal(fail.items[0].flag, 1);
-    assert_true(fail.items[0].amount == COMMAND_ABSENT);
-    assert_string_equal(fail.items[1].word, "x");
-    assert_int_equal(fail.items[1].flag, 0);
-    assert_int_equal(fail.items[1].amount, 0);
+    assert_int_equal(fail.retry, -1);
+    assert_null(fail.why);
+    assert_string_equal(fail.items[0].why, "disk");
+    assert_int_equal(fail.items[0].retry, 1);
+    assert_true(fail.items[0].delay_ms == COMMAND_ABSENT);
+    assert_string_equal(fail.items[1].why, "x");
+    assert_int_equal(fail.items[1].retry, 0);
+    assert_int_equal(fail.items[1].delay_ms, 0);
     command_release(&fail);
 }
 
@@ -1499,7 +1499,7 @@ static void command_to_dead_letter__of_a_huge_record__keeps_the_beginnings_and_s
                         count == rows[i].headers;
         assert_int_equal(is_whole, !rows[i].is_cut);
         assert_int_equal(command.field != NULL && strncmp(command.field, "cut ", 4) == 0, rows[i].is_cut);
-        assert_int_equal(command.amount != COMMAND_ABSENT, rows[i].is_cut);
+        assert_int_equal(command.cut_from_bytes != COMMAND_ABSENT, rows[i].is_cut);
         assert_true(rows[i].value > LIMIT || rows[i].headers == MANY || command.raw_value_size >= rows[i].value - 1);
         command_release(&command);
     }

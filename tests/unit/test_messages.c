@@ -50,7 +50,7 @@ static void test_messages__writes_claims_that_are_read(void **state) {
     struct command command;
     messages_write_claim(&data, 12, 3, 10000, 30000);
     decode("cleanup.claim", HOLDER, &data, &command);
-    assert_int_equal(command.amount, 12);
+    assert_int_equal(command.credit_total, 12);
     assert_int_equal(command.refresh, 3);
     assert_int_equal(command.wait_ms, 10000);
     assert_int_equal(command.ttl_ms, 30000);
@@ -87,7 +87,7 @@ static void test_messages__writes_large_starts_that_are_read(void **state) {
     const char *const tables[] = {"album", "track"};
     messages_write_start(&data, &(struct messages_start){.holder = HOLDER, .ttl_ms = 1, .more = true, .tables = tables, .table_count = 2});
     decode("settlement.start", "run-1", &data, &command);
-    assert_int_equal(command.flag, 1);
+    assert_int_equal(command.more, 1);
     assert_int_equal(command.table_count, 2);
     assert_string_equal(command.tables[1], "track");
     command_release(&command);
@@ -96,7 +96,7 @@ static void test_messages__writes_large_starts_that_are_read(void **state) {
     decode("settlement.begin", grant.lease, &data, &command);
     assert_int_equal(command.fence, 17);
     assert_string_equal(command.token, TOKEN);
-    assert_int_equal(command.amount, 25000);
+    assert_int_equal(command.count, 25000);
     command_release(&command);
     buf_release(&data);
 }
@@ -159,9 +159,9 @@ static void test_messages__writes_what_holders_say_about_one_lease(void **state)
         assert_true(command.has_claim_id);
         assert_string_equal(command.token, TOKEN);
         if (said[i].words.reason) {
-            assert_string_equal(command.word, said[i].words.reason);
-            assert_int_equal(command.flag, said[i].words.retry);
-            assert_int_equal(command.amount, said[i].words.delay_ms);
+            assert_string_equal(command.why, said[i].words.reason);
+            assert_int_equal(command.retry, said[i].words.retry);
+            assert_int_equal(command.delay_ms, said[i].words.delay_ms);
         }
         command_release(&command);
         buf_release(&data);

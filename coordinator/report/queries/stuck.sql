@@ -57,19 +57,19 @@ SELECT q.problem,
     (SELECT 8, 'case', kind || '/' || lease, CASE what WHEN 'lapsed' THEN lease_until ELSE claimed_at END,
             CASE what WHEN 'lapsed' THEN format('%s fell silent, and nobody has gone on with the run: start it again, or say what became of it', holder)
                       ELSE format('in progress by %s since before fencing: only a person knows what became of it', holder) END,
-            format('leasectl cases %s/%s', kind, lease), 'leasectl cases'
+            'leasectl cases ' || lease.shell_word(kind || '/' || lease), 'leasectl cases'
        FROM lease.open_cases
       WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND coalesce(lease_until, claimed_at) < statement_timestamp() - interval '1 minute'
       ORDER BY 4 LIMIT 6)
     UNION ALL
     (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s waits to start it: %s', holder, coalesce(held_by || ' is in the way', behind || ' comes first', 'somebody has a row locked')),
-            coalesce('leasectl show ' || held_by, 'leasectl line'), 'leasectl line'
+            coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'
        FROM lease.line WHERE since < statement_timestamp() - interval '5 minutes' ORDER BY since LIMIT 6)
     UNION ALL
     -- More than half of their time has passed, and a quarter of an hour is left.
     (SELECT 10, 'parked_edit', type || '/' || id, asked_at, format('the edit of %s is dropped at %s, unless %s before', editor,
                                                                   to_char(expires_at AT TIME ZONE 'UTC', 'HH24:MI:SS"Z"'), coalesce(held_by || ' ends', 'the row is let go')),
-            coalesce('leasectl show ' || held_by, 'leasectl edits'), 'leasectl edits'
+            coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl edits'), 'leasectl edits'
        FROM lease.parked_edits
       WHERE expires_at < statement_timestamp() + interval '15 minutes' AND expires_at - statement_timestamp() < statement_timestamp() - asked_at
       ORDER BY expires_at LIMIT 6)

@@ -1,0 +1,137 @@
+/* Commands as JSON for lease.apply; see input.h. A field that is absent is left out. */
+#include "coordinator/input.h"
+
+#include <string.h>
+
+static void put_name(struct buf *json, const char *name) {
+    buf_append_text(json, json->data[json->size - 1] == '{' ? "\"" : ",\"");
+    buf_append_text(json, name);
+    buf_append_text(json, "\":");
+}
+
+static void put_text(struct buf *json, const char *name, const char *text) {
+    if (text == NULL)
+        return;
+    put_name(json, name);
+    buf_json_string(json, text, strlen(text));
+}
+
+/* As a string, which spares PostgreSQL a conversion to numeric and back. */
+static void put_number(struct buf *json, const char *name, int64_t number) {
+    if (number == COMMAND_ABSENT)
+        return;
+    put_name(json, name);
+    buf_append_byte(json, '"');
+    buf_append_number(json, number);
+    buf_append_byte(json, '"');
+}
+
+static void put_boolean(struct buf *json, const char *name, int value) {
+    if (value < 0)
+        return;
+    put_name(json, name);
+    buf_append_text(json, value != 0 ? "true" : "false");
+}
+
+static void put_bytes(struct buf *json, const char *name, const uint8_t *bytes, size_t size) {
+    static const char hex[] = "0123456789abcdef";
+    if (bytes == NULL)
+        return;
+    put_name(json, name);
+    buf_append_text(json, "\"\\\\x");
+    for (size_t i = 0; i < size; i++)
+        buf_append(json, (char[]){hex[bytes[i] >> 4], hex[bytes[i] & 15]}, 2);
+    buf_append_byte(json, '"');
+}
+
+static void put_texts(struct buf *json, const char *name, const char *const *texts, size_t count) {
+    if (count == 0)
+        return;
+    put_name(json, name);
+    for (size_t i = 0; i < count; i++) {
+        buf_append_byte(json, i == 0 ? '[' : ',');
+        buf_json_string(json, texts[i], strlen(texts[i]));
+    }
+    buf_append_byte(json, ']');
+}
+
+static void put_claim(struct buf *json, const struct claim_id *claim_id, bool token_fits) {
+    char text[CLAIM_ID_TEXT_SIZE];
+    put_text(json, "claim_id", claim_id_format(claim_id, text));
+    put_boolean(json, "token_fits", token_fits);
+}
+
+/* Opens an object with the fields that a command shares with its items. */
+static void open_input(struct buf *json, const struct command *command) {
+    buf_append_text(json, json->data[json->size - 1] == '[' ? "{" : ",{");
+    put_text(json, "origin_topic", command->topic);
+    put_number(json, "origin_partition", command->partition);
+    put_number(json, "origin_offset", command->offset);
+    put_text(json, "kind", command->kind);
+    put_text(json, "command", command->kind != NULL ? lease_command_name(command->command) : NULL);
+    put_text(json, "source", command->source);
+    put_text(json, "message_id", command->message_id);
+    put_text(json, "traceparent", command->traceparent);
+    put_text(json, "holder", command->holder);
+    put_number(json, "ttl_ms", command->ttl_ms);
+}
+
+static void put_data(struct buf *json, const struct command *command) {
+    put_bytes(json, "digest", command->digest, sizeof command->digest);
+    put_number(json, "items", command->item_count > 0 ? (int64_t)command->item_count : COMMAND_ABSENT);
+    put_number(json, "fence", command->fence);
+    if (command->has_claim_id)
+        put_claim(json, &command->claim_id, command->token_fits);
+    put_text(json, "payload", command->payload);
+    put_texts(json, "resources", command->resources, command->resource_count);
+    put_texts(json, "tables", command->tables, command->table_count);
+    put_boolean(json, "more", command->more);
+    put_number(json, "wait_ms", command->wait_ms);
+    put_number(json, "refresh", command->refresh);
+    put_number(json, "count", command->count);
+    put_number(json, "credit_total", command->credit_total);
+    put_number(json, "delay_ms", command->delay_ms);
+    put_boolean(json, "retry", command->retry);
+    put_text(json, "why", command->why);
+    put_text(json, "step", command->step);
+    put_text(json, "verdict", command->resolution);
+    put_text(json, "edit_id", command->edit_id);
+    put_number(json, "park_ms", command->park_ms);
+}
+
+static void put_refusal(struct buf *json, const struct command *command) {
+    put_text(json, "refusal", event_verdict_name(command->verdict));
+    put_text(json, "reason", event_reason_name(command->reason));
+    put_text(json, "field", command->field);
+    put_text(json, "detail", command->detail);
+    put_number(json, "cut_from_bytes", command->cut_from_bytes);
+    put_bytes(json, "raw_key", command->raw_key, command->raw_key_size);
+    put_bytes(json, "raw_value", command->raw_value, command->raw_value_size);
+    put_bytes(json, "raw_headers", command->raw_headers, command->raw_headers_size);
+}
+
+static void put_item(struct buf *json, const struct command_item *item) {
+    put_boolean(json, "is_item", true);
+    put_text(json, "subject", item->lease);
+    put_number(json, "fence", item->fence);
+    put_claim(json, &item->claim_id, item->token_fits);
+    put_text(json, "payload", item->payload);
+    put_number(json, "delay_ms", item->delay_ms);
+    put_boolean(json, "retry", item->retry);
+    put_text(json, "why", item->why);
+}
+
+void input_append(struct buf *array, const struct command *command) {
+    open_input(array, command);
+    put_text(array, "subject", command->subject);
+    if (command->verdict == EVENT_ACCEPTED)
+        put_data(array, command);
+    else
+        put_refusal(array, command);
+    buf_append_byte(array, '}');
+    for (size_t i = 0; i < command->item_count; i++) {
+        open_input(array, command);
+        put_item(array, &command->items[i]);
+        buf_append_byte(array, '}');
+    }
+}

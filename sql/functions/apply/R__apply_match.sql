@@ -1,0 +1,177 @@
+SET LOCAL ROLE lease_owner;
+
+-- The pool kinds that this batch must match: those with a claim or a ready item in it. Other lanes match their own.
+-- The reaper matches all, for what the passing of time has made ready.
+CREATE OR REPLACE FUNCTION lease.kinds_to_match(p_batch lease.batch, p_inputs lease.input[], p_leases lease.lease[])
+RETURNS text[] LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+  v_kinds text[] := coalesce(p_batch.claimed_kinds, '{}');
+BEGIN
+  IF cardinality(p_inputs) = 0 OR p_inputs[1].command = 'lapse' THEN
+    RETURN p_batch.kind_names;
+  END IF;
+  FOR i IN 1 .. cardinality(p_leases) LOOP
+    IF p_leases[i].state = 'ready' AND p_leases[i].kind <> ALL (v_kinds) THEN
+      v_kinds := v_kinds || p_leases[i].kind;
+    END IF;
+  END LOOP;
+  RETURN v_kinds;
+END
+$$;
+
+-- Grants ready items to open demand, oldest first. It runs under the journal's lock, so it sees all that other lanes
+-- have committed. Locks: demand and items, with SKIP LOCKED.
+CREATE OR REPLACE FUNCTION lease.match_demand(p_batch lease.batch, p_kinds text[], p_at timestamptz)
+RETURNS lease.pool_grant[] LANGUAGE plpgsql AS $$
+DECLARE
+  grants_max constant int := 1000;   -- the next transaction or the reaper matches the rest
+  v_grants lease.pool_grant[] := '{}';
+  k lease.kind;
+BEGIN
+  FOREACH k IN ARRAY p_batch.kinds LOOP
+    IF k.mode = 'pool' AND k.kind = ANY (p_kinds) AND cardinality(v_grants) < grants_max THEN
+      v_grants := v_grants || lease.match_kind(k, grants_max - cardinality(v_grants), coalesce(p_at, clock_timestamp()));
+    END IF;
+  END LOOP;
+  RETURN v_grants;
+END
+$$;
+
+-- While an old snapshot keeps dead rows, a search for ready items passes all that were ever ready. So demand is checked
+-- first, and later searches start where the first one ended.
+CREATE OR REPLACE FUNCTION lease.match_kind(k lease.kind, p_room int, p_at timestamptz) RETURNS lease.pool_grant[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_grants lease.pool_grant[] := '{}';
+  v_first timestamptz;
+  v_free text[];
+  v_items text[];
+  v_wanted int;
+  demand lease.demand;
+BEGIN
+  SELECT l.ready_at INTO v_first FROM lease.lease l
+   WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at <= p_at
+     AND EXISTS (SELECT FROM lease.demand d
+                  WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k.kind AND d.open_until >= p_at)
+   ORDER BY l.ready_at LIMIT 1;
+  IF v_first IS NULL OR lease.is_granting_paused(p_at) THEN
+    RETURN v_grants;
+  END IF;
+  IF k.covers IS NOT NULL THEN   -- one search for all workers
+    SELECT least(coalesce(sum(q.credit), 0), p_room)::int INTO v_wanted
+      FROM (SELECT d.credit_total - d.granted_total AS credit FROM lease.demand d
+             WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k.kind AND d.open_until >= p_at
+             ORDER BY d.ticket LIMIT p_room FOR NO KEY UPDATE SKIP LOCKED) q;
+    v_free := lease.free_items(k.kind, k.covers, v_wanted, k.backoff_base_ms, v_first, p_at);
+  END IF;
+  FOR demand IN
+    SELECT * FROM lease.demand d
+     WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k.kind AND d.open_until >= p_at
+     ORDER BY d.ticket LIMIT p_room FOR NO KEY UPDATE SKIP LOCKED
+  LOOP
+    v_wanted := least(demand.credit_total - demand.granted_total, p_room - cardinality(v_grants))::int;
+    IF k.covers IS NOT NULL THEN
+      v_items := v_free[cardinality(v_grants) + 1 : cardinality(v_grants) + v_wanted];
+    ELSE
+      v_items := ARRAY(SELECT l.lease FROM lease.lease l
+                        WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN v_first AND p_at
+                        ORDER BY l.ready_at, l.lease LIMIT v_wanted FOR NO KEY UPDATE SKIP LOCKED);
+    END IF;
+    EXIT WHEN cardinality(v_items) = 0;
+    v_grants := v_grants || lease.grant_items(k, demand, v_items, p_at);
+    EXIT WHEN cardinality(v_items) < v_wanted OR cardinality(v_grants) = p_room;
+  END LOOP;
+  RETURN v_grants;
+END
+$$;
+
+-- The caller has locked the demand, the items and their resources.
+CREATE OR REPLACE FUNCTION lease.grant_items(k lease.kind, p_demand lease.demand, p_items text[], p_at timestamptz)
+RETURNS lease.pool_grant[] LANGUAGE plpgsql AS $$
+DECLARE
+  v_until constant timestamptz := p_at + p_demand.ttl_ms * interval '1 ms';
+  v_grants lease.pool_grant[];
+BEGIN
+  WITH granted AS (
+    UPDATE lease.lease l
+       SET state = 'held', holder = p_demand.worker, claim_id = gen_random_uuid(), fence = u.fence, since = p_at,
+           lease_until = v_until, check_at = v_until, ttl_ms = p_demand.ttl_ms, attempt = l.attempt + 1,
+           overtaken = false, ready_at = NULL
+      FROM (SELECT k.kind, name, nextval('lease.fence') AS fence FROM unnest(p_items) name) u
+     WHERE l.kind = u.kind AND l.lease = u.name
+    RETURNING l AS item, l.fence)
+  SELECT array_agg((g.item, p_demand.refresh, p_demand.source, p_demand.message_id, p_demand.traceparent)::lease.pool_grant)
+    INTO v_grants FROM (SELECT * FROM granted ORDER BY fence) g;
+  IF k.covers IS NOT NULL THEN
+    UPDATE lease.resource x SET fence = (g.item).fence
+      FROM unnest(v_grants) g WHERE x.resource = k.covers || '/' || (g.item).lease;
+  END IF;
+  UPDATE lease.demand d SET granted_total = d.granted_total + cardinality(v_grants)
+   WHERE d.kind = k.kind AND d.worker = p_demand.worker;
+  RETURN v_grants;
+END
+$$;
+
+-- Which items of a kind that covers resources, ready from p_first to p_cut, may be granted now, in their order, at most p_limit: those whose resource nobody
+-- live covers. Part of the matching of lease.apply, under the journal's lock; items and resources stay locked. An item whose
+-- resource is covered, in other hands, or waited for by a start in line, is put off by p_backoff_ms and burns no attempt; whoever covered the resource
+-- of one that is granted, and lapsed, is marked overtaken. It looks at an item once, and at no more than looked_max, since everybody waits for it.
+-- Locks: items, resources, leases behind stamps, all SKIP LOCKED; a resource that is named for the first time with lock_timeout 1 ms,
+-- since whoever names it in this moment may be waiting for the lock that we hold.
+CREATE OR REPLACE FUNCTION lease.free_items(p_kind text, p_covers text, p_limit int, p_backoff_ms bigint, p_first timestamptz, p_cut timestamptz) RETURNS text[]
+LANGUAGE plpgsql AS $$
+#variable_conflict use_column
+DECLARE
+  looked_max constant int := 300;
+  chunk_min constant int := 100;   -- a look at one item costs as much as one at a hundred
+  v_free text[] := '{}'; v_seen text[] := '{}'; v_items text[]; v_good text[]; v_taken text[]; v_late bigint[]; v_lock_timeout constant text := current_setting('lock_timeout');
+BEGIN
+  WHILE cardinality(v_free) < p_limit AND cardinality(v_seen) < looked_max LOOP
+    SELECT array_agg(q.lease) INTO v_items
+      FROM (SELECT l.lease FROM lease.lease l
+             WHERE l.kind = p_kind AND l.state = 'ready' AND l.ready_at BETWEEN p_first AND p_cut AND l.lease <> ALL (v_seen)
+             ORDER BY l.ready_at, l.lease LIMIT greatest(p_limit - cardinality(v_free), chunk_min) FOR NO KEY UPDATE SKIP LOCKED) q;
+    EXIT WHEN v_items IS NULL;
+    v_seen := v_seen || v_items;
+    BEGIN
+      PERFORM set_config('lock_timeout', '1ms', true);
+      INSERT INTO lease.resource (resource)
+      SELECT p_covers || '/' || u FROM unnest(v_items) u WHERE NOT EXISTS (SELECT FROM lease.resource x WHERE x.resource = p_covers || '/' || u) ORDER BY 1
+      ON CONFLICT DO NOTHING;
+    EXCEPTION WHEN lock_not_available THEN
+      NULL;   -- the ones that are there can be granted nevertheless
+    END;
+    PERFORM set_config('lock_timeout', v_lock_timeout, true);
+
+    -- late: of lapsed runs and items, whose last holder might still finish.
+    WITH stamp AS MATERIALIZED (
+           SELECT x.resource, x.fence FROM lease.resource x JOIN unnest(v_items) u ON x.resource = p_covers || '/' || u
+            FOR NO KEY UPDATE OF x SKIP LOCKED),
+         late AS MATERIALIZED (
+           SELECT l.kind, l.lease, l.fence FROM lease.lease l
+            WHERE l.fence IN (SELECT fence FROM stamp) AND l.state IN ('free', 'ready') AND l.claim_id IS NOT NULL AND NOT l.overtaken
+              AND NOT (l.kind = p_kind AND l.lease = ANY (v_items))
+            FOR NO KEY UPDATE SKIP LOCKED)
+    SELECT array_agg(i.lease ORDER BY i.no), (SELECT array_agg(fence) FROM late) INTO v_good, v_late
+      FROM unnest(v_items) WITH ORDINALITY AS i (lease, no)
+      JOIN stamp s ON s.resource = p_covers || '/' || i.lease
+     WHERE (s.fence IS NULL OR s.fence IN (SELECT fence FROM late)
+            OR (SELECT true FROM lease.lease x   -- a look by key each
+                 WHERE x.fence = s.fence AND NOT (x.kind = p_kind AND x.lease = i.lease)
+                   AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken)) IS NULL)
+       AND NOT EXISTS (SELECT FROM lease.waiting_for f JOIN lease.waiter w ON w.ticket = f.ticket WHERE f.resource = s.resource AND w.open_until >= p_cut);
+    v_taken := coalesce(v_good[1 : p_limit - cardinality(v_free)], '{}');
+    v_free := v_free || v_taken;
+    -- After this those do not finish any more; but only whose resource is really given to somebody else.
+    UPDATE lease.lease l SET overtaken = true
+     WHERE l.fence IN (SELECT x.fence FROM unnest(v_taken) u JOIN lease.resource x ON x.resource = p_covers || '/' || u WHERE x.fence = ANY (v_late));
+    CONTINUE WHEN cardinality(v_good) = cardinality(v_items);
+    UPDATE lease.lease l
+       SET ready_at = p_cut + p_backoff_ms * interval '1 ms', check_at = p_cut + p_backoff_ms * interval '1 ms'
+     WHERE l.kind = p_kind AND l.lease = ANY (v_items) AND l.lease <> ALL (coalesce(v_good, '{}'));
+  END LOOP;
+  RETURN v_free;
+END
+$$;
+
+RESET ROLE;

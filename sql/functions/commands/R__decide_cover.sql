@@ -1,0 +1,25 @@
+SET LOCAL ROLE lease_owner;
+
+-- Adds resources to a run under its fence, all or none. It never waits in the queue.
+CREATE OR REPLACE FUNCTION lease.decide_cover(l lease.lease, c lease.input, p_batch lease.batch, p_leases lease.lease[],
+  p_fences bigint[])
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+DECLARE
+  t lease.taking;
+  r lease.result := lease.applied(l, 'covered');
+BEGIN
+  IF c.resources <> '{}' THEN
+    t := lease.take_resources(l, c, c.resources, p_batch, p_leases, p_fences);
+  END IF;
+  IF t.refusal IS NOT NULL THEN
+    RETURN (l, lease.not_taken(l, c, t));
+  END IF;
+  r.count := coalesce(t.taken, 0);
+  r.overtakes := t.overtakes;
+  l.covered := l.covered + r.count;
+  l.guarded := l.guarded OR t.is_guarded IS TRUE;
+  RETURN (l, r);
+END
+$$;
+
+RESET ROLE;

@@ -1,0 +1,19 @@
+SET LOCAL ROLE lease_owner;
+
+-- Ends the grant with a failure. An item is retried after a delay until its attempts are spent; a run is free again.
+-- With retry false the lease is final.
+CREATE OR REPLACE FUNCTION lease.decide_fail(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+BEGIN
+  IF k.mode = 'run' THEN
+    l := lease.in_state(l, CASE WHEN c.retry IS FALSE THEN 'failed' ELSE 'free' END, p_at);
+  ELSIF c.retry IS FALSE OR l.attempt >= k.attempts_max THEN
+    l := lease.in_state(l, 'dead', p_at);
+  ELSE
+    l := lease.in_state(l, 'ready', p_at, p_at + coalesce(c.delay_ms, lease.backoff_ms(k, l.attempt)) * interval '1 ms');
+  END IF;
+  RETURN lease.end_grant(l, 'failed', c.why);
+END
+$$;
+
+RESET ROLE;

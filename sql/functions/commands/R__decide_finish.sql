@@ -1,0 +1,25 @@
+SET LOCAL ROLE lease_owner;
+
+-- Ends the lease with success, even after its expiry unless another lease has taken a resource since. A run over
+-- guarded rows learns whether they changed.
+CREATE OR REPLACE FUNCTION lease.decide_finish(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+DECLARE
+  v_refusal constant text := CASE WHEN l.overtaken AND l.state <> 'held' THEN 'stale'
+                                  WHEN l.covering IS NOT NULL THEN 'incomplete'
+                                  WHEN k.finish_after <> coalesce(l.step, '') THEN 'out_of_step' END;
+  r lease.result;
+BEGIN
+  IF v_refusal IS NOT NULL THEN
+    RETURN (l, lease.unapplied(l, c, v_refusal));
+  END IF;
+  l := lease.in_state(l, 'finished', p_at);
+  r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);
+  IF l.guarded AND l.covered > 0 THEN
+    r.basis := lease.basis_of(l.fence);
+  END IF;
+  RETURN (l, r);
+END
+$$;
+
+RESET ROLE;

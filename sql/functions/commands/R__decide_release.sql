@@ -1,0 +1,12 @@
+SET LOCAL ROLE lease_owner;
+
+-- Returns the grant without using an attempt.
+CREATE OR REPLACE FUNCTION lease.decide_release(l lease.lease, k lease.kind, p_at timestamptz) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+BEGIN
+  l.attempt := l.attempt - 1;
+  RETURN lease.end_grant(lease.in_state(l, CASE k.mode WHEN 'pool' THEN 'ready' ELSE 'free' END, p_at), 'released');
+END
+$$;
+
+RESET ROLE;

@@ -1,0 +1,12 @@
+SET LOCAL ROLE lease_owner;
+
+-- Moves the expiry on, never back. check_at stays, so the update touches no index.
+CREATE OR REPLACE FUNCTION lease.decide_renew(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+BEGIN
+  l.lease_until := greatest(l.lease_until, p_at + coalesce(c.ttl_ms, l.ttl_ms) * interval '1 ms');
+  RETURN (l, lease.applied(l, 'renewed'));
+END
+$$;
+
+RESET ROLE;

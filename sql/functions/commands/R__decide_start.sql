@@ -1,0 +1,107 @@
+SET LOCAL ROLE lease_owner;
+
+-- Grants a run over all its resources or none. A start that is 'held' or 'busy' may join the wait queue.
+CREATE OR REPLACE FUNCTION lease.decide_start(l lease.lease, c lease.input, k lease.kind, p_usual text, p_batch lease.batch,
+  p_leases lease.lease[], p_fences bigint[])
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+DECLARE
+  t lease.taking;
+BEGIN
+  IF p_usual <> 'granted' THEN
+    t.refusal := p_usual;
+    t.blocked_by := l.fence;
+    t.blocker := CASE WHEN l.state = 'held' THEN lease.held_by(l, NULL, p_batch.at) END;
+  ELSIF p_batch.has_queue THEN
+    SELECT 'held', 'in_line', a.ticket, jsonb_strip_nulls(to_jsonb(a) - 'ticket') INTO t.refusal, t.reason, t.behind, t.blocker
+      FROM lease.ahead_in_line(c.kind, c.subject, c.holder, lease.names_of(c), p_batch.at) a;
+  END IF;
+  IF t.refusal IS NULL AND (c.more OR c.resources <> '{}') THEN
+    t := lease.take_resources(l, c, lease.names_of(c), p_batch, p_leases, p_fences);
+  END IF;
+
+  IF t.refusal IN ('held', 'busy') THEN
+    RETURN (l, lease.queue_start(l, c, t, p_batch));
+  ELSIF p_batch.has_queue OR c.wait_ms > 0 THEN
+    PERFORM lease.leave_line(c.kind, c.subject, c.holder);
+  END IF;
+  IF t.refusal IS NOT NULL THEN
+    RETURN (l, lease.not_taken(l, c, t));
+  END IF;
+  RETURN lease.grant_run(l, c, k, t, p_batch.at);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.grant_run(l lease.lease, c lease.input, k lease.kind, t lease.taking, p_at timestamptz)
+RETURNS lease.decision LANGUAGE plpgsql AS $$
+DECLARE
+  r lease.result;
+BEGIN
+  l.covering := NULL;
+  IF c.more THEN   -- <type>/* is not counted among the resources
+    SELECT coalesce(string_agg(DISTINCT u, ',' ORDER BY u), ''), t.taken - count(DISTINCT u) INTO l.covering, t.taken
+      FROM unnest(c.tables) u;
+  END IF;
+  l.state := 'held';
+  l.holder := c.holder;
+  l.claim_id := gen_random_uuid();
+  l.fence := coalesce(t.fence, nextval('lease.fence'));
+  l.since := p_at;
+  l.ttl_ms := coalesce(c.ttl_ms, k.ttl_ms);
+  l.lease_until := p_at + l.ttl_ms * interval '1 ms';
+  l.check_at := l.lease_until;
+  l.attempt := l.attempt + 1;
+  l.overtaken := false;
+  l.covered := coalesce(t.taken, 0);
+  l.guarded := t.is_guarded IS TRUE;
+  l.payload := coalesce(c.payload::json, l.payload);
+  r := lease.applied(l, 'granted', p_changes_lease => true, p_payload => l.payload::text);
+  r.is_grant := true;
+  r.count := t.taken;
+  r.overtakes := t.overtakes;
+  RETURN (l, r);
+END
+$$;
+
+-- The result of a start that something blocks. NULL if it came from the queue and stays there.
+CREATE OR REPLACE FUNCTION lease.queue_start(l lease.lease, c lease.input, t lease.taking, p_batch lease.batch)
+RETURNS lease.result LANGUAGE plpgsql AS $$
+DECLARE
+  r lease.result := lease.not_taken(l, c, t);
+  missing lease.taking;
+BEGIN
+  IF c.ticket IS NOT NULL THEN
+    PERFORM lease.stay_in_line(c.ticket, t.blocked_by, t.behind, p_batch.at);
+    RETURN NULL;
+  ELSIF coalesce(c.wait_ms, 0) = 0 THEN
+    r.wakes_queue := CASE WHEN p_batch.has_queue THEN lease.leave_line(c.kind, c.subject, c.holder) END;
+    RETURN r;
+  END IF;
+  -- A start that waited for a missing row would only hold up the starts behind it.
+  IF p_batch.guards IS NOT NULL
+     AND NOT EXISTS (SELECT FROM lease.waiter w WHERE (w.kind, w.lease, w.holder) = (c.kind, c.subject, c.holder)) THEN
+    missing.refusal := 'unknown';
+    missing.resource := lease.row_that_is('missing', (lease.split_targets(c.resources, p_batch.guards)).rows);
+    IF missing.resource IS NOT NULL THEN
+      RETURN lease.not_taken(l, c, missing);
+    END IF;
+  END IF;
+  r.lease_until := lease.join_line(c.kind, c.subject, c.holder, coalesce(c.resources, '{}'), c.more IS TRUE,
+    coalesce(c.tables, '{}'), c.ttl_ms, c.payload, coalesce(c.refresh, 0), c.wait_ms, c.source, c.message_id, c.traceparent,
+    t.blocked_by, t.behind, p_batch.at);
+  IF r.lease_until IS NOT NULL THEN
+    r.outcome := 'waiting';
+    r.field := NULL;
+    r.refresh := c.refresh;
+    r.wakes_queue := true;
+  END IF;
+  RETURN r;
+END
+$$;
+
+-- False if the start has left the queue or another transaction has it. That one may hold several, in another order.
+CREATE OR REPLACE FUNCTION lease.lock_waiter(p_ticket bigint, p_at timestamptz) RETURNS boolean
+LANGUAGE sql AS $$
+  SELECT EXISTS (SELECT FROM lease.waiter w WHERE w.ticket = p_ticket AND w.open_until >= p_at FOR NO KEY UPDATE SKIP LOCKED)
+$$;
+
+RESET ROLE;
