@@ -5,7 +5,8 @@
 #include "common/buf.h"
 #include "common/event.h"
 
-/* Appends the command, and after it each of its items, to an array that the caller opens and closes. No token is written. */
+/* Appends the command, and after it each of its items, to an array that the caller opens and closes. No token is
+ * written. */
 void input_append(struct buf *array, const struct command *command);
 
 #endif

@@ -22,6 +22,7 @@ AS $$
 DECLARE
   v_batch lease.batch;
   v_inputs lease.input[];
+  v_keys uuid[];
   v_slots int[];   -- for each input, the position of its lease in v_stored and v_leases
   v_stored lease.lease[];
   v_leases lease.lease[];
@@ -33,7 +34,9 @@ DECLARE
 BEGIN
   done := lease.validate(p_commands);
   v_batch := done.batch;
-  v_inputs := lease.deduplicate(done.inputs);
+  done := lease.deduplicate(done.inputs);
+  v_inputs := done.inputs;
+  v_keys := done.keys;
 
   done := lease.lock_leases(v_batch, v_inputs, p_at);
   v_batch := done.batch;
@@ -48,7 +51,7 @@ BEGIN
   v_results := lease.summarize_items(v_batch, v_inputs, done.results);
 
   PERFORM lease.write_leases(v_stored, v_leases);
-  PERFORM lease.remember(v_batch, v_inputs, v_results);
+  PERFORM lease.remember(v_batch, v_keys, v_inputs, v_results);
   PERFORM lease.record_demand(v_batch, v_inputs);
   v_matched := lease.kinds_to_match(v_batch, v_inputs, v_leases);
 

@@ -1,5 +1,5 @@
 # ctest: LABEL names,sanitize TIMEOUT 400 TAKES 30
-"""Names as users have them stay the same bytes in SQL, the guard, workers, HTTP, leasectl, the console and the audit."""
+"""Real names stay the same bytes in SQL, the guard, workers, HTTP, leasectl, the console and the audit."""
 
 import csv
 import hashlib

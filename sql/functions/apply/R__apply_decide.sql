@@ -16,7 +16,7 @@ DECLARE
   v_head int;
   v_case text;
   v_usual text;
-  v_rules jsonb := '{}';   -- the transitions read so far
+  v_rules jsonb := '{}'::jsonb;   -- the transitions read so far
   v_fences bigint[];       -- of the leases, to find one by the fence on a resource
 BEGIN
   results := array_fill(NULL::lease.result, ARRAY[cardinality(p_inputs)]);

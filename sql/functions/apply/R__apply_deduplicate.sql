@@ -12,23 +12,26 @@ LANGUAGE sql STABLE AS $$
   SELECT jsonb_strip_nulls(jsonb_build_object('outcome', p_outcome, 'fence', p_fence, 'claim_id', p_claim_id))
 $$;
 
--- Marks the commands whose id was answered within the window, or occurs earlier in the batch.
-CREATE OR REPLACE FUNCTION lease.deduplicate(p_inputs lease.input[]) RETURNS lease.input[]
+-- Marks the commands whose id was answered within the window, or occurs earlier in the batch. A key is NULL where the
+-- input is not deduplicated.
+CREATE OR REPLACE FUNCTION lease.deduplicate(INOUT inputs lease.input[], OUT keys uuid[])
 LANGUAGE plpgsql AS $$
 DECLARE
   c lease.input;
   seen record;
 BEGIN
+  FOREACH c IN ARRAY inputs LOOP
+    keys := keys || CASE WHEN c.digest IS NOT NULL AND c.refusal IS NULL THEN lease.message_key(c.source, c.message_id) END;
+  END LOOP;
   FOR seen IN
     SELECT m.ord, m.first, d.digest, d.outcome, d.fence, d.claim_id
-      FROM (SELECT q.ord, q.key, min(q.ord) OVER (PARTITION BY q.key) AS first
-              FROM (SELECT u.ordinality::int AS ord, lease.message_key(u.source, u.message_id) AS key
-                      FROM unnest(p_inputs) WITH ORDINALITY u WHERE u.digest IS NOT NULL AND u.refusal IS NULL) q) m
+      FROM (SELECT u.ord::int, u.key, min(u.ord::int) OVER (PARTITION BY u.key) AS first
+              FROM unnest(keys) WITH ORDINALITY u (key, ord) WHERE u.key IS NOT NULL) m
       LEFT JOIN LATERAL (SELECT * FROM lease.dedup x WHERE x.key = m.key LIMIT 1) d ON true
      WHERE d.outcome IS NOT NULL OR m.first < m.ord
   LOOP
-    c := p_inputs[seen.ord];
-    IF c.digest <> coalesce(seen.digest, p_inputs[seen.first].digest) THEN
+    c := inputs[seen.ord];
+    IF c.digest <> coalesce(seen.digest, inputs[seen.first].digest) THEN
       c.repeat := 'id_reused';
       c.detail := 'another command was already sent with this source and id';
     ELSIF seen.outcome IS NOT NULL THEN
@@ -38,23 +41,22 @@ BEGIN
       c.repeat := 'duplicate';
       c.original_ord := seen.first;
     END IF;
-    p_inputs[seen.ord] := c;
+    inputs[seen.ord] := c;
   END LOOP;
-  RETURN p_inputs;
 END
 $$;
 
 -- Stores the results, so that each command is applied once within the window. Key order keeps two lanes with the same
 -- ids from a deadlock. 40001: another transaction answered one of them meanwhile.
-CREATE OR REPLACE FUNCTION lease.remember(p_batch lease.batch, p_inputs lease.input[], p_results lease.result[])
+CREATE OR REPLACE FUNCTION lease.remember(p_batch lease.batch, p_keys uuid[], p_inputs lease.input[], p_results lease.result[])
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   is_complete boolean;
 BEGIN
   WITH answered AS MATERIALIZED (
-         SELECT lease.message_key((c).source, (c).message_id) AS key, (c).digest, (r).outcome, (r).fence, (r).claim_id
-           FROM (SELECT unnest(p_inputs) AS c, unnest(p_results) AS r) u
-          WHERE (c).digest IS NOT NULL AND (c).refusal IS NULL AND (r).outcome NOT IN ('malformed', 'duplicate')),
+         SELECT key, (c).digest, (r).outcome, (r).fence, (r).claim_id
+           FROM (SELECT unnest(p_keys) AS key, unnest(p_inputs) AS c, unnest(p_results) AS r) u
+          WHERE key IS NOT NULL AND (r).outcome NOT IN ('malformed', 'duplicate')),
        stored AS (
          INSERT INTO lease.dedup (slot, key, digest, outcome, fence, claim_id)
          SELECT p_batch.dedup_slot, a.* FROM answered a ORDER BY a.key

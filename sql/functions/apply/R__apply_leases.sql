@@ -49,8 +49,8 @@ BEGIN
     leases := leases || ARRAY(
       SELECT l
         FROM (SELECT x.kind, x.lease FROM lease.lease x
-               WHERE x.fence = ANY (batch.stamps)
-                 AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken)
+               WHERE x.fence = ANY (batch.stamps)   -- IS TRUE keeps the planner from scanning the index on state
+                 AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken) IS TRUE
               UNION (SELECT x.kind, x.lease FROM lease.lease x
                       WHERE x.kind = ANY (batch.claimed_kinds) AND x.check_at <= v_now ORDER BY x.check_at LIMIT due_max)) u
         JOIN lease.lease l ON l.kind = u.kind AND l.lease = u.lease

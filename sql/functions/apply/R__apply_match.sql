@@ -25,7 +25,7 @@ CREATE OR REPLACE FUNCTION lease.match_demand(p_batch lease.batch, p_kinds text[
 RETURNS lease.pool_grant[] LANGUAGE plpgsql AS $$
 DECLARE
   grants_max constant int := 1000;   -- the next transaction or the reaper matches the rest
-  v_grants lease.pool_grant[] := '{}';
+  v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   k lease.kind;
 BEGIN
   FOREACH k IN ARRAY p_batch.kinds LOOP
@@ -42,7 +42,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.match_kind(k lease.kind, p_room int, p_at timestamptz) RETURNS lease.pool_grant[]
 LANGUAGE plpgsql AS $$
 DECLARE
-  v_grants lease.pool_grant[] := '{}';
+  v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   v_first timestamptz;
   v_free text[];
   v_items text[];
@@ -124,7 +124,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   looked_max constant int := 300;
   chunk_min constant int := 100;   -- a look at one item costs as much as one at a hundred
-  v_free text[] := '{}'; v_seen text[] := '{}'; v_items text[]; v_good text[]; v_taken text[]; v_late bigint[]; v_lock_timeout constant text := current_setting('lock_timeout');
+  v_free text[] := '{}'::text[]; v_seen text[] := '{}'::text[]; v_items text[]; v_good text[]; v_taken text[]; v_late bigint[]; v_lock_timeout constant text := current_setting('lock_timeout');
 BEGIN
   WHILE cardinality(v_free) < p_limit AND cardinality(v_seen) < looked_max LOOP
     SELECT array_agg(q.lease) INTO v_items
@@ -164,7 +164,7 @@ BEGIN
     v_free := v_free || v_taken;
     -- After this those do not finish any more; but only whose resource is really given to somebody else.
     UPDATE lease.lease l SET overtaken = true
-     WHERE l.fence IN (SELECT x.fence FROM unnest(v_taken) u JOIN lease.resource x ON x.resource = p_covers || '/' || u WHERE x.fence = ANY (v_late));
+     WHERE v_late IS NOT NULL AND l.fence IN (SELECT x.fence FROM unnest(v_taken) u JOIN lease.resource x ON x.resource = p_covers || '/' || u WHERE x.fence = ANY (v_late));
     CONTINUE WHEN cardinality(v_good) = cardinality(v_items);
     UPDATE lease.lease l
        SET ready_at = p_cut + p_backoff_ms * interval '1 ms', check_at = p_cut + p_backoff_ms * interval '1 ms'

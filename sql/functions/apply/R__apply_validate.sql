@@ -9,7 +9,7 @@ DECLARE
   k lease.kind;
   i int := 0;
   v_modes jsonb;
-  v_heads int[] := '{}';
+  v_heads int[] := '{}'::int[];
   is_same_server boolean;
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(1279611205, 2);
