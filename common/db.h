@@ -98,13 +98,10 @@ void db_param_text(struct db_params *params, const char *text); /* NULL text: SQ
 void db_array_begin(struct db_params *params, enum db_type item_type);
 void db_array_end(struct db_params *params);
 void db_item_null(struct db_params *params);
-void db_item_bool(struct db_params *params, bool value);
 void db_item_int4(struct db_params *params, int32_t value);
 void db_item_int8(struct db_params *params, int64_t value);
 void db_item_text(struct db_params *params, const char *text);                     /* NULL text: NULL item */
 void db_item_text_sized(struct db_params *params, const char *text, size_t size);   /* NULL text: NULL item */
-void db_item_bytea(struct db_params *params, const void *bytes, size_t size);       /* NULL bytes: NULL item */
-void db_item_uuid(struct db_params *params, const uint8_t bytes[16]);               /* NULL: NULL item */
 
 /* ---- statements ---- */
 

@@ -137,10 +137,6 @@ void db_item_null(struct db_params *params) {
     put_u32(grow(params, 4), UINT32_MAX);
 }
 
-void db_item_bool(struct db_params *params, bool value) {
-    *add_item(params, DB_BOOL, 1) = value;
-}
-
 void db_item_int4(struct db_params *params, int32_t value) {
     put_u32(add_item(params, DB_INT4, 4), (uint32_t)value);
 }
@@ -165,12 +161,4 @@ void db_item_text(struct db_params *params, const char *text) {
 
 void db_item_text_sized(struct db_params *params, const char *text, size_t size) {
     item_bytes(params, DB_TEXT, text, size);
-}
-
-void db_item_bytea(struct db_params *params, const void *bytes, size_t size) {
-    item_bytes(params, DB_BYTEA, bytes, size);
-}
-
-void db_item_uuid(struct db_params *params, const uint8_t bytes[16]) {
-    item_bytes(params, DB_UUID, bytes, 16);
 }

@@ -7,6 +7,7 @@ SELECT format('%%I.%%I', table_schema, table_name), string_agg(quote_ident(colum
 FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
 WHERE table_schema = ANY (%s) AND table_type = %s AND table_name <> 'flyway_schema_history'
   AND (table_name, column_name) <> ('setting', 'schema_version')
+  AND (table_schema, table_name) <> ('lease', 'decision')   -- only a cache of the rule tables
 GROUP BY 1
 """
 

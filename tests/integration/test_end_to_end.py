@@ -107,8 +107,8 @@ def test_state__says_what_holds_now_per_lease(small_stage):
 JUNK = [
     ("null_value", b"run-1", None),
     ("empty_value", b"run-1", b""),
-    ("null_key", None, b"{}"),
-    ("key_too_long", b"k" * 257, b"{}"),
+    ("not_cloudevents", None, b"{}"),
+    ("key_too_long", b"k" * 4097, b"{}"),
     ("value_too_large", b"run-1", b'"' + b"x" * 262144 + b'"'),
     ("invalid_json", b"run-1", b'{"specversion": "1.0", '),
     ("invalid_encoding", b"run-1", b"\x1f\x8b\x08\x00 gzip"),

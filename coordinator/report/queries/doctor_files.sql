@@ -6,7 +6,8 @@ WITH piece AS (            -- bodies stand between two $$: every second piece
 ), written AS (
   SELECT w.name, w.body, w.file = max(w.file) OVER (PARTITION BY w.name) AS is_last
     FROM (SELECT (regexp_match(p.head, 'FUNCTION lease\.(\w+)\s*\([^;]*\sAS\s*$'))[1] AS name, p.text AS body, p.file FROM piece p WHERE p.no % 2 = 0) w
-   WHERE w.name IS NOT NULL
+   WHERE w.name IS NOT NULL   -- a migration may drop what an earlier one created
+     AND w.name NOT IN (SELECT (regexp_matches(f, 'DROP FUNCTION lease\.(\w+) CASCADE', 'g'))[1] FROM unnest($1::text[]) f)
 ), there AS (
   SELECT p.proname::text AS name, p.prosrc AS body, p.oid FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace WHERE n.nspname = 'lease'
 ), difference AS (
@@ -28,7 +29,7 @@ WITH piece AS (            -- bodies stand between two $$: every second piece
 SELECT 'functions', CASE WHEN d.missing IS NOT NULL THEN 'problem' WHEN d.changed IS NOT NULL THEN 'warning' ELSE 'ok' END,
        CASE WHEN d.missing IS NULL AND d.changed IS NULL THEN format('%s, as this program has them', d.functions)
             ELSE concat_ws('; ', 'missing: ' || d.missing, 'other than in this program: ' || d.changed) END,
-       'run ''leasectl migrate''; what was altered by hand is put back by its file: psql -1 -f sql/functions/R__*.sql'
+       'run ''leasectl migrate''; what was altered by hand is put back by its file: psql -1 -f FILE, from sql/functions/'
   FROM difference d
 UNION ALL
 SELECT 'rights', CASE WHEN r.names IS NULL THEN 'ok' ELSE 'problem' END,
