@@ -54,7 +54,7 @@ static const struct {
     void (*run)(const struct bench *bench);
 } modes[] = {
     {"sql", bench_sql},           {"produce", bench_produce}, {"drain", bench_drain},
-    {"per-message", bench_per_message}, {"latency", bench_latency}, {"covered", bench_covered},
+    {"latency", bench_latency}, {"covered", bench_covered},
 };
 
 static void usage(void) {

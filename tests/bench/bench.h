@@ -30,7 +30,6 @@ char *bench_topic(const struct bench *bench, const char *name);
 void bench_sql(const struct bench *bench);         /* the workload in batches through store_apply, one connection */
 void bench_produce(const struct bench *bench);     /* the workload into the input topics */
 void bench_drain(const struct bench *bench);       /* waits for `count` answers; how long from the first to the last */
-void bench_per_message(const struct bench *bench); /* one transaction, one result, one offset commit per message */
 void bench_latency(const struct bench *bench);     /* a lone command against two hops and a commit, in turn */
 void bench_covered(const struct bench *bench);     /* renew and finish of a run over `count` resources against one over 1; start against UPDATE */
 

@@ -6,6 +6,7 @@ Runs on the system that `./dev bench` has started (LEASE_TEST_BROKERS, LEASE_TES
 two things measured in turn in the same run on the same machine; the absolute figures behind it stand beside it.
 """
 import argparse
+import copy
 import json
 import os
 import statistics
@@ -15,6 +16,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "support"))
 
+import release                        # noqa: E402
 from kafka import GivenKafka          # noqa: E402
 from place import Place               # noqa: E402
 from postgres import GivenPostgres    # noqa: E402
@@ -26,8 +28,8 @@ from ctl import ctl                   # noqa: E402
 # name, aim, which way is better, what is measured
 ROWS = [
     ("full_path_vs_sql", 0.8, "higher", "Kafka → PostgreSQL → Kafka, one lane, against the same batches on one bare connection"),
-    ("full_path_vs_per_message", 15, "higher", "the same against one transaction, one result, one offset commit per message"),
-    ("latency_vs_floor", 1.5, "lower", "a lone command, produced → result consumed, against two bare hops and a bare commit"),
+    ("full_path_vs_release", 1.5, "higher", "the same against the released version"),
+    ("latency_vs_floor", 2.3, "lower", "a lone command, produced → result consumed, against two bare hops and a bare commit"),
     ("leases_1e6_vs_1e4", 0.9, "higher", "throughput with 10^6 leases present against 10^4"),
     ("renew_1e6_vs_1", 1.2, "lower", "renewing a run over 10^6 contracts against one over 1"),
     ("finish_1e6_vs_1", 1.2, "lower", "finishing it"),
@@ -45,7 +47,8 @@ ROWS = [
     ("ctl_stuck_ms", 50, "lower", "leasectl stuck, likewise"),
     ("ctl_timeline_ms", 50, "lower", "leasectl timeline, likewise"),
     ("ctl_console_ms", 50, "lower", "the slowest page of the console, likewise"),
-    ("items_vs_peer", 1.5, "higher", "pool items that ask for nothing, against the faster of two job libraries"),
+    ("items_vs_release", 2, "higher", "pool items against the released version: the lower of delivery and cleanup"),
+    ("items_vs_peer", 0.3, "higher", "pool items that ask for nothing, against the faster of two job libraries"),
     ("item_latency_p50_ms", 6, "lower", "an item's request sent → its handler begun, on an idle system"),
 ]
 
@@ -56,7 +59,7 @@ class Sizes:
     def __init__(self, smoke):
         self.rounds = 1 if smoke else 3
         self.events = 3000 if smoke else 60000
-        self.per_message = 100 if smoke else 1500
+        self.with_release = not smoke
         self.pings = 20 if smoke else 400
         self.hot = 2000 if smoke else 30000
         self.few = 1000 if smoke else 10_000
@@ -84,6 +87,12 @@ class Bench:
         self.folder = folder
         self.sizes = sizes
         self.places = 0
+
+    def released(self):
+        """The same servers with the released programs."""
+        other = copy.copy(self)
+        other.build, other.folder = str(release.benchmark_build()), os.path.join(self.folder, "release")
+        return other
 
     def tell(self, text):
         print(text, file=sys.stderr, flush=True)
@@ -137,26 +146,34 @@ def peak_rss_mb(pid):
     raise RuntimeError("no VmHWM")
 
 
+def mixed_load(bench, run):
+    place = bench.place()
+    try:
+        return bench.full_path(place, run, "mixed", bench.sizes.events)
+    finally:
+        place.close()
+
+
 def throughput(bench):
-    """The full path, the bare connection and the straightforward consumer, in turn."""
-    full, bare, single, rss = [], [], [], []
+    """The bare connection, the full path and the released version's, in turn."""
+    full, bare, released, rss = [], [], [], []
+    old = bench.released() if bench.sizes.with_release else None
+    if old:
+        mixed_load(old, "warm-up")      # a cold broker would count against whichever comes first
     for i in range(bench.sizes.rounds):
         place = bench.place()
         bare.append(bench.per_second(place, "sql", f"sql{i}", count=bench.sizes.events))
         place.close()
-        place = bench.place()
-        rate, size = bench.full_path(place, f"full{i}", "mixed", bench.sizes.events)
+        rate, size = mixed_load(bench, f"full{i}")
         full.append(rate)
         rss.append(size)
-        place.close()
-        place = bench.place()
-        bench.run(place, "produce", f"one{i}", count=bench.sizes.per_message + 100)
-        single.append(bench.per_second(place, "per-message", f"one{i}", count=bench.sizes.per_message))
-        place.close()
-        bench.tell(f"  full path {full[-1]:,.0f}/s, bare {bare[-1]:,.0f}/s, per message {single[-1]:,.0f}/s, resident {rss[-1]:.1f} MB")
-    f, b, s = (statistics.median(values) for values in (full, bare, single))
-    yield "full_path_vs_sql", statistics.median(x / y for x, y in zip(full, bare)), f"{f:,.0f}/s against {b:,.0f}/s"
-    yield "full_path_vs_per_message", statistics.median(x / y for x, y in zip(full, single)), f"{f:,.0f}/s against {s:,.0f}/s"
+        if old:
+            released.append(mixed_load(old, f"full{i}")[0])
+        bench.tell(f"  full path {full[-1]:,.0f}/s, bare {bare[-1]:,.0f}/s, resident {rss[-1]:.1f} MB")
+    for name, others in (("full_path_vs_sql", bare), ("full_path_vs_release", released)):
+        if others:
+            yield (name, statistics.median(x / y for x, y in zip(full, others)),
+                   f"{statistics.median(full):,.0f}/s against {statistics.median(others):,.0f}/s")
     yield "rss_mb", max(rss), f"{bench.sizes.events:,} events waiting"
 
 

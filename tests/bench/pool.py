@@ -116,25 +116,25 @@ def peer_seconds(bench, command, left, count, items):
         database.drop()
 
 
-def our_words(bench, place, credit):
-    return [os.path.join(bench.build, "tests/bench/bench-worker"), bench.kafka.brokers, place.prefix, "delivery", str(credit)]
+def our_words(bench, place, credit, kind="delivery"):
+    return [os.path.join(bench.build, "tests/bench/bench-worker"), bench.kafka.brokers, place.prefix, kind, str(credit)]
 
 
-def request(place, count, name="item"):
+def request(place, count, name="item", kind="delivery"):
     events = place.events()
     for number in range(count):
-        events.send("delivery", "request", f"{name}-{number}", {})
+        events.send(kind, "request", f"{name}-{number}", {})
     events.flush()
 
 
-def our_seconds(bench, count, items):
+def our_seconds(bench, count, items, kind="delivery"):
     place = bench.place()
     try:
         place.coordinator().start()
-        request(place, items)
+        request(place, items, kind=kind)
         place.wait_idle(120)
         place.database.query("VACUUM ANALYZE lease.lease")
-        return run(lambda: Process(our_words(bench, place, CREDIT // count)), count,
+        return run(lambda: Process(our_words(bench, place, CREDIT // count, kind)), count,
                    lambda processes: sum(process.finished for process in processes) >= items)
     finally:
         place.close()
@@ -182,4 +182,8 @@ def workers(bench):
     if libraries:
         fastest = max((rate, name, count) for (name, count), rate in rates.items() if name != "ours")
         yield "items_vs_peer", ours / fastest[0], f"{ours:,.0f}/s against {fastest[0]:,.0f}/s ({fastest[1]}, {fastest[2]} processes)"
+    if bench.sizes.with_release:
+        old = bench.released()
+        ratios = {kind: our_seconds(old, 2, items, kind) / our_seconds(bench, 2, items, kind) for kind in ("delivery", "cleanup")}
+        yield "items_vs_release", min(ratios.values()), ", ".join(f"{kind} {ratio:.2f}" for kind, ratio in ratios.items())
     yield "item_latency_p50_ms", latency_ms(bench, bench.sizes.pings), f"{bench.sizes.pings} items, one at a time"

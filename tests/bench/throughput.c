@@ -1,4 +1,4 @@
-/* Throughput: the same workload applied straight, sent through Kafka, and handled one message at a time. */
+/* Throughput: the same workload applied straight, and sent through Kafka. */
 #include "tests/bench/bench.h"
 
 #include "common/kafka_consumer.h"
@@ -9,7 +9,6 @@
 #include "coordinator/store.h"
 #include "tests/bench/workload.h"
 
-#include <librdkafka/rdkafka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -170,90 +169,4 @@ void bench_drain(const struct bench *bench) {
     kafka_reader_free(reader);
     free(places);
     free(topic);
-}
-
-/* The straightforward consumer: poll one, decide it in a transaction, produce its result and wait, commit its offset and wait. */
-void bench_per_message(const struct bench *bench) {
-    struct db *db = bench_connect(bench);
-    struct straight straight;
-    straight_open(bench, db, 1, &straight);
-    char errstr[256], name[96];
-    struct error error = {0};
-    char *inputs[2] = {bench_topic(bench, "settlement.events"), bench_topic(bench, "cleanup.events")};
-    char *results = bench_topic(bench, "lease.results");
-    rd_kafka_conf_t *conf = rd_kafka_conf_new();
-    snprintf(name, sizeof name, "bench-%s", bench->run);
-    const char *settings[][2] = {{"bootstrap.servers", bench->brokers}, {"group.id", name}, {"enable.auto.commit", "false"},
-                                 {"auto.offset.reset", "earliest"}, {"socket.nagle.disable", "true"}};
-    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
-        if (rd_kafka_conf_set(conf, settings[i][0], settings[i][1], errstr, sizeof errstr) != RD_KAFKA_CONF_OK)
-            error_set(&error, ERROR_FATAL, "conf", "%s", errstr);
-    rd_kafka_t *consumer = rd_kafka_new(RD_KAFKA_CONSUMER, conf, errstr, sizeof errstr);
-    require(consumer != NULL, &error);
-    rd_kafka_poll_set_consumer(consumer);
-    rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(2);
-    rd_kafka_topic_partition_list_add(topics, inputs[0], RD_KAFKA_PARTITION_UA);
-    rd_kafka_topic_partition_list_add(topics, inputs[1], RD_KAFKA_PARTITION_UA);
-    require(rd_kafka_subscribe(consumer, topics) == RD_KAFKA_RESP_ERR_NO_ERROR, &error);
-    struct kafka_producer_options options = {.settings = &bench->kafka};
-    struct kafka_producer *producer = NULL;
-    require(kafka_producer_new(&options, &producer, &error), &error);
-
-    struct batch *batch = batch_new();
-    struct event_limits limits = event_limits_default();
-    int64_t start = 0;
-    size_t done = 0, warm = 50;
-    while (done < bench->count + warm) {
-        rd_kafka_message_t *polled = rd_kafka_consumer_poll(consumer, 10000);
-        require(polled != NULL, &error);
-        if (polled->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-            rd_kafka_message_destroy(polled);
-            continue;
-        }
-        if (done == warm)
-            start = now_us();
-        struct message_header headers[8];
-        rd_kafka_headers_t *all = NULL;
-        struct message message = {.topic = straight.partition->topic, .offset = straight.partition->handed < 0 ? 0 : straight.partition->handed,
-                                  .key = polled->key, .key_size = polled->key_len, .value = polled->payload, .value_size = polled->len, .headers = headers};
-        if (rd_kafka_message_headers(polled, &all) == RD_KAFKA_RESP_ERR_NO_ERROR)
-            for (; message.header_count < 8; message.header_count++) {
-                struct message_header *header = &headers[message.header_count];
-                if (rd_kafka_header_get_all(all, message.header_count, &header->name, &header->value, &header->value_size) != RD_KAFKA_RESP_ERR_NO_ERROR)
-                    break;
-                header->name_size = strlen(header->name);
-            }
-        struct command command;
-        require(event_decode(&message, &limits, &command), &error);
-        command_check_token(&command, bench->keys);
-        batch_add(batch, straight.partition, &message, &command);
-        straight.partition->handed = message.offset + 1;
-        straight_apply(&straight, batch);
-        batch_reset(batch);
-        char value[160];
-        int size = snprintf(value, sizeof value, "{\"outcome\":\"%s\",\"lease\":\"%.*s\"}", lease_outcome_name((enum lease_outcome)straight.outcomes[0]),
-                            (int)message.key_size, (const char *)message.key);
-        struct kafka_record record = {.topic = results, .partition = KAFKA_PARTITION_BY_KEY, .key = message.key, .key_size = message.key_size,
-                                      .value = value, .value_size = (size_t)size};
-        require(kafka_producer_send(producer, &record, 10000, &error), &error);
-        /* Not a flush: librdkafka's looks every 10 ms only, which would flatter us. */
-        for (int64_t deadline = now_us() + 10000000; kafka_producer_in_flight(producer) > 0;) {
-            kafka_producer_poll(producer, 100);
-            require(now_us() < deadline, &error);
-        }
-        require(rd_kafka_commit_message(consumer, polled, 0) == RD_KAFKA_RESP_ERR_NO_ERROR, &error);
-        rd_kafka_message_destroy(polled);
-        done++;
-    }
-    printf("per-message count %zu us %lld\n", bench->count, (long long)(now_us() - start));
-    batch_free(batch);
-    kafka_producer_free(producer);
-    rd_kafka_topic_partition_list_destroy(topics);
-    rd_kafka_consumer_close(consumer);
-    rd_kafka_destroy(consumer);
-    straight_close(&straight);
-    db_free(db);
-    free(inputs[0]);
-    free(inputs[1]);
-    free(results);
 }

@@ -51,6 +51,17 @@ def build() -> Path:
     return cached(f"release-{COMMIT[:7]}-build", _compile)
 
 
+def benchmark_build() -> Path:
+    """The released programs and their benchmark drivers, compiled like build-release/."""
+
+    def fill(folder: Path) -> None:
+        run(["cmake", "-S", source(), "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_C_FLAGS=-w"])
+        targets = ("lease-coordinator", "leasectl", "lease-bench", "bench-worker")
+        run(["cmake", "--build", folder, "--target", *targets], limit=1800)
+
+    return cached(f"release-{COMMIT[:7]}-benchmark", fill)
+
+
 def view_of(place: "Place") -> "Place":
     """`place` with the released programs. Closing `place` also ends the coordinators started through the view."""
     view = copy.copy(place)
