@@ -10,6 +10,7 @@ import re
 import shlex
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -140,6 +141,7 @@ class World:
         self.folder, self.kafka, self.build = pathlib.Path(folder), kafka, build
         self.server = harness.Postgres(f"{folder}/postgres")
         self.places, self.groups = [], []
+        self.inbox = socket.create_server(("127.0.0.1", 0))      # keeps deliveries on loopback; it never answers
 
     def start(self):
         self.server.start()
@@ -161,6 +163,7 @@ class World:
         """The names that pages use, as they are here."""
         for name, here in (("host=db ", f"host=127.0.0.1 port={self.server.port} "), ("kafka:9092", self.kafka.brokers), ("/srv/files", f"{folder}/files"), ("--replicas 3", "--replicas 1"),
                            ("127.0.0.1:9465", "127.0.0.1:0"), ("openssl rand -hex 32 > token.key", "printenv LEASE_TOKEN_KEY > token.key"),
+                           ("https://inbox.example", f"http://127.0.0.1:{self.inbox.getsockname()[1]}"),
                            ("CREATE ROLE coordinator LOGIN PASSWORD '…'", f"DROP ROLE coordinator; CREATE ROLE coordinator LOGIN PASSWORD '{PASSWORD}'")):
             text = text.replace(name, here)
         for pattern, here in seen + PATIENCE:
@@ -176,6 +179,7 @@ class World:
         for place in self.places:
             place.end()
             self.kafka.delete_topics({name for name in self.kafka.topics() if name.startswith(place.prefix)})
+        self.inbox.close()
         self.server.stop()
 
 
