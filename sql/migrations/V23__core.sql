@@ -107,7 +107,7 @@ CREATE TYPE lease.batch AS (
   stampers      int,            -- how many commands take or free resources
   guards        text[],         -- the guarded resource types, if the batch names a row of one
   targets       lease.targets,  -- with one stamper: its resources
-  stamps        bigint[],       -- with one stamper: the fences on them
+  stamps        bigint[],       -- the fences on all resources that the batch names
   dead_stamps   bigint[],       -- fences known to belong to no live lease
   dead_below    bigint          -- see lease.dead_below
 );

@@ -380,7 +380,7 @@ def test_file_effect__a_settlement_with_a_warning_is_in_doubt(files, worker):
 
 
 @pytest.mark.parametrize("name", ("/etc/passwd", "../f", "a1/../../f", "a1/..", "a1/.", ".", "..", "", "a1/", "a1//f1.v0", "/",
-                                  "a1/f.~7", pytest.param("a1/" + "x" * 201, id="long")))
+                                  "a1/f.~7", pytest.param("a1/" + "x" * 238, id="long")))
 def test_file_root__a_name_that_is_no_path_beneath_the_root_is_refused(files, worker, name):
     before = files.everything()
     assert worker("f1", 5, name=name).answer() == ["reject", "file_name"]

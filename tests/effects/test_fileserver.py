@@ -149,7 +149,7 @@ def test_fileserver__a_lowered_quota_keeps_nobody_from_deleting(files):
     assert files.settle("f1", 5)[0] == "settled" and files.used("a1") == 500
 
 
-@pytest.mark.parametrize("name", ("/f", "../f", "a/../f", "a//f", "a/", ".", "a/.", "a/f.~7", pytest.param("x" * 201, id="long"), "a\nb"))
+@pytest.mark.parametrize("name", ("/f", "../f", "a/../f", "a//f", "a/", ".", "a/.", "a/f.~7", pytest.param("x" * 238, id="long"), "a\nb"))
 def test_fileserver__refuses_a_name_that_no_worker_would_touch(files, name):
     with pytest.raises(psycopg2.errors.CheckViolation):
         files.database.query("SELECT fileserver.store('f2', 'a1', 5, %s)", (name,))

@@ -375,7 +375,7 @@ def test_lease_worker__goes_on_behind_a_database_that_was_read_only(live, files,
 WRONG = (
     ({"file_root": "/nowhere"}, "/nowhere"), ({"file_root": None}, "file_root"), ({"credit": 1}, "credit"), ({"kind": "delivery"}, "delivery_url"),
     ({"kind": "delivery", "delivery_url": "file:///"}, "delivery_url"), ({"kind": "delivery", "delivery_url": "http://x/", "ttl_ms": 2999}, "ttl_ms"),
-    ({"kind": "settlement"}, "kind"), ({"ttl_ms": 1}, "ttl_ms"), ({"unheard_of": 1}, "LEASE_UNHEARD_OF"))
+    ({"kind": "settlement"}, "kind"), ({"ttl_ms": 1}, "ttl_ms"), ({"file_root": None, "file_rot": "/"}, "LEASE_FILE_ROT"))
 
 
 def test_lease_worker__says_what_is_wrong_with_its_configuration(kafka, build, files):

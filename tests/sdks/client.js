@@ -7,12 +7,13 @@ const {Kafka, logLevel} = require('kafkajs');
 const kafka = new Kafka({brokers: process.argv[2].split(','), logLevel: logLevel.NOTHING});
 
 async function send({topic, type, subject, data, structured}) {
-  const datacontenttype = 'application/json'; // KafkaJS throws on the undefined header that the SDK writes without it
-  const event = new CloudEvent({source: '/billing', type, subject, datacontenttype, data: data ?? undefined});
+  const event = new CloudEvent({source: '/billing', type, subject, data: data ?? undefined});
   const {key, headers, value} = structured ? binding.structured(event) : binding.binary(event);
   const producer = kafka.producer();
   await producer.connect();
-  const messages = [{key, headers, value: structured ? value : JSON.stringify(value) ?? null}];
+  // The SDK gives unset attributes an undefined header, on which KafkaJS throws.
+  const defined = Object.fromEntries(Object.entries(headers).filter(([, text]) => text !== undefined));
+  const messages = [{key, headers: defined, value: structured ? value : JSON.stringify(value) ?? null}];
   const sent = await producer.send({topic, messages});
   await producer.disconnect();
   return sent;

@@ -225,8 +225,8 @@ def test_the_stale_leave_no_trace(new_lane):
 
 # ---- arguments ----
 
-BAD = [(None, 5, A, None), ("", 5, A, None), ("x" * 1001, 5, A, None), ("r", None, A, None), ("r", 0, A, None), ("r", -1, A, None),
-       ("r", FENCE_MAX + 1, A, None), ("r", 5, None, None), ("r", 5, A, ""), ("r", 5, A, "x" * 1001)]
+BAD = [(None, 5, A, None), ("", 5, A, None), ("x" * 1301, 5, A, None), ("r", None, A, None), ("r", 0, A, None), ("r", -1, A, None),
+       ("r", FENCE_MAX + 1, A, None), ("r", 5, None, None), ("r", 5, A, ""), ("r", 5, A, "x" * 1301)]
 
 
 @pytest.mark.parametrize("entry", BAD)

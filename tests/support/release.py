@@ -55,7 +55,19 @@ def benchmark_build() -> Path:
     """The released programs and their benchmark drivers, compiled like build-release/."""
 
     def fill(folder: Path) -> None:
-        run(["cmake", "-S", source(), "-B", folder, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DCMAKE_C_FLAGS=-w"])
+        run(
+            [
+                "cmake",
+                "-S",
+                source(),
+                "-B",
+                folder,
+                "-G",
+                "Ninja",
+                "-DCMAKE_BUILD_TYPE=RelWithDebInfo",
+                "-DCMAKE_C_FLAGS=-w",
+            ]
+        )
         targets = ("lease-coordinator", "leasectl", "lease-bench", "bench-worker")
         run(["cmake", "--build", folder, "--target", *targets], limit=1800)
 
