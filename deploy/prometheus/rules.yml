@@ -95,7 +95,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Commands on {{ $labels.topic }} are delayed by {{ $value | humanizeDuration }}
-          description: Commands have waited for more than five minutes. Live leases are not at risk, because renewals have their own topic.
+          description: Commands have waited for more than five minutes. Renewals have their own topic and are not delayed, but a lease can expire while its finish waits.
           runbook: '"leasectl lag" shows the lag of each partition, and "leasectl stats" shows whether traffic has grown.'
       - alert: LeaseholdDeadLetters
         expr: sum by (reason) (increase(lease_dead_letters_total[15m])) > 0

@@ -176,7 +176,7 @@ def test_guard__the_refusal_tells_the_person_what_to_do(stage):
     beginning, _, rest = told.message_detail.partition(", in ")
     assert beginning == f"Type album-contract, id 2; kind settlement, run run 2, holder h1; fence {fence}; since {since}; until {until}"
     assert rest.endswith(" s, unless it is renewed.") and 0 < float(rest.split(" ")[0]) <= 600
-    assert told.message_hint == "Only its columns id, artist, rate, terms are guarded. More: leasectl show settlement/run 2"
+    assert told.message_hint == "Only its columns id, artist, rate, terms are guarded. More: leasectl show 'settlement/run 2'"
 
 
 def test_guard__a_lease_without_an_expiry_is_told_as_an_operators_case(stage):

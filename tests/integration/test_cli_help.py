@@ -124,8 +124,8 @@ def test_mistakes_are_named_with_the_way_out(leasectl, words, says):
     assert "--help" in done.err
 
 
-def test_unknown_settings_are_refused_by_name(leasectl):
-    assert "LEASE_DATABSE" in leasectl("ls", LEASE_DATABSE="x").check(CONFIGURATION).err
+def test_unknown_variables_are_warned_of_by_name(leasectl):
+    assert "LEASE_DATABSE; the nearest known one is LEASE_DATABASE" in leasectl("ls", LEASE_DATABSE="x", **NOWHERE).check(UNAVAILABLE).err
 
 
 @pytest.mark.parametrize("words", [["ls"], ["who", "a/b"], ["stuck"], ["stats"], ["show", "a/b"], ["timeline", "a/b"], ["dlq", "ls"], ["migrate"], ["migrate", "--plan"]])

@@ -250,7 +250,7 @@ def test_a_lost_connection_in_the_middle_is_told_and_leaves_a_whole_number_of_fi
 def test_no_coordinator_is_admitted_before_the_last_file_is_in(small_place, migrate, folder):
     """The version of the schema is that of the V files, which are applied first."""
     earlier = pathlib.Path(shutil.copytree(os.path.join(SOURCES, "sql"), folder / "sql"))
-    repeatable = list(earlier.glob("*/R__*.sql"))
+    repeatable = list(earlier.rglob("R__*.sql"))
     for file in repeatable:
         file.write_text(file.read_text(encoding="utf-8") + "-- of an earlier version\n", encoding="utf-8")
     migrate("--sql-dir", earlier).check(YES)

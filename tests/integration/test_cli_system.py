@@ -91,7 +91,7 @@ def test_wrong_commands_get_the_coordinators_answer(leasectl):
 
 
 def test_what_cannot_be_identified_is_in_dlq_ls_and_on_the_topic(place, leasectl):
-    done = send(leasectl, "settlement.start", "../etc", "holder=run-a")
+    done = send(leasectl, "settlement.start", "two\nlines", "holder=run-a")
     assert done.code == NO, done
     place.events().place_of("settlement", "start", "2026-10", {"holder": "run-a"}, extra={"id": None})
     row = eventually(lambda: leasectl("dlq", "ls", "--code", "missing_attribute", "-o", "json").check(YES).json, 60, "it is in the list")[0]

@@ -110,7 +110,7 @@ def test_a_worker_renews_and_finishes_what_it_holds_in_one_message_each(small_pl
 def test_what_is_wrong_with_one_item_is_wrong_with_the_command(small_place, schemas):
     pool = Pool(small_place, "delivery")
     for fault, reason, field in (({"fence": 0}, "out_of_range", "items[3].fence"), ({"token": "x"}, "wrong_type", "items[3].token"),
-                                 ({"lease": "item-00"}, "repeated", "items[3].lease"), ({"reason": ""}, "empty", "items[3].reason")):
+                                 ({"lease": "item-00"}, "repeated", "items[3].lease"), ({"lease": ""}, "empty", "items[3].lease")):
         said = pool.items(reason="broken")
         said[3].update(fault)
         answer, came = pool.say("fail", said)

@@ -102,9 +102,10 @@ def test_the_guard_protects_exactly_the_named_row(stage, leasectl):
     advice = leasectl("can-edit", f"label/{HOSTILE}").lines[-1]
     assert pasted(advice) == ["show", f"settlement/{HOSTILE}"]
     database.query("""SELECT lease.ask_edit(%s, '{"rate": "60"}', '{"rate": "71"}')""", (f"label/{NAMES[-1]}",))
-    stage.event("parked", "contract", f"label/{NAMES[-1]}")
+    stage.results.wait_for(lambda record: record.outcome == "parked", what="the edit is parked")
     stage.ask("settlement", "finish", NAMES[-1], stage.as_holder(stage.grant(granted["fence"])))
-    stage.event("applied", "contract", f"label/{NAMES[-1]}")
+    applied = stage.results.wait_for(lambda record: record.outcome == "applied", what="the edit is applied")
+    assert applied.value["lease"] == f"label/{NAMES[-1]}"
     assert database.query("SELECT name FROM label WHERE rate = 60") == [(NAMES[-1],)]
 
 

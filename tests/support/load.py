@@ -230,8 +230,8 @@ class Load:
     def send_malformed(self):
         subject = self._run()
         data = self.random.choice([
-            {"holder": "a", "ttl_ms": 0}, {"holder": "a", "ttl_ms": -1}, {"holder": "a", "ttl_ms": "1000"}, {"holder": 7},
-            {"holder": "a", "colour": "red"}, {}, {"holder": "a", "resources": ["../etc"]}, {"holder": "a", "resources": []},
+            {"holder": "a", "ttl_ms": 0}, {"holder": "a", "ttl_ms": -1}, {"holder": "a", "ttl_ms": "soon"}, {"holder": 7},
+            {"holder": "a", "colour": "red"}, {}, {"holder": "a", "resources": ["etc"]}, {"holder": "a", "resources": []},
             {"holder": "a", "ttl_ms": 2 ** 31}, {"holder": "a\n"}, {"holder": "a", "resources": ["track/*"]},
         ])
         self._command("settlement", "start", subject, data)

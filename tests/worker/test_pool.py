@@ -67,7 +67,7 @@ def test_pool__says_what_became_of_an_item(pool):
         return results.wait_for(lambda record: (record.value["lease"], record.value["outcome"]) == (lease, outcome)).value
 
     assert said("file-result", "finished")["result"] == {"rows": 12, "names": ["a", "b"]}
-    assert said("file-fail", "failed")["reason"] == "the disk?is full"
+    assert said("file-fail", "failed")["reason"] == "the disk is full"
     assert said("file-poison", "failed")["state"] == "dead" or said("file-poison", "dead")
     assert said("file-silent", "failed")["reason"] == "the work returned without a verdict"
 
