@@ -84,7 +84,7 @@ final class Journal {
 
     private void stamp(String resource, long fence) throws java.io.IOException {
         books.resources.stamp(resource, fence);
-        if (fence != Fact.NONE && !resource.endsWith(ResourceBook.WHOLE_TABLE)) {
+        if (fence != Fact.NONE && !resource.equals(resource.split("/", 2)[0] + ResourceBook.WHOLE_TABLE)) {
             books.fences.stamp(fence);
         }
     }
