@@ -201,7 +201,9 @@ static void keep_row(struct output *output, const char *const *values) {
         size_t width = text_width(buf_text(&output->cells) + start, output->cells.size - start);
         output->filled[i] = output->filled[i] || width > 0;
         buf_append_byte(&output->cells, '\0');
-        if (width > output->widths[i])
+        /* A very long cell pushes the rest of its own row to the right, instead of padding every row. */
+        enum { PADDED_MAX = 200 };
+        if (width > output->widths[i] && (width <= PADDED_MAX || output->width > 0))
             output->widths[i] = width;
     }
     output->kept++;
