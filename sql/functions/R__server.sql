@@ -94,7 +94,8 @@ BEGIN
    WHERE f.checksum IS DISTINCT FROM (SELECT CASE WHEN h.success THEN h.checksum END FROM lease.flyway_schema_history h
                                        WHERE h.version IS NULL AND h.type = 'SQL' AND h.description = f.description ORDER BY h.installed_rank DESC LIMIT 1);
   IF v_files IS NOT NULL THEN
-    RAISE EXCEPTION 'functions and views are not those of this program: %', v_files USING ERRCODE = 'LE006', HINT = 'Run "leasectl migrate".';
+    RAISE EXCEPTION 'functions and views are not those of this program: %', regexp_replace(v_files, '^(.{80}).+', '\1...')   -- leaves room for the hint
+      USING ERRCODE = 'LE006', HINT = 'Run "leasectl migrate".';
   END IF;
 
   SELECT coalesce((SELECT j.number FROM lease.journal j ORDER BY j.number DESC LIMIT 1), 0),
