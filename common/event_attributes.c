@@ -293,7 +293,7 @@ static bool key_fits(const struct message *message, struct slice subject) {
 bool event_check_identified(struct decoder *decoder) {
     if (!key_fits(decoder->message, decoder->attributes.subject))
         return EVENT_REFUSE(decoder, EVENT_KEY_MISMATCH, "key",
-                            "must be unset or equal the subject byte for byte: no quotes, escapes, other Unicode normalization or "
+                            "must be unset or equal the subject byte for byte: no escapes, other Unicode normalization or "
                             "Kafka Connect envelope (use a string serializer or StringConverter)");
     struct slice kind_name = slice_of(decoder->command->kind, strlen(decoder->command->kind));
     const struct event_kind *kind = find_kind(decoder->limits, kind_name);

@@ -36,7 +36,7 @@ HOSTILE = 'it\'s "$(echo no)" `x` \\ <b>; {a,b} 100%'
 HIDDEN = "가족 👨\u200d👩\u200d👧 \u202efdp.exe"
 NAMES = [
     "계약서.pdf",
-    unicodedata.normalize("NFD", "계약서.pdf"),
+    "계약서.PDF",
     urllib.parse.quote("계약서.pdf"),
     "계약서.pdf ",
     "/a//../b/*",
@@ -91,6 +91,7 @@ def test_the_guard_protects_exactly_the_named_row(stage, leasectl):
     database.query("CREATE TABLE label (name text PRIMARY KEY, rate int)")
     database.query("INSERT INTO label SELECT unnest(%s), 70", (NAMES,))
     database.query("SELECT lease.guard_table('label', 'label', ARRAY['rate'])")
+    database.query("SELECT lease.allow_edits('label')")
     for name in NAMES:
         database.query("UPDATE label SET rate = 71 WHERE name = %s", (name,))
         granted = start(stage, name, name, resources=[f"label/{name}", f"음반/{name}"])
@@ -102,7 +103,8 @@ def test_the_guard_protects_exactly_the_named_row(stage, leasectl):
     advice = leasectl("can-edit", f"label/{HOSTILE}").lines[-1]
     assert pasted(advice) == ["show", f"settlement/{HOSTILE}"]
     database.query("""SELECT lease.ask_edit(%s, '{"rate": "60"}', '{"rate": "71"}')""", (f"label/{NAMES[-1]}",))
-    stage.results.wait_for(lambda record: record.outcome == "parked", what="the edit is parked")
+    answer = stage.results.wait_for(lambda record: record.value.get("kind") == "contract", what="the edit's result")
+    assert answer.outcome == "parked", answer.value
     stage.ask("settlement", "finish", NAMES[-1], stage.as_holder(stage.grant(granted["fence"])))
     applied = stage.results.wait_for(lambda record: record.outcome == "applied", what="the edit is applied")
     assert applied.value["lease"] == f"label/{NAMES[-1]}"
@@ -144,6 +146,28 @@ def test_a_worker_deletes_the_named_files_and_no_other(version, stage, files):
     assert [name.split()[1] for name in files.on_disk() if version in name] == ["1"]
 
 
+@pytest.mark.parametrize("name", ["정산-7월", "café", "データ"])
+def test_a_decomposed_name_does_not_become_a_second_lease(name, stage):
+    decomposed = unicodedata.normalize("NFD", name)
+    assert start(stage, name)["outcome"] == "granted"
+    for answer in (start(stage, decomposed), stage.ask("cleanup", "request", decomposed, None)):
+        assert (answer["outcome"], answer["field"], answer["lease"]) == ("malformed", "subject", decomposed)
+        assert "NFC" in answer["detail"]
+
+
+def test_a_file_with_a_decomposed_id_is_deleted_through_the_payload(stage, files):
+    decomposed = unicodedata.normalize("NFD", "맥.pdf")
+    store(files, "맥.pdf", "ann/mac-nfc")
+    store(files, decomposed, "ann/mac-nfd")
+    worker = LeaseWorker(stage.place, "mac", "cleanup", files).start()
+    try:
+        stage.ask("cleanup", "request", "mac-1", {"payload": {"file": decomposed}})
+        stage.event("finished", "cleanup", "mac-1")
+    finally:
+        worker.stop()
+    assert [name[-3:] for name in files.on_disk() if "mac-" in name] == ["nfc"]
+
+
 def test_every_delivery_has_its_own_idempotency_key(stage, postgres):
     database = postgres.create_database()
     with Inbox(database) as inbox:
@@ -183,10 +207,10 @@ def test_output_is_safe_in_terminals_and_spreadsheets(stage, leasectl):
 
 
 def test_a_table_aligns_hangul(stage, leasectl):
-    for name in ("정산", "abcd"):
+    for name in ("정산", "abcd", "힣" * 400):
         start(stage, name, "aligned")
-    _, latin, hangul = leasectl("ls", "--holder", "aligned").lines
-    assert latin.index("aligned") == hangul.index("aligned") + 2
+    _, latin, hangul, _ = leasectl("ls", "--holder", "aligned").lines
+    assert latin.index("aligned") == hangul.index("aligned") + 2 < 80
 
 
 def test_the_console_links_to_and_resolves_any_name(stage):
@@ -219,4 +243,4 @@ def test_the_audit_reads_all_of_it(stage, files):
     assert stage.event("failed", "settlement", "framed")["reason"] == "a b ? ?"
     stage.place.wait_idle()
     found = Books(stage.place).audit("--file-server", files.database.conninfo, "--root", files.root)
-    assert found.code == 0, found
+    assert found.code == 0, found.text

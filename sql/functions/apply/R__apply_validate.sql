@@ -38,6 +38,10 @@ BEGIN
       CONTINUE;
     END IF;
     CONTINUE WHEN c.is_item;
+    IF c.command IN ('start', 'request') AND c.subject IS NOT NFC NORMALIZED THEN
+      inputs[i] := lease.refuse_unnormalized(c);
+      CONTINUE;
+    END IF;
     IF c.command <> ALL (batch.commands) THEN
       batch.commands := batch.commands || c.command;
     END IF;
@@ -65,6 +69,19 @@ BEGIN
     c.reason := CASE WHEN k.kind IS NULL THEN 'unknown_kind' ELSE 'wrong_kind' END;
     c.field := 'type';
   END IF;
+  RETURN c;
+END
+$$;
+
+-- A decomposed name would be a second lease that looks like the first. Composing it here is not safe: an item's name
+-- can select the file to delete, and the producer waits for the name that it sent.
+CREATE OR REPLACE FUNCTION lease.refuse_unnormalized(c lease.input) RETURNS lease.input
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+  c.refusal := 'malformed';
+  c.reason := 'not_allowed_characters';
+  c.field := 'subject';
+  c.detail := 'a lease name must be in Unicode normalization form NFC (composed): normalize the subject and the key';
   RETURN c;
 END
 $$;
