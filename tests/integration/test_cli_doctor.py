@@ -135,8 +135,9 @@ def test_settings_and_secrets(doctor, folder):
     assert "open to others" in trouble(doctor(token_key=None, token_key_file=str(loose)).check(NO))[("configuration", "problem")]["seen"]
     assert "token_key is not set" in trouble(doctor(token_key=None).check(NO))[("configuration", "problem")]["seen"]
     assert "too few different characters" in trouble(doctor(token_key="changeme" * 5).check(YES))[("token key", "warning")]["seen"]
-    unknown = doctor(databse="x").check(NO)
-    assert "LEASE_DATABSE" in trouble(unknown)[("configuration", "problem")]["seen"] and "not looked at" in unknown.err
+    unknown = doctor(lanes="x").check(NO)
+    assert "LEASE_DATABSE" in doctor(databse="x").check(YES).err
+    assert "LEASE_LANES" in trouble(unknown)[("configuration", "problem")]["seen"] and "not looked at" in unknown.err
 
 
 def test_servers_that_are_away_and_topics_that_are_missing(doctor):

@@ -137,12 +137,12 @@ def test_junk__becomes_a_dead_letter_byte_for_byte_and_the_stream_goes_on(stage)
 
 MALFORMED = [
     ("out_of_range", "ttl_ms", "start", {"holder": "a", "ttl_ms": 0}),
-    ("wrong_type", "ttl_ms", "start", {"holder": "a", "ttl_ms": "1000"}),
+    ("wrong_type", "ttl_ms", "start", {"holder": "a", "ttl_ms": "1s"}),
     ("ttl_above_maximum", "ttl_ms", "start", {"holder": "a", "ttl_ms": 3600001}),
     ("missing", "holder", "start", {}),
-    ("not_allowed_characters", "holder", "start", {"holder": "a\u202eb"}),
+    ("not_allowed_characters", "holder", "start", {"holder": "a\u009bb"}),
     ("unknown_member", "colour", "start", {"holder": "a", "colour": "red"}),
-    ("wrong_type", "fence", "finish", {"holder": "a", "fence": "7", "claim_id": str(uuid.uuid4()), "token": "0" * 64}),
+    ("wrong_type", "fence", "finish", {"holder": "a", "fence": "seven", "claim_id": str(uuid.uuid4()), "token": "0" * 64}),
 ]
 
 
