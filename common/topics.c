@@ -78,7 +78,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease)",
-        .contents = "what operators hold: start, renew, finish, release, leave; for operators to write, and nobody else",
+        .contents = "what operators hold: start, renew, finish, release, leave; only operators should have write access",
         .is_secret = true,
     },
     [TOPIC_RENEWALS] = {

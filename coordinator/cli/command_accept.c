@@ -263,19 +263,20 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_accept = {
     .name = "accept",
     .usage = "TOPIC --actor NAME --reason TEXT | TOPIC --plan",
-    .summary = "let coordinators read a halted input topic as it is now",
+    .summary = "resume reading a halted input topic",
     .help =
-        "Coordinators halt an input topic that is not the one they were reading: it was deleted and made anew, cut, has lost records\n"
-        "that nobody had read, or has another number of partitions. This is how somebody says that it is to be read all the same, or\n"
-        "that the old one is back. TOPIC is its full name, as 'leasectl lag' shows it.\n"
+        "Coordinators halt an input topic that was recreated or truncated, lost unread records, or changed\n"
+        "its partition count. Run this to continue with the topic as it is now, or after restoring the old\n"
+        "one. TOPIC is the full name shown by 'leasectl lag'.\n"
         "\n"
-        "HALTED says why a partition is: `topic_recreated` and `offset_beyond_log` (another log stands there), `offset_before_log`\n"
-        "(records are gone unread), `partition_count_changed`. READ FROM is where reading goes on. In another log that is its first\n"
-        "record that is not older than the last one consumed by more than a day: its beginning, if it was made anew. What was in the\n"
-        "old log and not decided is lost; its producers have to send it again, under the same ids. Where partitions were added, keys\n"
-        "have moved: a lease's new messages may overtake those that still wait in its old partition.\n"
+        "HALTED gives the cause: `topic_recreated` or `offset_beyond_log` (a different log),\n"
+        "`offset_before_log` (unread records were deleted), or `partition_count_changed`. READ FROM is where\n"
+        "reading resumes. In a different log, that is the first record at most a day older than the last one\n"
+        "consumed; in a recreated topic, the beginning. Undecided commands of the old log are lost: producers\n"
+        "must resend them with the same ids. Adding partitions moves keys, so a lease's new commands can\n"
+        "overtake those in its old partition.\n"
         "\n"
-        "It is a row in the journal, with who and why. It takes a database login with the role lease_coordinator.\n",
+        "The journal records the actor and the reason. Needs the role lease_coordinator.\n",
     .examples =
         "$ leasectl accept settlement.events --plan\n"
         "  what is there, and what would become of it\n"

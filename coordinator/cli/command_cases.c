@@ -309,18 +309,20 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_cases = {
     .name = "cases",
     .usage = "[KIND/ID] [--kind KIND] [--root DIRECTORY] [--limit N]",
-    .summary = "list what only people can decide, with what is known of it",
+    .summary = "list leases that need an operator's decision, with evidence",
     .help =
-        "Lists work that needs an operator, oldest claim first: `unfenced` is in progress since before fencing, and nothing happens to it\n"
-        "by itself; `extended` likewise, with the expiry that an operator gave it; `lapsed` is a run whose holder fell silent and that\n"
-        "nobody has gone on with. With each: who claimed it and when, its fence, the last renewal and the last word of the journal, and\n"
-        "which message asked for that. Of one case, also what the topics lease.results and lease.state said last about it,\n"
-        "as far as ten seconds of reading tell.\n"
-        "--root checks the file that lease-worker would delete: the payload's `file`, or else the item's name, as the file server stores it.\n"
-        "For an imported item that the file server does not know, it checks the payload's `path`.\n"
-        "`gone` is said only where its directory is\n"
-        "there and has anything in it: one that is away or empty may be a place where nothing is mounted now.\n"
-        "'leasectl resolve' ends a case; it asks for the fence that is shown here.\n",
+        "Lists cases, oldest claim first. `unfenced` work began before fencing and never expires. `extended`\n"
+        "is the same, with an expiry set by an operator. `lapsed` is an expired run that has not been\n"
+        "restarted. Each case shows its holder, claim time, fence, last renewal, and last journal entry with\n"
+        "its command. For a single case, it also searches lease.results and lease.state for up to ten\n"
+        "seconds.\n"
+        "\n"
+        "--root checks the file that lease-worker would delete: the payload's `file`, or else the item's\n"
+        "name, as the file server stores it. For an imported item that the file server does not know, it\n"
+        "checks the payload's `path`. A file is `gone` only if its directory exists and is not empty;\n"
+        "otherwise the volume may be unmounted.\n"
+        "\n"
+        "To close a case, run 'leasectl resolve' with the fence shown here.\n",
     .examples =
         "$ leasectl cases\n"
         "  what waits for an operator\n"

@@ -63,10 +63,10 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_completion = {
     .name = "completion",
     .usage = "bash|zsh|fish",
-    .summary = "print a script that completes leasectl's lines in your shell",
+    .summary = "print a shell completion script",
     .help =
-        "The script asks this program for what may stand next: commands, options, and values where they are known (formats, states,\n"
-        "outcomes, topics, kinds). So it needs no renewal when leasectl is upgraded.\n",
+        "The script completes commands, options and known values (formats, states, outcomes, topics, kinds).\n"
+        "It gets them from leasectl, so it keeps working after an upgrade.\n",
     .examples =
         "$ leasectl completion bash > /etc/bash_completion.d/leasectl\n"
         "  for everybody on this machine\n"

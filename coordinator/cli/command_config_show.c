@@ -54,11 +54,12 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_config_show = {
     .name = "config show",
     .usage = "[--origin] [--program PROGRAM]",
-    .summary = "show which settings are in force, and where they come from",
+    .summary = "show the effective settings and their sources",
     .help =
-        "Flags beat the environment, which beats the file that --config names, which beats the default. Secrets are shown as (secret);\n"
-        "what is not set has no value. For lease-coordinator it shows what that program would take if it were started from this shell,\n"
-        "or says why it would refuse. lease-worker and lease-royalty show theirs themselves, with --show-config.\n",
+        "Precedence is flags, environment, the --config file, then defaults. Secrets appear as (secret), and\n"
+        "unset settings have no value. For lease-coordinator, it shows the settings that the program would\n"
+        "use in this shell, or why it would refuse them. For lease-worker and lease-royalty, use their\n"
+        "--show-config option.\n",
     .examples =
         "$ leasectl config show --origin\n"
         "  why does it connect to that server?\n"

@@ -16,11 +16,11 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_dlq_drop = {
     .name = "dlq drop",
     .usage = "NUMBER... | --code CODE | --topic TOPIC | --since WHEN [--until WHEN], --actor NAME --reason TEXT",
-    .summary = "say of dead letters that nothing is to be done about them",
+    .summary = "close dead letters without replaying them",
     .help =
-        "They are open no more; 'leasectl dlq ls' still lists them, with who dropped them and why, which stands in the journal too. Nothing\n"
-        "is deleted before its time, and 'leasectl dlq replay --again' can still send them. What the filters mean they mean together.\n"
-        "It takes a database login with the role lease_operator.\n",
+        "Closes the dead letters that match all filters. 'leasectl dlq ls' and the journal show the actor and\n"
+        "the reason. They are kept for the usual retention period, and 'leasectl dlq replay --again' can\n"
+        "still send them. Needs the role lease_operator.\n",
     .examples =
         "$ leasectl dlq drop 4711 4712 --actor ann --reason 'a test of the new producer'\n"
         "  two of them\n"

@@ -28,16 +28,15 @@ const struct cli_command command_dlq_ls = {
     .usage = "[--code CODE] [--topic TOPIC] [--state STATE] [--since WHEN] [--until WHEN] [--limit N]",
     .summary = "list dead letters: messages that could not be identified",
     .help =
-        "Lists what became a dead letter: which message, from where, how large, and why, by a stable code. A message that could be\n"
-        "identified but not understood is no dead letter; it was answered `malformed` on lease.results. A letter is open until somebody\n"
-        "sends it again ('leasectl dlq replay') or drops it ('leasectl dlq drop'); then who, when and why stand here.\n"
-        "The messages themselves, byte for byte, are on the topic lease.dead-letters: 'leasectl tail dead-letters'. 'leasectl dlq show'\n"
-        "shows one of them.\n",
+        "Shows each dead letter's origin, size and reason code. A message that is identified but invalid gets\n"
+        "a `malformed` result on lease.results instead. A dead letter stays open until 'leasectl dlq replay'\n"
+        "or 'leasectl dlq drop' closes it; the list then shows the actor, time and reason. To read the\n"
+        "messages, use 'leasectl dlq show' or 'leasectl tail dead-letters'.\n",
     .examples =
         "$ leasectl dlq ls\n"
         "  the last hundred, oldest first\n"
         "$ leasectl dlq ls --state open --since 1d\n"
-        "  what nobody dealt with since yesterday\n"
+        "  open dead letters since yesterday\n"
         "$ leasectl dlq ls --code invalid_json -o jsonl\n"
         "  those whose JSON was broken, a line each\n",
     .options = options,

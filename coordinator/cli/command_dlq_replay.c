@@ -164,14 +164,15 @@ const struct cli_command command_dlq_replay = {
     .usage = "NUMBER... | --code CODE | --topic TOPIC | --since WHEN [--until WHEN], --actor NAME --reason TEXT",
     .summary = "send dead letters to their topics again",
     .help =
-        "Sends key, value and headers as they came back to the topic that they came from, oldest first, with three headers more:\n"
-        "lease_replay_of (the dead letter's number), lease_replay_actor and lease_replay_reason. Do it when what was wrong is mended: a kind\n"
-        "that was not there, a coordinator that is newer. What still cannot be identified becomes a dead letter again, under a new number.\n"
+        "Sends the original key, value and headers to the original topic, oldest first. It adds the headers\n"
+        "lease_replay_of (the dead letter's number), lease_replay_actor and lease_replay_reason. Fix the\n"
+        "cause first, for example by adding a kind or upgrading. A message that still cannot be identified\n"
+        "becomes a new dead letter.\n"
         "\n"
-        "What is replayed twice is not applied twice: the second one is a `duplicate`, as long as ids are remembered (a week at least). Only\n"
-        "open ones are sent, unless --again is given; two operators at once do not send the same one. A holder's command is mostly `stale` by\n"
-        "now, and says so. 'leasectl dlq ls' tells who sent what and why, as does the journal. It takes a database login with the role\n"
-        "lease_operator, and the right to write to the topics.\n",
+        "A second replay is a `duplicate` while its id is remembered, which is at least a week. Only open\n"
+        "dead letters are sent unless you give --again, and concurrent operators do not send the same one. A\n"
+        "holder's command is usually `stale` by then. 'leasectl dlq ls' and the journal show the actor and\n"
+        "the reason. Needs the role lease_operator and write access to the topics.\n",
     .examples =
         "$ leasectl dlq replay --code unknown_type --topic settlement.events --since 2h --dry-run\n"
         "  which ones that would be\n"

@@ -147,15 +147,15 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_dlq_show = {
     .name = "dlq show",
     .usage = "NUMBER [--raw]",
-    .summary = "show one dead letter whole: key, value and headers",
+    .summary = "show a dead letter's key, value and headers",
     .help =
-        "Shows what is known of a dead letter, and the message itself: as text whose control characters are escaped, in JSON as text or,\n"
-        "where it is none, as base64, and with --raw its value byte for byte. The message is kept whole, so a holder's token may be in\n"
-        "it: what you see is as secret as lease.grants. It takes a database login with the role lease_operator; who may read the topic\n"
-        "only finds the same with 'leasectl tail dead-letters -o json'.\n",
+        "Shows a dead letter and its message, with control characters escaped. JSON output uses base64 for\n"
+        "bytes that are not text, and --raw prints the value unchanged. The message can contain a holder's\n"
+        "token, so protect the output like lease.grants. Needs the role lease_operator; with read access to\n"
+        "the topic, 'leasectl tail dead-letters -o json' shows the same.\n",
     .examples =
         "$ leasectl dlq show 4711\n"
-        "  what it was, and why nobody understood it\n"
+        "  the message and why it was refused\n"
         "$ leasectl dlq show 4711 --raw > letter.bin\n"
         "  its value, in a file\n",
     .options = options,

@@ -138,15 +138,15 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_doctor = {
     .name = "doctor",
     .usage = "",
-    .summary = "tell whether a coordinator could start here, and what would hurt it",
+    .summary = "check whether a coordinator can run with these settings",
     .help =
-        "Looks at everything on which a coordinator refuses to start or stops, and at what it survives but people regret: settings and the\n"
-        "files of secrets, the server (version, clock, connections, durability, encoding, standby, old transactions), the schema (migrations,\n"
-        "functions that were altered, rights, guarded tables), the topics (settings, copies, access rules), and whether the topics know of\n"
-        "decisions that the database has lost. A line for each: ok, warning or problem, what was seen, and what to do. It changes nothing.\n"
+        "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
+        "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
+        "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
+        "decisions. Each line gives ok, warning or problem, the finding and the remedy. It changes nothing.\n"
         "\n"
-        "Run it with the settings of the coordinator: its environment, its file, its login. Exit code 0 if a coordinator could start,\n"
-        "whatever the warnings; 1 if not. What cannot be looked at, since the server it is on is away, is named at the end.\n",
+        "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"
+        "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n",
     .examples =
         "$ leasectl doctor\n"
         "  before the first start, after an upgrade, and when something is odd\n"

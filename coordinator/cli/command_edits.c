@@ -24,10 +24,10 @@ const struct cli_command command_edits = {
     .usage = "[TYPE/ID] [--limit N]",
     .summary = "list edits that are parked until a lease ends",
     .help =
-        "Lists edits of guarded rows that were asked for while a lease covered the row, in the order in which they will be made: of\n"
-        "which row, by whom, what is to become of its columns, and the lease that they wait for. An edit is made when that ends or\n"
-        "lapses, if the row is still as the edit was made on, and bounced otherwise; after EXPIRES it is bounced, too. The message named\n"
-        "here is what a command `cancel` takes back, for who asked for it.\n",
+        "Lists parked edits in the order in which they will be applied, with the row, editor, new values and\n"
+        "blocking lease. An edit is applied when the lease ends or expires. It is bounced if the row has\n"
+        "changed, or after EXPIRES. Its editor can withdraw it by sending `cancel` with the message id shown\n"
+        "here.\n",
     .examples =
         "$ leasectl edits\n"
         "  what is parked\n"

@@ -25,19 +25,19 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_extend = {
     .name = "extend",
     .usage = "KIND/ID --for DURATION --fence N --actor NAME --reason TEXT",
-    .summary = "keep a live lease for its holder for longer",
+    .summary = "extend a live lease for its holder",
     .help =
-        "Moves the expiry of a live lease on, as if its holder had renewed it: for one who works but cannot renew, because the way to the\n"
-        "broker or the coordinators were away. It never shortens. Nobody else gets the lease meanwhile, and what the holder says when he\n"
-        "is back counts. Work through liblease-worker stops by its own clock when it could not renew: this does not wake it up, but\n"
-        "its late finish is taken.\n"
+        "Postpones the expiry as a renewal would, for a holder that is working but cannot reach Kafka or a\n"
+        "coordinator. It never shortens a lease. The holder keeps the lease, and its later commands are\n"
+        "accepted. liblease-worker stops work by its own clock when it cannot renew; this command does not\n"
+        "restart that work, but a late finish is accepted.\n"
         "\n"
-        "Answers: `renewed`, with the expiry. `out_of_step`: it is not live any more, there is nothing to extend. `stale`: the lease has\n"
-        "another fence by now; look again. `final`: it has ended. `malformed`: longer than the kind allows. Exit code 1 if refused.\n"
-        "It takes the right to write to the kind's topic.\n",
+        "Outcomes: `renewed`, with the expiry. `out_of_step`: the lease is no longer live. `stale`: its fence\n"
+        "has changed. `final`: it has ended. `malformed`: the duration exceeds the kind's maximum. Exit code\n"
+        "1 if refused. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl extend settlement/2026-10 --for 30m --fence 4711 --actor ann --reason 'its site is cut off from the brokers'\n"
-        "  nobody else starts it for half an hour\n",
+        "  keeps the lease for another half hour\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

@@ -10,7 +10,7 @@
 
 static const struct argument_option options[] = {
     {"for", 0, "DURATION", "how long; up to a day; required"},
-    {"line", 0, "DURATION", "if somebody has one of them: wait for it so long, in line, and nobody new gets them meanwhile"},
+    {"line", 0, "DURATION", "if a resource is held, wait this long in the queue, ahead of later starts"},
     WORD_WHO("what for"),
     WORD_WAIT,
     {0},
@@ -97,24 +97,26 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_hold = {
     .name = "hold",
     .usage = "RESOURCE... --for DURATION --actor NAME --reason TEXT",
-    .summary = "maintenance: nobody may start over these resources for a while",
+    .summary = "reserve resources for maintenance",
     .help =
-        "Takes a lease of the kind `maintenance` over the resources, all or none, in your name. Until it lapses every start over one of them\n"
-        "is `held` and told by whom, and items that cover one (a cleanup of file/17) are put off. It is called maintenance/ and the first\n"
-        "resource: 'leasectl release' ends it early, 'leasectl extend' keeps it longer, both with the fence that is printed here;\n"
-        "'leasectl ls --kind maintenance' lists what is held, 'leasectl timeline' says why.\n"
+        "Takes a `maintenance` lease on all the resources or none. Until it expires, starts on them get\n"
+        "`held`, and items that cover one, such as a cleanup of file/17, are postponed. The lease is named\n"
+        "maintenance/<first resource>. Give the printed fence to 'leasectl release' or 'leasectl extend'.\n"
+        "'leasectl ls --kind maintenance' lists holds, and 'leasectl timeline' shows the reason.\n"
         "\n"
-        "`held`: somebody has one of them, and has it until the time that is shown. Wait for him with --line, or take it away with\n"
-        "'leasectl release'. `unknown`: no such row. Exit code 1 if refused.\n"
+        "`held`: another lease covers a resource until the time shown; wait with --line, or end it with\n"
+        "'leasectl release'. `unknown`: the row does not exist. Exit code 1 if refused.\n"
         "\n"
-        "With --line it ends when it is granted (0), or when the time in line is over (75). Ctrl-C ends only the waiting: the place in line\n"
-        "remains, and the hold may still be granted. The same line again goes on waiting; 'leasectl leave' gives the place up.\n"
+        "With --line, the exit code is 0 when granted and 75 when the wait times out. After Ctrl-C the hold\n"
+        "stays queued and can still be granted. Repeat the command to keep waiting, or cancel with\n"
+        "'leasectl leave'.\n"
         "\n"
-        "Rows of guarded tables are guarded against edits meanwhile, yours too: SELECT lease.allow_exception(TYPE, LOGIN, IDS, WHY, UNTIL),\n"
-        "as a member of lease_operator, lets a login edit them. It takes the right to write to maintenance.events.\n",
+        "A hold also blocks your own edits of guarded rows. A member of lease_operator can allow them with\n"
+        "SELECT lease.allow_exception(TYPE, LOGIN, IDS, WHY, UNTIL). Needs write access to\n"
+        "maintenance.events.\n",
     .examples =
         "$ leasectl hold file/17 file/18 --for 2h --actor ann --reason 'their disk is replaced'\n"
-        "  nobody writes or removes them until then\n"
+        "  blocks writes and cleanups until then\n"
         "$ leasectl hold album-contract/42 --for 15m --line 1h --actor ann --reason 'moving it to another payee'\n"
         "  waits for the settlement that reads it, lets no other one start, and has it for 15 minutes then\n"
         "$ leasectl release maintenance/file/17 --fence 4712 --actor ann --reason 'the disk is replaced'\n"

@@ -101,15 +101,17 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_jump = {
     .name = "jump",
     .usage = "--actor NAME --reason TEXT | --plan",
-    .summary = "after a restore: lift fences above everything ever published",
+    .summary = "after a restore, raise fences above all published ones",
     .help =
-        "A database that was restored, or failed over to a standby that lacked the last commits, could give out fences a second\n"
-        "time. The topics are the witness of what was published: this reads them, and lifts fences and journal numbers above\n"
-        "both theirs and the database's, with room to spare. Coordinators jump by themselves when the server is another one; when\n"
-        "the topics are ahead of the journal of the same server (a base backup started without recovery), they refuse to work until\n"
-        "somebody has looked and runs this. It is a row in the journal, with who and why. Where no jump is needed, nothing\n"
-        "happens. Leases that the database knows go on under their fences; whoever holds a grant that only the topics know is told\n"
-        "that it is stale, and what was sent since the copy was made is decided again.\n",
+        "After a restore, or a failover that lost commits, the database could issue a fence twice. This\n"
+        "command reads the published high-water mark from the topics, and raises fences and journal numbers\n"
+        "well above it and the database's own. It does nothing if no jump is needed. The journal records the\n"
+        "actor and the reason.\n"
+        "\n"
+        "Coordinators jump automatically when the server's identity changes. If the topics are ahead of the\n"
+        "same server, as when a base backup is started without recovery, they refuse to work until you run\n"
+        "this. Leases in the database keep their fences, grants known only to the topics become stale, and\n"
+        "commands sent since the backup are decided again.\n",
     .examples =
         "$ leasectl jump --plan\n"
         "  what topics and database say\n"

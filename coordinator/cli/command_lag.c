@@ -42,16 +42,16 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_lag = {
     .name = "lag",
     .usage = "[--partitions]",
-    .summary = "tell how far coordinators are behind, in records and in time",
+    .summary = "show consumer lag in records and in time",
     .help =
-        "Compares, for each input topic, what PostgreSQL has consumed with the log's end: how many records wait, and how long the oldest\n"
-        "of them has (by its producer's clock). The last line, `journal`, is the other side: decisions that the relay has not announced.\n"
-        "Offsets are kept in PostgreSQL and not with the broker, so Kafka's own tools do not know them.\n"
+        "For each input topic, shows how many records are waiting and the age of the oldest, by its\n"
+        "producer's clock. The last line, `journal`, shows unpublished decisions. Offsets are stored in\n"
+        "PostgreSQL, so Kafka's own tools do not show them.\n"
         "\n"
-        "HALTED: offsets tell that coordinators cannot read on, so all that is there waits. `offset_beyond_log`: the topic was cut or made\n"
-        "anew; `offset_before_log`: records are gone that nobody had read. 'leasectl accept' is how they go on.\n"
-        "A code that begins with `kafka_` says why the brokers did not tell what is there, and BEHIND is empty then: `kafka_no_leader`\n"
-        "where no broker leads a partition, `kafka_timeout` where that broker is silent, `kafka_unknown_topic` where the topic is not there.\n",
+        "HALTED says why reading has stopped. `offset_beyond_log`: the topic was truncated or recreated.\n"
+        "`offset_before_log`: unread records were deleted. Resume with 'leasectl accept'. If the brokers gave\n"
+        "no offsets, BEHIND is empty and the code starts with `kafka_`, such as `kafka_no_leader`,\n"
+        "`kafka_timeout` or `kafka_unknown_topic`.\n",
     .examples =
         "$ leasectl lag\n"
         "  a line for each topic\n"

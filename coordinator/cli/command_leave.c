@@ -23,14 +23,15 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_leave = {
     .name = "leave",
     .usage = "KIND/ID --holder NAME",
-    .summary = "take a start out of the line in which it waits",
+    .summary = "remove a start from the wait queue",
     .help =
-        "A start with wait_ms that met somebody waits in line, and others that want one of its resources wait behind it. This takes it back\n"
-        "without asking for the lease again, and whoever is behind it moves up. Somebody who still wants the lease and asks again, as\n"
-        "liblease-worker does while it waits, is in line again, at its end: stop him first.\n"
+        "A blocked start with wait_ms is queued, and later starts for its resources wait behind it. This\n"
+        "command cancels it. A client that sends the start again, as liblease-worker does while waiting,\n"
+        "rejoins the queue at the end, so stop the client first.\n"
         "\n"
-        "Answers: `cancelled`. `held`: the lease has been granted, perhaps to him; see 'leasectl release'. `unknown`: nobody of that name\n"
-        "waits for it. `final`: the run has ended. Exit code 1 if refused. It takes the right to write to the kind's topic.\n",
+        "Outcomes: `cancelled`. `held`: the lease has been granted, possibly to this holder; see\n"
+        "'leasectl release'. `unknown`: this holder is not queued. `final`: the run has ended. Exit code 1 if\n"
+        "refused. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl line\n"
         "  who waits, and for what\n"

@@ -19,11 +19,11 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_line = {
     .name = "line",
     .usage = "[--kind KIND] [--resource TYPE/ID] [--limit N]",
-    .summary = "list starts that wait in line, in the order in which they are served",
+    .summary = "list queued starts in order",
     .help =
-        "Lists starts with wait_ms that met somebody, in the order of their tickets: for whom, over how many resources, and what was in the\n"
-        "way at the last try: the lease that holds a resource, or the start ahead that wants the same one. LEAVES is when a start is passed\n"
-        "over unless it is asked again; 'leasectl leave' takes it out at once.\n",
+        "Lists queued starts by ticket, with the holder, the number of resources, and the lease or earlier\n"
+        "start that blocked the last try. A start is dropped at LEAVES unless it is sent again.\n"
+        "'leasectl leave' removes it immediately.\n",
     .examples =
         "$ leasectl line\n"
         "  who waits\n"

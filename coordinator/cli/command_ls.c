@@ -30,11 +30,11 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_ls = {
     .name = "ls",
     .usage = "[--kind KIND] [--state STATE] [--condition CONDITION] [--holder NAME] [--expiring DURATION] [--limit N]",
-    .summary = "list leases and what is left of them",
+    .summary = "list leases and their remaining time",
     .help =
-        "Lists leases as the database has them at this moment. The condition is what counts: `held` is live, `lapsed` is past\n"
-        "its expiry (nobody's any more, whether the reaper has been there or not), `covering` still gathers its resources,\n"
-        "`unfenced` was claimed before fencing and waits for an operator. Remaining time is the database's, at the query.\n",
+        "Lists leases with their current condition. `held` is live. `lapsed` has expired, whether or not it\n"
+        "has been reaped. `covering` is still acquiring resources. `unfenced` was claimed before fencing and\n"
+        "needs an operator. Remaining time is measured by the database clock.\n",
     .examples =
         "$ leasectl ls --expiring 30s\n"
         "  what lapses within half a minute, soonest first\n"

@@ -320,21 +320,21 @@ const struct cli_command command_migrate = {
     .usage = "[apply|plan|validate] [--sql-dir DIR] [--wait SECONDS] [--beside-coordinators]",
     .summary = "bring a database to this version's schema",
     .help =
-        "Applies the SQL files that this program carries (or those of --sql-dir) to the database: V<n>__*.sql once and\n"
-        "in order, then R__*.sql whenever their text changed. Each runs in a transaction of its own, which also notes it in\n"
-        "lease.flyway_schema_history; so a run that was cut short is simply repeated, and a second run finds nothing to do.\n"
-        "The files and the table follow Flyway's rules: Flyway itself may be used on them instead (default schema: lease).\n"
+        "Applies the built-in SQL files, or those in --sql-dir: V<n>__*.sql once and in order, then each\n"
+        "R__*.sql that has changed. Each file is applied and recorded in lease.flyway_schema_history in one\n"
+        "transaction, so it is safe to repeat a run. You can use Flyway on the same files instead, with lease\n"
+        "as its default schema.\n"
         "\n"
-        "apply does so, and is meant when nothing is said. plan shows every file and what would become of it. validate compares history\n"
-        "and files, shows what is to be done or differs, and ends with 1 if there is anything.\n"
+        "apply is the default action. plan shows what would happen to each file. validate lists pending or\n"
+        "changed files, and exits with status 1 if there are any.\n"
         "\n"
-        "Nothing at all is applied when a V file was changed after it had been applied, when one comes before a version that\n"
-        "is already there, or when the database is newer than this program. Two migrations of one database wait for\n"
-        "each other. The role needs CREATE on the database and, the first time, CREATEROLE.\n"
+        "Nothing is applied if an applied V file has changed, a pending one precedes an applied version, or\n"
+        "the database is newer than this program. Concurrent migrations wait for each other. The role needs\n"
+        "CREATE on the database and, the first time, CREATEROLE.\n"
         "\n"
-        "Stop all coordinators before a newer version is applied: between two files, functions and tables are of two versions. While\n"
-        "one is at work and there is something to apply, nothing is, and the exit code is 75. Messages wait in their topics meanwhile;\n"
-        "leases that nobody can renew for longer than their ttl lapse.\n",
+        "Stop all coordinators first, because functions and tables do not match during a migration. If one is\n"
+        "running and files are pending, nothing is applied and the exit code is 75. Commands wait in Kafka\n"
+        "meanwhile, and leases expire if the pause exceeds their TTL.\n",
     .examples =
         "$ leasectl migrate --database 'host=db dbname=leasehold user=postgres' --wait 30\n"
         "  waits for the server, then applies what is missing\n"

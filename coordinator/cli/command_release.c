@@ -20,19 +20,20 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_release = {
     .name = "release",
     .usage = "KIND/ID --fence N --actor NAME --reason TEXT",
-    .summary = "take a live lease away from its holder, at once",
+    .summary = "revoke a live lease",
     .help =
-        "Ends a grant before its time: the run may be started, or the item claimed, by anybody at once; no attempt is burned. Who had it is\n"
-        "not asked. Whatever he says from now on is `stale`, and liblease-worker tells its work so with the next renewal, a third of the\n"
-        "ttl later at most. Until then he may still be at it: what he does lands nowhere where a gate compares fences, because the new\n"
-        "floor (min_fence) is on lease.state at once. Where nothing compares them, stop the process first.\n"
+        "Ends a grant or a 'leasectl hold' immediately, without using an attempt. The run can be started, or\n"
+        "the item claimed, again. The old holder's commands become `stale`, and liblease-worker notices at\n"
+        "its next renewal, within a third of the TTL. The holder may keep working until then. The new fence\n"
+        "floor (min_fence) is published on lease.state, and gates that have it reject the old fence. If the\n"
+        "work has no gate, stop the process first.\n"
         "\n"
-        "Answers: `released`. `stale`: the lease has another fence by now, so somebody else has it; look again. `final`: it has ended.\n"
-        "`out_of_step`: it is in progress under no grant, so nothing can stop who does it; see 'leasectl cases'. Exit code 1 if refused.\n"
-        "It also ends what 'leasectl hold' holds. It takes the right to write to the kind's topic.\n",
+        "Outcomes: `released`. `stale`: the fence has changed. `final`: the lease has ended. `out_of_step`:\n"
+        "the work is unfenced and cannot be revoked; see 'leasectl cases'. Exit code 1 if refused. Needs\n"
+        "write access to the kind's topic.\n",
     .examples =
         "$ leasectl release settlement/2026-10 --fence 4711 --actor ann --reason 'run-a hangs in its third hour; its process is stopped'\n"
-        "  it can be started anew\n"
+        "  it can be started again\n"
         "$ leasectl release maintenance/album/7 --fence 4712 --actor ann --reason 'the disk is replaced'\n"
         "  ends a hold before its time\n",
     .options = options,

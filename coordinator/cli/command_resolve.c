@@ -5,7 +5,7 @@
 static const struct argument_option options[] = {
     {"done", 0, NULL, "it is done: it ends well, for good"},
     {"not-done", 0, NULL, "it is not: it is free, or waits to be claimed, at once"},
-    {"extend", 0, "DURATION", "leave it to whoever does it for so long; then it lapses"},
+    {"extend", 0, "DURATION", "give the holder this much time; then the lease expires"},
     {"fence", 0, "N", "the fence that 'leasectl cases' showed"},
     {"unfenced", 0, NULL, "it showed none"},
     WORD_WHO("how it is known"),
@@ -53,13 +53,14 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_resolve = {
     .name = "resolve",
     .usage = "KIND/ID --done|--not-done|--extend DURATION --fence N|--unfenced --actor NAME --reason TEXT",
-    .summary = "say what became of a case, for good",
+    .summary = "record an operator's decision on a case",
     .help =
-        "Sends an operator's word about a case ('leasectl cases') the way every command goes: the coordinator decides, in one\n"
-        "statement with the comparison of the fence that you saw, and answers; who and why stand in the journal and in the result.\n"
-        "`finished`: it was done. `released`: it was not; no attempt is burned. `renewed`: extended. `stale`: the lease has another fence\n"
-        "by now, look again. `held`: somebody has it under a live grant: 'leasectl release' takes that away. Exit code 1 if refused.\n"
-        "It takes the right to write to the kind's topic.\n",
+        "Sends your decision on a case from 'leasectl cases'. The coordinator applies it only if the lease\n"
+        "still has the fence that you give. The journal and the result record the actor and the reason.\n"
+        "\n"
+        "Outcomes: `finished`: the work was done. `released`: it was not, and no attempt is used. `renewed`:\n"
+        "extended. `stale`: the fence has changed. `held`: the lease is live; use 'leasectl release'. Exit\n"
+        "code 1 if refused. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl resolve cleanup/file-17 --done --fence 4711 --actor ann --reason 'gone from the disk, quota settled by hand'\n"
         "  it is finished\n"

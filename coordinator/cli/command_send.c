@@ -455,25 +455,26 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_send = {
     .name = "send",
     .usage = "TYPE [SUBJECT] [NAME=TEXT | NAME:=JSON]... [--grant FILE] [--wait[=SECONDS]]",
-    .summary = "send a command and see its answer",
+    .summary = "send a command and show its result",
     .help =
-        "Sends one command as a CloudEvent to its topic (<kind>.events; renewals to lease.renewals), keyed by SUBJECT: the\n"
-        "lease, or the worker for a claim. NAME=TEXT sets a member of the data to a text (the protocol's numbers and flags are\n"
-        "understood as such), NAME:=JSON to any JSON value. Nothing is checked here: a wrong command gets the coordinator's\n"
-        "answer.\n"
+        "Sends one CloudEvent to <kind>.events, or a renewal to lease.renewals. The key is SUBJECT: the\n"
+        "lease, or the worker for a claim. NAME=TEXT sets a data field to a string, or to a number or boolean\n"
+        "where the protocol has one. NAME:=JSON sets any JSON value. The coordinator validates the command.\n"
         "\n"
-        "A holder's commands (renew, advance, finish, fail, release, cover, begin) carry holder, fence, claim_id and token of\n"
-        "the grant: --grant takes them from a file (the last grant in it), and SUBJECT may then be left out. With --wait the exit\n"
-        "code says whether it was done (0) or refused (1); one over many items (items:=JSON, SUBJECT is the holder) is answered\n"
-        "(0), and its answer says what became of each (-o json). Words on a command line can be seen by others on the machine, so give\n"
-        "a token with --grant. `waiting` is 0, too, and nothing is granted yet.\n",
+        "A holder's commands (renew, advance, finish, fail, release, cover, begin) need the grant's holder,\n"
+        "fence, claim_id and token. --grant reads them from the last grant in a file, and makes SUBJECT\n"
+        "optional. Use it for tokens, because other users can see a command line.\n"
+        "\n"
+        "With --wait, the exit code is 0 if the command was accepted and 1 if refused. `waiting` also gives\n"
+        "0, although nothing is granted yet. A command for many items (items:=JSON, with the holder as\n"
+        "SUBJECT) gives 0; -o json shows each item's outcome.\n",
     .examples =
         "$ leasectl send settlement.start 2026-10 holder=run-a ttl_ms=2000 resources:='[\"contract/a1\"]' --wait --grant-to g.json\n"
         "  starts a settlement, shows the answer, keeps the grant\n"
         "$ leasectl send settlement.renew --grant g.json --wait\n"
         "  renews it\n"
         "$ leasectl send settlement.finish --grant g.json result:='{\"total\":\"70\"}' --wait=5\n"
-        "  finishes it; exit code 1 and `stale` if somebody else was granted it since\n"
+        "  finishes it; exit code 1 and `stale` if there is a newer grant\n"
         "$ leasectl send cleanup.request file-17-again payload:='{\"file\":\"file-17\"}'\n"
         "$ leasectl send cleanup.claim worker-1 credit_total=1 refresh=1 wait_ms=5000 --wait --grant-to g.json\n"
         "  puts an item into the pool; asks for one\n"

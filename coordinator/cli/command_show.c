@@ -22,11 +22,10 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_show = {
     .name = "show",
     .usage = "KIND/ID",
-    .summary = "show everything about one lease",
+    .summary = "show the current state of one lease",
     .help =
-        "Shows one lease as the database has it at this moment: who has it, under which fence, until when, and what it covers\n"
-        "(the first 20 resources; the first 1000 in JSON). No token is shown, because none is stored.\n"
-        "Exit code 1 if there is no such lease.\n",
+        "Shows a lease's holder, fence, expiry and resources (the first 20, or 1000 in JSON), but no token.\n"
+        "For its history, use 'leasectl timeline'. Exit code 1 if there is no such lease.\n",
     .examples =
         "$ leasectl show settlement/2026-10\n"
         "  who runs the October settlement, and how long its lease still lasts\n"

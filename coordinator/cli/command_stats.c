@@ -90,10 +90,10 @@ const struct cli_command command_stats = {
     .usage = "[--since DURATION] [--every DURATION] [--kind KIND] [--limit N]",
     .summary = "count decisions by kind and outcome, with a plot",
     .help =
-        "Counts what the journal says of the last hour (or --since): answers of every outcome, refusals too, and events that answer\n"
-        "nobody, such as `lapsed`. The plot shows how they were spread; each line has its own height, so compare COUNT between lines. It\n"
-        "is drawn in ASCII where the locale is not UTF-8. In JSON, `counts` has the numbers of all steps, oldest first.\n"
-        "The time that is asked for is found at once, however long the journal is; the rows in it are counted one by one.\n",
+        "Counts journal entries for the last hour, or --since: results, refusals, and events such as\n"
+        "`lapsed`. Each plot has its own scale, so use COUNT to compare lines. Plots use ASCII unless the\n"
+        "locale is UTF-8. In JSON, `counts` lists every interval, oldest first. Run time depends on the\n"
+        "number of entries in the period, not on the journal's size.\n",
     .examples =
         "$ leasectl stats\n"
         "  the last hour, a mark a minute\n"

@@ -15,28 +15,28 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_stuck = {
     .name = "stuck",
     .usage = "[--limit N]",
-    .summary = "list what keeps work from going on, worst first, each with the command that deals with it",
+    .summary = "list problems that block work, worst first, with a remedy for each",
     .help =
-        "One screen for whoever is called at night. Of each problem the oldest five are shown, and a line that says where the others are.\n"
+        "Shows up to five entries for each problem, and the command that lists the rest.\n"
         "\n"
         "  no_coordinator        no coordinator has reached both Kafka and PostgreSQL for 30 s\n"
         "  no_leader             an input or output partition without a leader\n"
-        "  unpublished           decisions that no topic tells of after 10 s\n"
-        "  not_reaped            a lease that lapsed 10 s ago, and no coordinator has turned it over\n"
+        "  unpublished           decisions that are unpublished after 10 s\n"
+        "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
         "  no_worker             items that have been ready for 1 min while no worker claims their kind\n"
-        "  old_transaction       open for 5 min: vacuum waits for it, and everything gets slower. Also prepared_transaction\n"
-        "  standby               a query on a standby that is a million transactions old; likewise\n"
-        "  replication_slot      one that nobody reads: rows and write-ahead log are kept for it\n"
-        "  case                  work that only a person can decide about; a run whose holder has been silent for a minute\n"
-        "  waiting               a start that has waited in line for 5 min\n"
-        "  parked_edit           an edit that is dropped within 15 min, if the lease that covers its row does not end\n"
-        "  dead_letters          messages of the last day that nobody could read\n"
-        "  dead                  items of the last day whose attempts are spent\n"
-        "  not_visible           what your role may not see, and the right that it lacks\n"
+        "  old_transaction       open for 5 min, which blocks vacuum and slows decisions; also prepared_transaction\n"
+        "  standby               a standby query that is a million transactions old, with the same effect\n"
+        "  replication_slot      an inactive slot, which retains dead rows and write-ahead log\n"
+        "  case                  unfenced work, or an expired run that has not been restarted\n"
+        "  waiting               a start that has been queued for 5 min\n"
+        "  parked_edit           an edit that expires within 15 min unless the blocking lease ends\n"
+        "  dead_letters          dead letters from the last day\n"
+        "  dead                  items that died in the last day\n"
+        "  not_visible           checks that your role lacks a privilege for\n"
         "\n"
-        "What messages wait in the topics is a question to the broker: 'leasectl lag'. Commands that begin with SELECT, GRANT or ROLLBACK are\n"
-        "for psql.\n",
+        "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT, GRANT or\n"
+        "ROLLBACK in psql.\n",
     .examples =
         "$ leasectl stuck\n"
         "  what is wrong now\n"

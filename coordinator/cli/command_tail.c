@@ -110,7 +110,7 @@ static bool read_arguments(struct tail *tail, struct error *error) {
     if (tail->wait_ms > 0 && !tail->follows)
         return error_set(error, ERROR_REJECT, "usage", "--wait belongs to --follow");
     if (tail->follows && tail->count == 0 && tail->wait_ms == 0 && tail->cli->format == OUTPUT_JSON)
-        return error_set(error, ERROR_REJECT, "usage", "an array that is never closed helps nobody: use -o jsonl with --follow");
+        return error_set(error, ERROR_REJECT, "usage", "a JSON array cannot be streamed: use -o jsonl with --follow");
     return true;
 }
 
@@ -256,16 +256,16 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_tail = {
     .name = "tail",
     .usage = "results|grants|state|dead-letters [--from WHERE] [--follow] [--count N] [FILTERS]",
-    .summary = "read the topics: answers, grants, states, dead letters",
+    .summary = "read results, grants, states or dead letters from Kafka",
     .help =
-        "Reads an output topic, all its partitions, without joining a group: nobody else notices. What is there already is\n"
-        "shown in the order of the journal; then, with --follow, what comes, as it comes. Repeats are dropped by journal\n"
-        "number and the relay's marks passed over. One line each for people; -o jsonl gives the records' values.\n"
+        "Reads all partitions of an output topic without joining a consumer group. Existing records are shown\n"
+        "in journal order; --follow then shows new ones as they arrive. Duplicates and checkpoint records are\n"
+        "skipped. -o jsonl prints the record values.\n"
         "\n"
-        "  results       one answer per message, and lapses\n"
-        "  grants        grants; their tokens are in the JSON only, so mind where that goes\n"
-        "  state         what holds now, and the fence floor of each lease\n"
-        "  dead-letters  what could not be identified, with the reason and the original\n",
+        "  results       one result per command, and expiries\n"
+        "  grants        grants; JSON output includes their tokens, so protect it\n"
+        "  state         the current state and fence floor of each lease\n"
+        "  dead-letters  unidentified messages, with the reason and the original\n",
     .examples =
         "$ leasectl tail results --follow\n"
         "  every decision, live\n"

@@ -22,10 +22,10 @@ const struct cli_command command_timeline = {
     .usage = "KIND/ID [--limit N]",
     .summary = "show what happened to one lease, in order",
     .help =
-        "Shows the journal's rows about a lease, oldest first: every answer, lapse and operator's action, with holder, fence, and\n"
-        "the message that asked for it (topic/partition@offset). Refusals stand there too, so a late finish shows as `stale`\n"
-        "beside the grant that overtook it. Journal numbers order events across leases. The journal keeps its rows for a\n"
-        "stated time; what is older is gone.\n",
+        "Shows a lease's journal entries, oldest first: results, expiries and operator actions, with the\n"
+        "holder, fence and command position (topic/partition@offset). Refusals are included, so a late finish\n"
+        "appears as `stale` after the newer grant. Journal numbers order events across leases. Entries older\n"
+        "than the journal's retention period are deleted.\n",
     .examples =
         "$ leasectl timeline settlement/2026-10\n"
         "  the whole story of a settlement\n"

@@ -17,7 +17,7 @@ enum { EVERY_MS = 2000, EVERY_MS_LEAST = 100, EVERY_MS_MOST = 3600 * 1000, STUCK
 #define RATE_MS "10000"
 
 static const struct argument_option options[] = {
-    {"every", 0, "DURATION", "draw anew so often (2s)"},
+    {"every", 0, "DURATION", "refresh interval (2s)"},
     {0},
 };
 
@@ -186,10 +186,10 @@ const struct cli_command command_top = {
     .usage = "[--every DURATION]",
     .summary = "watch problems, leases, rates and lag on one screen",
     .help =
-        "Shows what is stuck, how many leases of each kind are in which condition, what was decided in the last ten seconds, and what\n"
-        "waits in topics and journal, and draws it anew every two seconds. Columns for which the terminal is too narrow are left out,\n"
-        "the last ones first. Leases are counted less often where there are so many that it takes long.\n"
-        "q or Ctrl-C ends it, Ctrl-C also while PostgreSQL does not answer. Where the output is no terminal, it is printed once.\n",
+        "Shows problems, lease counts by kind and condition, decisions in the last ten seconds, and lag. It\n"
+        "refreshes every two seconds, and counts leases less often if counting is slow. A narrow terminal\n"
+        "drops the last columns. Press q or Ctrl-C to quit; Ctrl-C also works while PostgreSQL is\n"
+        "unresponsive. If the output is not a terminal, it prints once.\n",
     .examples =
         "$ leasectl top\n"
         "  watches the whole\n"

@@ -251,13 +251,14 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_topics = {
     .name = "topics",
     .usage = "[plan|apply] [--replicas N] [--kind KIND] [--wait SECONDS]",
-    .summary = "compare the broker's topics with those needed, create what is missing",
+    .summary = "check the required topics and create missing ones",
     .help =
-        "Shows the topics that Leasehold uses, what the broker has of them, and where a setting differs (plan, which is also meant\n"
-        "when nothing is said). With apply those that are missing are created, and waited for until every partition answers; running\n"
-        "it again changes nothing. What exists is never changed: a difference is shown, and may be meant.\n"
-        "Needs the ACLs Describe and DescribeConfigs on the topics; apply also needs Create.\n"
-        "Exit code 0 if all is there (without apply: and as it should be), else 1. --topic-prefix goes before every name.\n",
+        "plan, the default action, compares the required topics and settings with the broker's. apply creates\n"
+        "missing topics and waits until every partition is available. It never changes an existing topic, and\n"
+        "is safe to repeat. --topic-prefix applies to every name.\n"
+        "\n"
+        "Needs the ACLs Describe and DescribeConfigs on the topics; apply also needs Create. Exit code 1 if a\n"
+        "topic is missing or, with plan, a setting differs.\n",
     .examples =
         "$ leasectl topics plan --brokers kafka:9092\n"
         "  what is there, missing, different\n"

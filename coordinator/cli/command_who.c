@@ -62,17 +62,16 @@ static enum cli_exit run_can_edit(struct cli *cli) {
 const struct cli_command command_who = {
     .name = "who",
     .usage = "TYPE/ID",
-    .summary = "tell who has a resource: which lease, whose, until when",
+    .summary = "show the lease that covers a resource",
     .help =
-        "Tells who has a resource now, whether its stamp stands in Leasehold's own tables or on a row of a guarded table of yours; and how\n"
-        "many starts and edits wait for it. KIND/ID of a lease does too, where no resource has that name.\n"
+        "Shows the lease that covers a resource or guarded row, and how many starts and edits wait for it. It\n"
+        "also accepts a lease's KIND/ID if no resource has that name.\n"
         "\n"
-        "  taken    a live lease covers it\n"
-        "  free     none does; if one has just lapsed, it is still shown\n"
-        "  absent   the guarded table has no such row\n"
-        "  unknown  the table could not be asked; `reason` says why. Exit code 75: try again\n"
-        "\n"
-        "  no_such_type  nothing is of that type; `reason` says which there are. Exit code 65\n",
+        "  taken         a live lease covers it\n"
+        "  free          no live lease covers it; one that has just expired is still shown\n"
+        "  absent        the guarded table has no such row\n"
+        "  unknown       the table could not be read; see `reason`. Exit code 75: try again\n"
+        "  no_such_type  the type is unknown; `reason` lists the types. Exit code 65\n",
     .examples =
         "$ leasectl who contract/42\n"
         "  which settlement uses contract 42\n"
@@ -86,17 +85,18 @@ const struct cli_command command_who = {
 const struct cli_command command_can_edit = {
     .name = "can-edit",
     .usage = "TYPE/ID",
-    .summary = "tell whether a resource may be changed now, and what is in the way",
+    .summary = "check whether a resource can be edited now",
     .help =
-        "Tells whether you may change a resource now; if not, who is using it, until when, and what to do about it. Of a guarded row only the\n"
-        "columns that are named are guarded. An exception that an operator made counts if it is for the login that asks.\n"
-        "The answer is that of this moment: PostgreSQL itself refuses an edit that comes too late, and nothing needs to be asked before.\n"
-        "Exit code 0: yes. 1: no. 65: there is no such row, or type. 75: the table could not be asked.\n",
+        "If the resource cannot be edited, shows its holder, the expiry and your options. Only the listed\n"
+        "columns of a row are guarded. Operator exceptions for your login are taken into account. This check\n"
+        "is optional and can be outdated immediately: PostgreSQL enforces the guard on every edit.\n"
+        "\n"
+        "Exit code 0: yes. 1: no. 65: no such row or type. 75: the table could not be read.\n",
     .examples =
         "$ leasectl can-edit contract/42\n"
         "  why an edit of contract 42 was refused, and until when\n"
         "$ leasectl can-edit contract/42 -o json > answer.json && ./change-the-rate\n"
-        "  changes it only if nobody is using it\n",
+        "  changes it only if no lease covers it\n",
     .words_least = 1,
     .words_most = 1,
     .run = run_can_edit,

@@ -77,7 +77,7 @@ static void say_topics(struct doctor *doctor, const struct topic_seen *seen) {
         if (seen[i].state != TOPIC_DIFFERS)
             continue;
         differing++;
-        doctor_say(doctor, DOCTOR_WARNING, "topics", "kafka-configs changes settings; the number of partitions is fixed once a topic is in use", "%s: %s",
+        doctor_say(doctor, DOCTOR_WARNING, "topics", "kafka-configs changes settings; adding partitions to an input topic halts it until 'leasectl accept'", "%s: %s",
                    buf_text(&seen[i].name), buf_text(&seen[i].differences));
     }
     if (missing.size > 0) {

@@ -145,9 +145,9 @@ static const struct {
     unsigned status;
     const char *message;
 } refusals[] = {
-    {LEASE_OUTCOME_STALE, 409, "Somebody was faster: the lease has another fence than the one you saw. Look again."},
-    {LEASE_OUTCOME_FINAL, 409, "Somebody was faster: it has ended already."},
-    {LEASE_OUTCOME_HELD, 409, "Somebody has it under a live grant, which is not taken away like this."},
+    {LEASE_OUTCOME_STALE, 409, "The lease's fence has changed. Reload the page."},
+    {LEASE_OUTCOME_FINAL, 409, "The lease has already ended."},
+    {LEASE_OUTCOME_HELD, 409, "The lease is live. Use leasectl release to revoke it."},
     {LEASE_OUTCOME_OUT_OF_STEP, 409, "That does not fit the lease as it is now: only what somebody has can be extended, and only a grant can be released."},
     {LEASE_OUTCOME_MALFORMED, 400, "The command was not understood; the answer says which part of it."},
 };

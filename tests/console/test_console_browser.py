@@ -201,7 +201,7 @@ def test_who_was_slower_is_told(browser, console):
     assert console.resolve("f7", fence=case["fence"], verdict="not_done").status == 200
     say(browser, "done")
     confirm(browser)
-    browser.wait_text("#resolve-said", "omebody was faster")
+    browser.wait_text("#resolve-said", "fence has changed")
     browser.shoot("dialog-conflict")
 
 

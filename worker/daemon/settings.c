@@ -33,23 +33,21 @@ const struct config_row settings_rows[] = {
      .help = "what to do: cleanup removes files of the file server, delivery posts payloads to an HTTP endpoint"},
     PROGRAM_CONNECTION_ROWS(struct settings, "lease-worker"),
     {FIELD(concurrency), NUMBER(1, 256, "4"), .help = "items that are worked on at a time"},
-    {FIELD(credit), NUMBER(0, 10000, "0"), .help = "items in hand or asked for, at most; 0 is twice the concurrency"},
+    {FIELD(credit), NUMBER(0, 10000, "0"), .help = "maximum number of items in flight or claimed; 0 means twice the concurrency"},
     {FIELD(ttl_ms), NUMBER(300, 3600000, "30000"),
-     .help = "of each lease; it is renewed at a third of it. A worker that dies keeps its items from others for so long. "
+     .help = "lease duration, renewed every third of it; a crashed worker's items wait this long. "
              "delivery: 3000 at least"},
     {FIELD(patience_ms), NUMBER(0, 3600000, "60000"),
-     .help = "how long an item waits here for a database or disk that is away, before it is given back (database) or its attempt fails (disk); "
-             "and what a person has between attempts to see to a disk or a right"},
-    {FIELD(drain_ms), NUMBER(0, 600000, "20000"), .help = "time that a stop gives to the items in hand"},
+     .help = "wait for the database (then release the item) or the disk (then fail it); also the retry delay after a disk or permission error"},
+    {FIELD(drain_ms), NUMBER(0, 600000, "20000"), .help = "time allowed at shutdown to finish items in flight"},
     {FIELD(metrics), TEXT(1, 100), .check = http_address_check, .help = "where /metrics is served for Prometheus, address:port; nowhere if not set"},
-    {FIELD(file_root), TEXT(1, 4096), .help = "cleanup: the directory that physical names are beneath. If all files may go by right, put one there that stays: a worker that "
-             "misses a file where there is nothing at all takes it for not mounted, and ends"},
+    {FIELD(file_root), TEXT(1, 4096), .help = "cleanup: root of the physical names; keep a permanent file there, because an empty root counts as unmounted"},
     {FIELD(file_database), TEXT(1, 8192), .secrecy = CONFIG_SECRET,
      .help = "cleanup: PostgreSQL connection string of the file server's database, with sql/gate/ and sql/fileserver/ in it"},
     {FIELD(delivery_url), TEXT(1, 4096), .check = check_url, .help = "delivery: where payloads are posted, http or https"},
     {FIELD(delivery_authorization), TEXT(1, 4096), .secrecy = CONFIG_SECRET_NO_FLAG, .check = check_header,
      .help = "delivery: value of the Authorization header"},
-    {FIELD(delivery_timeout_ms), NUMBER(10, 600000, "10000"), .help = "delivery: of a whole exchange, connecting included"},
+    {FIELD(delivery_timeout_ms), NUMBER(10, 600000, "10000"), .help = "delivery: timeout of a request, including the connection"},
     PROGRAM_LOG_ROWS(struct settings),
 };
 const size_t settings_row_count = sizeof settings_rows / sizeof settings_rows[0];

@@ -41,16 +41,16 @@ enum { PROGRAM_US = 1 /* a table is that of one program */ };
     {PROGRAM_COMMON(values, brokers), PROGRAM_TEXT(1, 4096), .required = PROGRAM_US,                                   \
      .help = "Kafka brokers, host:port[,host:port…]"},                                                                 \
     {PROGRAM_COMMON(values, topic_prefix), PROGRAM_TEXT(0, 100), .initial = "", .check = kafka_name_check,             \
-     .help = "put before the name of every topic"},                                                                    \
+     .help = "prefix of every topic name"},                                                                            \
     {PROGRAM_COMMON(values, group), PROGRAM_TEXT(1, 100), .initial = "lease-worker", .check = kafka_name_check,        \
-     .help = "named to the brokers, for their access rules; no group is joined"},                                      \
+     .help = "group id for Kafka ACLs; the group is not joined"},                                                      \
     {PROGRAM_COMMON(values, name), PROGRAM_TEXT(1, 150), .initial = (service),                                         \
-     .help = "of this service: holders are called <name>.<incarnation>, anew in every process"}
+     .help = "service name; the holder is <name>.<incarnation>, which differs in every process"}
 #define PROGRAM_LOG_ROWS(values)                                                                                       \
     {PROGRAM_COMMON(values, log_format), .type = CONFIG_CHOICE, .choices = log_format_names, .initial = "logfmt",      \
      .help = "form of the log lines on stderr"},                                                                       \
     {PROGRAM_COMMON(values, log_level), .type = CONFIG_CHOICE, .choices = log_level_names, .initial = "info",          \
-     .help = "least important lines that are written"},                                                                \
+     .help = "lowest level that is logged"},                                                                           \
     {.key = "config", .offset = offsetof(values, common.config_file), .programs = PROGRAM_US, PROGRAM_TEXT(1, 4096),   \
      .help = "file with more keys (key = value lines, then [kafka])"}
 

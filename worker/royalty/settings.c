@@ -34,8 +34,8 @@ const struct config_row royalty_settings_rows[] = {
     {FIELD(royalty_database), TEXT(1, 8192), .required = PROGRAM_US, .secrecy = CONFIG_SECRET,
      .help = "PostgreSQL connection string of the database with sql/gate/ and sql/royalty/ in it"},
     {FIELD(ttl_ms), NUMBER(300, 3600000, "30000"),
-     .help = "of the lease; it is renewed at a third of it. A call of the database may take a third of it, too"},
-    {FIELD(answer_ms), NUMBER(100, 3600000, "30000"), .help = "how long the coordinator's answers are waited for"},
+     .help = "lease duration, renewed every third of it; a database call is also limited to a third"},
+    {FIELD(answer_ms), NUMBER(100, 3600000, "30000"), .help = "how long to wait for a result from the coordinator"},
     {FIELD(chunk_sales), NUMBER(1, 1000000, "20000"), .help = "sales that are read, computed and written at a time"},
     PROGRAM_LOG_ROWS(struct royalty_settings),
 };
