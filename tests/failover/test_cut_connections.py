@@ -70,7 +70,8 @@ class Line:
     def size_of_exchange(self):
         """Bytes of a batch to the server and back, on a connection that has prepared its statements. What was sent together may arrive apart, and
         is two batches then: more bytes."""
-        self.exchange()
+        while self.sent < 100:      # offsets are sent in decimal, so batches have one size from 100 to 999
+            self.exchange()
         sizes = []
         for _ in range(5):
             before = self.proxy.passed(LANE)

@@ -91,7 +91,6 @@ def test_the_guard_protects_exactly_the_named_row(stage, leasectl):
     database.query("CREATE TABLE label (name text PRIMARY KEY, rate int)")
     database.query("INSERT INTO label SELECT unnest(%s), 70", (NAMES,))
     database.query("SELECT lease.guard_table('label', 'label', ARRAY['rate'])")
-    database.query("SELECT lease.allow_edits('label')")
     for name in NAMES:
         database.query("UPDATE label SET rate = 71 WHERE name = %s", (name,))
         granted = start(stage, name, name, resources=[f"label/{name}", f"음반/{name}"])
@@ -102,6 +101,7 @@ def test_the_guard_protects_exactly_the_named_row(stage, leasectl):
         assert leasectl(*pasted(refused.value.diag.message_hint), "-o", "json").check(0).json["lease"] == name
     advice = leasectl("can-edit", f"label/{HOSTILE}").lines[-1]
     assert pasted(advice) == ["show", f"settlement/{HOSTILE}"]
+    database.query("SELECT lease.allow_edits('label')")
     database.query("""SELECT lease.ask_edit(%s, '{"rate": "60"}', '{"rate": "71"}')""", (f"label/{NAMES[-1]}",))
     answer = stage.results.wait_for(lambda record: record.value.get("kind") == "contract", what="the edit's result")
     assert answer.outcome == "parked", answer.value

@@ -133,7 +133,7 @@ def test_pool__refuses_options_that_cannot_be(place, probes):
     import subprocess
     import os
     environment = dict(os.environ, LEASE_BROKERS=place.kafka.brokers, LEASE_TOPIC_PREFIX=place.prefix)
-    for setting in ("concurrency=0", "credit=3", "ttl_ms=10", "margin_ms=1500", "name=a\tb"):
+    for setting in ("concurrency=0", "credit=3", "ttl_ms=10", "margin_ms=1500", "name=" + "n" * 151):
         done = subprocess.run([*place.command("worker_probe"), "pool", "cleanup", setting], env=environment, text=True,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, timeout=30)
         assert json.loads(done.stdout)["code"] == "options", setting
