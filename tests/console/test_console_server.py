@@ -274,12 +274,12 @@ def test_a_word_is_answered_and_the_slower_one_is_told(console, stage):
     assert answer.json["answer"]["operator"]["actor"] == "ann" and answer.json["answer"]["source"] == "/console"
     assert stage.results.wait_for(lambda record: record.value["lease"] == "f1" and record.value["outcome"] == "finished")
     late = console.resolve("f1", fence=fence)
-    assert late.status == 409 and late.json["error"] == "final" and "faster" in late.json["message"]
+    assert late.status == 409 and late.json["error"] == "final" and "already ended" in late.json["message"]
 
 
 def test_another_fence_than_the_one_seen_is_a_conflict(console):
     answer = console.resolve("f2", fence=fence_of(console, "f2") + 1)
-    assert answer.status == 409 and answer.json["error"] == "stale" and "faster" in answer.json["message"]
+    assert answer.status == 409 and answer.json["error"] == "stale" and "fence has changed" in answer.json["message"]
     assert console.rows("cases", lease="f2")
 
 
