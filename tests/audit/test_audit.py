@@ -344,7 +344,7 @@ def test_what_was_not_judged_does_not_hold(world, books):
 def fixture_with_expiry(tmp_path_factory):
     """The audit with a class more, which Kafka's client loads by its name."""
     folder = tmp_path_factory.mktemp("classes")
-    sources = [*(HERE.parent.parent / "audit").glob("*.java"), HERE / "DeleteRecords.java", HERE / "ExpiresMeanwhile.java"]
+    sources = [*(HERE.parent.parent / "audit/src/main/java").glob("*.java"), HERE / "DeleteRecords.java", HERE / "ExpiresMeanwhile.java"]
     subprocess.run(["javac", "-cp", f"{jars()}/*", "-d", folder, *sources], check=True, timeout=120)
     return folder
 
