@@ -1,5 +1,5 @@
 /* Configuration from a table: one row per key drives parsing, bounds, help, the list that --show-config prints and the
- * tables in the documentation. Knows no key itself; coordinator/options.c has the rows.
+ * tables in the documentation. Knows no key itself; coordinator/startup/options.c has the rows.
  *
  * A key `batch_messages` is the flag --batch-messages, the environment variable LEASE_BATCH_MESSAGES and the line
  * `batch_messages = …` of the file that `config` names. Flags beat the environment, which beats the file, which beats the

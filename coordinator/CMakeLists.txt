@@ -3,7 +3,7 @@ add_subdirectory(compose)
 add_subdirectory(console)
 
 # Everything but main.c is a library, so that tests can run coordinators inside one process.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+file(GLOB sources CONFIGURE_DEPENDS *.c intake/*.c apply/*.c relay/*.c startup/*.c monitor/*.c)
 list(FILTER sources EXCLUDE REGEX "/main\\.c$")
 # sql/ travels inside the programs: `leasectl migrate` applies it, and a coordinator asks whether that was done.
 lease_embed(embedded_sql ${PROJECT_SOURCE_DIR}/sql *.sql)

@@ -3,7 +3,7 @@
 #include "coordinator/coordinator_private.h"
 
 #include "common/buf.h"
-#include "coordinator/witness.h"
+#include "coordinator/startup/witness.h"
 
 #include <poll.h>
 #include <stdio.h>

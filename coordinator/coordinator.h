@@ -6,7 +6,7 @@
 #define LEASE_COORDINATOR_H
 
 #include "common/error.h"
-#include "coordinator/options.h"
+#include "coordinator/startup/options.h"
 
 struct coordinator;
 

@@ -3,7 +3,7 @@
 
 #include "common/buf.h"
 #include "common/clock.h"
-#include "coordinator/key_mark.h"
+#include "coordinator/startup/key_mark.h"
 
 #include <stdio.h>
 #include <stdlib.h>

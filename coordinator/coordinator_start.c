@@ -6,7 +6,7 @@
 #include "common/buf.h"
 #include "common/db.h"
 #include "common/topics.h"
-#include "coordinator/key_mark.h"
+#include "coordinator/startup/key_mark.h"
 
 #include <poll.h>
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include "common/manual.h"
 #include "common/process.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/options.h"
+#include "coordinator/startup/options.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Messages that are applied together; see batch.h. */
-#include "coordinator/batch.h"
+#include "coordinator/apply/batch.h"
 
 #include "common/buf.h"
 

@@ -7,7 +7,7 @@
 
 #include "common/event.h"
 #include "common/message.h"
-#include "coordinator/partition.h"
+#include "coordinator/intake/partition.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* Commands as JSON for lease.apply; see input.h. A field that is absent is left out. */
-#include "coordinator/input.h"
+#include "coordinator/apply/input.h"
 
 #include <string.h>
 

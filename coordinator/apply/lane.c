@@ -1,5 +1,5 @@
 /* A thread that turns queued messages into committed transactions; see lane.h. */
-#include "coordinator/lane.h"
+#include "coordinator/apply/lane.h"
 
 #include "common/backoff.h"
 #include "common/buf.h"

@@ -12,8 +12,8 @@
 #include "common/error.h"
 #include "common/event.h"
 #include "common/log.h"
-#include "coordinator/batch.h"
-#include "coordinator/store.h"
+#include "coordinator/apply/batch.h"
+#include "coordinator/apply/store.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* A thread that turns lapsed leases over; see reaper.h. */
-#include "coordinator/reaper.h"
+#include "coordinator/apply/reaper.h"
 
 #include "common/backoff.h"
 #include "common/buf.h"

@@ -10,7 +10,7 @@
 
 #include "common/error.h"
 #include "common/log.h"
-#include "coordinator/store.h"
+#include "coordinator/apply/store.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,11 +1,11 @@
 /* One lane's way to PostgreSQL; see store.h. */
-#include "coordinator/store.h"
+#include "coordinator/apply/store.h"
 
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/crash.h"
 #include "common/db.h"
-#include "coordinator/input.h"
+#include "coordinator/apply/input.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -7,7 +7,7 @@
 
 #include "common/error.h"
 #include "common/lease.h"
-#include "coordinator/batch.h"
+#include "coordinator/apply/batch.h"
 
 #include <stdbool.h>
 #include <stddef.h>

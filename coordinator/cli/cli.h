@@ -9,7 +9,7 @@
 #include "common/kafka_config.h"
 #include "coordinator/cli/arguments.h"
 #include "coordinator/report/output.h"
-#include "coordinator/options.h"
+#include "coordinator/startup/options.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -4,7 +4,7 @@
 #include "common/kafka_reader.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/word.h"
-#include "coordinator/partition.h"
+#include "coordinator/intake/partition.h"
 #include "coordinator/report/embedded.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/word.h"
 #include "coordinator/report/embedded.h"
-#include "coordinator/witness.h"
+#include "coordinator/startup/witness.h"
 
 #include <stdlib.h>
 #include <string.h>

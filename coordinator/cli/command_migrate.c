@@ -5,7 +5,7 @@
 #include "common/crash.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/report/embedded.h"
-#include "coordinator/migration.h"
+#include "coordinator/startup/migration.h"
 
 #include <stdlib.h>
 #include <string.h>

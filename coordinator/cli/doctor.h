@@ -7,7 +7,7 @@
 
 #include "common/kafka_admin.h"
 #include "coordinator/cli/cli.h"
-#include "coordinator/needs.h"
+#include "coordinator/startup/needs.h"
 
 enum doctor_state { DOCTOR_OK, DOCTOR_WARNING, DOCTOR_PROBLEM, DOCTOR_STATES };
 

@@ -1,6 +1,6 @@
 /* What 'leasectl doctor' sees of PostgreSQL; see doctor.h. Most of it is said by queries, a row for each line. */
 #include "coordinator/cli/doctor.h"
-#include "coordinator/migration.h"
+#include "coordinator/startup/migration.h"
 #include "coordinator/report/embedded.h"
 
 #include "common/clock.h"

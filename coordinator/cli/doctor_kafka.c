@@ -1,10 +1,10 @@
 /* What 'leasectl doctor' sees of Kafka, and of the database by what the topics know; see doctor.h. */
 #include "common/event.h"
-#include "coordinator/admission.h"
+#include "coordinator/startup/admission.h"
 #include "coordinator/cli/doctor.h"
 #include "coordinator/cli/topic_seen.h"
-#include "coordinator/leaders.h"
-#include "coordinator/witness.h"
+#include "coordinator/monitor/leaders.h"
+#include "coordinator/startup/witness.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -11,7 +11,7 @@
 
 /* DEADLINE_MS: somewhat more than the server's own bound, which answers more kindly. AWAY_MS: nobody waits for a server that has just not answered. */
 enum { CONNECT_MS = 2000, DEADLINE_MS = CONSOLE_QUERY_MS + 1000, LOCK_MS = 500, AWAY_MS = 2000,
-       SHARE = 100 /* what looks at everything costs a hundredth of the connection's time at most, as coordinator/survey.c has it */ };
+       SHARE = 100 /* what looks at everything costs a hundredth of the connection's time at most, as coordinator/monitor/survey.c has it */ };
 
 /* Nothing from elsewhere runs, loads or frames this; and it tells nobody where it was. */
 static const struct http_header headers[] = {

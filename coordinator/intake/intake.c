@@ -1,6 +1,6 @@
 /* A thread that reads the input topics; see intake.h. This is its loop and the moves of a partition; intake_group.c is given
  * and loses partitions, intake_take.c takes them in the database and looks at their log. */
-#include "coordinator/intake_private.h"
+#include "coordinator/intake/intake_private.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

@@ -14,7 +14,7 @@
 #include "common/event.h"
 #include "common/kafka_config.h"
 #include "common/log.h"
-#include "coordinator/lane.h"
+#include "coordinator/apply/lane.h"
 
 #include <stdbool.h>
 #include <stddef.h>

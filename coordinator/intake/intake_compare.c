@@ -2,7 +2,7 @@
  * notices nothing, if the new log is that long by then. So a record that was consumed is looked at again every few seconds. And an operator may have
  * accepted a topic: its partitions have a new epoch then, and are to be taken anew. So are they when another coordinator was given a partition that the
  * topic did not have: we would not be told. See intake.h. */
-#include "coordinator/intake_private.h"
+#include "coordinator/intake/intake_private.h"
 
 #include "common/buf.h"
 #include "common/db.h"

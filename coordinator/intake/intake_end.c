@@ -1,6 +1,6 @@
 /* A log may end with what is no record for us: a transaction's marker, or records that were aborted. Were the stored offset to stay before it, retention would take it
  * away in an idle partition, and whoever takes the partition next would find records gone that it has not read. So it moves on behind it. See intake.h. */
-#include "coordinator/intake_private.h"
+#include "coordinator/intake/intake_private.h"
 
 #include "common/db.h"
 

@@ -1,5 +1,5 @@
 /* The intake as a member of the group: joining, being given and losing partitions, leaving. See intake.h. */
-#include "coordinator/intake_private.h"
+#include "coordinator/intake/intake_private.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

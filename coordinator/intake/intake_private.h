@@ -4,7 +4,7 @@
 
 #include "common/backoff.h"
 #include "common/kafka_consumer.h"
-#include "coordinator/intake.h"
+#include "coordinator/intake/intake.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,6 +1,6 @@
 /* How the intake takes partitions: their epoch and offset from the database, then a look at the log whether it is still the
  * one that was read. See intake.h. */
-#include "coordinator/intake_private.h"
+#include "coordinator/intake/intake_private.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

@@ -1,5 +1,5 @@
 /* One input partition; see partition.h. */
-#include "coordinator/partition.h"
+#include "coordinator/intake/partition.h"
 
 #include "common/buf.h"
 

@@ -1,5 +1,5 @@
 /* The coordinator's metrics; see counts.h. */
-#include "coordinator/counts.h"
+#include "coordinator/monitor/counts.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

@@ -4,8 +4,8 @@
 
 #include "common/event.h"
 #include "common/metrics.h"
-#include "coordinator/lane.h"
-#include "coordinator/relay.h"
+#include "coordinator/apply/lane.h"
+#include "coordinator/relay/relay.h"
 
 #include <stddef.h>
 #include <stdint.h>

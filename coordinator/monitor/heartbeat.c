@@ -1,8 +1,8 @@
 /* The heartbeat thread; see heartbeat.h. */
-#include "coordinator/heartbeat.h"
+#include "coordinator/monitor/heartbeat.h"
 
 #include "common/db.h"
-#include "coordinator/leaders.h"
+#include "coordinator/monitor/leaders.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -8,8 +8,8 @@
 #include "common/event.h"
 #include "common/kafka_config.h"
 #include "common/log.h"
-#include "coordinator/counts.h"
-#include "coordinator/status.h"
+#include "coordinator/monitor/counts.h"
+#include "coordinator/monitor/status.h"
 
 struct heartbeat;
 

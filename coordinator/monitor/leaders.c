@@ -1,8 +1,8 @@
 /* Partitions without a leader; see leaders.h. */
-#include "coordinator/leaders.h"
+#include "coordinator/monitor/leaders.h"
 
 #include "common/topics.h"
-#include "coordinator/needs.h"
+#include "coordinator/startup/needs.h"
 
 #include <stdlib.h>
 

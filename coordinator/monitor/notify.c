@@ -1,5 +1,5 @@
 /* Datagrams to the service manager; see notify.h. */
-#include "coordinator/notify.h"
+#include "coordinator/monitor/notify.h"
 
 #include "common/buf.h"
 

@@ -15,7 +15,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "coordinator/status.h"
+#include "coordinator/monitor/status.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* The HTTP face; see status.h. Handlers run in the HTTP server's thread. */
-#include "coordinator/status.h"
+#include "coordinator/monitor/status.h"
 
 #include "common/http.h"
 

@@ -1,5 +1,5 @@
 /* A thread that asks the database for what /metrics shows of it; see survey.h. */
-#include "coordinator/survey.h"
+#include "coordinator/monitor/survey.h"
 
 #include "common/clock.h"
 #include "common/db.h"

@@ -1,5 +1,5 @@
 /* outputs; see outputs.h. */
-#include "coordinator/outputs.h"
+#include "coordinator/relay/outputs.h"
 
 #include "common/buf.h"
 

@@ -1,5 +1,5 @@
 /* publisher; see publisher.h. */
-#include "coordinator/publisher.h"
+#include "coordinator/relay/publisher.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

@@ -5,12 +5,12 @@
 
 #include "common/kafka_producer.h"
 #include "common/record.h"
-#include "coordinator/outputs.h"
-#include "coordinator/readback.h"
-#include "coordinator/relay.h"
-#include "coordinator/relay_store.h"
-#include "coordinator/size_limits.h"
-#include "coordinator/window.h"
+#include "coordinator/relay/outputs.h"
+#include "coordinator/relay/readback.h"
+#include "coordinator/relay/relay.h"
+#include "coordinator/relay/relay_store.h"
+#include "coordinator/startup/size_limits.h"
+#include "coordinator/relay/window.h"
 
 #include <stdatomic.h>
 

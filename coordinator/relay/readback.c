@@ -1,5 +1,5 @@
 /* readback; see readback.h. */
-#include "coordinator/readback.h"
+#include "coordinator/relay/readback.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

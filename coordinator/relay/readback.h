@@ -16,7 +16,7 @@
 
 #include "common/error.h"
 #include "common/kafka_reader.h"
-#include "coordinator/outputs.h"
+#include "coordinator/relay/outputs.h"
 
 #include <stdbool.h>
 #include <stdint.h>

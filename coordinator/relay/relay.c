@@ -1,13 +1,13 @@
 /* relay; see relay.h. One thread goes round: connect, wait for the role, take it, publish, step down. The database connection ends
  * with every step down, because the role's lock does; the reader of the output topics stays. */
-#include "coordinator/relay.h"
+#include "coordinator/relay/relay.h"
 
 #include "common/backoff.h"
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/crash.h"
-#include "coordinator/publisher.h"
-#include "coordinator/witness.h"
+#include "coordinator/relay/publisher.h"
+#include "coordinator/startup/witness.h"
 
 #include <poll.h>
 #include <pthread.h>

@@ -1,5 +1,5 @@
 /* relay_store; see relay_store.h. Each SQL function chooses how its own transaction commits. */
-#include "coordinator/relay_store.h"
+#include "coordinator/relay/relay_store.h"
 
 #include "common/buf.h"
 #include "common/clock.h"

@@ -6,7 +6,7 @@
 #include "common/db.h"
 #include "common/error.h"
 #include "common/record.h"
-#include "coordinator/outputs.h"
+#include "coordinator/relay/outputs.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,5 +1,5 @@
 /* window; see window.h. A ticket is the row's sequence number, then the output partition of a mark, then which record. */
-#include "coordinator/window.h"
+#include "coordinator/relay/window.h"
 
 #include "common/buf.h"
 

@@ -1,11 +1,11 @@
 /* May this process work on that server? See admission.h. */
-#include "coordinator/admission.h"
+#include "coordinator/startup/admission.h"
 
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/crash.h"
 #include "common/db.h"
-#include "coordinator/migration.h"
+#include "coordinator/startup/migration.h"
 
 #include <pthread.h>
 #include <stdio.h>

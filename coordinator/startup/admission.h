@@ -59,6 +59,6 @@ bool admission_look(struct admission *admission, struct db *db, int64_t since_ms
                     struct error *error) MUST_USE;
 
 /* The version of the schema that this program speaks. */
-enum { ADMISSION_SCHEMA_VERSION = 23 };
+enum { ADMISSION_SCHEMA_VERSION = 25 };
 
 #endif

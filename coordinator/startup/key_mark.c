@@ -1,5 +1,5 @@
 /* Marks of token keys; see key_mark.h. */
-#include "coordinator/key_mark.h"
+#include "coordinator/startup/key_mark.h"
 
 /* Classes of these locks: one for the key that tokens are derived with, one for the other that is accepted. (That of all others of Leasehold is 1279611205.) */
 #define DERIVES "1279611206"

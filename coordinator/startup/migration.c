@@ -1,5 +1,5 @@
 /* Flyway's rules for migration files; see migration.h. */
-#include "coordinator/migration.h"
+#include "coordinator/startup/migration.h"
 
 #include "common/buf.h"
 

@@ -1,5 +1,5 @@
 /* The history of migrations as the database has it; see migration.h. */
-#include "coordinator/migration.h"
+#include "coordinator/startup/migration.h"
 
 #include "common/buf.h"
 

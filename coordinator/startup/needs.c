@@ -1,12 +1,12 @@
 /* What a coordinator must find before it may work; see needs.h. */
-#include "coordinator/needs.h"
+#include "coordinator/startup/needs.h"
 
 #include "common/buf.h"
 #include "common/event.h"
 #include "common/kafka_access.h"
 #include "common/kafka_reader.h"
 #include "common/topics.h"
-#include "coordinator/outputs.h"
+#include "coordinator/relay/outputs.h"
 
 #include <stdlib.h>
 #include <string.h>

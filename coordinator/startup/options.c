@@ -1,5 +1,5 @@
 /* The table of configuration keys; see options.h. Runs at start, in main's thread. */
-#include "coordinator/options.h"
+#include "coordinator/startup/options.h"
 
 #include "common/http.h"
 

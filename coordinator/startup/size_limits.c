@@ -1,5 +1,5 @@
 /* Sizes that the output topics accept; see size_limits.h. */
-#include "coordinator/size_limits.h"
+#include "coordinator/startup/size_limits.h"
 
 #include "common/headers.h"
 

@@ -5,13 +5,13 @@
  * lease.state the running relay's marks come every few seconds: a tail without one is looked at again, deeper than all that a
  * paused relay can have in hand. So the latest relay's epoch is known, and tails of other topics where nothing of it stands are
  * looked at again, too. */
-#include "coordinator/witness.h"
+#include "coordinator/startup/witness.h"
 
 #include "common/buf.h"
 #include "common/clock.h"
 #include "common/kafka_reader.h"
-#include "coordinator/outputs.h"
-#include "coordinator/publisher.h"
+#include "coordinator/relay/outputs.h"
+#include "coordinator/relay/publisher.h"
 #include "common/stamp.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 SET LOCAL ROLE lease_owner;
 
--- What /metrics shows of the database (coordinator/survey.c): a row is a series, by the metric's name and its labels. Values are in the small unit of the
+-- What /metrics shows of the database (coordinator/monitor/survey.c): a row is a series, by the metric's name and its labels. Values are in the small unit of the
 -- metric: ms where it is shown in seconds. What is missing here is shown by nobody, so each metric has a row even when there is nothing to count.
 
 -- Cheap however much there is: by indexes, over what waits alone. (The clock is the statement's where an index is searched by it.)

@@ -4,9 +4,9 @@
 #include "common/kafka_consumer.h"
 #include "common/kafka_producer.h"
 #include "common/kafka_reader.h"
-#include "coordinator/batch.h"
-#include "coordinator/partition.h"
-#include "coordinator/store.h"
+#include "coordinator/apply/batch.h"
+#include "coordinator/intake/partition.h"
+#include "coordinator/apply/store.h"
 #include "tests/bench/workload.h"
 
 #include <stdio.h>

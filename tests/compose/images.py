@@ -30,7 +30,7 @@ def _kafka_context(folder, image, tell):
     jars = kafka.jars(tell)
     version = image.split(":")[1]
     if not os.path.exists(f"{jars}/kafka_2.13-{version}.jar"):
-        raise RuntimeError(f"docker-compose.yml names {image}, but tests/support/kafka/pom.xml fetches another version")
+        raise RuntimeError(f"docker-compose.yml names {image}, but tools/local/kafka/pom.xml fetches another version")
     shutil.copytree(f"{HERE}/kafka", folder)
     shutil.copytree(jars, f"{folder}/libs")
     return folder

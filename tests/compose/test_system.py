@@ -121,7 +121,7 @@ def test_prometheus_and_grafana_have_what_they_need(stack):
 def test_the_demo_runs_against_it(stack, project):
     with open(f"{project}/deploy/secrets/admin_password", encoding="ascii") as secret:
         server = f"host=localhost dbname=lease user=lease_admin password={secret.read().strip()}"
-    said = stack.engine.inside("/usr/bin/python3", f"{ROOT}/tests/support/system.py", "--broker", "localhost:9092", "--database", server,
+    said = stack.engine.inside("/usr/bin/python3", f"{ROOT}/tools/local/system.py", "--broker", "localhost:9092", "--database", server,
                                "--build", f"{ROOT}/build", "demo", limit=600)
     assert "README.md tells the rest" in said
     tell("the demo ran")

@@ -5,7 +5,7 @@
  * again as the same when every value that --show-config prints is given as a flag; secrets stand in no error and in nothing shown. */
 #include "fuzz.h"
 
-#include "coordinator/options.h"
+#include "coordinator/startup/options.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include "common/gate.h"
 #include "common/results_reader.h"
 #include "common/stamp.h"
-#include "coordinator/readback.h"
+#include "coordinator/relay/readback.h"
 
 #include <jansson.h>
 #include <stdio.h>

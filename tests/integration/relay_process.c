@@ -3,8 +3,8 @@
  * times a second; SIGTERM drains and ends it. With the argument `witness` it prints what the topics tell, and ends. */
 #include "common/clock.h"
 #include "common/token.h"
-#include "coordinator/relay.h"
-#include "coordinator/witness.h"
+#include "coordinator/relay/relay.h"
+#include "coordinator/startup/witness.h"
 
 #include <malloc.h>
 #include <signal.h>

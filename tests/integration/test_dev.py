@@ -18,7 +18,7 @@ from system import data_parent
 from waiting import eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-SYSTEM = [sys.executable, str(ROOT / "tests/support/system.py")]
+SYSTEM = [sys.executable, str(ROOT / "tools/local/system.py")]
 
 
 @pytest.fixture

@@ -44,7 +44,7 @@ def new_files(repository: Path, since: str) -> list[str]:
     def git(*words: str) -> list[str]:
         return subprocess.check_output(["git", *words, "-z"], cwd=repository, text=True).split("\0")
 
-    added = git("diff", "--name-only", "--find-renames", "-l0", "--diff-filter=A", since)
+    added = git("diff", "--name-only", "--break-rewrites=100%/100%", "--find-renames", "-l0", "--diff-filter=A", since)
     untracked = git("ls-files", "--others", "--exclude-standard")
     return sorted(name for name in {*added, *untracked} if (repository / name).is_file())
 

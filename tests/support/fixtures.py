@@ -22,7 +22,7 @@ ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
 
 def _given(name):
     value = os.environ.get(name)
-    assert value, f"{name} is not set: run this through ./dev test, or tests/support/system.py run -- ..."
+    assert value, f"{name} is not set: run this through ./dev test, or tools/local/system.py run -- ..."
     return value
 
 

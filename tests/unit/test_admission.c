@@ -1,5 +1,5 @@
 /* admission: who looks at the topics, and who takes another's answer. What the database says is tested on a real one (tests/failover). */
-#include "coordinator/admission.h"
+#include "coordinator/startup/admission.h"
 
 #include <pthread.h>
 #include <setjmp.h>

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "coordinator/batch.h"
+#include "coordinator/apply/batch.h"
 
 static struct partition *taken(const char *topic, int32_t number, int64_t epoch, int64_t handed) {
     struct partition *partition = partition_new(topic, number, NULL);

@@ -14,7 +14,7 @@
 #include <time.h>
 
 #include "common/buf.h"
-#include "coordinator/lane.h"
+#include "coordinator/apply/lane.h"
 
 /* A database of one list of applied offsets, and faults by script. */
 struct script {

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "coordinator/notify.h"
+#include "coordinator/monitor/notify.h"
 
 enum { PULSE_LIMIT_MS = 20000, TURN_MS = 500 };
 #define WATCHDOG_US "30000000"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "coordinator/options.h"
+#include "coordinator/startup/options.h"
 
 #define KEY "LEASE_TOKEN_KEY=canary-canary-canary-canary-canary"
 #define ENOUGH "LEASE_BROKERS=b:1", "LEASE_DATABASE=host=d password=canary", KEY

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "coordinator/partition.h"
+#include "coordinator/intake/partition.h"
 
 struct place_row {
     const char *name;

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "coordinator/reaper.h"
+#include "coordinator/apply/reaper.h"
 
 static void test_reaper__a_notification_names_the_earliest_expiry_or_none(void **state) {
     (void)state;

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "coordinator/status.h"
+#include "coordinator/monitor/status.h"
 #include "tests/unit/support/http_client.h"
 
 static const struct metric_row rows[] = {{.name = "lease_queue_messages", .type = METRIC_GAUGE, .help = "Waiting"}};

@@ -1,5 +1,5 @@
 /* How far the relay is published, and where each partition stands for that. */
-#include "coordinator/window.h"
+#include "coordinator/relay/window.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 -- Are coordinators at work in this database, and where (" (10.0.0.3, 10.0.0.4)"; empty if this login may not see it)? Of all of them one publishes and one asks for
--- what /metrics shows: each holds a lock as long as its session lives (lease.relay_take, coordinator/survey.c), and locks are for everybody to see. Who only waits
+-- what /metrics shows: each holds a lock as long as its session lives (lease.relay_take, coordinator/monitor/survey.c), and locks are for everybody to see. Who only waits
 -- for its schema holds none.
 SELECT EXISTS (SELECT FROM pg_catalog.pg_locks l JOIN pg_catalog.pg_database d ON d.oid = l.database
                 WHERE d.datname = current_database() AND l.locktype = 'advisory' AND l.granted AND l.classid = 1279611205 AND l.objid IN (3, 8) AND l.objsubid = 2),
