@@ -160,6 +160,7 @@ struct command {
     const char *edit_id;    /* edit, cancel: the message id of the parked edit that it refers to */
     const char *old;        /* edit: what its author saw, JSON text; part of the payload then */
     int more;               /* start: 0 or 1, its default filled in; -1 for other commands */
+    int require_guarded;    /* start: 0 or 1; -1 if absent */
     int retry;              /* fail: likewise */
     const char **resources;
     size_t resource_count;

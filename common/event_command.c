@@ -93,7 +93,7 @@ void command_say_nothing(struct command *command) {
     command->wait_ms = COMMAND_ABSENT;
     command->step = command->why = command->resolution = command->edit_id = NULL;
     command->old = NULL;
-    command->more = command->retry = -1;
+    command->more = command->require_guarded = command->retry = -1;
     command->resources = NULL;
     command->resource_count = 0;
     command->tables = NULL;

@@ -303,6 +303,7 @@ static const struct member start_members[] = {
     HOLDER, TTL,
     {"resources", read_resources, false, AT(resources), 1, LEASE_RESOURCES_MAX},
     {"more", read_boolean, false, AT(more), 0, 0},
+    {"require_guarded", read_boolean, false, AT(require_guarded), 0, 0},
     {"tables", read_tables, false, AT(tables), 1, LEASE_TABLES_MAX},
     WAIT,
     COUNT("refresh", refresh, false),

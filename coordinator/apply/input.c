@@ -86,6 +86,7 @@ static void put_data(struct buf *json, const struct command *command) {
     put_texts(json, "resources", command->resources, command->resource_count);
     put_texts(json, "tables", command->tables, command->table_count);
     put_boolean(json, "more", command->more);
+    put_boolean(json, "require_guarded", command->require_guarded);
     put_number(json, "wait_ms", command->wait_ms);
     put_number(json, "refresh", command->refresh);
     put_number(json, "count", command->count);

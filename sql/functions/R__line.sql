@@ -115,7 +115,7 @@ BEGIN
           ORDER BY w.ticket LIMIT p_limit)
   SELECT jsonb_agg(q ORDER BY q.ticket), count(*), CASE count(*) WHEN 1 THEN min(q.ticket) END INTO v_starts, tried, alone
     FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, refresh, payload, source, message_id, traceparent,
-                 resources, more, tables FROM due) q;
+                 resources, more, tables, require_guarded FROM due) q;
   IF alone = p_refused THEN
     v_starts[0] := v_starts[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);
   END IF;

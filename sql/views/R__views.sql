@@ -3,7 +3,7 @@ SET LOCAL ROLE lease_owner;
 -- What people and programs may read. The coordinator's role and the reader's role see these and no table.
 
 CREATE OR REPLACE VIEW lease.kinds AS
-  SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators FROM lease.kind;
+  SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators, require_guarded FROM lease.kind;
 
 CREATE OR REPLACE VIEW lease.outcomes AS
   SELECT precedence, outcome, is_refusal, meaning FROM lease.outcome;
@@ -39,7 +39,7 @@ CREATE OR REPLACE VIEW lease.resources AS
 CREATE OR REPLACE VIEW lease.timeline AS
   SELECT number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic, origin_partition, origin_offset,
          holder, claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason, field, blocker, original,
-         changes_lease, is_grant, previous_number, basis,
+         changes_lease, is_grant, previous_number, CASE WHEN basis ? 'basis' THEN basis END AS basis,
          CASE WHEN command = 'resolve' OR event IN ('imported', 'topic_accepted', 'excepted', 'exception_ended') THEN payload::jsonb
               WHEN is_grant AND kind IN (SELECT k.kind FROM lease.kind k WHERE k.by_operators)
               THEN jsonb_build_object('actor', holder, 'reason', payload::json ->> 'reason') END AS operator

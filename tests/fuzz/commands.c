@@ -325,6 +325,7 @@ static void write_members(const struct command *command, struct buf *json) {
     switch (command->command) {
     case LEASE_COMMAND_START:
         write_boolean(json, "more", command->more);
+        write_boolean(json, "require_guarded", command->require_guarded);
         write_json(json, "payload", command->payload);
         break;
     case LEASE_COMMAND_BEGIN: write_number(json, "count", command->count); break;

@@ -101,7 +101,7 @@ def test_a_run_that_covers_rows_and_then_something_else_is_still_one_over_rows(s
     for part in (contracts(1), ["elsewhere/x"]):
         assert shop.outcomes(grant.says("cover", resources=part)) == "covered"
     assert shop.outcomes(grant.says("begin", count=2)) == "granted"
-    assert result_of(shop, shop.decide(grant.says("finish")))["basis"] == {"basis": "unchanged"}
+    assert result_of(shop, shop.decide(grant.says("finish")))["basis"] == {"basis": "unchanged", "unguarded": ["elsewhere"]}
 
 
 # ---- stamps that are known to be dead without being read (lease.dead_below) ----
@@ -385,7 +385,7 @@ def test_cover_and_finish_in_one_batch_agree_about_the_rows(shop):
     answers = shop.apply(grant.says("cover", resources=contracts(1)), grant.says("begin", count=2), grant.says("finish"))
     shop.commit()
     assert [answer.outcome for answer in answers] == ["covered", "granted", "finished"]
-    assert result_of(shop, answers[2])["basis"] == {"basis": "unchanged"}
+    assert result_of(shop, answers[2])["basis"] == {"basis": "unchanged", "unguarded": ["elsewhere"]}
 
 
 # ---- the cases that made somebody ask for all this ----

@@ -122,6 +122,7 @@ FAULTS = [
     ("table with a slash", "start", {"tables": ["album/1"], "more": True}, "not_allowed_characters", "tables[0]", True),
     ("table with a comma", "start", {"tables": ["a,b"], "more": True}, "not_allowed_characters", "tables[0]", True),
     ("holder of 401 syllables", "start", {"holder": "정" * 401}, "too_long", "holder", False),
+    ("require_guarded a string", "start", {"require_guarded": "true"}, "wrong_type", "require_guarded", True),
     ("more a string", "start", {"more": "true"}, "wrong_type", "more", True),
     ("payload a list", "request", {"payload": []}, "wrong_type", "payload", True),
     ("payload too long", "request", {"payload": {"a": "x" * 65536}}, "too_long", "payload", False),

@@ -91,7 +91,8 @@ BEGIN
        SET state = u.state, holder = u.holder, claim_id = u.claim_id, fence = u.fence, since = u.since,
            lease_until = u.lease_until, ttl_ms = u.ttl_ms, attempt = u.attempt, step = u.step, covering = u.covering,
            covered = u.covered, overtaken = u.overtaken, guarded = u.guarded, ready_at = u.ready_at,
-           check_at = u.check_at, ended_at = u.ended_at, payload = u.payload
+           check_at = u.check_at, ended_at = u.ended_at, payload = u.payload,
+           require_guarded = u.require_guarded, guarded_types = u.guarded_types, unguarded_types = u.unguarded_types
       FROM unnest(v_changed) u
      WHERE l.kind = u.kind AND l.lease = u.lease;
   END IF;

@@ -188,6 +188,12 @@ BEGIN
     p_batch.dead_stamps := p_batch.dead_stamps || lease.dead_among(p_batch.stamps);
     RETURN lease.take_resources(l, c, p_names, p_batch, p_leases, p_fences);
   END IF;
+  IF t.refusal IS NULL AND t.is_guarded THEN
+    t.guarded_types := ARRAY(SELECT u.type FROM unnest(v_targets.rows) u);
+  END IF;
+  IF t.refusal IS NULL AND v_targets.plain <> '{}' THEN
+    t.unguarded_types := lease.unguarded_among(v_targets.plain);
+  END IF;
   RETURN t;
 END
 $$;
@@ -198,6 +204,9 @@ DECLARE
   r lease.result := lease.unapplied(l, c, t.refusal);
 BEGIN
   r.reason := t.reason;
+  IF t.detail IS NOT NULL THEN
+    r.basis := lease.with_unguarded(jsonb_build_object('detail', t.detail), t.unguarded_types);
+  END IF;
   r.field := CASE WHEN t.refusal = 'unknown' OR t.reason IN ('stamp_refused', 'guard_not_in_place') THEN 'resources' END;
   r.blocker := coalesce(t.blocker, CASE WHEN t.resource IS NOT NULL THEN jsonb_build_object('resource', t.resource) END);
   RETURN r;

@@ -8,7 +8,8 @@ DECLARE
   t lease.taking;
   r lease.result := lease.applied(l, 'covered');
 BEGIN
-  IF c.resources <> '{}' THEN
+  t := lease.check_coverage(c, l.require_guarded, p_batch);
+  IF t.refusal IS NULL AND c.resources <> '{}' THEN
     t := lease.take_resources(l, c, c.resources, p_batch, p_leases, p_fences);
   END IF;
   IF t.refusal IS NOT NULL THEN
@@ -18,6 +19,8 @@ BEGIN
   r.overtakes := t.overtakes;
   l.covered := l.covered + r.count;
   l.guarded := l.guarded OR t.is_guarded IS TRUE;
+  l.guarded_types := lease.as_set(l.guarded_types || t.guarded_types);
+  l.unguarded_types := lease.as_set(l.unguarded_types || t.unguarded_types);
   RETURN (l, r);
 END
 $$;

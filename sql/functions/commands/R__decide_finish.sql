@@ -15,8 +15,8 @@ BEGIN
   END IF;
   l := lease.in_state(l, 'finished', p_at);
   r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);
-  IF l.guarded AND l.covered > 0 THEN
-    r.basis := lease.basis_of(l.fence);
+  IF l.covered > 0 THEN
+    r.basis := lease.with_unguarded(CASE WHEN l.guarded THEN lease.basis_of(l.fence) END, l.unguarded_types);
   END IF;
   RETURN (l, r);
 END

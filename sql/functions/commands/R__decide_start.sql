@@ -7,11 +7,14 @@ RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   t lease.taking;
 BEGIN
-  IF p_usual <> 'granted' THEN
+  IF p_usual <> 'final' AND (c.more OR c.resources <> '{}') THEN
+    t := lease.check_coverage(c, c.require_guarded OR k.require_guarded, p_batch);
+  END IF;
+  IF t.refusal IS NULL AND p_usual <> 'granted' THEN
     t.refusal := p_usual;
     t.blocked_by := l.fence;
     t.blocker := CASE WHEN l.state = 'held' THEN lease.held_by(l, NULL, p_batch.at) END;
-  ELSIF p_batch.has_queue THEN
+  ELSIF t.refusal IS NULL AND p_batch.has_queue THEN
     SELECT 'held', 'in_line', a.ticket, jsonb_strip_nulls(to_jsonb(a) - 'ticket') INTO t.refusal, t.reason, t.behind, t.blocker
       FROM lease.ahead_in_line(c.kind, c.subject, c.holder, lease.names_of(c), p_batch.at) a;
   END IF;
@@ -53,10 +56,14 @@ BEGIN
   l.overtaken := false;
   l.covered := coalesce(t.taken, 0);
   l.guarded := t.is_guarded IS TRUE;
+  l.require_guarded := c.require_guarded OR k.require_guarded;
+  l.guarded_types := t.guarded_types;
+  l.unguarded_types := t.unguarded_types;
   l.payload := coalesce(c.payload::json, l.payload);
   r := lease.applied(l, 'granted', p_changes_lease => true, p_payload => l.payload::text);
   r.is_grant := true;
   r.count := t.taken;
+  r.basis := lease.with_unguarded(NULL, l.unguarded_types);
   r.overtakes := t.overtakes;
   RETURN (l, r);
 END
@@ -89,6 +96,8 @@ BEGIN
     coalesce(c.tables, '{}'), c.ttl_ms, c.payload, coalesce(c.refresh, 0), c.wait_ms, c.source, c.message_id, c.traceparent,
     t.blocked_by, t.behind, p_batch.at);
   IF r.lease_until IS NOT NULL THEN
+    UPDATE lease.waiter w SET require_guarded = c.require_guarded
+     WHERE w.kind = c.kind AND w.lease = c.subject AND w.require_guarded IS DISTINCT FROM c.require_guarded;
     r.outcome := 'waiting';
     r.field := NULL;
     r.refresh := c.refresh;

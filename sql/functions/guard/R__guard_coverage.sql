@@ -1,0 +1,59 @@
+SET LOCAL ROLE lease_owner;
+
+-- Which of a run's resource types are guarded. Parts of lease.apply.
+
+-- Sorted, without duplicates; NULL if there are none.
+CREATE OR REPLACE FUNCTION lease.as_set(p_texts text[]) RETURNS text[]
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+  RETURN (SELECT array_agg(DISTINCT u COLLATE "C" ORDER BY u COLLATE "C") FROM unnest(p_texts) u);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.unguarded_among(p_names text[]) RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (SELECT array_agg(n.type ORDER BY n.type)
+            FROM (SELECT DISTINCT split_part(u, '/', 1) COLLATE "C" AS type FROM unnest(p_names) u) n
+           WHERE NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = n.type));
+END
+$$;
+
+-- Adds `unguarded` to the fields of a result. Twenty of the longest names still fit into a record.
+CREATE OR REPLACE FUNCTION lease.with_unguarded(p_fields jsonb, p_types text[]) RETURNS jsonb
+LANGUAGE sql STABLE AS $$
+  SELECT CASE WHEN p_types IS NULL THEN p_fields
+              ELSE coalesce(p_fields, '{}') || jsonb_build_object('unguarded', p_types[1:20]) END
+$$;
+
+-- The guarded type that shares the most pairs of letters with p_type. It needs no extension.
+CREATE OR REPLACE FUNCTION lease.nearest_guarded_type(p_type text) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT g.type FROM lease.guarded g
+   ORDER BY (SELECT count(*) FROM generate_series(1, length(g.type) - 1) i
+              WHERE strpos(translate(lower(p_type), '_', '-'), translate(substr(g.type, i, 2), '_', '-')) > 0)::real
+            / (length(g.type) + length(p_type)) DESC, g.type
+   LIMIT 1
+$$;
+
+-- Refuses a start or cover that asks for protection which no guard gives.
+CREATE OR REPLACE FUNCTION lease.check_coverage(c lease.input, p_is_required boolean, p_batch lease.batch)
+RETURNS lease.taking LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  v_names constant text[] := coalesce((p_batch.targets).plain, lease.names_of(c));
+  t lease.taking;
+BEGIN
+  IF p_is_required THEN
+    t.unguarded_types := lease.unguarded_among(v_names);
+  END IF;
+  IF t.unguarded_types IS NOT NULL THEN
+    t.refusal := 'unknown';
+    t.reason := 'not_guarded';
+    t.detail := concat('no table is guarded as ', t.unguarded_types[1],
+                       '; the nearest guarded type is ' || lease.nearest_guarded_type(t.unguarded_types[1]));
+  END IF;
+  RETURN t;
+END
+$$;
+
+RESET ROLE;
