@@ -490,7 +490,7 @@ static const struct many many_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_FAIL] = {{ROWS(many_members), finish_many}, {ROWS(fail_item), finish_failed_item}},
     [LEASE_COMMAND_RELEASE] = {{ROWS(many_members), finish_many}, {ROWS(plain_item), NULL}},
 };
-enum { MEMBERS_MAX = 8 };
+enum { MEMBERS_MAX = 16 };
 
 static size_t find_member(const struct members *members, const char *name) {
     for (size_t i = 0; i < members->count; i++)
