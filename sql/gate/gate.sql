@@ -43,6 +43,7 @@
 --   raise_floor(resources text[], min_fences bigint[]) → int                                  how many rose. For keepers
 --   purge(below bigint, effects_before timestamptz = NULL, at_most int = 10000)               see FORGETTING. For keepers
 --                                                → (resources int, effects int)
+--   expire(fence_floor bigint, live_fences bigint[], effects_before = NULL, at_most = 10000)  likewise
 --   version() → int
 --
 -- A resource may come several times in one call; entries count in their order. An array of one entry is no faster than the plain
@@ -85,6 +86,9 @@
 -- forgotten only if they were admitted before `effects_before` too and their fence is below: forget those that no later grant will ask
 -- for, because their lease has reached a final state. NULL keeps all. Call it until it returns zeros.
 --
+-- expire does the same with the row of the coordinator's view lease.fence_floor. It goes on admitting live_fences, so one long-lived
+-- lease does not keep everything after it.
+--
 -- WHAT IT TRUSTS
 --
 -- Who may call it: the fence that it is given is believed. It protects from who is late, not from who lies (a caller who names the
@@ -102,15 +106,15 @@ BEGIN
   END IF;
   IF to_regprocedure('lease_gate.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_gate.version()' INTO v_loaded;
-    IF v_loaded > 1 THEN
-      RAISE EXCEPTION 'this file is version 1 of the gate, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 2 THEN
+      RAISE EXCEPTION 'this file is version 2 of the gate, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
   END IF;
 END $$;
 
 CREATE SCHEMA IF NOT EXISTS lease_gate;
 
-CREATE OR REPLACE FUNCTION lease_gate.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1';
+CREATE OR REPLACE FUNCTION lease_gate.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
 
 -- What is remembered of a resource. Fence 0: nobody was admitted yet, there is only a floor. No CHECK constraints: two of them took as
 -- long as the rest of a call, and nobody but the functions below writes here.
@@ -135,6 +139,27 @@ CREATE TABLE IF NOT EXISTS lease_gate.effect (
 -- transaction that began before a purge, and so does not see that a row has gone, sees that the base has risen.
 CREATE SEQUENCE IF NOT EXISTS lease_gate.base MINVALUE 0 START 0;
 
+-- Fences below fence_floor are refused for every resource, except live_fences.
+CREATE TABLE IF NOT EXISTS lease_gate.fence_floor (
+  singleton   boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+  fence_floor bigint NOT NULL DEFAULT 0,
+  live_fences bigint[] NOT NULL DEFAULT '{}'
+);
+INSERT INTO lease_gate.fence_floor DEFAULT VALUES ON CONFLICT DO NOTHING;
+-- The highest floor that expire was called with, visible to every snapshot. Only lower fences need the table.
+CREATE SEQUENCE IF NOT EXISTS lease_gate.expiring MINVALUE 0 START 0;
+
+-- The lock waits for a running expire, and raises 40001 in a snapshot from before one.
+CREATE OR REPLACE FUNCTION lease_gate.is_expired(p_fence bigint) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF p_fence >= coalesce(pg_sequence_last_value('lease_gate.expiring'), 0) THEN
+    RETURN false;
+  END IF;
+  RETURN (SELECT p_fence < f.fence_floor AND p_fence <> ALL (f.live_fences) FROM lease_gate.fence_floor f FOR SHARE);
+END
+$$;
+
 -- Raises 22023 for what is no name, fence or claim id. Part of the functions below.
 CREATE OR REPLACE FUNCTION lease_gate.refuse_argument(p_resource text, p_fence bigint, p_claim_id uuid, p_effect text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
@@ -152,7 +177,8 @@ DECLARE
   v_row lease_gate.resource; v_floor bigint;
 BEGIN
   SELECT * INTO v_row FROM lease_gate.resource r WHERE r.resource = p_resource;
-  v_floor := greatest(v_row.min_fence, (SELECT b.last_value FROM lease_gate.base b));
+  v_floor := greatest(v_row.min_fence, (SELECT b.last_value FROM lease_gate.base b),
+                      (SELECT f.fence_floor FROM lease_gate.fence_floor f WHERE p_fence <> ALL (f.live_fences)));
   RAISE EXCEPTION 'stale: fence % of % is outdated', p_fence, p_resource
     USING ERRCODE = 'LE101',
           DETAIL = json_build_object('resource', p_resource, 'fence', p_fence, 'claim_id', p_claim_id, 'highest', coalesce(v_row.fence, 0),
@@ -175,7 +201,7 @@ BEGIN
   -- Fences only rise: who is stale by an old view is stale for good, and needs no lock.
   SELECT r.fence, r.claim_id, r.min_fence, b.last_value INTO v_fence, v_claim, v_floor, v_base
     FROM lease_gate.base b LEFT JOIN lease_gate.resource r ON r.resource = p_resource;
-  IF p_fence < v_base OR p_fence < v_floor OR p_fence < v_fence OR (p_fence = v_fence AND p_claim_id <> v_claim) THEN
+  IF p_fence < v_base OR p_fence < v_floor OR p_fence < v_fence OR (p_fence = v_fence AND p_claim_id <> v_claim) OR lease_gate.is_expired(p_fence) THEN
     RETURN 'stale';
   END IF;
 
@@ -190,7 +216,7 @@ BEGIN
     END IF;
   END IF;
   -- The row may be a new one only because a purge has just taken the old one away: then the base was raised before.
-  IF p_fence < (SELECT b.last_value FROM lease_gate.base b) THEN
+  IF p_fence < (SELECT b.last_value FROM lease_gate.base b) OR lease_gate.is_expired(p_fence) THEN
     RAISE EXCEPTION 'the gate was purged at this moment' USING ERRCODE = '40001';
   END IF;
 
@@ -254,7 +280,7 @@ BEGIN
   -- its fence is below the floor, or not above the highest.
   WITH asked AS MATERIALIZED (
          SELECT u.ord, u.resource COLLATE "C" AS resource, u.fence, u.claim, u.effect COLLATE "C" AS effect, r.fence AS stored, r.claim_id AS stored_claim,
-                u.fence >= greatest(r.min_fence, v_base) AS is_above_floor
+                u.fence >= greatest(r.min_fence, v_base) AND NOT lease_gate.is_expired(u.fence) AS is_above_floor
            FROM unnest(p_resources, p_fences, p_claim_ids, p_effects) WITH ORDINALITY u (resource, fence, claim, effect, ord)
            JOIN lease_gate.resource r ON r.resource = u.resource),
        compared AS (
@@ -361,12 +387,43 @@ BEGIN
   IF p_below > (SELECT b.last_value FROM lease_gate.base b) THEN
     PERFORM setval('lease_gate.base', p_below);
   END IF;
+  RETURN QUERY SELECT * FROM lease_gate.forget(p_below, '{}', p_effects_before, p_at_most);
+END
+$$;
+
+-- Takes the published fence floor, in any order, and forgets as purge does. Locks: the floor, for which it waits while an effect of a
+-- lower fence is in progress.
+CREATE OR REPLACE FUNCTION lease_gate.expire(p_fence_floor bigint, p_live_fences bigint[], p_effects_before timestamptz DEFAULT NULL,
+                                             p_at_most int DEFAULT 10000)
+RETURNS TABLE (resources int, effects int)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_floor lease_gate.fence_floor;
+BEGIN
+  IF (p_fence_floor BETWEEN 0 AND 9007199254740991 AND p_fence_floor > ALL (p_live_fences) AND p_at_most > 0) IS NOT TRUE THEN
+    RAISE EXCEPTION 'expire needs a floor of 0 to 2^53 - 1, an array of lower fences and a positive number of rows' USING ERRCODE = '22023';
+  END IF;
+  -- A fence stays live only if both floors admit it.
+  UPDATE lease_gate.fence_floor f
+     SET fence_floor = greatest(f.fence_floor, p_fence_floor),
+         live_fences = ARRAY(SELECT DISTINCT u FROM unnest(f.live_fences || p_live_fences) u
+                              WHERE (u >= f.fence_floor OR u = ANY (f.live_fences)) AND (u >= p_fence_floor OR u = ANY (p_live_fences)))
+  RETURNING * INTO v_floor;
+  PERFORM setval('lease_gate.expiring', v_floor.fence_floor);
+  RETURN QUERY SELECT * FROM lease_gate.forget(v_floor.fence_floor, v_floor.live_fences, p_effects_before, p_at_most);
+END
+$$;
+
+-- Deletes what only concerns refused fences. Part of purge and expire.
+CREATE OR REPLACE FUNCTION lease_gate.forget(p_below bigint, p_live bigint[], p_effects_before timestamptz, p_at_most int)
+RETURNS TABLE (resources int, effects int) LANGUAGE plpgsql AS $$
+BEGIN
   DELETE FROM lease_gate.resource r
-   WHERE r.resource IN (SELECT o.resource FROM lease_gate.resource o WHERE o.fence < p_below AND o.min_fence <= p_below
+   WHERE r.resource IN (SELECT o.resource FROM lease_gate.resource o WHERE o.fence < p_below AND o.fence <> ALL (p_live) AND o.min_fence <= p_below
                          ORDER BY o.resource LIMIT p_at_most FOR UPDATE SKIP LOCKED);
   GET DIAGNOSTICS resources = ROW_COUNT;
   DELETE FROM lease_gate.effect e
-   WHERE (e.resource, e.effect) IN (SELECT o.resource, o.effect FROM lease_gate.effect o WHERE o.fence < p_below AND o.admitted_at < p_effects_before
+   WHERE (e.resource, e.effect) IN (SELECT o.resource, o.effect FROM lease_gate.effect o WHERE o.fence < p_below AND o.fence <> ALL (p_live) AND o.admitted_at < p_effects_before
                                      ORDER BY o.resource, o.effect LIMIT p_at_most FOR UPDATE SKIP LOCKED);
   GET DIAGNOSTICS effects = ROW_COUNT;
   RETURN NEXT;
@@ -393,11 +450,12 @@ BEGIN
       END;
     END IF;
     EXECUTE format('GRANT USAGE ON SCHEMA lease_gate TO %I', v_role);
-    EXECUTE format('GRANT SELECT ON lease_gate.resource, lease_gate.effect, lease_gate.base TO %I', v_role);
+    EXECUTE format('GRANT SELECT ON lease_gate.resource, lease_gate.effect, lease_gate.base, lease_gate.fence_floor TO %I', v_role);
     EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.version() TO %I', v_role);
   END LOOP;
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.admit(text, bigint, uuid, text), lease_gate.require(text, bigint, uuid, text), '
                  'lease_gate.admit_each(text[], bigint[], uuid[], text[]), lease_gate.admit_each(text[], bigint, uuid, text), '
                  'lease_gate.require_each(text[], bigint[], uuid[], text[]), lease_gate.require_each(text[], bigint, uuid, text) TO %I', v_user);
-  EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.raise_floor(text[], bigint[]), lease_gate.purge(bigint, timestamptz, int) TO %I', v_keeper);
+  EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.raise_floor(text[], bigint[]), lease_gate.purge(bigint, timestamptz, int), '
+                 'lease_gate.expire(bigint, bigint[], timestamptz, int) TO %I', v_keeper);
 END $$;

@@ -343,11 +343,11 @@ def test_it_needs_nothing_but_the_right_to_make_a_schema(server):
 def test_an_older_file_does_not_replace_a_newer_gate(server):
     database = server.create_database("lease_gate")
     gate.load(database)
-    gate.load(database, gate.text().replace("IMMUTABLE AS 'SELECT 1'", "IMMUTABLE AS 'SELECT 2'").replace("IF v_loaded > 1", "IF v_loaded > 2"))
+    gate.load(database, gate.text().replace("IMMUTABLE AS 'SELECT 2'", "IMMUTABLE AS 'SELECT 3'"))
     with pytest.raises(psycopg2.Error) as caught:
         gate.load(database)
     assert caught.value.pgcode == "LE102"
-    assert database.value("SELECT lease_gate.version()") == 2
+    assert database.value("SELECT lease_gate.version()") == 3
     database.drop()
 
 
