@@ -63,6 +63,9 @@ bool db_was_warned(const struct db *db);
 /* Changes the bound on every later call; < 0: none. */
 void db_set_deadline(struct db *db, int deadline_ms);
 
+/* Passes on the server's INFO messages, such as the progress of a migration. */
+void db_set_info_handler(struct db *db, void (*on_info)(void *context, const char *text), void *context);
+
 /* ---- parameters ---- */
 
 enum db_type { DB_BOOL, DB_INT4, DB_INT8, DB_TEXT, DB_BYTEA, DB_UUID, DB_TIMESTAMPTZ, DB_JSONB };

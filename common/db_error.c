@@ -147,11 +147,18 @@ int db_error_position(const struct db *db) {
     return db ? db->error_position : 0;
 }
 
+void db_set_info_handler(struct db *db, void (*on_info)(void *context, const char *text), void *context) {
+    db->on_info = on_info;
+    db->info_context = context;
+}
+
 void db_note_notice(void *context, const PGresult *notice) {
     struct db *db = context;
     const char *severity = PQresultErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
     const char *state = PQresultErrorField(notice, PG_DIAG_SQLSTATE);
     db->is_distrusted |= state && strcmp(state, "LE016") == 0; /* lease.distrust_session */
+    if (severity && strcmp(severity, "INFO") == 0 && db->on_info)
+        db->on_info(db->info_context, PQresultErrorField(notice, PG_DIAG_MESSAGE_PRIMARY));
     if (severity && strcmp(severity, "WARNING") == 0) {
         db->has_warned = true;
         snprintf(db->warning, sizeof db->warning, "%s", state ? state : "?");

@@ -31,6 +31,8 @@ struct db {
     bool is_distrusted;  /* a stranger's code may have changed the session: behind the transaction it is set up anew */
     bool is_pooled;      /* the session may be another client's between two transactions */
     char set_up[800];    /* the statements that set up the session or, if is_pooled, begin a transaction */
+    void (*on_info)(void *context, const char *text);
+    void *info_context;
     bool has_warned;     /* a WARNING came since the statement was sent */
     char warning[6];     /* its SQLSTATE */
     bool show_server_text;

@@ -114,7 +114,7 @@ struct command_item {
     int64_t delay_ms; /* fail */
     const char *why;  /* fail: its reason */
     int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
-    const char *payload; /* finish: result */
+    const char *payload; /* finish: result; request: payload */
 
     char token[LEASE_TOKEN_TEXT_SIZE]; /* private, as a command's */
 };
@@ -155,13 +155,16 @@ struct command {
     int64_t wait_ms;
     int64_t park_ms;        /* edit */
     const char *step;       /* advance */
-    const char *why;        /* fail: its reason */
+    const char *why;        /* the sender's own reason */
     const char *resolution; /* resolve: its verdict */
     const char *edit_id;    /* edit, cancel: the message id of the parked edit that it refers to */
     const char *old;        /* edit: what its author saw, JSON text; part of the payload then */
     int more;               /* start: 0 or 1, its default filled in; -1 for other commands */
     int require_guarded;    /* start: 0 or 1; -1 if absent */
     int retry;              /* fail: likewise */
+    int again;              /* start, request: 0 or 1; -1 if absent */
+    int bundles;            /* claim: likewise */
+    int64_t min_hold_ms;    /* start */
     const char **resources;
     size_t resource_count;
     const char **tables;

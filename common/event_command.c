@@ -90,10 +90,10 @@ void command_say_nothing(struct command *command) {
     command->ttl_ms = COMMAND_ABSENT;
     command->count = command->credit_total = command->delay_ms = command->park_ms = command->cut_from_bytes = COMMAND_ABSENT;
     command->refresh = COMMAND_ABSENT;
-    command->wait_ms = COMMAND_ABSENT;
+    command->wait_ms = command->min_hold_ms = COMMAND_ABSENT;
     command->step = command->why = command->resolution = command->edit_id = NULL;
     command->old = NULL;
-    command->more = command->require_guarded = command->retry = -1;
+    command->more = command->require_guarded = command->retry = command->again = command->bundles = -1;
     command->resources = NULL;
     command->resource_count = 0;
     command->tables = NULL;

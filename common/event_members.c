@@ -297,6 +297,7 @@ static bool read_items(struct reading *reading, const struct member *member, con
 #define COUNT(name, where, is_required) {name, read_integer, is_required, AT(where), 0, LEASE_FENCE_MAX}
 #define WAIT {"wait_ms", read_integer, false, AT(wait_ms), 0, LEASE_WAIT_MS_MAX}
 #define DELAY {"delay_ms", read_integer, false, AT(delay_ms), 0, LEASE_DELAY_MS_MAX}
+#define AGAIN {"again", read_boolean, false, AT(again), 0, 0}
 #define OBJECT(name) {name, read_object, false, AT(payload), 0, 0}
 
 static const struct member start_members[] = {
@@ -308,18 +309,21 @@ static const struct member start_members[] = {
     WAIT,
     COUNT("refresh", refresh, false),
     OBJECT("payload"),
+    AGAIN,
+    {"min_hold_ms", read_integer, false, AT(min_hold_ms), 0, LEASE_DELAY_MS_MAX},
 };
 static const struct member cover_members[] = {
     GRANT, {"resources", read_resources, true, AT(resources), 1, LEASE_RESOURCES_MAX},
 };
 static const struct member begin_members[] = {GRANT, COUNT("count", count, true)};
-static const struct member request_members[] = {OBJECT("payload"), DELAY};
+static const struct member request_members[] = {OBJECT("payload"), DELAY, AGAIN};
 static const struct member claim_members[] = {
     {"holder", read_id, false, AT(holder), 0, 0},
     COUNT("credit_total", credit_total, true),
     COUNT("refresh", refresh, true),
     WAIT,
     TTL,
+    {"bundles", read_boolean, false, AT(bundles), 0, 0},
 };
 static const struct member renew_members[] = {GRANT, TTL};
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
@@ -346,6 +350,7 @@ static const struct member edit_members[] = {
 };
 static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, AT(edit_id), 0, 0}};
 static const struct member leave_members[] = {HOLDER};
+static const struct member action_members[] = {{"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}};
 
 /* What stands between members, and defaults. */
 static bool finish_start(struct reading *reading) {
@@ -457,9 +462,13 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RELEASE] = {ROWS(release_members), NULL},
     [LEASE_COMMAND_RESOLVE] = {ROWS(resolve_members), finish_resolve},
     [LEASE_COMMAND_EDIT] = {ROWS(edit_members), finish_edit},
-    [LEASE_COMMAND_CANCEL] = {ROWS(cancel_members), NULL},
+    [LEASE_COMMAND_CANCEL] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_LEAVE] = {ROWS(leave_members), NULL},
+    [LEASE_COMMAND_RETRY] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_PAUSE] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_RESUME] = {ROWS(action_members), NULL},
 };
+static const struct members cancel_of_edit = {ROWS(cancel_members), NULL};
 
 #define ITEM_AT(member) offsetof(struct command_item, member)
 #define ITEMS {"items", read_items, true, 0, 1, LEASE_ITEMS_MAX}
@@ -470,6 +479,10 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
 
 static const struct member many_members[] = {HOLDER, ITEMS};
 static const struct member renew_many_members[] = {HOLDER, ITEMS, TTL};
+static const struct member request_many_members[] = {ITEMS, DELAY, AGAIN};
+static const struct member request_item[] = {
+    {"lease", read_id, true, ITEM_AT(lease), 0, 0}, {"payload", read_object, false, ITEM_AT(payload), 0, 0},
+};
 static const struct member plain_item[] = {ITEM};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
 static const struct member fail_item[] = {
@@ -485,6 +498,7 @@ struct many {
     struct members item;
 };
 static const struct many many_of[LEASE_COMMAND_COUNT] = {
+    [LEASE_COMMAND_REQUEST] = {{ROWS(request_many_members), NULL}, {ROWS(request_item), NULL}},
     [LEASE_COMMAND_RENEW] = {{ROWS(renew_many_members), finish_many}, {ROWS(plain_item), NULL}},
     [LEASE_COMMAND_FINISH] = {{ROWS(many_members), finish_many}, {ROWS(finish_item), NULL}},
     [LEASE_COMMAND_FAIL] = {{ROWS(many_members), finish_many}, {ROWS(fail_item), finish_failed_item}},
@@ -588,15 +602,22 @@ static bool read_many(struct reading *reading, const struct many *many, json_t *
     struct json_member list;
     if (!json_text_find_member(reading->text.data, reading->text.size, "items", &list))
         return EVENT_REFUSE(reading->decoder, EVENT_NOT_ALLOWED_CHARACTERS, "items", EVENT_ESCAPED_NAME);
-    return read_each_item(reading, &many->item, &list) && check_items_distinct(reading);
+    return read_each_item(reading, &many->item, &list) &&
+           (reading->decoder->command->command == LEASE_COMMAND_REQUEST || check_items_distinct(reading));
+}
+
+static bool is_set(const json_t *data, const char *name) {
+    const json_t *value = json_object_get(data, name);
+    return value != NULL && !json_is_null(value);
 }
 
 bool event_read_members(struct decoder *decoder, json_t *data, struct slice text) {
     struct command *command = decoder->command;
     struct reading reading = {.decoder = decoder, .text = text, .target = command};
     const struct many *many = &many_of[command->command];
-    const json_t *items = json_object_get(data, "items");
-    if (many->command.rows != NULL && items != NULL && !json_is_null(items))
+    if (command->command == LEASE_COMMAND_CANCEL && (is_set(data, "editor") || is_set(data, "edit")))
+        return read_members(&reading, &cancel_of_edit, data);
+    if (many->command.rows != NULL && is_set(data, "items"))
         return read_many(&reading, many, data);
     return read_members(&reading, &members_of[command->command], data);
 }

@@ -33,7 +33,14 @@ struct partition {
     int64_t number; /* the highest in it */
 };
 
+/* Lower fences are stale for every resource, except the live ones. */
+struct fence_floor {
+    int64_t number, floor;
+    struct buf live; /* of int64_t */
+};
+
 struct gate {
+    struct fence_floor fence_floor;
     struct gate_options options;
     struct resource *resources; /* uthash */
     struct partition *partitions;
@@ -48,7 +55,8 @@ struct gate {
 
 /* What a record of lease.state says. 0 = not said. */
 struct state_record {
-    int64_t number, fence, min_fence;
+    int64_t number, fence, min_fence, fence_floor;
+    struct json_member live_fences;
     struct claim_id claim_id;
     bool has_claim_id, is_finished;
 };
@@ -81,6 +89,7 @@ void gate_free(struct gate *gate) {
     }
     free(gate->partitions);
     buf_release(&gate->name);
+    buf_release(&gate->fence_floor.live);
     free(gate);
 }
 
@@ -210,6 +219,10 @@ static bool read_member(const struct json_member *member, struct state_record *s
         return parse_number(member, &state->fence);
     if (is_named(member, "min_fence"))
         return parse_number(member, &state->min_fence);
+    if (is_named(member, "fence_floor"))
+        return parse_number(member, &state->fence_floor);
+    if (is_named(member, "live_fences"))
+        state->live_fences = *member;
     if (is_named(member, "state"))
         state->is_finished = member->value_size == strlen("\"finished\"") && memcmp(member->value, "\"finished\"", member->value_size) == 0;
     if (is_named(member, "claim_id"))
@@ -270,6 +283,30 @@ static void take_state(struct gate *gate, const struct state_record *state, bool
     raise_to(&resource->number, state->number);
 }
 
+/* False: the list of live fences cannot be read. */
+static bool take_fence_floor(struct fence_floor *known, const struct state_record *state) {
+    if (state->fence_floor < known->floor || (state->fence_floor == known->floor && state->number <= known->number))
+        return true;
+    known->floor = state->fence_floor;
+    known->number = state->number;
+    buf_reset(&known->live);
+    struct json_element element;
+    for (size_t at = 0; json_text_next_element(state->live_fences.value, state->live_fences.value_size, &at, &element);) {
+        int64_t fence;
+        if (!parse_number(&(struct json_member){.value = element.value, .value_size = element.value_size}, &fence))
+            return false;
+        buf_append(&known->live, &fence, sizeof fence);
+    }
+    return true;
+}
+
+static bool is_expired(const struct fence_floor *known, int64_t fence) {
+    for (size_t at = 0; fence < known->floor && at < known->live.size; at += sizeof fence)
+        if (memcmp(known->live.data + at, &fence, sizeof fence) == 0)
+            return false;
+    return fence < known->floor;
+}
+
 static bool name_resource(struct gate *gate, const struct message *record) {
     buf_reset(&gate->name);
     if (gate->options.resource != NULL)
@@ -296,7 +333,9 @@ bool gate_feed(struct gate *gate, const struct message *record, struct error *er
         if (is_in_order)
             partition->number = state.number;
         gate->counts.records++;
-        if (name_resource(gate, record))
+        if (state.fence_floor > 0 && !take_fence_floor(&gate->fence_floor, &state))
+            return unreadable(record, "live_fences is not a list of fences", error);
+        if (state.fence_floor == 0 && name_resource(gate, record))
             take_state(gate, &state, is_in_order);
     }
     gate_reached(gate, record->partition, record->offset + 1);
@@ -334,7 +373,7 @@ static void remember(struct resource *resource, const struct gate_request *reque
 static enum gate_verdict judge(struct gate *gate, const struct gate_request *request) {
     if (!gate_is_ready(gate))
         return GATE_NOT_READY;
-    if (!can_be_judged(request))
+    if (!can_be_judged(request) || is_expired(&gate->fence_floor, request->fence))
         return GATE_STALE;
     struct resource *resource = find_resource(gate, request->resource, request->resource_size);
     if (is_stale(gate, resource, request))
@@ -349,6 +388,11 @@ enum gate_verdict gate_admit(struct gate *gate, const struct gate_request *reque
     enum gate_verdict verdict = judge(gate, request);
     gate->counts.verdicts[verdict]++;
     return verdict;
+}
+
+enum gate_verdict gate_admit_bundled(struct gate *gate, const char *bundle, size_t bundle_size, const struct gate_request *request) {
+    const struct gate_request whole = {.resource = bundle, .resource_size = bundle_size, .fence = request->fence, .claim_id = request->claim_id};
+    return gate_admit(gate, judge(gate, &whole) == GATE_ADMIT ? request : &whole);
 }
 
 void gate_done(struct gate *gate, const struct gate_request *request) {

@@ -10,6 +10,8 @@
  *   duplicate   not stale, and the effect's number is not above the last one that gate_done was told of under this fence.
  *   admit       anything else. Fence and claim id are now the highest.
  *
+ * The fence floor on lease.state applies to all resources, and replaces the records of purged leases. It spares the fences that it lists.
+ *
  * Everything only rises, so records may come late, twice and in any order. Two records that give one fence to two claims (servers that
  * were promoted apart from each other): the one with the higher journal number says who has it, unless the other was admitted.
  *
@@ -81,6 +83,9 @@ struct gate_request {
 
 /* The verdict; remembers the fence if it admits. */
 enum gate_verdict gate_admit(struct gate *gate, const struct gate_request *request);
+
+/* The same for an item of a bundle, whose grant and floor are published under `bundle`: "<kind>/~bundle/<n>". */
+enum gate_verdict gate_admit_bundled(struct gate *gate, const char *bundle, size_t bundle_size, const struct gate_request *request);
 
 /* The effect of an admitted request is done: from now on its number, and lower ones, are duplicates under this fence. */
 void gate_done(struct gate *gate, const struct gate_request *request);

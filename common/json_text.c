@@ -418,3 +418,16 @@ bool json_text_find_member(const char *text, size_t size, const char *name, stru
         }
     return false;
 }
+
+void json_text_put_name(struct buf *json, const char *name) {
+    buf_append_text(json, json->data[json->size - 1] == '{' ? "\"" : ",\"");
+    buf_append_text(json, name);
+    buf_append(json, "\":", 2);
+}
+
+void json_text_put_string(struct buf *json, const char *name, const char *text) {
+    if (text == NULL)
+        return;
+    json_text_put_name(json, name);
+    buf_json_string(json, text, strlen(text));
+}

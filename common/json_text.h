@@ -79,6 +79,10 @@ struct json_element {
 };
 bool json_text_next_element(const char *text, size_t size, size_t *position, struct json_element *ret_element);
 
+/* Append a member's name, or a string member unless it is NULL, to the open object at the end of `json`. */
+void json_text_put_name(struct buf *json, const char *name);
+void json_text_put_string(struct buf *json, const char *name, const char *text);
+
 /* The member of that name (written without escapes). */
 bool json_text_find_member(const char *text, size_t size, const char *name, struct json_member *ret_member);
 

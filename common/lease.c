@@ -30,8 +30,11 @@ static const struct command_row command_rows[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RELEASE] = {"release", RUN | POOL},
     [LEASE_COMMAND_RESOLVE] = {"resolve", RUN | POOL},
     [LEASE_COMMAND_EDIT] = {"edit", EDIT},
-    [LEASE_COMMAND_CANCEL] = {"cancel", EDIT},
+    [LEASE_COMMAND_CANCEL] = {"cancel", RUN | POOL | EDIT},
     [LEASE_COMMAND_LEAVE] = {"leave", RUN},
+    [LEASE_COMMAND_RETRY] = {"retry", RUN | POOL},
+    [LEASE_COMMAND_PAUSE] = {"pause", RUN | POOL},
+    [LEASE_COMMAND_RESUME] = {"resume", RUN | POOL},
 };
 
 static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
@@ -60,6 +63,9 @@ static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
     [LEASE_OUTCOME_APPLIED] = "applied",
     [LEASE_OUTCOME_BOUNCED] = "bounced",
     [LEASE_OUTCOME_CANCELLED] = "cancelled",
+    [LEASE_OUTCOME_RETRIED] = "retried",
+    [LEASE_OUTCOME_PAUSED] = "paused",
+    [LEASE_OUTCOME_RESUMED] = "resumed",
 };
 
 static const char *const state_names[LEASE_STATE_COUNT] = {
@@ -69,6 +75,7 @@ static const char *const state_names[LEASE_STATE_COUNT] = {
     [LEASE_STATE_FINISHED] = "finished",
     [LEASE_STATE_FAILED] = "failed",
     [LEASE_STATE_DEAD] = "dead",
+    [LEASE_STATE_CANCELLED] = "cancelled",
 };
 
 static bool text_is(const char *text, size_t size, const char *name) {

@@ -30,6 +30,9 @@ enum lease_command {
     LEASE_COMMAND_EDIT,
     LEASE_COMMAND_CANCEL,
     LEASE_COMMAND_LEAVE,
+    LEASE_COMMAND_RETRY,
+    LEASE_COMMAND_PAUSE,
+    LEASE_COMMAND_RESUME,
     LEASE_COMMAND_COUNT
 };
 
@@ -61,6 +64,9 @@ enum lease_outcome {
     LEASE_OUTCOME_APPLIED,
     LEASE_OUTCOME_BOUNCED, /* of an edit: a refusal */
     LEASE_OUTCOME_CANCELLED,
+    LEASE_OUTCOME_RETRIED,
+    LEASE_OUTCOME_PAUSED,
+    LEASE_OUTCOME_RESUMED,
     LEASE_OUTCOME_COUNT
 };
 
@@ -72,6 +78,7 @@ enum lease_state {
     LEASE_STATE_FINISHED, /* final */
     LEASE_STATE_FAILED,   /* final; run: gave up */
     LEASE_STATE_DEAD,     /* final; pool: attempts spent, or failed for good */
+    LEASE_STATE_CANCELLED, /* final */
     LEASE_STATE_COUNT
 };
 
@@ -121,6 +128,7 @@ enum {
     LEASE_WAIT_MS_MAX = 86400000,
     LEASE_TOKEN_TEXT_SIZE = 65,       /* 64 hexadecimal digits and the NUL */
 };
+#define LEASE_BUNDLE_PREFIX "~bundle/" /* of the name of a lease over many items */
 #define LEASE_DELAY_MS_MAX INT64_C(2592000000) /* 30 days */
 
 #endif

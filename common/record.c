@@ -145,23 +145,10 @@ static void close_object(struct buf *json) {
     buf_append_byte(json, '}');
 }
 
-static void member_name(struct buf *json, const char *name) {
-    buf_append_text(json, json->data[json->size - 1] == '{' ? "\"" : ",\"");
-    buf_append_text(json, name);
-    buf_append(json, "\":", 2);
-}
-
-static void member_text(struct buf *json, const char *name, const char *text) {
-    if (text == NULL)
-        return;
-    member_name(json, name);
-    buf_json_string(json, text, strlen(text));
-}
-
 static void member_number(struct buf *json, const char *name, int64_t number) {
     if (number == ROW_NULL)
         return;
-    member_name(json, name);
+    json_text_put_name(json, name);
     buf_append_number(json, number);
 }
 
@@ -175,14 +162,14 @@ static void append_time(struct buf *json, int64_t us) {
 static void member_time(struct buf *json, const char *name, int64_t us) {
     if (us == ROW_NULL)
         return;
-    member_name(json, name);
+    json_text_put_name(json, name);
     append_time(json, us);
 }
 
 static void member_claim_id(struct buf *json, const struct journal_row *row) {
     char text[CLAIM_ID_TEXT_SIZE];
     if (row->has_claim_id)
-        member_text(json, "claim_id", claim_id_format(&row->claim_id, text));
+        json_text_put_string(json, "claim_id", claim_id_format(&row->claim_id, text));
 }
 
 /* Whole milliseconds that were left at the row's moment; a lapsed lease has none. */
@@ -199,27 +186,27 @@ static void member_remaining(struct buf *json, const struct journal_row *row, in
 static void member_command(struct buf *json, const struct journal_row *row) {
     if (row->source == NULL || row->message_id == NULL)
         return;
-    member_name(json, "command");
+    json_text_put_name(json, "command");
     open_object(json);
     if (row->command != NULL) {
-        member_name(json, "type");
+        json_text_put_name(json, "type");
         buf_append_byte(json, '"'); /* kinds and commands have no characters to escape */
         buf_append_text(json, row->kind);
         buf_append_byte(json, '.');
         buf_append_text(json, row->command);
         buf_append_byte(json, '"');
     }
-    member_text(json, "source", row->source);
-    member_text(json, "id", row->message_id);
+    json_text_put_string(json, "source", row->source);
+    json_text_put_string(json, "id", row->message_id);
     close_object(json);
 }
 
 static void member_origin(struct buf *json, const struct journal_row *row) {
     if (row->origin_topic == NULL)
         return;
-    member_name(json, "origin");
+    json_text_put_name(json, "origin");
     open_object(json);
-    member_text(json, "topic", row->origin_topic);
+    json_text_put_string(json, "topic", row->origin_topic);
     member_number(json, "partition", row->origin_partition);
     member_number(json, "offset", row->origin_offset);
     close_object(json);
@@ -266,7 +253,7 @@ static int64_t copy_object(struct buf *json, const char *object) {
 static void member_blocker(struct buf *json, const struct journal_row *row) {
     if (row->blocker == NULL)
         return;
-    member_name(json, "held_by");
+    json_text_put_name(json, "held_by");
     open_object(json);
     int64_t until_us = copy_object(json, row->blocker);
     member_remaining(json, row, until_us);
@@ -276,7 +263,7 @@ static void member_blocker(struct buf *json, const struct journal_row *row) {
 static void member_original(struct buf *json, const struct journal_row *row) {
     if (row->original == NULL)
         return;
-    member_name(json, "original");
+    json_text_put_name(json, "original");
     open_object(json);
     copy_object(json, row->original);
     close_object(json);
@@ -291,13 +278,15 @@ static void members_of_basis(struct buf *json, const struct journal_row *row) {
 static void member_payload(struct buf *json, const struct journal_row *row, const char *name) {
     if (row->payload == NULL)
         return;
-    member_name(json, name);
+    json_text_put_name(json, name);
     json_text_compact(row->payload, strlen(row->payload), json);
 }
 
 static void members_of_lease(struct buf *json, const struct journal_row *row) {
-    member_text(json, "kind", row->kind);
-    member_text(json, "lease", row->subject);
+    json_text_put_string(json, "kind", row->kind);
+    json_text_put_string(json, "lease", row->subject);
+    if (row->generation > 1)
+        member_number(json, "generation", row->generation);
 }
 
 /* ---- the records ---- */
@@ -320,11 +309,12 @@ static bool is_refusal(const struct journal_row *row) {
 
 /* What an operator said: who, why, and what he saw. */
 static bool is_operators(const struct journal_row *row) {
-    return is_event(row, "imported") || (row->command != NULL && strcmp(row->command, "resolve") == 0);
+    return is_event(row, "imported") || is_event(row, "cancelled") || is_event(row, "retried") || is_event(row, "paused") ||
+           is_event(row, "resumed") || (row->command != NULL && strcmp(row->command, "resolve") == 0);
 }
 
 static bool is_internal(const struct journal_row *row) {
-    static const char *const names[] = {"dead_letter", "jumped", "restated", "excepted", "exception_ended"};
+    static const char *const names[] = {"dead_letter", "jumped", "restated", "purged", "excepted", "exception_ended"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (is_event(row, names[i]))
             return true;
@@ -344,25 +334,25 @@ bool record_encode_result(struct record *record, const struct journal_row *row, 
     struct buf *json = &record->value_text;
     open_object(json);
     member_number(json, "number", row->number);
-    member_text(json, "outcome", row->event);
+    json_text_put_string(json, "outcome", row->event);
     members_of_lease(json, row);
     member_command(json, row);
     member_origin(json, row);
     member_number(json, "fence", row->fence);
     member_claim_id(json, row);
-    member_text(json, "holder", row->holder);
+    json_text_put_string(json, "holder", row->holder);
     member_time(json, "since", row->since_us);
     member_time(json, "until", row->lease_until_us);
     member_remaining(json, row, row->lease_until_us);
-    member_text(json, "state", row->state);
+    json_text_put_string(json, "state", row->state);
     member_number(json, "min_fence", row->min_fence);
     member_number(json, "attempt", row->attempt);
-    member_text(json, "step", row->step);
+    json_text_put_string(json, "step", row->step);
     member_number(json, "count", row->amount);
     member_number(json, "refresh", row->refresh);
-    member_text(json, "reason", row->reason);
-    member_text(json, "field", row->field);
-    member_text(json, "detail", row->detail);
+    json_text_put_string(json, "reason", row->reason);
+    json_text_put_string(json, "field", row->field);
+    json_text_put_string(json, "detail", row->detail);
     member_blocker(json, row);
     member_original(json, row);
     members_of_basis(json, row);
@@ -380,7 +370,7 @@ bool record_encode_result(struct record *record, const struct journal_row *row, 
 static void member_token(struct buf *json, const struct journal_row *row, const struct token_keys *keys) {
     char token[LEASE_TOKEN_TEXT_SIZE];
     token_derive(keys, &row->claim_id, token);
-    member_text(json, "token", token);
+    json_text_put_string(json, "token", token);
     token_wipe(token, sizeof token);
 }
 
@@ -396,7 +386,7 @@ bool record_encode_grant(struct record *record, const struct journal_row *row, i
     open_object(json);
     member_number(json, "number", row->number);
     members_of_lease(json, row);
-    member_text(json, "holder", row->holder);
+    json_text_put_string(json, "holder", row->holder);
     member_number(json, "fence", row->fence);
     member_claim_id(json, row);
     member_token(json, row, keys);
@@ -405,9 +395,11 @@ bool record_encode_grant(struct record *record, const struct journal_row *row, i
     if (row->since_us != ROW_NULL && row->lease_until_us != ROW_NULL)
         member_number(json, "ttl_ms", (row->lease_until_us - row->since_us) / 1000);
     member_number(json, "attempt", row->attempt);
-    member_text(json, "step", row->step);
+    json_text_put_string(json, "step", row->step);
     member_number(json, "refresh", row->refresh);
     member_command(json, row);
+    if (strncmp(row->subject, LEASE_BUNDLE_PREFIX, strlen(LEASE_BUNDLE_PREFIX)) == 0)
+        member_number(json, "count", row->amount);
     member_payload(json, row, "payload");
     close_object(json);
     end_record(record);
@@ -422,17 +414,25 @@ bool record_encode_state(struct record *record, const struct journal_row *row, i
     buf_append_text(&record->key_text, row->kind);
     buf_append_byte(&record->key_text, '/');
     buf_append_text(&record->key_text, row->subject);
+    if (is_event(row, "purged")) { /* a tombstone. Readers that expect a value skip it as a mark */
+        header_constant(record, HEADER_MARK, "1");
+        end_record(record);
+        record->value = NULL;
+        return true;
+    }
 
     struct buf *json = &record->value_text;
     open_object(json);
     member_number(json, "number", row->number);
     members_of_lease(json, row);
-    member_text(json, "state", row->state);
+    json_text_put_string(json, "state", row->state);
     member_number(json, "fence", row->fence);
     member_number(json, "min_fence", row->min_fence);
     member_claim_id(json, row);
-    member_text(json, "holder", row->holder);
+    json_text_put_string(json, "holder", row->holder);
     member_time(json, "since", row->since_us);
+    if (is_event(row, "restated") && row->payload != NULL) /* the fence floor */
+        copy_object(json, row->payload);
     close_object(json);
     end_record(record);
     return true;
@@ -520,7 +520,7 @@ void record_encode_mark(struct record *record, enum topic_id topic, const struct
     member_number(json, "epoch", mark->epoch);
     member_number(json, "number", mark->number);
     member_number(json, "fence", mark->fence);
-    member_text(json, "system_identifier", mark->system_identifier);
+    json_text_put_string(json, "system_identifier", mark->system_identifier);
     member_number(json, "timeline", mark->timeline);
     close_object(json);
     end_record(record);

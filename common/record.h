@@ -50,6 +50,7 @@ struct journal_row {
     const char *step;
     int64_t amount;
     int64_t refresh;
+    int64_t generation; /* told if it is above 1 */
     const char *reason;
     const char *field;
     const char *detail;   /* of a malformed command: the rule that it broke */

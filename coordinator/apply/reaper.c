@@ -28,6 +28,7 @@ enum {
     RETRY_MAXIMUM_MS = 2000,
     LINE_LIMIT = 20,  /* starts in one transaction: each may stamp 10,000 rows */
     EDITS_LIMIT = 500,
+    ENQUEUED_LIMIT = 200,
     SERVE_ROUNDS = 10, /* of each, before the next look at lapses */
     PASSING_MAX = 5,   /* errors that should pass, one after the other, until only one is tried at once */
 };
@@ -54,7 +55,7 @@ struct waiting {
 
 struct reaper {
     struct reaper_options options;
-    struct waiting line, edits;
+    struct waiting line, edits, enqueued;
     bool is_line_first; /* edits hold up starts that came later, so they are served first; but what failed comes last the next time */
     struct session own;     /* no stranger's code runs in it: it may listen, and show what it likes for as long as it lives */
     struct session serving; /* for what waits: triggers of users' tables run in it */
@@ -157,7 +158,7 @@ static bool open_own(struct reaper *reaper, struct error *error) {
 
 /* ---- one look ---- */
 
-static const char reap_sql[] = "SELECT turned, granted, next_check, now, looked, has_line, has_edits FROM lease.reap($1)";
+static const char reap_sql[] = "SELECT turned, granted, next_check, now, looked, has_line, has_edits, has_enqueued FROM lease.reap($1)";
 
 struct look {
     int turned, granted;
@@ -165,6 +166,7 @@ struct look {
     int64_t next_us, now_us;
     bool has_line;  /* starts wait for what others hold */
     bool has_edits; /* edits are parked, or asked for in SQL */
+    bool has_enqueued;
 };
 
 static bool reap_in_transaction(struct db *db, void *ret, struct error *error) {
@@ -184,6 +186,7 @@ static bool reap_in_transaction(struct db *db, void *ret, struct error *error) {
     ret_look->looked = db_int4(rows, 0, 4);
     ret_look->has_line = db_bool(rows, 0, 5);
     ret_look->has_edits = db_bool(rows, 0, 6);
+    ret_look->has_enqueued = db_bool(rows, 0, 7);
     db_result_free(rows);
     if (ret_look->looked > 0 && CRASH_POINT("reaper.picked"))
         return error_set(error, ERROR_RETRY, "crash_point", "reaper.picked");
@@ -276,7 +279,7 @@ static bool serve(struct reaper *reaper, struct waiting *waiting, struct error *
             continue;
         }
         if (waiting->served > 0)
-            reaper->options.events.reaped(reaper->options.events.context, 0, waiting->served, 0);
+            reaper->options.events.reaped(reaper->options.events.context, 0, waiting == &reaper->enqueued ? 0 : waiting->served, 0);
         bool goes_on = may_be_more(waiting);
         widen(waiting);
         if (!goes_on)
@@ -445,7 +448,7 @@ static void wait_before_retry(struct reaper *reaper, const struct error *error) 
 static bool turn(struct reaper *reaper, struct error *error) {
     struct look found = {0};
     return open_own(reaper, error) && look_once(reaper, &found, error) && housekeep_when_due(reaper, error) &&
-           serve_both(reaper, &found, error) && wait_for_next_look(reaper, error);
+           (!found.has_enqueued || serve(reaper, &reaper->enqueued, error)) && serve_both(reaper, &found, error) && wait_for_next_look(reaper, error);
 }
 
 static void *reaper_main(void *argument) {
@@ -480,6 +483,8 @@ struct reaper *reaper_new(const struct reaper_options *options) {
                                     .limit_max = LINE_LIMIT, .limit = LINE_LIMIT};
     reaper->edits = (struct waiting){.name = "serve_edits", .sql = "SELECT served, tried, alone FROM lease.serve_edits($1, NULL, $2, $3)",
                                      .limit_max = EDITS_LIMIT, .limit = EDITS_LIMIT};
+    reaper->enqueued = (struct waiting){.name = "serve_enqueued", .sql = "SELECT served, tried, alone FROM lease.serve_enqueued($1, NULL, $2, $3)",
+                                        .limit_max = ENQUEUED_LIMIT, .limit = ENQUEUED_LIMIT};
     reaper->next_us = INT64_MIN;
     reaper->housekept_ms = now_ms() - HOUSEKEEP_MS; /* once at the start */
     atomic_init(&reaper->noted_us, INT64_MAX);

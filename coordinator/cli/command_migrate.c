@@ -1,4 +1,4 @@
-/* leasectl migrate: brings a database to this program's version. One session; every file in a transaction of its own
+/* leasectl migrate: brings a database to this program's version. One session; every file in a transaction
  * that also notes it in the history, so a crash leaves a file either applied and noted, or neither. */
 #include "common/buf.h"
 #include "common/clock.h"
@@ -12,13 +12,15 @@
 
 /* Another migration of the same database is waited for this long: longer than ours take, shorter than a deployment's patience. */
 enum { LOCK_WAIT_MS = 300000 };
+/* Beside coordinators: attempts to get the locks, and the time that renewals have between two. */
+enum { ROLLING_TRIES = 20, ROLLING_PAUSE_MS = 1500 };
 
 static const struct argument_option options[] = {
     {"plan", 0, NULL, "the same as 'migrate plan'"},
     {"validate", 0, NULL, "the same as 'migrate validate'"},
     {"sql-dir", 0, "DIR", "take the files from here instead of those inside the program"},
     {"wait", 'w', "SECONDS", "wait so long for the server to accept connections"},
-    {"beside-coordinators", 0, NULL, "apply although coordinators are at work: what they decide meanwhile may fail"},
+    {"beside-coordinators", 0, NULL, "also apply files that need coordinators stopped; running ones may fail"},
     {0},
 };
 
@@ -47,6 +49,7 @@ struct migrate {
     struct migration_history history;
     struct migration_plan plan;
     struct output output;
+    bool is_rolling; /* coordinators are running, and can go on */
 };
 
 /* ---- what the database says ---- */
@@ -113,19 +116,35 @@ static enum cli_exit refuse(struct migrate *migrate) {
                     step->file ? step->file->script : step->row->script, migration_state_name(step->state));
 }
 
+static bool is_due(const struct migration_step *step) {
+    return step->state == MIGRATION_PENDING || step->state == MIGRATION_AGAIN;
+}
+
+/* A V file that is not additive says so by setting lease.setting.oldest_program. */
+static const struct migration *find_breaking_file(const struct migration_plan *plan) {
+    for (size_t i = 0; i < plan->count; i++) {
+        const struct migration *file = plan->steps[i].file;
+        if (is_due(&plan->steps[i]) && !file->is_repeatable && strstr(file->text, "oldest_program") != NULL)
+            return file;
+    }
+    return NULL;
+}
+
 /* CLI_YES: none is at work, or that is no matter. */
 static enum cli_exit look_for_coordinators(struct migrate *migrate) {
     struct db_result *found = NULL;
     struct error error;
-    if (migrate->plan.pending == 0 || arguments_has(&migrate->cli->arguments, "beside-coordinators"))
+    if (migrate->plan.pending == 0)
         return CLI_YES;
     if (!db_query(migrate->db, NULL, embedded_query("coordinators"), NULL, &found, &error))
         return cli_fail_with(migrate->cli, &error);
     enum cli_exit code = CLI_YES;
-    if (db_bool(found, 0, 0))
+    const struct migration *breaking = find_breaking_file(&migrate->plan);
+    migrate->is_rolling = db_bool(found, 0, 0) && breaking == NULL;
+    if (db_bool(found, 0, 0) && breaking != NULL && !arguments_has(&migrate->cli->arguments, "beside-coordinators"))
         code = cli_fail(migrate->cli, CLI_TEMPORARY,
-                        "stop all coordinators and try again; with --beside-coordinators it is done all the same, and what they decide meanwhile may fail",
-                        "nothing was applied: %zu files are to be, and coordinators are at work in this database%s", migrate->plan.pending,
+                        "stop all coordinators and try again; --beside-coordinators skips this check, and they may then fail",
+                        "nothing was applied: %s is not a rolling migration, and coordinators are at work in this database%s", breaking->script,
                         db_text(found, 0, 1, NULL));
     db_result_free(found);
     return code;
@@ -216,34 +235,60 @@ static bool note_file(struct db *db, const struct migration *file, int64_t took_
     return is_ok;
 }
 
-static bool apply_file(struct migrate *migrate, const struct migration *file, struct error *error) {
+static bool apply_file(struct db *db, const struct migration *file, int64_t *ret_ms, struct error *error) {
+    int64_t start_us = clock_monotonic_us();
+    if (!run_file(db, file, error))
+        return false;
+    if (CRASH_POINT("migrate.mid"))
+        return error_set(error, ERROR_RETRY, "db_lost", "%s: crash point", file->script);
+    *ret_ms = (clock_monotonic_us() - start_us) / 1000;
+    return note_file(db, file, *ret_ms, error);
+}
+
+/* Applies those of `count` steps that are due, in one transaction. */
+static bool apply_steps(struct migrate *migrate, const struct migration_step *steps, size_t count, struct error *error) {
     struct db *db = migrate->db;
     struct error ignored;
-    int64_t start_us = clock_monotonic_us(), took_ms = 0;
     if (!db_begin(db, error))
         return false;
-    bool is_ok = run_file(db, file, error);
-    if (is_ok && CRASH_POINT("migrate.mid"))
-        is_ok = error_set(error, ERROR_RETRY, "db_lost", "%s: crash point", file->script);
-    took_ms = (clock_monotonic_us() - start_us) / 1000;
-    if (!is_ok || !note_file(db, file, took_ms, error)) {
-        if (!db_rollback(db, &ignored))
-            cli_note(migrate->cli, "the connection was lost while undoing %s; the server undoes it", file->script);
-        return false;
+    int64_t *took_ms = memory_alloc_array(count, sizeof *took_ms);
+    bool is_ok = !migrate->is_rolling || db_execute(db, embedded_query("pause_coordinators"), error);
+    for (size_t i = 0; is_ok && i < count; i++)
+        is_ok = !is_due(&steps[i]) || apply_file(db, steps[i].file, &took_ms[i], error);
+    if (!is_ok && !db_rollback(db, &ignored))
+        cli_note(migrate->cli, "the connection was lost during the rollback; the server completes it");
+    if (is_ok && db_commit(db, error) != COMMIT_DONE)
+        is_ok = error_prefix(error, "run 'leasectl migrate' again to see what was committed");
+    for (size_t i = 0; is_ok && i < count; i++)
+        if (is_due(&steps[i]))
+            show_applied(migrate, steps[i].file, took_ms[i]);
+    free(took_ms);
+    return is_ok;
+}
+
+/* Coordinators must never see new tables with old functions, so all files share one transaction. */
+static bool apply_rolling(struct migrate *migrate, struct error *error) {
+    for (int tries = 1; !apply_steps(migrate, migrate->plan.steps, migrate->plan.count, error); tries++) {
+        if ((strcmp(error->code, "55P03") != 0 && strcmp(error->code, "40P01") != 0) || tries == ROLLING_TRIES)
+            return false;
+        cli_note(migrate->cli, "another transaction holds a lock; retrying (%d of %d)", tries, ROLLING_TRIES);
+        cli_pause_ms(ROLLING_PAUSE_MS);
     }
-    if (db_commit(db, error) != COMMIT_DONE)
-        return error_prefix(error, "%s: run 'leasectl migrate' again, it sees whether this file was committed", file->script);
-    show_applied(migrate, file, took_ms);
     return true;
 }
 
+static void show_progress(void *cli, const char *text) {
+    cli_note(cli, "%s", text);
+}
+
 static bool apply_all(struct migrate *migrate, struct error *error) {
-    for (size_t i = 0; i < migrate->plan.count; i++) {
-        const struct migration_step *step = &migrate->plan.steps[i];
-        bool is_due = step->state == MIGRATION_PENDING || step->state == MIGRATION_AGAIN;
-        if (is_due && !apply_file(migrate, step->file, error))
+    if (migrate->history.count > 0) /* a new database has nothing that takes time */
+        db_set_info_handler(migrate->db, show_progress, migrate->cli);
+    if (migrate->is_rolling)
+        return apply_rolling(migrate, error);
+    for (size_t i = 0; i < migrate->plan.count; i++)
+        if (is_due(&migrate->plan.steps[i]) && !apply_steps(migrate, &migrate->plan.steps[i], 1, error))
             return false;
-    }
     return true;
 }
 
@@ -332,9 +377,8 @@ const struct cli_command command_migrate = {
         "the database is newer than this program. Concurrent migrations wait for each other. The role needs\n"
         "CREATE on the database and, the first time, CREATEROLE.\n"
         "\n"
-        "Stop all coordinators first, because functions and tables do not match during a migration. If one is\n"
-        "running and files are pending, nothing is applied and the exit code is 75. Commands wait in Kafka\n"
-        "meanwhile, and leases expire if the pause exceeds their TTL.\n",
+        "Beside running coordinators, all files are applied in one transaction while decisions wait. If a\n"
+        "pending file needs the coordinators stopped, nothing is applied and the exit code is 75.\n",
     .examples =
         "$ leasectl migrate --database 'host=db dbname=leasehold user=postgres' --wait 30\n"
         "  waits for the server, then applies what is missing\n"

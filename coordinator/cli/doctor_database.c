@@ -95,7 +95,7 @@ static void judge_history(struct doctor *doctor, const struct migration_set *set
         doctor_say(doctor, DOCTOR_PROBLEM, "migrations", migration_state_meaning(refusal->state), "%s is %s",
                    refusal->file ? refusal->file->script : refusal->row->script, migration_state_name(refusal->state));
     else if (plan.pending > 0)
-        doctor_say(doctor, DOCTOR_PROBLEM, "migrations", "stop the coordinators, then run 'leasectl migrate'", "%zu files are not applied", plan.pending);
+        doctor_say(doctor, DOCTOR_PROBLEM, "migrations", "run 'leasectl migrate'", "%zu files are not applied", plan.pending);
     else
         doctor_say(doctor, DOCTOR_OK, "migrations", NULL, "all %zu files are applied", set->count);
     migration_plan_release(&plan);

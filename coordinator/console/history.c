@@ -21,6 +21,7 @@ static const struct {
 } turns[] = {
     {"granted", TURN_TAKES},  {"imported", TURN_TAKES}, {"covered", TURN_KEEPS},  {"renewed", TURN_KEEPS}, {"advanced", TURN_KEEPS},
     {"finished", TURN_ENDS},  {"failed", TURN_ENDS},    {"released", TURN_ENDS},  {"lapsed", TURN_LAPSES}, {"dead", TURN_LAPSES},
+    {"cancelled", TURN_ENDS},
 };
 
 static const char *const marks[] = {[TURN_NONE] = "·", [TURN_TAKES] = "●", [TURN_KEEPS] = "○", [TURN_ENDS] = "■", [TURN_LAPSES] = "◌", [TURN_REFUSED] = "✕"};

@@ -113,7 +113,7 @@ static void take_in(struct readback *readback, int32_t index, const struct messa
         readback->fence = stamp.fence;
     if (message->offset >= readback->mark[index])
         pass_mark(readback, index);
-    if (stamp.is_mark) {
+    if (stamp.is_mark && message->value != NULL) { /* a tombstone is a row's record, and can straggle like one */
         if (!readback->is_past_mark[index] && stamp.epoch > readback->epoch_seen[index] &&
             stamp.epoch < readback->epoch)
             readback->epoch_seen[index] = stamp.epoch;

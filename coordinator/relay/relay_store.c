@@ -147,14 +147,14 @@ enum journal_column {
     COLUMN_FENCE, COLUMN_SINCE, COLUMN_LEASE_UNTIL, COLUMN_MIN_FENCE, COLUMN_STATE, COLUMN_ATTEMPT, COLUMN_STEP,
     COLUMN_AMOUNT, COLUMN_REFRESH, COLUMN_REASON, COLUMN_FIELD, COLUMN_BLOCKER, COLUMN_ORIGINAL, COLUMN_BASIS, COLUMN_PAYLOAD,
     COLUMN_CHANGES_LEASE, COLUMN_IS_GRANT, COLUMN_RAW_KEY, COLUMN_RAW_VALUE, COLUMN_RAW_HEADERS, COLUMN_PREVIOUS_NUMBER,
-    COLUMN_DETAIL, COLUMN_IS_SYNCHRONOUS, COLUMN_COUNT
+    COLUMN_DETAIL, COLUMN_GENERATION, COLUMN_IS_SYNCHRONOUS, COLUMN_COUNT
 };
 
 static const char read_sql[] =
     "SELECT number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic, origin_partition,"
     " origin_offset, holder, claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason,"
     " field, blocker, original, basis, payload, changes_lease, is_grant, raw_key, raw_value, raw_headers, previous_number, detail,"
-    " current_setting('synchronous_standby_names') <> ''"
+    " generation, current_setting('synchronous_standby_names') <> ''"
     " FROM lease.relay_read($1, $2, $3, $4)";
 
 /* Its commit returns when the standby has everything that was visible before it. */
@@ -238,6 +238,7 @@ void relay_store_row(const struct db_result *rows, size_t row, struct journal_ro
         .step = text_of(rows, row, COLUMN_STEP),
         .amount = number_of(rows, row, COLUMN_AMOUNT),
         .refresh = number_of(rows, row, COLUMN_REFRESH),
+        .generation = number_of(rows, row, COLUMN_GENERATION),
         .reason = text_of(rows, row, COLUMN_REASON),
         .detail = text_of(rows, row, COLUMN_DETAIL),
         .field = text_of(rows, row, COLUMN_FIELD),

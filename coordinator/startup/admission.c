@@ -76,13 +76,17 @@ static bool look_at_topics(struct admission *admission, int64_t since_ms, struct
 }
 
 static const char check_sql[] = "SELECT journal_number, fence_high, system_identifier, timeline, jump_needed"
-                                " FROM lease.check_server($1, $2, $3, $4, $5, $6, $7)";
+                                " FROM lease.check_server($4, $1, $2, $3, $5, $6, $7)";
 
-/* The functions and views that this program was built with, by description and checksum, as the history of migrations has them. */
-static bool add_repeatable_files(struct db_params *params, struct error *error) {
+/* The schema version, functions and views that this program was built with, by description and checksum, as the history of migrations has them. */
+static bool add_built_in_files(struct db_params *params, struct error *error) {
     struct migration_set set;
     if (!migration_set_load(&set, embedded_sql, embedded_sql_count, error))
         return false;
+    size_t newest = 0;
+    while (newest + 1 < set.count && !set.items[newest + 1].is_repeatable)
+        newest++;
+    db_param_int4(params, (int32_t)set.items[newest].parts[0]);
     db_array_begin(params, DB_TEXT);
     for (size_t i = 0; i < set.count; i++)
         if (set.items[i].is_repeatable)
@@ -107,11 +111,10 @@ static bool check_server(struct admission *admission, struct db *db, struct admi
     struct db_params params;
     struct db_result *rows = NULL;
     db_params_init(&params);
-    db_param_int4(&params, ADMISSION_SCHEMA_VERSION);
     db_param_int8(&params, admission->number);
     db_param_int8(&params, admission->fence);
     db_param_bool(&params, admission->options.is_throwaway);
-    bool is_good = add_repeatable_files(&params, error);
+    bool is_good = add_built_in_files(&params, error);
     db_param_bool(&params, admission->options.is_storage_durable);
     is_good = is_good && db_query(db, NULL, check_sql, &params, &rows, error);
     db_params_release(&params);

@@ -58,7 +58,4 @@ struct admission_verdict {
 bool admission_look(struct admission *admission, struct db *db, int64_t since_ms, struct admission_verdict *ret_verdict,
                     struct error *error) MUST_USE;
 
-/* The version of the schema that this program speaks. */
-enum { ADMISSION_SCHEMA_VERSION = 25 };
-
 #endif

@@ -51,7 +51,7 @@ static void look_note(struct look *look, const struct message *message) {
     if (index < 0)
         return;
     look->tails[index].has_records = true;
-    look->tails[index].has_mark |= stamp.is_mark;
+    look->tails[index].has_mark |= stamp.is_mark && message->value != NULL;
     raise_to(&look->tails[index].epoch, stamp.epoch);
 }
 

@@ -8,7 +8,7 @@ SET LOCAL ROLE lease_owner;
 -- Returns a row for each result, where ord is the command's position; a row with ord -1 for each expiry; and a row with
 -- ord 0 for each grant out of open demand. A row with ord 0 and no number asks the reaper to serve the queue now.
 --
--- Locks, in order: the deduplication slot (shared); named leases, by key; other leases (SKIP LOCKED); resources and
+-- Locks, in order: the deduplication slot (shared); bundles; named leases, by key; other leases (SKIP LOCKED); resources and
 -- guarded rows (short lock_timeout); demand, by key; the journal, until the commit; demand and ready items (SKIP LOCKED).
 --
 -- A command's content never raises. LE001: these fences belong to another server. LE003: the clock went back. LE007: an
@@ -26,17 +26,26 @@ DECLARE
   v_slots int[];   -- for each input, the position of its lease in v_stored and v_leases
   v_stored lease.lease[];
   v_leases lease.lease[];
-  v_expiries lease.decision[];
+  v_events lease.decision[];   -- changes that no command asked for, before the commands
+  v_later lease.decision[];    -- and after them
   v_results lease.result[];
   v_grants lease.pool_grant[];
   v_matched text[];
   done record;
+  routed record;
 BEGIN
   done := lease.validate(p_commands);
   v_batch := done.batch;
   done := lease.deduplicate(done.inputs);
   v_inputs := done.inputs;
   v_keys := done.keys;
+  IF v_batch.has_bulk OR v_batch.bundling IS NOT NULL THEN
+    routed := lease.route_items(v_batch, v_inputs, v_keys, p_at);
+    v_batch := routed.batch;
+    v_inputs := routed.inputs;
+    v_keys := routed.keys;
+    v_events := routed.events;
+  END IF;
 
   done := lease.lock_leases(v_batch, v_inputs, p_at);
   v_batch := done.batch;
@@ -45,9 +54,10 @@ BEGIN
   v_batch.at := coalesce(p_at, clock_timestamp());   -- no lock wait stands between the clock and the decisions
 
   done := lease.expire_due(v_batch, v_stored);
-  v_expiries := done.expiries;
+  v_events := v_events || done.expiries;
   done := lease.decide_all(v_batch, v_inputs, v_slots, done.leases);
   v_leases := done.leases;
+  v_later := lease.settle_bundles(v_batch, v_events, v_inputs, v_slots, v_leases, done.results);
   v_results := lease.summarize_items(v_batch, v_inputs, done.results);
 
   PERFORM lease.write_leases(v_stored, v_leases);
@@ -56,9 +66,10 @@ BEGIN
   v_matched := lease.kinds_to_match(v_batch, v_inputs, v_leases);
 
   PERFORM pg_advisory_xact_lock(1279611205, 1);   -- the journal: one transaction at a time from here
+  PERFORM lease.rewind_scans(v_leases, v_events || v_later);
   v_grants := lease.match_demand(v_batch, v_matched, p_at);
   v_results := lease.answer_claims(v_batch, v_inputs, v_results, v_grants);
-  RETURN QUERY SELECT * FROM lease.append_journal(v_batch, v_expiries, v_inputs, v_results, v_grants, p_at);
+  RETURN QUERY SELECT * FROM lease.append_journal(v_batch, v_events, v_inputs, v_results, v_later, v_grants, p_at);
 
   -- Triggers or types of a user's table may have run. The rest of the transaction is read-only.
   IF v_batch.guards IS NOT NULL OR v_batch.commands && '{edit,unpark}' THEN

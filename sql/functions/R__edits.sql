@@ -442,6 +442,7 @@ DECLARE
   v_kind_asked constant text := (SELECT min(k.kind) FROM lease.kind k WHERE k.mode = 'edit');   -- who asks in SQL names none
   v_commands jsonb; v_first bigint;
 BEGIN
+  PERFORM lease.keep_schema();
   served := 0; tried := 0;
   IF NOT pg_try_advisory_xact_lock(1279611205, 7) THEN
     RETURN NEXT;

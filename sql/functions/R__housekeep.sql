@@ -14,14 +14,18 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
 DECLARE
   purge_max constant int := 20000;   -- ended leases a call: some 200 ms
+  tombstones_max constant int := 5000;   -- about 50 ms under the journal's lock
   v_now constant timestamptz := clock_timestamp();   -- as a constant it can be looked for in an index
-  st lease.setting; v_purged int; v_number bigint; v_upto bigint; v_old text;
+  st lease.setting; has_more boolean; v_number bigint; v_upto bigint; v_old text;
 BEGIN
   PERFORM lease.assert_server();
   IF NOT pg_try_advisory_xact_lock(1279611205, 5) THEN
     RETURN false;
   END IF;
   SELECT * INTO STRICT st FROM lease.setting;
+  INSERT INTO lease.fence_sample SELECT f, clock_timestamp() FROM lease.last_fence() f WHERE f > 0 ON CONFLICT DO NOTHING;
+  has_more := lease.purge_leases(purge_max, v_now);
+  has_more := lease.sweep_resources(purge_max) OR has_more;
   PERFORM set_config('lock_timeout', '100ms', true);
 
   -- Offsets: the newest row of each partition is what counts; a few before it are kept for people who look.
@@ -47,12 +51,8 @@ BEGIN
   DELETE FROM lease.demand d USING (
     SELECT x.kind, x.worker FROM lease.demand x WHERE x.asked_at < v_now - st.demand_keep AND x.open_until < v_now FOR UPDATE SKIP LOCKED) AS old
    WHERE d.kind = old.kind AND d.worker = old.worker;
-  DELETE FROM lease.lease l USING (
-    SELECT e.kind, e.lease FROM lease.kind k CROSS JOIN LATERAL (
-      SELECT x.kind, x.lease FROM lease.lease x WHERE x.kind = k.kind AND x.ended_at < v_now - k.keep_final ORDER BY x.ended_at LIMIT purge_max FOR UPDATE SKIP LOCKED) e
-     LIMIT purge_max) AS old
-   WHERE l.kind = old.kind AND l.lease = old.lease;
-  GET DIAGNOSTICS v_purged = ROW_COUNT;
+  -- Searches start over, and so also find leases that were written by hand.
+  DELETE FROM lease.scan_start;
   -- Edits under a lapsed lease are told when it is finished; a lease that has ended, or goes on under another fence, tells of no more.
   DELETE FROM lease.admitted_edit e WHERE e.fence IN (
     SELECT u.fence FROM (SELECT DISTINCT x.fence FROM (SELECT fence FROM lease.admitted_edit LIMIT purge_max) x) u
@@ -87,9 +87,16 @@ BEGIN
       EXECUTE format('DROP TABLE lease.%I', v_old);
       DELETE FROM lease.journal_partition WHERE name = v_old;
     END IF;
-  EXCEPTION WHEN lock_not_available THEN NULL;
+  EXCEPTION WHEN lock_not_available THEN v_old := NULL;
   END;
-  RETURN v_purged = purge_max;
+
+  -- Last, because they hold the journal's lock. A dropped partition stays locked, and would keep its holder from finishing.
+  IF v_old IS NULL THEN
+    PERFORM set_config('lock_timeout', '0', true);
+    has_more := lease.expire_state_records(tombstones_max, v_now) OR has_more;
+    PERFORM lease.raise_fence_floor(clock_timestamp());
+  END IF;
+  RETURN has_more;
 END
 $$;
 

@@ -45,7 +45,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.import_claims(p_table regclass, p_actor text, p_reason text, p_kind text DEFAULT 'cleanup',
   p_columns jsonb DEFAULT NULL, p_states jsonb DEFAULT NULL, p_limit int DEFAULT 1000)
 RETURNS TABLE (became text, rows bigint)
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off SET enable_hashjoin = off SET enable_mergejoin = off SET enable_sort = off AS $$
 #variable_conflict use_column
 DECLARE
   c constant jsonb := lease.claim_columns(p_table, p_columns);
@@ -53,6 +53,9 @@ DECLARE
   v_at constant timestamptz := clock_timestamp();
   v_kind lease.kind%ROWTYPE;
   v_status text; v_unnameable bigint; v_covered bigint; v_base bigint; v_drawn bigint; v_from text;
+  v_source constant text := format('%s.%I', p_table, c ->> 'id');
+  v_id_type constant text := (SELECT format_type(a.atttypid, a.atttypmod) FROM pg_attribute a WHERE a.attrelid = p_table AND a.attname = c ->> 'id');
+  v_last text; v_count bigint; v_fill text;
 BEGIN
   PERFORM lease.assert_server();
   SELECT * INTO v_kind FROM lease.kind k WHERE k.kind = p_kind AND k.mode = 'pool';
@@ -64,43 +67,64 @@ BEGIN
     RAISE EXCEPTION 'p_states leads to held, ready, finished or dead' USING ERRCODE = '22023';
   END IF;
 
-  v_from := format('(SELECT t.%1$I::text COLLATE "C" AS lease, t.%2$I::text AS status, %3$s AS owner, %4$s AS until, %5$s AS since, %6$s AS attempt, '
-                   '(to_jsonb(t) - ARRAY[%7$L, ''claim_token'', %8$s]) AS payload FROM %9$s AS t)',
+  v_from := format('(SELECT t.%1$I AS id, t.%1$I::text COLLATE "C" AS lease, t.%2$I::text AS status, %3$s AS owner, %4$s AS until, %5$s AS since, %6$s AS attempt, '
+                   '(t.*)::%9$s AS whole, ARRAY[%7$L, ''claim_token'', %8$s] AS left_out FROM %9$s AS t)',
     c ->> 'id', c ->> 'status', coalesce('t.' || quote_ident(c ->> 'owner'), 'NULL') || '::text',
     coalesce('t.' || quote_ident(c ->> 'until'), 'NULL') || '::timestamptz', coalesce('t.' || quote_ident(c ->> 'since'), 'NULL') || '::timestamptz',
     coalesce('t.' || quote_ident(c ->> 'attempt'), 'NULL') || '::bigint', c ->> 'status',
     format('%L, %L, %L', c ->> 'owner', c ->> 'until', c ->> 'attempt'), p_table);
-
-  EXECUTE format('SELECT min(coalesce(r.status, ''NULL'')) FILTER (WHERE NOT coalesce($1 ? r.status, false)), '
-                 'count(*) FILTER (WHERE NOT lease.is_name(r.lease)) FROM %s AS r', v_from)
-    INTO v_status, v_unnameable USING states;
-  IF v_status IS NOT NULL THEN
-    RAISE EXCEPTION '% has rows of status %, which p_states does not know', p_table, v_status USING ERRCODE = '22023',
-      HINT = 'p_states => ''{"' || v_status || '": "held|ready|finished|dead", ...}'' with all of the table''s words.';
-  END IF;
 
   -- What comes now. A table of its own, so that each row is read once; it goes with the transaction.
   IF to_regclass('pg_temp.lease_import') IS NOT NULL THEN   -- IF EXISTS would say each time that it does not
     DROP TABLE pg_temp.lease_import;
   END IF;
   CREATE TEMPORARY TABLE lease_import (lease text COLLATE "C", state text, holder text, until timestamptz, since timestamptz, attempt int, payload text,
-                                       fence bigint, resource text COLLATE "C", no bigint) ON COMMIT DROP;
-  EXECUTE format($q$
+                                       fence bigint, resource text COLLATE "C", no bigint, place int GENERATED ALWAYS AS IDENTITY) ON COMMIT DROP;
+  -- The rows after the id $6 that are not imported yet, and whose resource is ($7) or is not covered.
+  v_fill := format($q$
     INSERT INTO pg_temp.lease_import (lease, state, holder, until, since, attempt, payload)
     SELECT r.lease, $1 ->> r.status, CASE WHEN lease.is_name(r.owner) THEN r.owner ELSE 'unknown' END,
            CASE WHEN isfinite(r.until) THEN r.until END, CASE WHEN isfinite(r.since) THEN r.since END,
-           least(greatest(r.attempt, 0), $2)::int, CASE WHEN octet_length(r.payload::text) <= 65536 THEN r.payload::text END
-      FROM %s AS r
-     WHERE lease.is_name(r.lease) AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.kind = $3 AND l.lease = r.lease)
-     ORDER BY $1 ->> r.status = 'held' AND EXISTS (SELECT FROM lease.resource x JOIN lease.lease l ON l.fence = x.fence AND l.state = 'held'
-                                                    WHERE x.resource = $5 || '/' || r.lease), r.lease   -- what stays out keeps no others out
-     LIMIT $4 $q$, v_from)
-    USING states, v_kind.attempts_max, p_kind, p_limit, v_kind.covers;
+           least(greatest(r.attempt, 0), $2)::int, CASE WHEN octet_length(payload) <= 65536 THEN payload END
+      FROM (SELECT * FROM %s AS s WHERE $6 IS NULL OR s.id > $6::%s ORDER BY s.id OFFSET 0) r, concat(to_jsonb(r.whole) - r.left_out) payload
+     WHERE (SELECT true FROM lease.lease l WHERE l.kind = $3 AND l.lease = r.lease) IS NULL
+       AND (SELECT true FROM lease.bundled_item b WHERE b.kind = $3 AND b.lease = r.lease) IS NULL AND $1 ? r.status AND lease.is_name(r.lease)
+       AND $7 = ($1 ->> r.status = 'held' AND (SELECT l.state = 'held' FROM lease.resource x JOIN lease.lease l ON l.fence = x.fence
+                                                WHERE x.resource = $5 || '/' || r.lease) IS TRUE)
+     LIMIT $4 $q$, v_from, v_id_type);
+  IF v_kind.bundle_max IS NOT NULL THEN
+    PERFORM lease.lock_bundles();
+  END IF;
+  -- Only the first call and the last ones read the whole table. The others continue after the previous call's last id.
+  DELETE FROM lease.import_progress p WHERE p.source = v_source AND p.kind = p_kind RETURNING p.last_id, p.unnameable INTO v_last, v_unnameable;
+  LOOP
+    IF v_last IS NULL THEN
+      EXECUTE format('SELECT min(coalesce(r.status, ''NULL'')) FILTER (WHERE NOT coalesce($1 ? r.status, false)), '
+                     'count(*) FILTER (WHERE NOT lease.is_name(r.lease)) FROM %s AS r', v_from)
+        INTO v_status, v_unnameable USING states;
+      IF v_status IS NOT NULL THEN
+        RAISE EXCEPTION '% has rows of status %, which p_states does not know', p_table, v_status USING ERRCODE = '22023',
+          HINT = 'p_states => ''{"' || v_status || '": "held|ready|finished|dead", ...}'' with all of the table''s words.';
+      END IF;
+    END IF;
+    EXECUTE v_fill USING states, v_kind.attempts_max, p_kind, p_limit, v_kind.covers, v_last, false;
+    GET DIAGNOSTICS v_count = ROW_COUNT;
+    EXIT WHEN v_count = p_limit OR v_last IS NULL;
+    v_last := NULL;
+    DELETE FROM pg_temp.lease_import;
+  END LOOP;
+  IF v_count = p_limit THEN
+    INSERT INTO lease.import_progress SELECT v_source, p_kind, i.lease, v_unnameable FROM pg_temp.lease_import i ORDER BY i.place DESC LIMIT 1
+    ON CONFLICT DO NOTHING;
+  ELSIF v_kind.covers IS NOT NULL THEN
+    EXECUTE v_fill USING states, v_kind.attempts_max, p_kind, p_limit - v_count, v_kind.covers, v_last, true;
+  END IF;
+  CREATE INDEX ON pg_temp.lease_import (lease);
   UPDATE pg_temp.lease_import i SET resource = v_kind.covers || '/' || i.lease, attempt = greatest(i.attempt, 1) WHERE i.state = 'held';
 
   -- Resources that somebody live covers keep their rows out; who lapsed over one of the others is overtaken.
-  INSERT INTO lease.resource (resource) SELECT i.resource FROM pg_temp.lease_import i WHERE i.resource IS NOT NULL ORDER BY 1 ON CONFLICT DO NOTHING;
-  PERFORM FROM lease.resource x JOIN pg_temp.lease_import i USING (resource) ORDER BY x.resource FOR NO KEY UPDATE OF x;
+  INSERT INTO lease.resource (resource) SELECT i.resource FROM pg_temp.lease_import i WHERE i.resource IS NOT NULL GROUP BY 1 ORDER BY 1
+  ON CONFLICT (resource) DO UPDATE SET fence = NULL WHERE false;   -- only locks
   DELETE FROM pg_temp.lease_import i USING lease.resource x, lease.lease l
    WHERE x.resource = i.resource AND l.fence = x.fence AND l.state = 'held';
   GET DIAGNOSTICS v_covered = ROW_COUNT;
@@ -126,6 +150,7 @@ BEGIN
          UNION ALL SELECT * FROM (VALUES ('covered', v_covered), ('unnameable', v_unnameable)) q (became, rows) WHERE rows > 0;
 
   PERFORM pg_advisory_xact_lock(1279611205, 1);
+  INSERT INTO lease.scan_start (scan, at) VALUES ('', '-infinity'), (p_kind, '-infinity');   -- imported expiry times may be in the past
   v_base := lease.next_numbers((SELECT count(*)::int FROM pg_temp.lease_import i WHERE i.no IS NOT NULL), NULL);
   v_drawn := lease.last_fence();
   INSERT INTO lease.journal (number, at, event, kind, subject, holder, fence, since, lease_until, min_fence, state, attempt, payload, changes_lease, is_grant)

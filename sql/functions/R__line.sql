@@ -18,7 +18,8 @@ LANGUAGE sql STABLE AS $$
            FROM lease.waiting_for f JOIN lease.waiter w ON w.ticket = f.ticket
           WHERE f.resource = ANY (p_targets) AND w.open_until >= p_at AND NOT (w.kind = p_kind AND w.lease = p_lease)
             AND w.ticket < coalesce((SELECT o.ticket FROM own o WHERE o.holder = p_holder), 9223372036854775807)
-         UNION ALL SELECT o.ticket, o.kind, o.lease, o.holder, NULL FROM own o WHERE o.holder <> p_holder)
+         UNION ALL SELECT o.ticket, o.kind, o.lease, o.holder, NULL FROM own o
+          WHERE o.ticket < coalesce((SELECT m.ticket FROM own m WHERE m.holder = p_holder), 9223372036854775807))
   SELECT * FROM ahead a ORDER BY a.ticket, a.resource LIMIT 1
 $$;
 
@@ -37,42 +38,36 @@ LANGUAGE sql STABLE AS $$
    LIMIT 1
 $$;
 
--- Takes a place in line, or keeps it. Returns until when; NULL if somebody else waits for this lease, or the line is full.
-CREATE OR REPLACE FUNCTION lease.join_line(p_kind text, p_lease text, p_holder text, p_resources text[], p_more boolean, p_tables text[],
-  p_ttl_ms bigint, p_payload text, p_refresh bigint,
-  p_wait_ms bigint, p_source text, p_message_id text, p_traceparent text, p_blocked_by bigint, p_behind bigint, p_at timestamptz)
+-- Takes a place in the queue, or keeps it. Returns until when; NULL if the queue is full.
+DROP FUNCTION IF EXISTS lease.join_line(text, text, text, text[], boolean, text[], bigint, text, bigint, bigint, text, text, text, bigint, bigint, timestamptz);
+CREATE OR REPLACE FUNCTION lease.join_line(c lease.input, p_blocked_by bigint, p_behind bigint, p_at timestamptz)
 RETURNS timestamptz LANGUAGE plpgsql AS $$
-#variable_conflict use_column
 DECLARE
   waiters_max constant int := 10000;
-  w lease.waiter; v_until timestamptz := p_at + p_wait_ms * interval '1 ms';
+  w lease.waiter;
 BEGIN
-  SELECT * INTO w FROM lease.waiter x WHERE x.kind = p_kind AND x.lease = p_lease FOR NO KEY UPDATE;
-  IF FOUND AND w.open_until >= p_at AND w.holder <> p_holder THEN
-    RETURN NULL;
+  SELECT * INTO w FROM lease.waiter x WHERE (x.kind, x.lease, x.holder) = (c.kind, c.subject, c.holder) FOR NO KEY UPDATE;
+  IF (w.open_until >= p_at AND w.resources = coalesce(c.resources, '{}') AND w.tables = coalesce(c.tables, '{}')
+      AND w.more = (c.more IS TRUE)) IS NOT TRUE THEN
+    DELETE FROM lease.waiter x WHERE x.ticket = w.ticket;
+    IF (SELECT count(*) FROM lease.waiter) >= waiters_max THEN
+      RETURN NULL;
+    END IF;
+    INSERT INTO lease.waiter (kind, lease, holder, ticket, resources, more, tables, refresh, open_until, asked_at, source, message_id, retry_at)
+    VALUES (c.kind, c.subject, c.holder, nextval('lease.ticket'), coalesce(c.resources, '{}'), c.more IS TRUE, coalesce(c.tables, '{}'), 0,
+            p_at, p_at, c.source, c.message_id, CASE WHEN p_blocked_by IS NULL AND p_behind IS NULL THEN p_at END)
+    ON CONFLICT DO NOTHING RETURNING * INTO w;
+    IF NOT FOUND THEN
+      RAISE EXCEPTION 'another transaction queued the same start' USING ERRCODE = 'serialization_failure';
+    END IF;
+    INSERT INTO lease.waiting_for (resource, ticket) SELECT DISTINCT u, w.ticket FROM unnest(lease.names_of(c)) u;
   END IF;
-  IF FOUND AND w.open_until >= p_at AND w.resources = p_resources AND w.tables = p_tables AND w.more = p_more THEN
-    v_until := greatest(v_until, w.open_until);
-    UPDATE lease.waiter x
-       SET refresh = greatest(x.refresh, p_refresh), open_until = v_until, asked_at = p_at, ttl_ms = p_ttl_ms, payload = p_payload,
-           source = p_source, message_id = p_message_id, traceparent = p_traceparent, blocked_by = p_blocked_by, behind = p_behind
-     WHERE x.ticket = w.ticket;
-    RETURN v_until;
-  END IF;
-  DELETE FROM lease.waiter x WHERE x.kind = p_kind AND x.lease = p_lease;
-  IF (SELECT count(*) FROM lease.waiter) >= waiters_max THEN
-    RETURN NULL;
-  END IF;
-  INSERT INTO lease.waiter (kind, lease, holder, ticket, resources, more, tables, ttl_ms, payload, refresh, open_until, asked_at, source, message_id, traceparent, blocked_by, behind, retry_at)
-  VALUES (p_kind, p_lease, p_holder, nextval('lease.ticket'), p_resources, p_more, p_tables, p_ttl_ms, p_payload, p_refresh, v_until, p_at, p_source, p_message_id, p_traceparent,
-          p_blocked_by, p_behind, CASE WHEN p_blocked_by IS NULL AND p_behind IS NULL THEN p_at END)
-  ON CONFLICT (kind, lease) DO NOTHING
-  RETURNING ticket INTO w.ticket;
-  IF NOT FOUND THEN
-    RAISE EXCEPTION 'somebody else has put the same lease in line meanwhile' USING ERRCODE = 'serialization_failure';
-  END IF;
-  INSERT INTO lease.waiting_for (resource, ticket) SELECT DISTINCT u, w.ticket FROM unnest(p_resources || ARRAY(SELECT t || '/*' FROM unnest(p_tables) t)) u;
-  RETURN v_until;
+  UPDATE lease.waiter x
+     SET refresh = greatest(x.refresh, c.refresh), open_until = greatest(x.open_until, p_at + c.wait_ms * interval '1 ms'), asked_at = p_at,
+         ttl_ms = c.ttl_ms, payload = c.payload, again = c.again, min_hold_ms = c.min_hold_ms, require_guarded = c.require_guarded,
+         source = c.source, message_id = c.message_id, traceparent = c.traceparent, blocked_by = p_blocked_by, behind = p_behind
+   WHERE x.ticket = w.ticket RETURNING x.open_until INTO w.open_until;
+  RETURN w.open_until;
 END
 $$;
 
@@ -107,6 +102,7 @@ DECLARE
   v_cut timestamptz := coalesce(p_at, clock_timestamp());
   v_starts jsonb;
 BEGIN
+  PERFORM lease.keep_schema();
   WITH due AS (
          SELECT w.* FROM lease.waiter w
           WHERE w.ticket >= coalesce(p_refused, 0) AND w.open_until >= v_cut AND (w.retry_at IS NULL OR w.retry_at <= v_cut)
@@ -114,7 +110,7 @@ BEGIN
             AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.fence = w.blocked_by AND l.state = 'held' AND (l.lease_until IS NULL OR l.lease_until > v_cut))
           ORDER BY w.ticket LIMIT p_limit)
   SELECT jsonb_agg(q ORDER BY q.ticket), count(*), CASE count(*) WHEN 1 THEN min(q.ticket) END INTO v_starts, tried, alone
-    FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, refresh, payload, source, message_id, traceparent,
+    FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, again, min_hold_ms, refresh, payload, source, message_id, traceparent,
                  resources, more, tables, require_guarded FROM due) q;
   IF alone = p_refused THEN
     v_starts[0] := v_starts[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);

@@ -42,6 +42,7 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET plan
 DECLARE
   is_lost boolean := false; r record;
 BEGIN
+  PERFORM lease.keep_schema();
   PERFORM 1 FROM lease.partition p JOIN unnest(p_topic, p_partition) u (topic, partition) ON u.topic = p.topic AND u.partition = p.partition
     ORDER BY p.topic, p.partition FOR NO KEY UPDATE OF p;
   FOR r IN

@@ -35,6 +35,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   is_ours boolean; is_same_server boolean;
 BEGIN
+  PERFORM lease.keep_schema();
   SELECT p_epoch = (SELECT r.epoch FROM lease.relay r ORDER BY r.epoch DESC LIMIT 1),
          i.system_identifier = w.system_identifier AND i.timeline = w.timeline
     INTO STRICT is_ours, is_same_server
@@ -102,15 +103,19 @@ BEGIN
   PERFORM lease.assert_relay(p_epoch);
   PERFORM 1 FROM lease.lease l JOIN unnest(p_kind, p_subject) u (kind, subject) ON l.kind = u.kind AND l.lease = u.subject
     ORDER BY l.kind, l.lease FOR NO KEY UPDATE OF l;
+  INSERT INTO lease.purged_name (kind, lease, fence)
+  SELECT u.kind, u.subject, lease.last_fence() FROM unnest(p_kind, p_subject) u (kind, subject)
+   WHERE u.subject <> '~fence-floor' AND (SELECT s.expire_state FROM lease.setting s)
+     AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.kind = u.kind AND l.lease = u.subject) ON CONFLICT DO NOTHING;
   PERFORM pg_advisory_xact_lock(1279611205, 1);
   v_base := lease.next_numbers(cardinality(p_kind), NULL);
   -- A lease that is gone (purged, or granted in another history only) is restated as absent, so that the straggler does not stay
   -- the last word. Its floor is above every fence drawn so far.
-  INSERT INTO lease.journal (number, at, event, kind, subject, holder, claim_id, fence, since, min_fence, state, attempt, step, changes_lease, is_grant)
+  INSERT INTO lease.journal (number, at, event, kind, subject, holder, claim_id, fence, since, min_fence, state, attempt, step, generation, payload, changes_lease, is_grant)
   SELECT v_base + row_number() OVER (ORDER BY u.kind, u.subject), clock_timestamp(), 'restated', u.kind, u.subject, l.holder, l.claim_id, l.fence, l.since,
-         CASE WHEN l.state IN ('held', 'finished') THEN l.fence ELSE coalesce(l.fence, f.last) + 1 END, coalesce(l.state, 'absent'), l.attempt, l.step,
-         true, false
-    FROM (SELECT lease.last_fence() AS last) f, (SELECT DISTINCT kind, subject FROM unnest(p_kind, p_subject) q (kind, subject)) u
+         CASE WHEN u.is_floor THEN NULL WHEN l.state IN ('held', 'finished') THEN l.fence ELSE coalesce(l.fence, f.last) + 1 END, coalesce(l.state, 'absent'), l.attempt, l.step,
+         l.generation, CASE WHEN u.is_floor THEN lease.floor_members() END, true, false
+    FROM (SELECT lease.last_fence() AS last) f, (SELECT DISTINCT kind, subject, (kind, subject) = ('leasehold', '~fence-floor') AS is_floor FROM unnest(p_kind, p_subject) q (kind, subject)) u
     LEFT JOIN lease.lease l ON l.kind = u.kind AND l.lease = u.subject;
   GET DIAGNOSTICS v_count = ROW_COUNT;
   PERFORM pg_notify('lease_journal', (v_base + v_count) || ' ');

@@ -15,11 +15,24 @@ BEGIN
 END
 $$;
 
+-- Keeps a migration out until this transaction ends. Call it before touching a table.
+-- 40001 after waiting for one: the running statement may belong to the previous schema.
+CREATE OR REPLACE FUNCTION lease.keep_schema() RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF NOT pg_try_advisory_xact_lock_shared(1279611205, 21) THEN
+    PERFORM pg_advisory_xact_lock_shared(1279611205, 21);
+    RAISE EXCEPTION 'a migration was running' USING ERRCODE = '40001';
+  END IF;
+END
+$$;
+
 -- Raises LE001 unless this is the server whose fences these are. Every transaction that decides calls it first.
 -- A part of the functions that call it: only their owner may, under the search_path that they have pinned.
 CREATE OR REPLACE FUNCTION lease.assert_server() RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
+  PERFORM lease.keep_schema();
   PERFORM lease.commit_durably();
   IF NOT EXISTS (SELECT 1 FROM lease.identity i, lease.this_server s
                   WHERE i.system_identifier = s.system_identifier AND i.timeline = s.timeline) THEN
@@ -85,14 +98,15 @@ BEGIN
       HINT = 'Allow pg_control_system(), pg_current_wal_lsn() and pg_walfile_name(). On Aurora try wal_level = logical.';
   END;
   SELECT schema_version INTO v_version FROM lease.setting;
-  IF v_version IS DISTINCT FROM p_schema_version THEN
+  IF (p_schema_version BETWEEN (SELECT oldest_program FROM lease.setting) AND v_version) IS NOT TRUE THEN
     RAISE EXCEPTION 'the schema has version %, this program needs %', v_version, p_schema_version USING ERRCODE = 'LE006',
       HINT = CASE WHEN v_version < p_schema_version THEN 'Run "leasectl migrate".' ELSE 'Use a newer program.' END;
   END IF;
   SELECT string_agg(f.description, ', ' ORDER BY f.no) INTO v_files
     FROM unnest(p_files, p_checksums) WITH ORDINALITY AS f (description, checksum, no)
-   WHERE f.checksum IS DISTINCT FROM (SELECT CASE WHEN h.success THEN h.checksum END FROM lease.flyway_schema_history h
-                                       WHERE h.version IS NULL AND h.type = 'SQL' AND h.description = f.description ORDER BY h.installed_rank DESC LIMIT 1);
+   WHERE v_version = p_schema_version   -- a program also works with the functions that have replaced its own
+     AND NOT EXISTS (SELECT FROM lease.flyway_schema_history h
+                      WHERE h.version IS NULL AND h.type = 'SQL' AND h.description = f.description AND h.checksum = f.checksum AND h.success);
   IF v_files IS NOT NULL THEN
     RAISE EXCEPTION 'functions and views are not those of this program: %', regexp_replace(v_files, '^(.{80}).+', '\1...')   -- leaves room for the hint
       USING ERRCODE = 'LE006', HINT = 'Run "leasectl migrate".';

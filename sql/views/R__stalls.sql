@@ -15,7 +15,7 @@ CREATE OR REPLACE VIEW lease.stalls AS
          LATERAL (SELECT max(d.asked_at) AS asked_at,
                          bool_or(d.credit_total > d.granted_total AND d.open_until >= statement_timestamp()) AS is_open
                     FROM lease.demand d WHERE d.kind = k.kind) claims
-   WHERE k.mode = 'pool' AND claims.is_open IS NOT TRUE
+   WHERE k.mode = 'pool' AND NOT k.is_paused AND claims.is_open IS NOT TRUE
      AND (SELECT true FROM lease.lease l
            WHERE l.check_at IS NOT NULL AND l.kind = k.kind AND l.state = 'held'
              AND l.lease_until > statement_timestamp()

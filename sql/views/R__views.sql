@@ -3,7 +3,8 @@ SET LOCAL ROLE lease_owner;
 -- What people and programs may read. The coordinator's role and the reader's role see these and no table.
 
 CREATE OR REPLACE VIEW lease.kinds AS
-  SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators, require_guarded FROM lease.kind;
+  SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators, require_guarded,
+         is_paused, bundle_max FROM lease.kind;
 
 CREATE OR REPLACE VIEW lease.outcomes AS
   SELECT precedence, outcome, is_refusal, meaning FROM lease.outcome;
@@ -28,8 +29,15 @@ CREATE OR REPLACE VIEW lease.leases AS
               ELSE 'held' END AS condition,
          l.holder, l.claim_id, l.fence, l.since, l.lease_until,
          floor(extract(epoch FROM l.lease_until - statement_timestamp()) * 1000)::bigint AS remaining_ms,
-         l.attempt, l.step, l.covered AS resources_covered, l.ready_at, l.overtaken, l.ended_at, l.check_at, l.guarded
+         l.attempt, l.step, l.covered AS resources_covered, l.ready_at, l.overtaken, l.ended_at, l.check_at, l.guarded,
+         coalesce(l.generation, 1) AS generation, l.items
     FROM lease.lease l;
+
+-- Items that are or were in a bundle. bundle and state are NULL once an item has its own lease.
+CREATE OR REPLACE VIEW lease.bundled_items AS
+  SELECT b.kind, b.lease, b.bundle, l.state, b.earlier AS earlier_bundles
+    FROM lease.bundled_item b LEFT JOIN lease.lease l ON l.kind = b.kind AND l.lease = b.bundle;
+GRANT SELECT ON lease.bundled_items TO lease_coordinator, lease_reader;
 
 CREATE OR REPLACE VIEW lease.resources AS
   SELECT r.resource, r.fence, l.kind, l.lease, l.condition, l.holder, l.lease_until, l.remaining_ms,
@@ -40,9 +48,13 @@ CREATE OR REPLACE VIEW lease.timeline AS
   SELECT number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic, origin_partition, origin_offset,
          holder, claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason, field, blocker, original,
          changes_lease, is_grant, previous_number, CASE WHEN basis ? 'basis' THEN basis END AS basis,
-         CASE WHEN command = 'resolve' OR event IN ('imported', 'topic_accepted', 'excepted', 'exception_ended') THEN payload::jsonb
+         CASE WHEN command IN ('resolve', 'cancel', 'retry', 'pause', 'resume') OR event IN ('imported', 'topic_accepted', 'excepted', 'exception_ended') THEN payload::jsonb
               WHEN is_grant AND kind IN (SELECT k.kind FROM lease.kind k WHERE k.by_operators)
-              THEN jsonb_build_object('actor', holder, 'reason', payload::json ->> 'reason') END AS operator
+              THEN jsonb_build_object('actor', holder, 'reason', payload::json ->> 'reason') END AS operator,
+         coalesce(generation, 1) AS generation,
+         CASE WHEN amount IS NULL OR NOT starts_with(subject, '~bundle/') THEN NULL
+              WHEN is_grant THEN ARRAY(SELECT json_array_elements(payload::json -> 'items') ->> 'lease')
+              WHEN event = 'finished' THEN ARRAY(SELECT json_array_elements_text(payload::json -> 'finished')) END AS bundled_items
     FROM lease.journal;
 
 -- What people must look at. unfenced: in progress under no grant, without an expiry; nothing happens to it by itself. extended: likewise, until
@@ -106,7 +118,7 @@ CREATE OR REPLACE VIEW lease.relay_status AS
     FULL JOIN (SELECT number FROM lease.journal ORDER BY number DESC LIMIT 1) j ON true;
 
 CREATE OR REPLACE VIEW lease.settings AS
-  SELECT schema_version, dedup_slot, dedup_switched_at, dedup_window, journal_rows, journal_keep, demand_keep, clock_back_max FROM lease.setting;
+  SELECT schema_version, dedup_slot, dedup_switched_at, dedup_window, journal_rows, journal_keep, demand_keep, clock_back_max, fence_keep, expire_state, oldest_program FROM lease.setting;
 
 CREATE OR REPLACE VIEW lease.server_identity AS
   SELECT system_identifier, timeline, jumped_at FROM lease.identity;

@@ -122,10 +122,15 @@ static void check_object_text(const char *text, size_t most) {
 }
 
 static void check_items(const struct command *command) {
-    CHECK(command->item_count <= LEASE_ITEMS_MAX && strcmp(command->holder, command->subject) == 0);
+    bool is_request = command->command == LEASE_COMMAND_REQUEST;
+    CHECK(command->item_count <= LEASE_ITEMS_MAX && (is_request || strcmp(command->holder, command->subject) == 0));
     for (size_t i = 0; i < command->item_count; i++) {
         const struct command_item *item = &command->items[i];
         CHECK(event_text_id(slice_of_text(item->lease)) == EVENT_REASON_NONE);
+        if (item->payload != NULL)
+            check_object_text(item->payload, LEASE_PAYLOAD_MAX);
+        if (is_request)
+            continue;
         CHECK(is_between(item->fence, 1, LEASE_FENCE_MAX) && !item->token_fits);
         CHECK(!is_zeroed(&item->claim_id, sizeof item->claim_id));
         check_token(item->token);
@@ -133,8 +138,6 @@ static void check_items(const struct command *command) {
                                                      : item->why == NULL && item->retry == -1);
         CHECK(item->why == NULL || event_text_reason(slice_of_text(item->why)) == EVENT_REASON_NONE);
         CHECK(is_between(item->delay_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX));
-        if (item->payload != NULL)
-            check_object_text(item->payload, LEASE_PAYLOAD_MAX);
         for (size_t other = 0; other < i && command->item_count < 100; other++)
             CHECK(strcmp(command->items[other].lease, item->lease) != 0);
     }
@@ -296,14 +299,16 @@ static void write_items(const struct command *command, struct buf *json) {
         const struct command_item *item = &command->items[i];
         buf_append_text(json, i == 0 ? "[{" : ",{");
         write_text(json, "lease", item->lease);
-        write_grant(json, item->fence, &item->claim_id, item->token);
-        write_json(json, "result", item->payload);
+        if (command->command != LEASE_COMMAND_REQUEST)
+            write_grant(json, item->fence, &item->claim_id, item->token);
+        write_json(json, command->command == LEASE_COMMAND_REQUEST ? "payload" : "result", item->payload);
         write_text(json, "reason", item->why);
         write_boolean(json, "retry", item->retry);
         write_number(json, "delay_ms", item->delay_ms);
         buf_append_byte(json, '}');
     }
     buf_append_byte(json, ']');
+    write_number(json, "delay_ms", command->delay_ms);
 }
 
 /* The payload of an edit is {"new":…,"old":…}. */
@@ -353,6 +358,9 @@ void commands_write_data(const struct command *command, struct buf *json) {
     buf_append_byte(json, '{');
     if (command->command == LEASE_COMMAND_EDIT) {
         write_edit(command, json);
+    } else if (command->command >= LEASE_COMMAND_RETRY || (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {
+        write_text(json, "actor", command->holder);
+        write_text(json, "reason", command->why);
     } else if (command->command == LEASE_COMMAND_CANCEL) {
         write_text(json, "editor", command->holder);
         write_text(json, "edit", command->edit_id);
@@ -367,6 +375,9 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_number(json, "ttl_ms", command->ttl_ms);
         write_names(json, "resources", command->resources, command->resource_count);
         write_names(json, "tables", command->tables, command->table_count);
+        write_boolean(json, "again", command->again);
+        write_boolean(json, "bundles", command->bundles);
+        write_number(json, "min_hold_ms", command->min_hold_ms);
         write_number(json, "wait_ms", command->wait_ms);
         write_number(json, "refresh", command->refresh);
     }

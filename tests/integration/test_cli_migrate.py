@@ -253,6 +253,7 @@ def test_no_coordinator_is_admitted_before_the_last_file_is_in(small_place, migr
     repeatable = list(earlier.rglob("R__*.sql"))
     for file in repeatable:
         file.write_text(file.read_text(encoding="utf-8") + "-- of an earlier version\n", encoding="utf-8")
+    small_place.database.query("DELETE FROM lease.flyway_schema_history WHERE version IS NULL")      # this version was never applied
     migrate("--sql-dir", earlier).check(YES)
     doctor = Leasectl.of(small_place, token_key="6f1d0a7be25c48399f04c2d8e71b5a36", throwaway="true")
 
@@ -287,16 +288,16 @@ def test_flyways_own_lock_is_waited_for(bare_place, migrate, files):
     process.communicate()
 
 
-def test_nothing_is_applied_while_coordinators_are_at_work(small_place, migrate, folder):
+def test_no_breaking_file_is_applied_while_coordinators_are_at_work(small_place, migrate, folder):
     files = Folder(shutil.copytree(os.path.join(os.path.dirname(__file__), "..", "..", "sql"), folder / "sql"))
     coordinator = small_place.coordinator().start()
     migrate("--sql-dir", files.path).check(YES)      # there is nothing to do
-    files.write("views/R__seen.sql", "CREATE OR REPLACE VIEW lease.seen AS SELECT 1 AS a;\n")
+    files.write("V901__seen.sql", "UPDATE lease.setting SET oldest_program = schema_version; CREATE VIEW lease.seen AS SELECT 1 AS a;\n")
     done = migrate("--sql-dir", files.path).check(TEMPORARY)
-    assert "1 files are to be, and coordinators are at work in this database (127.0.0.1)" in done.err and "stop all coordinators" in done.err
+    assert "V901__seen.sql is not a rolling migration, and coordinators are at work in this database (127.0.0.1)" in done.err and "stop all coordinators" in done.err
     assert not exists(small_place, "lease.seen")
     migrate("--sql-dir", files.path, "--beside-coordinators").check(YES)
-    files.write("views/R__seen.sql", "CREATE OR REPLACE VIEW lease.seen AS SELECT 2 AS a;\n")
+    files.write("V902__seen.sql", "UPDATE lease.setting SET oldest_program = schema_version; CREATE OR REPLACE VIEW lease.seen AS SELECT 2 AS a;\n")
     assert coordinator.stop()
     harness.eventually(lambda: migrate("--sql-dir", files.path).code == YES, 60, "its sessions have ended, too")
     assert small_place.database.value("SELECT a FROM lease.seen") == 2

@@ -168,6 +168,9 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "delay_ms", number_or_null(command->delay_ms));
     json_object_set_new(object, "park_ms", number_or_null(command->park_ms));
     json_object_set_new(object, "more", number_or_null(command->more));
+    json_object_set_new(object, "again", number_or_null(command->again));
+    json_object_set_new(object, "min_hold_ms", number_or_null(command->min_hold_ms));
+    json_object_set_new(object, "bundles", number_or_null(command->bundles));
     json_object_set_new(object, "step", text_or_null(command->step));
     json_object_set_new(object, "resolution", text_or_null(command->resolution));
     json_object_set_new(object, "edit_id", text_or_null(command->edit_id));

@@ -114,7 +114,7 @@ def _holder_is_another(case):
 
 
 def _lease_stands_twice(case):
-    leases = [item.get("lease") for item in case.items]
+    leases = [item.get("lease") for item in case.items if "fence" in item]      # a bulk request may repeat a name
     return len(set(map(str, leases))) < len(leases)
 
 

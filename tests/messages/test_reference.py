@@ -62,7 +62,7 @@ def test_reference__of_commands(schemas):
         event = examples.shown(command)
         assert schemas.error("event.json", event) is None
         one = schema["oneOf"][0] if "oneOf" in schema else schema
-        many = " One message may name [many items](#many-items-in-one-message)." if "oneOf" in schema else ""
+        many = " One message may name [many items](#many-items-in-one-message)." if "oneOf" in schema and "items" in schema["oneOf"][1]["properties"] else ""
         parts.append(f"### {command}\n\n{schema['description']}{many}\n\n{members(one, schemas.documents)}\n```json\n{as_json(event)}```\n")
     compare("events.md", "commands", "\n".join(parts))
 

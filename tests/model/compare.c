@@ -231,7 +231,8 @@ static bool compare_journal(struct run *run, const struct model_message *message
         answered++;
         is_same = compare_answer_row(run, row, message, answer, (long)found->command) &&
                   compare_blocker(run, row, answer, (long)found->command);
-        if (is_same && answer->outcome > OUTCOME_DUPLICATE && message->command != COMMAND_CLAIM && message->role == ROLE_ALONE)
+        if (is_same && answer->outcome > OUTCOME_DUPLICATE && message->command != COMMAND_CLAIM && !model_is_about_kind(message->command) &&
+            message->role == ROLE_ALONE)
             is_same = compare_lease_row(run, row, message, (long)found->command);
     }
     if (is_same && answered != due) is_same = differ(run, -1, "%zu commands, %zu answers in the journal", due, answered);

@@ -278,6 +278,7 @@ static void add_message(const struct database *database, struct text *p, const s
     else if (message->command == COMMAND_RESOLVE) add(p, "verdict", verdicts[message->verdict]);
     else add(p, "why", message->command == COMMAND_FAIL ? "broken" : NULL);
     if (message->command == COMMAND_START) add_boolean(p, "more", message->flag);
+    if (message->again) add_boolean(p, "again", true);
     if (message->command == COMMAND_FAIL) add_boolean(p, "retry", message->flag);
     append(p, ",\"resources\":[");
     for (int i = 0; i < message->resource_count; i++) {

@@ -8,10 +8,10 @@
 const char *const model_outcome_names[OUTCOME_COUNT] = {
     "malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step",
     "waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released",
-    "requested", "answered", "dead"};
+    "requested", "answered", "cancelled", "retried", "paused", "resumed", "dead"};
 const char *const model_command_names[COMMAND_COUNT] = {
-    "start", "cover", "begin", "renew", "advance", "finish", "fail", "release", "request", "claim", "resolve"};
-const char *const model_state_names[STATE_COUNT] = {"absent", "free", "ready", "held", "finished", "failed", "dead"};
+    "start", "cover", "begin", "renew", "advance", "finish", "fail", "release", "request", "claim", "resolve", "cancel", "retry", "pause", "resume"};
+const char *const model_state_names[STATE_COUNT] = {"absent", "free", "ready", "held", "finished", "failed", "dead", "cancelled"};
 
 struct model {
     const struct model_kind *kinds;
@@ -27,6 +27,7 @@ struct model {
     struct model_event *events;
     size_t event_count, events_room;
     int64_t at;
+    unsigned paused; /* a bit for each kind */
     int may_be_due; /* leases that a look at what is due may come across */
 };
 
@@ -110,7 +111,16 @@ void model_insert_unfenced(struct model *model, int kind, int lease) {
 }
 
 static bool is_final(const struct model_lease *lease) {
-    return lease->state == STATE_FINISHED || lease->state == STATE_FAILED || lease->state == STATE_DEAD;
+    return lease->state == STATE_FINISHED || lease->state == STATE_FAILED || lease->state == STATE_DEAD || lease->state == STATE_CANCELLED;
+}
+
+bool model_is_about_kind(enum model_command command) { return command == COMMAND_PAUSE || command == COMMAND_RESUME; }
+
+bool model_is_paused(const struct model *model, int kind) { return (model->paused >> kind & 1) != 0; }
+
+/* A new generation keeps only the fences of the earlier ones. */
+static void begin_generation(struct model_lease *lease) {
+    *lease = (struct model_lease){.grant_count = lease->grant_count, .last_grant = lease->last_grant};
 }
 
 static void record(struct model *model, int kind, int lease, enum model_outcome event, bool is_answer, int64_t id) {
@@ -269,17 +279,19 @@ static int64_t stamp(struct model *model, struct model_lease *lease, const int *
 static enum model_outcome start(struct model *model, const struct model_message *message, struct model_answer *answer) {
     const struct model_kind *kind = &model->kinds[message->kind];
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
-    if (is_final(lease)) return OUTCOME_FINAL;
+    if (is_final(lease) && !message->again) return OUTCOME_FINAL;
     if (lease->state == STATE_HELD) {
         answer->blocker_kind = message->kind;
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
+    if (model_is_paused(model, message->kind)) return OUTCOME_BUSY;
     int whole[MODEL_TABLES];
     for (int i = 0; i < message->table_count; i++) whole[i] = MODEL_WHOLE_TABLE(message->tables[i]);
     bool rows_blocked = is_blocked(model, lease, message->resources, message->resource_count, answer);
     bool tables_blocked = is_blocked(model, lease, whole, message->table_count, answer);
     if (rows_blocked || tables_blocked) return OUTCOME_HELD;
+    if (is_final(lease)) begin_generation(lease);
     grant(model, message->kind, message->subject, message->holder,
           message->ttl_ms == MODEL_NONE ? kind->ttl_default_ms : message->ttl_ms);
     lease->is_covering = message->flag;
@@ -389,7 +401,7 @@ static enum model_outcome resolve(struct model *model, const struct model_messag
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
-    if (message->verdict == VERDICT_RELEASE && lease->is_unfenced) return OUTCOME_OUT_OF_STEP;
+    if (message->verdict == VERDICT_RELEASE && !lease->has_grant) return OUTCOME_OUT_OF_STEP;
     if (message->verdict == VERDICT_EXTEND) {
         int64_t until = model->at + message->ttl_ms * 1000;
         if (lease->state != STATE_HELD) return OUTCOME_OUT_OF_STEP;
@@ -419,7 +431,7 @@ static enum model_outcome from_holder(struct model *model, const struct model_me
     const struct model_kind *kind = &model->kinds[message->kind];
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
     if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
-    if (is_final(lease)) return OUTCOME_FINAL;
+    if (is_final(lease)) return lease->state == STATE_CANCELLED ? OUTCOME_STALE : OUTCOME_FINAL;
     if (!fits(lease, message)) return OUTCOME_STALE;
     if (lease->state != STATE_HELD) { /* the last holder, late */
         if (message->command != COMMAND_FINISH) return OUTCOME_LAPSED;
@@ -439,24 +451,49 @@ static enum model_outcome from_holder(struct model *model, const struct model_me
         return OUTCOME_FINISHED;
     case COMMAND_FAIL: fail(model, kind, lease, message); return OUTCOME_FAILED;
     case COMMAND_RELEASE: release(model, kind, lease); return OUTCOME_RELEASED;
-    case COMMAND_START: case COMMAND_REQUEST: case COMMAND_CLAIM: case COMMAND_RESOLVE: case COMMAND_COUNT: break;
+    default: break;
     }
     abort();
 }
 
 static enum model_outcome request(struct model *model, const struct model_message *message, struct model_answer *answer) {
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
-    if (is_final(lease)) return OUTCOME_FINAL;
+    if (is_final(lease) && !message->again) return OUTCOME_FINAL;
     if (lease->state == STATE_HELD) {
         answer->blocker_kind = message->kind;
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
     if (lease->state == STATE_READY) return OUTCOME_REQUESTED;
+    begin_generation(lease);
     lease->state = STATE_READY;
     lease->payload = message->id;
     lease->ready_at = model->at + (message->amount == MODEL_NONE ? 0 : message->amount * 1000);
     return OUTCOME_REQUESTED;
+}
+
+static enum model_outcome cancel(struct model_lease *lease) {
+    if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
+    if (is_final(lease)) return OUTCOME_FINAL;
+    if (lease->is_unfenced) return OUTCOME_OUT_OF_STEP;
+    lease->state = STATE_CANCELLED;
+    forget_grant(lease);
+    return OUTCOME_CANCELLED;
+}
+
+static enum model_outcome retry(struct model *model, const struct model_message *message, struct model_answer *answer) {
+    struct model_lease *lease = lease_of(model, message->kind, message->subject);
+    if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
+    if (lease->state == STATE_FINISHED) return OUTCOME_FINAL;
+    if (lease->state == STATE_HELD) {
+        answer->blocker_kind = message->kind;
+        answer->blocker_lease = message->subject;
+        return OUTCOME_HELD;
+    }
+    if (!is_final(lease)) return OUTCOME_OUT_OF_STEP;
+    release(model, &model->kinds[message->kind], lease);
+    lease->attempt = 0;
+    return OUTCOME_RETRIED;
 }
 
 /* A claim only says what the worker would take; match() hands out, and answer_claim() answers. Credit and refresh
@@ -502,7 +539,7 @@ static void match(struct model *model, bool (*is_wanted)(const struct model *, i
                   const struct model_message *messages, size_t count) {
     int granted = 0;
     for (int kind = 0; kind < model->kind_count; kind++) {
-        bool is_open = model->kinds[kind].mode == MODE_POOL && is_wanted(model, kind, messages, count);
+        bool is_open = model->kinds[kind].mode == MODE_POOL && !model_is_paused(model, kind) && is_wanted(model, kind, messages, count);
         while (is_open && granted < MODEL_GRANTS_MAX) {
             int worker, number;
             struct model_demand *demand = next_demand(model, kind, &worker);
@@ -550,7 +587,7 @@ static bool is_well_formed(const struct model *model, const struct model_message
 static bool is_in_hand(const struct model *model, int kind, const struct model_message *messages, size_t count) {
     for (size_t i = 0; i < count; i++) {
         const struct model_message *message = &messages[i];
-        if (message->kind != kind || message->role == ROLE_HEAD || !is_well_formed(model, message)) continue;
+        if (message->kind != kind || message->role == ROLE_HEAD || model_is_about_kind(message->command) || !is_well_formed(model, message)) continue;
         if (message->command == COMMAND_CLAIM || model_lease(model, kind, message->subject)->state == STATE_READY) return true;
     }
     return false;
@@ -576,6 +613,10 @@ static enum model_outcome decide(struct model *model, const struct model_message
     case COMMAND_START: return start(model, message, answer);
     case COMMAND_REQUEST: return request(model, message, answer);
     case COMMAND_RESOLVE: return resolve(model, message, answer);
+    case COMMAND_CANCEL: return cancel(lease_of(model, message->kind, message->subject));
+    case COMMAND_RETRY: return retry(model, message, answer);
+    case COMMAND_PAUSE: model->paused |= 1u << message->kind; return OUTCOME_PAUSED;
+    case COMMAND_RESUME: model->paused &= ~(1u << message->kind); return OUTCOME_RESUMED;
     case COMMAND_CLAIM: claim(model, message); return OUTCOME_WAITING; /* until answer_claim */
     default: return from_holder(model, message, answer);
     }
@@ -607,7 +648,7 @@ void model_apply(struct model *model, const struct model_message *messages, size
         }
         model->seen[message->id].outcome = answers[i].outcome;
         is_open = message->role == ROLE_HEAD;
-        if (is_open) continue;
+        if (is_open || model_is_about_kind(message->command)) continue;
         model_see(model, message->kind, message->subject);
         record(model, message->kind, message->subject, answers[i].outcome, true, message->id);
     }

@@ -32,7 +32,8 @@ enum model_mode { MODE_RUN, MODE_POOL };
 
 enum model_command {
     COMMAND_START, COMMAND_COVER, COMMAND_BEGIN, COMMAND_RENEW, COMMAND_ADVANCE, COMMAND_FINISH,
-    COMMAND_FAIL, COMMAND_RELEASE, COMMAND_REQUEST, COMMAND_CLAIM, COMMAND_RESOLVE, COMMAND_COUNT
+    COMMAND_FAIL, COMMAND_RELEASE, COMMAND_REQUEST, COMMAND_CLAIM, COMMAND_RESOLVE,
+    COMMAND_CANCEL, COMMAND_RETRY, COMMAND_PAUSE, COMMAND_RESUME, COMMAND_COUNT
 };
 
 /* What an operator says became of it. */
@@ -44,12 +45,13 @@ enum model_outcome {
     OUTCOME_HELD, OUTCOME_BUSY, OUTCOME_INCOMPLETE, OUTCOME_OUT_OF_STEP,
     OUTCOME_WAITING, OUTCOME_PARKED, OUTCOME_EMPTY, OUTCOME_GRANTED, OUTCOME_COVERED, OUTCOME_RENEWED,
     OUTCOME_ADVANCED, OUTCOME_FINISHED, OUTCOME_FAILED, OUTCOME_RELEASED, OUTCOME_REQUESTED, OUTCOME_ANSWERED,
+    OUTCOME_CANCELLED, OUTCOME_RETRIED, OUTCOME_PAUSED, OUTCOME_RESUMED,
     EVENT_DEAD, /* an event that answers nothing, beside OUTCOME_LAPSED and OUTCOME_GRANTED */
     OUTCOME_COUNT,
     OUTCOME_NONE = OUTCOME_COUNT /* of an item whose command was refused as a whole */
 };
 
-enum model_state { STATE_ABSENT, STATE_FREE, STATE_READY, STATE_HELD, STATE_FINISHED, STATE_FAILED, STATE_DEAD, STATE_COUNT };
+enum model_state { STATE_ABSENT, STATE_FREE, STATE_READY, STATE_HELD, STATE_FINISHED, STATE_FAILED, STATE_DEAD, STATE_CANCELLED, STATE_COUNT };
 
 /* One kind of work: what a row of the table of kinds says, and its steps in order. */
 struct model_kind {
@@ -87,6 +89,7 @@ struct model_message {
     int step;
     enum model_verdict verdict; /* resolve; its fence is the one that the operator saw, or MODEL_NONE */
     bool flag; /* start: more will follow; fail: retry */
+    bool again; /* start, request */
     int resource_count;
     const int *resources;
     int table_count;
@@ -184,6 +187,9 @@ void model_apply(struct model *model, const struct model_message *messages, size
 /* What the reaper does beside turning over: the demand is matched. */
 void model_reap(struct model *model);
 
+/* Whether the command is about a kind, not a lease. */
+bool model_is_about_kind(enum model_command command);
+bool model_is_paused(const struct model *model, int kind);
 const struct model_event *model_events(const struct model *model, size_t *ret_count);
 const struct model_lease *model_lease(const struct model *model, int kind, int lease);
 const struct model_demand *model_demand(const struct model *model, int kind, int worker);

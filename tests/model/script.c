@@ -84,7 +84,7 @@ static void move_window(struct generator *g, const struct model *model, int kind
     int *start = &g->window_start[kind];
     for (int i = 0; i < g->window_width && *start + i < g->leases_per_kind; i++) {
         enum model_state state = model_lease(model, kind, *start + i)->state;
-        final += state == STATE_FINISHED || state == STATE_FAILED || state == STATE_DEAD;
+        final += state == STATE_FINISHED || state == STATE_FAILED || state == STATE_DEAD || state == STATE_CANCELLED;
     }
     if (final * 10 > g->window_width * 3) *start += (g->window_width + 1) / 2;
     if (*start + g->window_width > g->leases_per_kind) *start = below(g, g->leases_per_kind - g->window_width + 1);
@@ -162,6 +162,7 @@ static enum model_command any_command(struct generator *g, enum model_mode mode)
         COMMAND_REQUEST, COMMAND_REQUEST, COMMAND_REQUEST, COMMAND_REQUEST, COMMAND_CLAIM, COMMAND_CLAIM, COMMAND_CLAIM,
         COMMAND_RENEW, COMMAND_RENEW, COMMAND_FINISH, COMMAND_FINISH, COMMAND_FAIL, COMMAND_FAIL, COMMAND_RELEASE, COMMAND_RESOLVE};
     if (chance(g, 1)) return (enum model_command)below(g, COMMAND_COUNT);
+    if (chance(g, 6)) return chance(g, 35) ? COMMAND_CANCEL : COMMAND_RETRY;
     if (mode == MODE_RUN) return run[below(g, (int)(sizeof run / sizeof *run))];
     return pool[below(g, (int)(sizeof pool / sizeof *pool))];
 }
@@ -198,13 +199,18 @@ static void fill(struct generator *g, const struct model *model, struct command 
         message->subject = any_lease(g, message->kind);
         message->holder = below(g, 20);
         message->ttl_ms = any_ttl_ms(g, kind);
+        message->again = chance(g, 25);
         message->flag = chance(g, 35);
         any_resources(g, command, false);
         if (message->flag) any_tables(g, command);
         return;
     case COMMAND_REQUEST:
         message->subject = any_lease(g, message->kind);
+        message->again = chance(g, 25);
         if (chance(g, 30)) message->amount = below(g, 4) * any_size(g, 5000);
+        return;
+    case COMMAND_CANCEL: case COMMAND_RETRY: case COMMAND_PAUSE: case COMMAND_RESUME:
+        message->subject = any_lease(g, message->kind);
         return;
     case COMMAND_CLAIM: fill_claim(g, model, message); return;
     case COMMAND_RESOLVE: fill_resolve(g, model, command); return;
@@ -276,7 +282,7 @@ static void any_message(struct generator *g, const struct model *model, struct c
     *command = (struct command){.message = {
         .kind = kind, .id = g->next_message++, .ttl_ms = MODEL_NONE, .amount = MODEL_NONE, .refresh = MODEL_NONE,
         .wait_ms = MODEL_NONE, .holder = MODEL_NONE, .fence = MODEL_NONE, .claim = MODEL_NONE}};
-    command->message.command = any_command(g, g->kinds[kind].mode);
+    command->message.command = model_is_paused(model, kind) && chance(g, 3) ? COMMAND_RESUME : any_command(g, g->kinds[kind].mode);
     if (is_for_many(g, command->message.command)) fill_head(g, &command->message);
     else fill(g, model, command);
     any_fault(g, command);
@@ -351,7 +357,7 @@ struct step *generator_step(struct generator *g, const struct model *model, stru
 
 void script_resolve(const struct command *command, const struct model *model, struct model_message *ret) {
     *ret = command->message;
-    if (ret->command == COMMAND_START || ret->command == COMMAND_REQUEST || ret->command == COMMAND_CLAIM || ret->role == ROLE_HEAD) return;
+    if (ret->command == COMMAND_START || ret->command == COMMAND_REQUEST || ret->command == COMMAND_CLAIM || ret->command > COMMAND_RESOLVE || ret->role == ROLE_HEAD) return;
     int64_t fence = model_grant_nth(model, ret->kind, ret->subject, command->grant_nth);
     bool is_foreign = fence == MODEL_NONE;
     if (ret->command == COMMAND_RESOLVE) { /* no holder's: he says which fence he saw; one to come nobody has seen */

@@ -114,7 +114,8 @@ class Lane:
         inputs = [{FIELDS.get(name, name): value for name, value in c.items()} for c in expanded([dict(c) for c in commands])]
         text = json.dumps(inputs, default=lambda raw: "\\x" + raw.hex())
         rows = [Answer(*row) for row in self.query(STATEMENT, (text, moment(at)))]
-        assert [row.ord for row in rows] == [place for place, c in enumerate(inputs, 1) if not c.get("is_item")]
+        assert len(rows) == len(commands)
+        assert any("names" in c for c in commands) or [row.ord for row in rows] == [place for place, c in enumerate(inputs, 1) if not c.get("is_item")]
         return rows if len(rows) != 1 else rows[0]
 
     def decide(self, *commands, at=None):

@@ -161,7 +161,7 @@ def test_who_leaves_behind_the_end_of_his_lease_is_not_told_that_it_is_held(lane
 def test_another_cannot_take_the_place_or_the_leave_of_a_holder(lane):
     lane.grant_of(start("s1", resources=["c/1"]), at=0)
     lane.decide(waits("s2", "c/1", holder="a"), at=0)
-    assert lane.outcomes(waits("s2", "c/1", holder="b"), start("s2", holder="b", resources=["c/1"]), leaves("s2", "b"), at=1) == ["held", "held", "unknown"]
+    assert lane.outcomes(waits("s2", "c/1", holder="b"), start("s2", holder="b", resources=["c/1"]), leaves("s2", "b"), at=1) == ["waiting", "held", "unknown"]
     assert line(lane) == ["s2"]
 
 
@@ -238,7 +238,7 @@ def test_two_lanes_that_put_the_same_lease_in_line_are_told_to_do_it_one_after_t
     other = new_lane()
     lane.grant_of(start("s1", resources=["c/1"]))
     assert lane.apply(waits("s2", "c/1")).outcome == "waiting"
-    joining = Meanwhile(other.decide, waits("s2", "c/1", holder="x"))
+    joining = Meanwhile(other.decide, waits("s2", "c/1"))
     waits_for_a_lock(new_lane(), other)
     lane.commit()
     with pytest.raises(psycopg2.errors.SerializationFailure):

@@ -89,6 +89,14 @@ class Scene:
         self.started()
         assert self.lane.outcomes(self.grant.fails(retry=False), at=0) == "failed"
 
+    def run_cancelled(self, _):
+        self.started()
+        assert self.lane.outcomes(self.voice("cancel"), at=0) == "cancelled"
+
+    def pool_cancelled(self, _):
+        self.claimed()
+        assert self.lane.outcomes(self.voice("cancel"), at=0) == "cancelled"
+
     def pool_absent(self, _):
         pass
 
@@ -118,8 +126,8 @@ class Scene:
         grant = self.grant or Grant(self.kind, self.lease, "h1", FOREIGN.fence, FOREIGN.claim_id)
         if word == "start":
             return start(self.lease, holder="h2", ttl=TTL)
-        if word == "leave":
-            return command(self.kind, "leave", self.lease, holder="h2")
+        if word in ("leave", "cancel", "retry"):
+            return command(self.kind, word, self.lease, holder="h2")
         if word == "request":
             return request(self.lease)
         if word == "fail":
@@ -195,7 +203,7 @@ def test_the_outcomes_stand_in_the_order_of_precedence(lane):
     outcomes = [row[0] for row in lane.query("SELECT outcome FROM lease.outcomes ORDER BY precedence")]
     assert outcomes == ["malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step",
                         "waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released", "requested", "answered",
-                        "applied", "bounced", "cancelled"]
+                        "applied", "bounced", "cancelled", "retried", "paused", "resumed"]
 
 
 # ---- outcomes that hang on more than the table ----
@@ -304,6 +312,6 @@ def test_outcome(lane, outcome):
 
 
 def test_every_outcome_has_a_test(lane):
-    assert {row[0] for row in lane.query("SELECT outcome FROM lease.outcomes")} == set(MAKERS) | ELSEWHERE
+    assert {row[0] for row in lane.query("SELECT outcome FROM lease.outcomes")} == set(MAKERS) | ELSEWHERE | {"retried", "paused", "resumed"}      # in test_everyday.py
     source = open(os.path.join(os.path.dirname(GOLDEN), "test_lanes.py"), encoding="utf-8").read()
     assert re.search(r'"busy"', source)

@@ -28,16 +28,18 @@ GOOD = {
         {"holder": "run-1", "ttl_ms": 30000, "resources": ["album/1", "track/a:b@c+d=e-f_g.h/i"], "payload": {"share": 0.7}},
         {"holder": "run-1", "more": True, "tables": ["album", "track"]},
         {"holder": "run-1", "more": False, "resources": ["album/%05d" % i for i in range(10000)]},
+        {"holder": "run-1", "again": True, "min_hold_ms": 60000},
         {"holder": "h" * 1200, "ttl_ms": 86400000},
         {"holder": "run-1", "resources": ["album/1"], "wait_ms": 86400000, "refresh": 9007199254740991},
         {"holder": "정산팀 (1)", "resources": ["레이블/가 나", "file//a/../b", "file/uploads/*", "x/'; drop -- <b>%00\u202e", "x/caf\u00e9", "x/cafe\u0301"]},
     ],
     "cover": [{**GRANT, "resources": ["album/1"]}],
     "begin": [{**GRANT, "count": 0}, {**GRANT, "count": 1000000}],
-    "request": [{}, {"payload": {}, "delay_ms": 2592000000}, {"payload": {"file": {"id": 7, "tags": ["a", None]}}}],
+    "request": [{}, {"payload": {}, "delay_ms": 2592000000}, {"payload": {"file": {"id": 7, "tags": ["a", None]}}}, {"again": True},
+                {"items": [{"lease": "a"}, {"lease": "b", "payload": {"n": 1}}, {"lease": "a"}], "delay_ms": 5, "again": False}],
     "claim": [
         {"credit_total": 12, "refresh": 0},
-        {"holder": SUBJECT, "credit_total": 1, "refresh": 9007199254740991, "wait_ms": 0, "ttl_ms": 1},
+        {"holder": SUBJECT, "credit_total": 1, "refresh": 9007199254740991, "wait_ms": 0, "ttl_ms": 1, "bundles": True},
     ],
     "renew": [
         GRANT, {**GRANT, "ttl_ms": 1}, {**GRANT, "fence": 9007199254740991}, {**GRANT, "fence": 1},
@@ -63,8 +65,11 @@ GOOD = {
         {"editor": "ann", "follows": "m-1", "new": {"rate": None, "is_paid": True, "weeks": 3}, "park_ms": 2592000000},
         {"editor": "ann", "follows": "m-1", "old": {"note": ""}, "new": {"rate": "0.000000000000000000001"}, "park_ms": 1},
     ],
-    "cancel": [{"editor": "ann", "edit": "m-1"}],
+    "cancel": [{"editor": "ann", "edit": "m-1"}, WORD, {}],
     "leave": [{"holder": "run-1"}],
+    "retry": [WORD, {}],
+    "pause": [WORD],
+    "resume": [WORD],
 }
 
 
@@ -213,7 +218,7 @@ SHOWN = {
     "request": {"payload": {"file": "file-17"}, "delay_ms": 60000},
     "claim": {"credit_total": 1, "refresh": 1, "wait_ms": 60000},
 }
-SUBJECTS = {"request": "file-17", "claim": "worker-1", "edit": "album-contract/42", "cancel": "album-contract/42"}
+SUBJECTS = {"pause": "settlement", "resume": "settlement", "request": "file-17", "claim": "worker-1", "edit": "album-contract/42", "cancel": "album-contract/42"}
 
 
 def shown(command):

@@ -1162,7 +1162,7 @@ static const struct data_row items_rows[] = {
     {"items null", "cleanup.renew", MANY_AND("null", ""), EVENT_MISSING, "fence"},
     {"items of an advance", "settlement.advance", MANY_AND("[" ITEM_OF("a", "") "]", ",\"step\":\"posted\""), EVENT_UNKNOWN_MEMBER, "items"},
     {"items of a claim", "cleanup.claim", MANY(ITEM_OF("a", "")), EVENT_UNKNOWN_MEMBER, "items"},
-    {"items of a request", "cleanup.request", "{\"items\":[]}", EVENT_UNKNOWN_MEMBER, "items"},
+    {"no items in a request", "cleanup.request", "{\"items\":[]}", EVENT_EMPTY, "items"},
     {"items named with an escape", "cleanup.renew", "{\"holder\":\"" SUBJECT "\",\"it\\u0065ms\":[" ITEM_OF("a", "") "]}",
      EVENT_NOT_ALLOWED_CHARACTERS, "items"},
     /* the list */

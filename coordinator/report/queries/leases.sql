@@ -17,7 +17,7 @@ SELECT l.kind || '/' || l.lease,
        to_char(l.ready_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN l.overtaken THEN 'true' ELSE 'false' END,
        to_char(l.ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
-  FROM unnest(ARRAY['free', 'ready', 'held', 'finished', 'failed', 'dead']) AS s (state)
+  FROM unnest(ARRAY['free', 'ready', 'held', 'finished', 'failed', 'dead', 'cancelled']) AS s (state)
  CROSS JOIN LATERAL (
        SELECT *
          FROM lease.leases AS q

@@ -3,7 +3,7 @@
 DO $$
 DECLARE
   owners constant text[] := ARRAY['lease_owner', 'lease_stamper', 'lease_editor'];
-  users constant text[] := ARRAY['lease_coordinator', 'lease_reader', 'lease_holder', 'lease_asker', 'lease_operator'];
+  users constant text[] := ARRAY['lease_coordinator', 'lease_reader', 'lease_holder', 'lease_asker', 'lease_producer', 'lease_operator'];
   v_role text;
 BEGIN
   IF to_regnamespace('lease') IS NOT NULL THEN

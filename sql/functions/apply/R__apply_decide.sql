@@ -36,7 +36,13 @@ BEGIN
     END IF;
     IF v_slot IS NULL OR c.repeat IS NOT NULL THEN
       results[i] := lease.answer(l, c, k, v_at, leases);
-      v_head := i;
+      IF c.is_item IS NOT TRUE THEN
+        v_head := i;
+      END IF;
+      IF c.command IN ('pause', 'resume') AND c.refusal IS NULL AND c.repeat IS NULL THEN
+        k.is_paused := c.command = 'pause';
+        p_batch.kinds[array_position(p_batch.kind_names, c.kind)] := k;
+      END IF;
       CONTINUE;
     END IF;
 
@@ -45,6 +51,9 @@ BEGIN
     IF v_usual IS NULL THEN
       v_usual := lease.usual_outcome(k.mode, lease.condition_of(l), c.command, lease.grant_fits(l, c));
       v_rules := v_rules || jsonb_build_object(v_case, v_usual);
+    END IF;
+    IF c.again AND v_usual = 'final' THEN
+      v_usual := lease.usual_outcome(k.mode, 'absent', c.command, false);
     END IF;
     d := CASE
       WHEN c.command = 'start'   THEN lease.decide_start(l, c, k, v_usual, p_batch, leases, v_fences)
@@ -58,6 +67,8 @@ BEGIN
       WHEN v_usual = 'advanced'  THEN lease.decide_advance(l, c)
       WHEN v_usual = 'covered'   THEN lease.decide_cover(l, c, p_batch, leases, v_fences)
       WHEN v_usual = 'granted'   THEN lease.decide_begin(l, c)
+      WHEN v_usual = 'cancelled' THEN lease.decide_cancel(l, c, v_at)
+      WHEN v_usual = 'retried'   THEN lease.decide_retry(l, c, k, v_at)
       ELSE lease.refuse(l, c, v_usual, v_at)
     END;
     leases[v_slot] := d.lease;
@@ -112,7 +123,13 @@ BEGIN
       r.reason := 'id_reused';
       r.field := 'id';
     WHEN c.repeat = 'duplicate' THEN r.outcome := 'duplicate';
-    WHEN c.items IS NOT NULL THEN r.outcome := 'answered';
+    WHEN c.items IS NOT NULL THEN
+      r.outcome := 'answered';
+      r.count := c.bundled;
+    WHEN c.bundle_state IS NOT NULL THEN
+      r.outcome := lease.usual_outcome('pool', c.bundle_state, c.command, false);
+      r.state := c.bundle_state;
+    WHEN c.command IN ('pause', 'resume') THEN r := lease.decide_pause(c);
     WHEN c.command = 'claim' THEN r.outcome := 'waiting';   -- until lease.answer_claims knows better
     WHEN c.command = 'edit' THEN r := lease.decide_edit(c, k, p_at, p_leases);
     WHEN c.command = 'cancel' THEN r := lease.decide_cancel(c);
@@ -144,7 +161,8 @@ BEGIN
       -- Concatenation drops what is NULL, at a fraction of the cost of json_strip_nulls. Only the name needs escaping.
       v_items := v_items || concat('{"lease":', to_json(p_inputs[i].subject), ',"outcome":"', r.outcome, '"',
         ',"fence":' || r.fence, ',"claim_id":"' || r.claim_id || '"', ',"until":"' || lease.utc(r.lease_until) || '"',
-        ',"remaining_ms":' || floor(extract(epoch FROM r.lease_until - p_batch.at) * 1000), '}');
+        ',"remaining_ms":' || floor(extract(epoch FROM r.lease_until - p_batch.at) * 1000),
+        CASE WHEN r.outcome = 'malformed' THEN ',"reason":"' || r.reason || '"' END, '}');
       IF NOT r.changes_lease THEN
         p_results[i] := NULL;
       END IF;

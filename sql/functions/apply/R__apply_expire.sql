@@ -38,6 +38,9 @@ BEGIN
     v_reason := 'outage';
     l := lease.in_state(l, 'ready', p_at, v_until);
     l.attempt := l.attempt - 1;
+  ELSIF l.items IS NOT NULL THEN   -- lease.settle_bundles gives the items to smaller bundles
+    v_reason := 'split';
+    l := lease.in_state(l, 'cancelled', p_at);
   ELSIF l.attempt >= k.attempts_max THEN
     l := lease.in_state(l, 'dead', p_at);
   ELSE

@@ -1,55 +1,54 @@
 SET LOCAL ROLE lease_owner;
 
--- Appends expiries, results and pool grants, in that order, and wakes the relay. Returns the rows of lease.apply.
--- The caller holds the journal's lock.
-CREATE OR REPLACE FUNCTION lease.append_journal(p_batch lease.batch, p_expiries lease.decision[], p_inputs lease.input[],
-  p_results lease.result[], p_grants lease.pool_grant[], p_at timestamptz)
+-- Appends events, results, later events and pool grants, in that order, and wakes the relay. Returns the rows of
+-- lease.apply. The caller holds the journal's lock.
+CREATE OR REPLACE FUNCTION lease.append_journal(p_batch lease.batch, p_events lease.decision[], p_inputs lease.input[],
+  p_results lease.result[], p_later lease.decision[], p_grants lease.pool_grant[], p_at timestamptz)
 RETURNS TABLE (ord int, outcome text, number bigint, fence bigint, claim_id uuid, lease_until timestamptz)
 LANGUAGE plpgsql AS $$
 #variable_conflict use_column
 DECLARE
-  v_expiries constant int := coalesce(cardinality(p_expiries), 0);
+  v_events constant int := coalesce(cardinality(p_events), 0);
+  v_later constant int := coalesce(cardinality(p_later), 0);
   v_results int;
+  v_lowest bigint;          -- of the fences granted to runs
   v_last bigint;
   v_earliest timestamptz;   -- of the new expiry times
   v_wakes_queue boolean;
 BEGIN
   SELECT count(r.outcome)::int, min(r.lease_until) FILTER (WHERE r.is_grant OR r.outcome = 'renewed' AND r.claim_id IS NULL),
-         bool_or(r.wakes_queue OR p_batch.has_queue AND r.outcome IN ('finished', 'failed', 'released'))
-    INTO v_results, v_earliest, v_wakes_queue FROM unnest(p_results) r;
-  IF v_expiries + v_results + cardinality(p_grants) = 0 THEN
+         bool_or(r.wakes_queue OR p_batch.has_queue AND r.outcome IN ('finished', 'failed', 'released', 'cancelled')),
+         min(r.fence) FILTER (WHERE r.is_grant)
+    INTO v_results, v_earliest, v_wakes_queue, v_lowest FROM unnest(p_results) r;
+  IF v_lowest IS NOT NULL THEN
+    PERFORM lease.assert_above_floor(v_lowest);
+  END IF;
+  IF v_events + v_results + cardinality(p_grants) = 0 THEN
     RETURN;
   END IF;
-  v_last := lease.next_numbers(v_expiries + v_results + cardinality(p_grants), p_at);
+  v_last := lease.next_numbers(v_events + v_results + v_later + cardinality(p_grants), p_at);
 
-  IF v_expiries > 0 THEN
-    RETURN QUERY
-    INSERT INTO lease.journal (number, at, event, kind, subject, traceparent, holder, claim_id, fence, since, lease_until,
-                               min_fence, state, attempt, step, reason, changes_lease, is_grant)
-    SELECT v_last + no, p_batch.at, (r).outcome, (l).kind, (l).lease,
-           (SELECT j.traceparent FROM lease.journal j WHERE j.subject = (l).lease AND j.kind = (l).kind
-             ORDER BY j.number DESC LIMIT 1),
-           (r).holder, (r).claim_id, (r).fence, (r).since, (r).lease_until, (r).min_fence, (r).state, (r).attempt, (r).step,
-           (r).reason, true, false
-      FROM unnest(p_expiries) WITH ORDINALITY u (l, r, no)
-    RETURNING -1, event, number, fence, claim_id, NULL::timestamptz;
-    v_last := v_last + v_expiries;
+  IF v_events > 0 THEN
+    PERFORM lease.append_events(v_last, p_batch.at, p_events);
+    RETURN QUERY SELECT -1, (r).outcome, v_last + no, (r).fence, (r).claim_id, NULL::timestamptz
+                   FROM unnest(p_events) WITH ORDINALITY u (l, r, no) WHERE (r).outcome IN ('lapsed', 'dead');
+    v_last := v_last + v_events;
   END IF;
 
   IF v_results > 0 THEN
     INSERT INTO lease.journal (number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic,
                                origin_partition, origin_offset, holder, claim_id, fence, since, lease_until, min_fence, state,
                                attempt, step, amount, refresh, reason, field, detail, blocker, original, basis, payload,
-                               changes_lease, is_grant, raw_key, raw_value, raw_headers)
+                               generation, changes_lease, is_grant, raw_key, raw_value, raw_headers)
     SELECT v_last + row_number() OVER (), p_batch.at, r.outcome, c.kind, c.subject,
            CASE WHEN c.is_internal IS NOT TRUE THEN c.command END, c.source, c.message_id, c.traceparent, c.origin_topic,
            c.origin_partition, c.origin_offset, r.holder, r.claim_id, r.fence, r.since, r.lease_until, r.min_fence, r.state,
            r.attempt, r.step, r.count, CASE WHEN c.ticket IS NULL THEN r.refresh ELSE c.refresh END, r.reason, r.field,
-           CASE WHEN r.outcome = 'malformed' THEN c.detail END, r.blocker,
+           CASE WHEN r.outcome = 'malformed' THEN coalesce(c.detail, r.detail) END, r.blocker,
            CASE WHEN c.original_ord IS NULL THEN c.original
                 ELSE lease.original_of(p_results[c.original_ord].outcome, p_results[c.original_ord].fence,
                                        p_results[c.original_ord].claim_id) END,
-           r.basis, r.payload, r.changes_lease, r.is_grant, c.raw_key, c.raw_value, c.raw_headers
+           r.basis, r.payload, r.generation, r.changes_lease, r.is_grant, c.raw_key, c.raw_value, c.raw_headers
       FROM unnest(p_inputs) WITH ORDINALITY c CROSS JOIN LATERAL coalesce(p_results[c.ordinality]) r
      WHERE r.outcome IS NOT NULL;
     RETURN QUERY
@@ -59,23 +58,43 @@ BEGIN
      WHERE p_inputs[q.ord].is_item IS NOT TRUE;
     v_last := v_last + v_results;
   END IF;
-  IF v_wakes_queue OR p_batch.has_queue AND v_expiries > 0 THEN
+  IF v_later > 0 THEN
+    PERFORM lease.append_events(v_last, p_batch.at, p_later);
+    v_last := v_last + v_later;
+  END IF;
+  IF v_wakes_queue OR p_batch.has_queue AND v_events > 0 THEN
     RETURN QUERY SELECT 0, 'granted', NULL::bigint, NULL::bigint, NULL::uuid, p_batch.at;
   END IF;
 
   IF cardinality(p_grants) > 0 THEN
     RETURN QUERY
     INSERT INTO lease.journal (number, at, event, kind, subject, source, message_id, traceparent, holder, claim_id, fence,
-                               since, lease_until, min_fence, state, attempt, step, refresh, payload, changes_lease, is_grant)
+                               since, lease_until, min_fence, state, attempt, step, refresh, payload, generation, amount,
+                               changes_lease, is_grant)
     SELECT v_last + g.ordinality, (item).since, 'granted', (item).kind, (item).lease, g.source, g.message_id, g.traceparent,
            (item).holder, (item).claim_id, (item).fence, (item).since, (item).lease_until, (item).fence, 'held',
-           (item).attempt, (item).step, g.refresh, (item).payload::text, true, true
+           (item).attempt, (item).step, g.refresh, (item).payload::text, (item).generation, (item).items, true, true
       FROM unnest(p_grants) WITH ORDINALITY g
     RETURNING 0, event, number, fence, claim_id, lease_until;
     v_last := v_last + cardinality(p_grants);
     v_earliest := least(v_earliest, (SELECT min((g.item).lease_until) FROM unnest(p_grants) g));
   END IF;
   PERFORM pg_notify('lease_journal', concat(v_last, ' ', floor(extract(epoch FROM v_earliest) * 1000)));
+END
+$$;
+
+-- Appends, after p_last, changes that no command asked for: expiries, and what happens to bundles and their items.
+CREATE OR REPLACE FUNCTION lease.append_events(p_last bigint, p_at timestamptz, p_events lease.decision[]) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO lease.journal (number, at, event, kind, subject, traceparent, holder, claim_id, fence, since, lease_until,
+                             min_fence, state, attempt, step, reason, generation, changes_lease, is_grant)
+  SELECT p_last + no, p_at, (r).outcome, (l).kind, (l).lease,
+         (SELECT j.traceparent FROM lease.journal j WHERE j.subject = (l).lease AND j.kind = (l).kind
+           ORDER BY j.number DESC LIMIT 1),
+         (r).holder, (r).claim_id, (r).fence, (r).since, (r).lease_until, (r).min_fence, (r).state, (r).attempt, (r).step,
+         (r).reason, (r).generation, true, false
+    FROM unnest(p_events) WITH ORDINALITY u (l, r, no);
 END
 $$;
 

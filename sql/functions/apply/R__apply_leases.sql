@@ -2,7 +2,7 @@ SET LOCAL ROLE lease_owner;
 
 -- Locks the leases that the batch names, in key order. One that does not exist gets a row with the state 'absent'.
 -- Then locks, with SKIP LOCKED, the unfinished leases over the resources that it names, and expired items that a claim
--- could get. Any other lease behind a fence is dead by a plain read: fences are not reused, and an ended lease stays so.
+-- could get. Any other lease behind a fence is dead by a plain read: fences are not reused, and an ended grant stays so.
 CREATE OR REPLACE FUNCTION lease.lock_leases(INOUT batch lease.batch, p_inputs lease.input[], p_at timestamptz,
   OUT leases lease.lease[], OUT slots int[])
 LANGUAGE plpgsql AS $$
@@ -20,7 +20,8 @@ BEGIN
     SELECT q.*, (SELECT l FROM lease.lease l WHERE l.kind = q.kind AND l.lease = q.name FOR NO KEY UPDATE) AS stored
       FROM (SELECT c.kind COLLATE "C" AS kind, c.subject COLLATE "C" AS name, array_agg(c.ordinality::int) AS ords
               FROM unnest(p_inputs) WITH ORDINALITY c
-             WHERE c.refusal IS NULL AND c.items IS NULL AND c.command <> 'claim'
+             WHERE c.refusal IS NULL AND c.items IS NULL AND c.bundle_state IS NULL
+               AND c.command NOT IN ('claim', 'pause', 'resume')
                AND c.kind = ANY (ARRAY(SELECT k.kind FROM unnest(batch.kinds) k WHERE k.mode <> 'edit'))
              GROUP BY 1, 2 ORDER BY 1, 2 OFFSET 0) q
   LOOP
@@ -29,8 +30,7 @@ BEGIN
       leases[n] := named.stored;
     ELSE
       IF v_absent.state IS NULL THEN
-        v_absent := jsonb_populate_record(NULL::lease.lease,
-          '{"state": "absent", "attempt": 0, "covered": 0, "overtaken": false, "guarded": false}');
+        v_absent := lease.absent_lease();
       END IF;
       v_absent.kind := named.kind;
       v_absent.lease := named.name;
@@ -52,7 +52,8 @@ BEGIN
                WHERE x.fence = ANY (batch.stamps)   -- IS TRUE keeps the planner from scanning the index on state
                  AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken) IS TRUE
               UNION (SELECT x.kind, x.lease FROM lease.lease x
-                      WHERE x.kind = ANY (batch.claimed_kinds) AND x.check_at <= v_now ORDER BY x.check_at LIMIT due_max)) u
+                      WHERE x.kind = ANY (batch.claimed_kinds) AND x.check_at BETWEEN (SELECT lease.scan_from('')) AND v_now
+                      ORDER BY x.check_at LIMIT due_max)) u
         JOIN lease.lease l ON l.kind = u.kind AND l.lease = u.lease
        WHERE (l.kind, l.lease) NOT IN (SELECT o.kind, o.lease FROM unnest(leases) o)
        ORDER BY l.kind, l.lease FOR NO KEY UPDATE OF l SKIP LOCKED);
@@ -88,7 +89,7 @@ BEGIN
   END IF;
   IF v_changed IS NOT NULL THEN
     UPDATE lease.lease l
-       SET state = u.state, holder = u.holder, claim_id = u.claim_id, fence = u.fence, since = u.since,
+       SET generation = u.generation, state = u.state, holder = u.holder, claim_id = u.claim_id, fence = u.fence, since = u.since,
            lease_until = u.lease_until, ttl_ms = u.ttl_ms, attempt = u.attempt, step = u.step, covering = u.covering,
            covered = u.covered, overtaken = u.overtaken, guarded = u.guarded, ready_at = u.ready_at,
            check_at = u.check_at, ended_at = u.ended_at, payload = u.payload,

@@ -5,7 +5,7 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE FUNCTION lease.kinds_to_match(p_batch lease.batch, p_inputs lease.input[], p_leases lease.lease[])
 RETURNS text[] LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
-  v_kinds text[] := coalesce(p_batch.claimed_kinds, '{}');
+  v_kinds text[] := coalesce(p_batch.claimed_kinds || p_batch.bundling, '{}');
 BEGIN
   IF cardinality(p_inputs) = 0 OR p_inputs[1].command = 'lapse' THEN
     RETURN p_batch.kind_names;
@@ -25,20 +25,22 @@ CREATE OR REPLACE FUNCTION lease.match_demand(p_batch lease.batch, p_kinds text[
 RETURNS lease.pool_grant[] LANGUAGE plpgsql AS $$
 DECLARE
   grants_max constant int := 1000;   -- the next transaction or the reaper matches the rest
+  bundles_max constant int := 32;
   v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
+  v_room int;
   k lease.kind;
 BEGIN
   FOREACH k IN ARRAY p_batch.kinds LOOP
     IF k.mode = 'pool' AND k.kind = ANY (p_kinds) AND cardinality(v_grants) < grants_max THEN
-      v_grants := v_grants || lease.match_kind(k, grants_max - cardinality(v_grants), coalesce(p_at, clock_timestamp()));
+      v_room := least(grants_max - cardinality(v_grants), CASE WHEN k.bundle_max IS NOT NULL THEN bundles_max END);
+      v_grants := v_grants || lease.match_kind(k, v_room, coalesce(p_at, clock_timestamp()));
     END IF;
   END LOOP;
   RETURN v_grants;
 END
 $$;
 
--- While an old snapshot keeps dead rows, a search for ready items passes all that were ever ready. So demand is checked
--- first, and later searches start where the first one ended.
+-- The kind is read again, so that no grant follows a pause in the journal.
 CREATE OR REPLACE FUNCTION lease.match_kind(k lease.kind, p_room int, p_at timestamptz) RETURNS lease.pool_grant[]
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -50,7 +52,8 @@ DECLARE
   demand lease.demand;
 BEGIN
   SELECT l.ready_at INTO v_first FROM lease.lease l
-   WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at <= p_at
+   WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN (SELECT lease.scan_from(k.kind)) AND p_at
+     AND NOT (SELECT x.is_paused FROM lease.kind x WHERE x.kind = k.kind)
      AND EXISTS (SELECT FROM lease.demand d
                   WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k.kind AND d.open_until >= p_at)
    ORDER BY l.ready_at LIMIT 1;
@@ -72,14 +75,17 @@ BEGIN
     v_wanted := least(demand.credit_total - demand.granted_total, p_room - cardinality(v_grants))::int;
     IF k.covers IS NOT NULL THEN
       v_items := v_free[cardinality(v_grants) + 1 : cardinality(v_grants) + v_wanted];
+    ELSIF k.bundle_max IS NOT NULL THEN
+      v_items := lease.ready_for_batch_worker(demand, v_wanted, v_first, p_at);
     ELSE
       v_items := ARRAY(SELECT l.lease FROM lease.lease l
                         WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN v_first AND p_at
                         ORDER BY l.ready_at, l.lease LIMIT v_wanted FOR NO KEY UPDATE SKIP LOCKED);
     END IF;
-    EXIT WHEN cardinality(v_items) = 0;
-    v_grants := v_grants || lease.grant_items(k, demand, v_items, p_at);
-    EXIT WHEN cardinality(v_items) < v_wanted OR cardinality(v_grants) = p_room;
+    IF cardinality(v_items) > 0 THEN
+      v_grants := v_grants || lease.grant_items(k, demand, v_items, p_at);
+    END IF;
+    EXIT WHEN cardinality(v_items) < v_wanted AND k.bundle_max IS NULL OR cardinality(v_grants) = p_room;
   END LOOP;
   RETURN v_grants;
 END

@@ -32,14 +32,27 @@ BEGIN
     CONTINUE WHEN c.refusal IS NOT NULL OR c.is_internal AND c.kind IS NULL;
     IF k.kind IS DISTINCT FROM c.kind THEN
       k := batch.kinds[array_position(batch.kind_names, c.kind)];
+      IF k.bundle_max IS NOT NULL AND array_position(batch.bundling, k.kind) IS NULL THEN
+        batch.bundling := batch.bundling || k.kind;
+      END IF;
     END IF;
     IF c.ttl_ms > k.ttl_max_ms OR k.kind IS NULL OR coalesce(v_modes -> c.command ? k.mode, c.is_internal) IS NOT TRUE THEN
       inputs[i] := lease.refuse_for_kind(c, k, v_modes -> c.command ? k.mode);
       CONTINUE;
     END IF;
     CONTINUE WHEN c.is_item;
-    IF c.command IN ('start', 'request') AND c.subject IS NOT NFC NORMALIZED THEN
-      inputs[i] := lease.refuse_unnormalized(c);
+    IF c.names IS NOT NULL THEN
+      batch.has_bulk := true;
+    ELSIF c.command IN ('start', 'request') AND NOT lease.is_new_name(c.subject, k.bundle_max IS NOT NULL)
+          OR c.command IN ('cancel', 'retry') AND k.bundle_max IS NOT NULL AND lease.is_bundle(c.subject) THEN
+      inputs[i] := lease.refuse_name(c);
+      CONTINUE;
+    ELSIF c.command = 'claim' AND k.bundle_max IS NOT NULL AND c.bundles IS NOT TRUE THEN
+      inputs[i] := lease.malformed(c, 'missing', 'bundles', format('the kind %s has bundles: use a batch handler', k.kind));
+      CONTINUE;
+    ELSIF c.command = 'cancel' AND (k.mode = 'edit') = (c.edit_id IS NULL) THEN
+      inputs[i] := lease.malformed(c, CASE k.mode WHEN 'edit' THEN 'missing' ELSE 'unknown_member' END, 'editor',
+                                   'a parked edit is cancelled with editor and edit, a lease without them');
       CONTINUE;
     END IF;
     IF c.command <> ALL (batch.commands) THEN
@@ -57,33 +70,39 @@ BEGIN
 END
 $$;
 
-CREATE OR REPLACE FUNCTION lease.refuse_for_kind(c lease.input, k lease.kind, p_has_command boolean) RETURNS lease.input
-LANGUAGE plpgsql STABLE AS $$
+CREATE OR REPLACE FUNCTION lease.malformed(c lease.input, p_reason text, p_field text, p_detail text) RETURNS lease.input
+LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
   c.refusal := 'malformed';
-  IF p_has_command THEN
-    c.reason := 'ttl_above_maximum';
-    c.field := 'ttl_ms';
-    c.detail := format('the limit for the kind %s is %s', k.kind, k.ttl_max_ms);
-  ELSE
-    c.reason := CASE WHEN k.kind IS NULL THEN 'unknown_kind' ELSE 'wrong_kind' END;
-    c.field := 'type';
-  END IF;
+  c.reason := p_reason;
+  c.field := p_field;
+  c.detail := p_detail;
   RETURN c;
 END
 $$;
 
--- A decomposed name would be a second lease that looks like the first. Composing it here is not safe: an item's name
--- can select the file to delete, and the producer waits for the name that it sent.
-CREATE OR REPLACE FUNCTION lease.refuse_unnormalized(c lease.input) RETURNS lease.input
-LANGUAGE plpgsql IMMUTABLE AS $$
-BEGIN
-  c.refusal := 'malformed';
-  c.reason := 'not_allowed_characters';
-  c.field := 'subject';
-  c.detail := 'a lease name must be in Unicode normalization form NFC (composed): normalize the subject and the key';
-  RETURN c;
-END
+CREATE OR REPLACE FUNCTION lease.refuse_for_kind(c lease.input, k lease.kind, p_has_command boolean) RETURNS lease.input
+LANGUAGE sql STABLE AS $$
+  SELECT CASE WHEN p_has_command
+    THEN lease.malformed(c, 'ttl_above_maximum', 'ttl_ms', format('the limit for the kind %s is %s', k.kind, k.ttl_max_ms))
+    ELSE lease.malformed(c, CASE WHEN k.kind IS NULL THEN 'unknown_kind' ELSE 'wrong_kind' END, 'type', NULL) END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.is_bundle(p_name text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$ SELECT starts_with(p_name, '~bundle/') $$;
+
+-- Whether a lease may be created under the name. A decomposed name would be a second lease that looks like the first.
+-- Composing it here is not safe: an item's name can select the file to delete, and the producer waits for the name that it sent.
+CREATE OR REPLACE FUNCTION lease.is_new_name(p_name text, p_has_bundles boolean) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT p_name IS NFC NORMALIZED AND (p_has_bundles AND lease.is_bundle(p_name)) IS NOT TRUE
+$$;
+
+CREATE OR REPLACE FUNCTION lease.refuse_name(c lease.input) RETURNS lease.input
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT lease.malformed(c, 'not_allowed_characters', 'subject', CASE WHEN c.subject IS NFC NORMALIZED
+    THEN 'names that begin with ~bundle/ are reserved for bundles: name the item instead'
+    ELSE 'a lease name must be in Unicode normalization form NFC (composed): normalize the subject and the key' END)
 $$;
 
 RESET ROLE;

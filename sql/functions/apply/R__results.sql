@@ -31,9 +31,37 @@ BEGIN
   l.lease_until := NULL;
   l.ready_at := CASE WHEN p_state = 'ready' THEN coalesce(p_ready_at, p_at) END;
   l.check_at := CASE WHEN l.ready_at > p_at THEN l.ready_at END;
-  l.ended_at := CASE WHEN p_state IN ('finished', 'failed', 'dead') THEN p_at END;
+  l.ended_at := CASE WHEN p_state IN ('finished', 'failed', 'dead', 'cancelled') THEN p_at END;
   RETURN l;
 END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.absent_lease() RETURNS lease.lease
+LANGUAGE sql STABLE AS $$
+  SELECT jsonb_populate_record(NULL::lease.lease,
+    '{"state": "absent", "attempt": 0, "covered": 0, "overtaken": false, "guarded": false}')
+$$;
+
+-- An ended or absent lease, reset for a new generation. The name may have been purged before while gates still know its
+-- effects, so numbering starts above every purged generation.
+CREATE OR REPLACE FUNCTION lease.next_generation(l lease.lease) RETURNS lease.lease
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_next lease.lease := lease.absent_lease();
+BEGIN
+  v_next.kind := l.kind;
+  v_next.lease := l.lease;
+  v_next.fence := l.fence;
+  v_next.generation := 1 + coalesce(l.generation, (SELECT p.generation FROM lease.purged_generation p WHERE p.kind = l.kind),
+                                    CASE WHEN l.state <> 'absent' THEN 1 END);
+  RETURN v_next;
+END
+$$;
+
+-- A result's operator. A producer that names no actor is known by its source.
+CREATE OR REPLACE FUNCTION lease.operator_of(c lease.input) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT json_build_object('actor', coalesce(c.holder, c.source), 'reason', coalesce(c.why, 'no reason given'))::text
 $$;
 
 -- The result of a command that took effect: it describes the lease afterwards.
@@ -45,7 +73,7 @@ RETURNS lease.result LANGUAGE sql AS $$
   SELECT ROW(p_outcome, p_changes_lease, l.holder, l.claim_id, l.fence, l.state, p_payload, l.since, l.lease_until,
              CASE WHEN l.state = 'held' OR l.state = 'finished' AND l.fence IS NOT NULL THEN l.fence
                   ELSE coalesce(l.fence, lease.last_fence()) + 1 END,
-             l.attempt, l.step, false, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)::lease.result
+             l.attempt, l.step, false, l.items, NULL, NULL, NULL, NULL, NULL, NULL, NULL, l.generation, NULL)::lease.result
 $$;
 
 -- The result of a command that left the lease alone: it names the grant that the command gave, and the state that it met.

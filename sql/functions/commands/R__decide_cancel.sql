@@ -1,5 +1,16 @@
 SET LOCAL ROLE lease_owner;
 
+-- Ends a lease without success. The fence floor of the lease rises above its holder.
+CREATE OR REPLACE FUNCTION lease.decide_cancel(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+DECLARE
+  d lease.decision := lease.end_grant(lease.in_state(l, 'cancelled', p_at), 'cancelled');
+BEGIN
+  d.result.payload := lease.operator_of(c);
+  RETURN d;
+END
+$$;
+
 -- Withdraws a parked edit.
 CREATE OR REPLACE FUNCTION lease.decide_cancel(c lease.input) RETURNS lease.result
 LANGUAGE plpgsql AS $$

@@ -7,6 +7,8 @@ RETURNS lease.decision LANGUAGE plpgsql AS $$
 BEGIN
   IF k.mode = 'run' THEN
     l := lease.in_state(l, CASE WHEN c.retry IS FALSE THEN 'failed' ELSE 'free' END, p_at);
+  ELSIF l.items IS NOT NULL THEN   -- lease.settle_bundles passes the failure on to the items
+    l := lease.in_state(l, 'cancelled', p_at);
   ELSIF c.retry IS FALSE OR l.attempt >= k.attempts_max THEN
     l := lease.in_state(l, 'dead', p_at);
   ELSE

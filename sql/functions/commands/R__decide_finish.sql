@@ -12,6 +12,8 @@ DECLARE
 BEGIN
   IF v_refusal IS NOT NULL THEN
     RETURN (l, lease.unapplied(l, c, v_refusal));
+  ELSIF l.items IS NOT NULL THEN
+    RETURN lease.finish_bundle(l, c, p_at);
   END IF;
   l := lease.in_state(l, 'finished', p_at);
   r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);

@@ -10,7 +10,7 @@ DECLARE
   v_outcome constant text := CASE
     WHEN p_usual NOT IN ('finished', 'held') OR c.verdict = 'done' THEN p_usual
     WHEN c.verdict = 'extend' THEN CASE WHEN l.state = 'held' THEN 'renewed' ELSE 'out_of_step' END
-    WHEN c.verdict = 'release' THEN CASE WHEN is_unfenced THEN 'out_of_step' ELSE 'released' END
+    WHEN c.verdict = 'release' THEN CASE WHEN is_unfenced OR l.claim_id IS NULL THEN 'out_of_step' ELSE 'released' END
     WHEN p_usual = 'held' THEN 'held'
     ELSE 'released' END;
   d lease.decision;

@@ -18,6 +18,15 @@ BEGIN
     SELECT 'held', 'in_line', a.ticket, jsonb_strip_nulls(to_jsonb(a) - 'ticket') INTO t.refusal, t.reason, t.behind, t.blocker
       FROM lease.ahead_in_line(c.kind, c.subject, c.holder, lease.names_of(c), p_batch.at) a;
   END IF;
+  IF t.refusal IS NULL AND k.is_paused THEN
+    t.refusal := 'busy';
+    t.reason := 'paused';
+  ELSIF t.refusal IS NULL AND l.ended_at IS NOT NULL AND l.since + c.min_hold_ms * interval '1 ms' > p_batch.at THEN
+    t.refusal := 'held';
+    t.reason := 'min_hold';
+    t.blocker := lease.held_by(l, NULL, p_batch.at)
+      || jsonb_build_object('until', lease.utc(l.since + c.min_hold_ms * interval '1 ms'));
+  END IF;
   IF t.refusal IS NULL AND (c.more OR c.resources <> '{}') THEN
     t := lease.take_resources(l, c, lease.names_of(c), p_batch, p_leases, p_fences);
   END IF;
@@ -39,6 +48,9 @@ RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result;
 BEGIN
+  IF c.again AND l.state <> 'free' THEN
+    l := lease.next_generation(l);
+  END IF;
   l.covering := NULL;
   IF c.more THEN   -- <type>/* is not counted among the resources
     SELECT coalesce(string_agg(DISTINCT u, ',' ORDER BY u), ''), t.taken - count(DISTINCT u) INTO l.covering, t.taken
@@ -92,12 +104,8 @@ BEGIN
       RETURN lease.not_taken(l, c, missing);
     END IF;
   END IF;
-  r.lease_until := lease.join_line(c.kind, c.subject, c.holder, coalesce(c.resources, '{}'), c.more IS TRUE,
-    coalesce(c.tables, '{}'), c.ttl_ms, c.payload, coalesce(c.refresh, 0), c.wait_ms, c.source, c.message_id, c.traceparent,
-    t.blocked_by, t.behind, p_batch.at);
+  r.lease_until := lease.join_line(c, t.blocked_by, t.behind, p_batch.at);
   IF r.lease_until IS NOT NULL THEN
-    UPDATE lease.waiter w SET require_guarded = c.require_guarded
-     WHERE w.kind = c.kind AND w.lease = c.subject AND w.require_guarded IS DISTINCT FROM c.require_guarded;
     r.outcome := 'waiting';
     r.field := NULL;
     r.refresh := c.refresh;

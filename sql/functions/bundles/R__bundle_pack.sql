@@ -1,0 +1,114 @@
+SET LOCAL ROLE lease_owner;
+
+-- Creates a ready bundle like p_like. p_items are the JSON objects of its items, joined by commas.
+CREATE OR REPLACE FUNCTION lease.add_bundle(p_like lease.lease, p_count bigint, p_items text) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+DECLARE
+  l lease.lease := p_like;
+BEGIN
+  l.lease := '~bundle/' || nextval('lease.fence');   -- which is not reused after a failover
+  l.items := p_count::int;
+  l.payload := ('{"items":[' || p_items || ']}')::json;
+  INSERT INTO lease.lease SELECT l.*;
+  l.payload := NULL;
+  RETURN (l, lease.applied(l, 'requested', p_changes_lease => true));
+END
+$$;
+
+-- Puts the new names, except p_skip, into bundles. The newest bundle is filled up first, unless it has been granted or
+-- comes from a split. Returns the positions of the names that it took.
+CREATE OR REPLACE FUNCTION lease.pack_items(k lease.kind, p_names text[], p_payloads text[], p_skip text[], p_at timestamptz,
+  OUT taken int[], OUT events lease.decision[])
+LANGUAGE plpgsql AS $$
+DECLARE
+  bytes_max constant int := 190000;   -- with the item that crosses it, a bundle stays below 256 KiB
+  v_like lease.lease := lease.in_state(lease.absent_lease(), 'ready', p_at);
+  v_open lease.lease;
+  v_bundle text;
+  part record;
+  d lease.decision;
+BEGIN
+  taken := '{}';
+  v_like.kind := k.kind;
+  SELECT * INTO v_open
+    FROM (SELECT * FROM lease.lease l
+           WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN (SELECT lease.scan_from(k.kind)) AND p_at
+           ORDER BY l.ready_at DESC, l.lease DESC LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED) q
+   WHERE q.items < k.bundle_max AND q.fence IS NULL AND q.since IS NULL;
+  FOR part IN
+    WITH fresh AS (
+           SELECT DISTINCT ON (1) u.name COLLATE "C" AS name, u.no::int,
+                  concat('{"lease":', to_json(u.name), ',"payload":' || u.payload, '}') AS item
+             FROM unnest(p_names, p_payloads) WITH ORDINALITY u (name, payload, no)
+            WHERE lease.is_new_name(u.name, true) AND u.name <> ALL (p_skip)
+              AND (SELECT true FROM lease.bundled_item b WHERE b.lease = u.name AND b.kind = k.kind) IS NULL
+              AND (SELECT true FROM lease.lease l WHERE l.lease = u.name AND l.kind = k.kind) IS NULL
+            ORDER BY 1, 2),
+         placed AS (
+           SELECT f.*, (coalesce(v_open.items, 0) + row_number() OVER w - 1) / k.bundle_max
+                     + ((SELECT coalesce(octet_length(v_open.payload::text), 0)) + sum(octet_length(f.item) + 1) OVER w
+                        - octet_length(f.item)) / bytes_max AS bundle
+             FROM fresh f WINDOW w AS (ROWS UNBOUNDED PRECEDING))
+    SELECT p.bundle, count(*), array_agg(p.no) AS nos, array_agg(p.name) AS names, string_agg(p.item, ',') AS items
+      FROM placed p GROUP BY p.bundle ORDER BY p.bundle
+  LOOP
+    IF part.bundle = 0 AND v_open.items IS NOT NULL THEN
+      UPDATE lease.lease l SET items = l.items + part.count, payload = (left(l.payload::text, -2) || ',' || part.items || ']}')::json
+       WHERE l.kind = k.kind AND l.lease = v_open.lease RETURNING l.lease INTO v_bundle;
+    ELSE
+      d := lease.add_bundle(v_like, part.count, part.items);
+      events := events || d;
+      v_bundle := (d.lease).lease;
+    END IF;
+    INSERT INTO lease.bundled_item (kind, lease, bundle) SELECT k.kind, unnest(part.names), v_bundle;
+    taken := taken || part.nos;
+  END LOOP;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.is_plain_request(c lease.input) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$ SELECT c.command = 'request' AND c.again IS NOT TRUE AND coalesce(c.delay_ms, 0) = 0 $$;
+
+-- Packs the plain requests of one kind. A bulk request keeps the names that were not taken. Names that the batch has other
+-- commands for are left to be decided in order.
+CREATE OR REPLACE FUNCTION lease.pack_requests(k lease.kind, INOUT inputs lease.input[], p_at timestamptz,
+  OUT events lease.decision[])
+LANGUAGE plpgsql AS $$
+DECLARE
+  c lease.input;
+  v_skip text[] := '{}'::text[];
+  v_bulk int[] := '{}'::int[];
+  v_names text[];
+  v_payloads text[];
+  packed record;
+  i int := 0;
+BEGIN
+  FOREACH c IN ARRAY inputs LOOP
+    i := i + 1;
+    CONTINUE WHEN c.refusal IS NOT NULL OR c.repeat IS NOT NULL OR c.kind IS DISTINCT FROM k.kind;
+    IF NOT lease.is_plain_request(c) THEN
+      v_skip := v_skip || CASE WHEN c.command IN ('request', 'cancel', 'retry') THEN coalesce(c.names, ARRAY[c.subject]) END;
+    ELSIF c.names IS NOT NULL THEN
+      v_bulk := v_bulk || i;
+    ELSE
+      v_names := v_names || c.subject;
+      v_payloads := v_payloads || c.payload;
+    END IF;
+  END LOOP;
+  IF v_names IS NOT NULL THEN
+    events := (lease.pack_items(k, v_names, v_payloads, v_skip, p_at)).events;
+  END IF;
+  FOREACH i IN ARRAY v_bulk LOOP
+    c := inputs[i];
+    packed := lease.pack_items(k, c.names, c.payloads, v_skip, p_at);
+    events := events || packed.events;
+    c.bundled := cardinality(packed.taken);
+    SELECT coalesce(array_agg(u.name), '{}'), array_agg(u.payload) INTO c.names, c.payloads
+      FROM unnest(c.names, c.payloads) WITH ORDINALITY u (name, payload, no)
+     WHERE c.bundled < cardinality(c.names) AND u.no NOT IN (SELECT unnest(packed.taken));
+    inputs[i] := c;
+  END LOOP;
+END
+$$;
+
+RESET ROLE;
