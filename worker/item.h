@@ -39,6 +39,7 @@ struct lease_item {
     struct lease_grant grant;
     struct hold hold;
     struct lease_worker *worker; /* borrowed */
+    struct batch_failure *failures; /* one for each entry, while a batch handler runs; that thread's alone */
 
     enum item_state state;
     bool was_begun;

@@ -91,6 +91,8 @@ struct lease_grant {
     int attempt;         /* 1 = the first; 0 if it was not told (a run) */
     const char *payload; /* JSON object as text, as it was requested with; NULL: none */
     size_t payload_size;
+    int generation;      /* 1, or higher after `again`. Make it part of idempotency keys */
+    size_t bundled;      /* how many items a bundle holds; 0: it is no bundle */
 };
 
 /* ---- a pool worker ---- */
@@ -101,6 +103,17 @@ struct lease_item;
 /* Does one item, in one of the worker's threads. It says what became of it by one of lease_item_finish, _fail and _release
  * before it returns; if it calls none, the item is failed and tried again. The item is borrowed until it returns. */
 typedef void lease_work_fn(void *context, struct lease_item *item);
+
+/* One item of a batch. Texts are borrowed until the handler returns. */
+struct lease_entry {
+    const char *lease;
+    const char *payload; /* JSON object as text; NULL: none */
+};
+
+/* Handles all items under one lease: a bundle, or a single item. When it returns, every entry is finished, except those given to
+ * lease_item_fail_entry. lease_item_fail and lease_item_release apply to all entries instead. If the lease was lost, nothing is
+ * reported, so the handler may return early once lease_item_progress is false. */
+typedef void lease_batch_fn(void *context, struct lease_item *item, const struct lease_entry *entries, size_t count);
 
 /* The lease of an item was lost while `work` had it: once per item, from the handle's own thread, at least margin_ms before
  * anybody else can have it (unless this process did not run at that time: then as soon as it does; lease_item_is_mine says so
@@ -121,7 +134,7 @@ struct lease_worker_options {
     struct lease_connection connection;
     const char *kind; /* of mode pool, for example "cleanup"; required */
     const char *name; /* of this service, up to 150 bytes of UTF-8; "worker" by default */
-    lease_work_fn *work; /* required */
+    lease_work_fn *work; /* required, unless `batch` is set */
     lease_lost_fn *lost;       /* NULL: not wanted */
     lease_settled_fn *settled; /* NULL: not wanted */
     void *context;             /* handed to the three of them */
@@ -132,6 +145,7 @@ struct lease_worker_options {
     unsigned margin_ms;   /* a lease counts as lost so long before its deadline; 0 = a tenth of the ttl, 20 at least */
     unsigned linger_ms;   /* what is done waits so long for company, at most; 0 to 100, default 1 */
     unsigned answer_ms;   /* a finish that is not answered by then is sent again; 0 = the ttl, 1000 at least */
+    lease_batch_fn *batch; /* instead of `work`; required for a kind with bundles. Credit and statistics count leases */
 };
 
 LEASE_API void lease_worker_options_init_sized(struct lease_worker_options *options, size_t size);
@@ -203,6 +217,9 @@ LEASE_API int64_t lease_item_remaining_ms(struct lease_item *item);
 LEASE_API bool lease_item_finish(struct lease_item *item, const char *result);
 LEASE_API void lease_item_fail(struct lease_item *item, const char *reason, bool retry, int64_t delay_ms);
 LEASE_API void lease_item_release(struct lease_item *item); /* somebody else shall have it; burns no attempt */
+
+/* In the batch handler's thread: the entry at `index` failed. Many different reasons in one batch are shortened. */
+LEASE_API void lease_item_fail_entry(struct lease_item *item, size_t index, const char *reason, bool retry);
 
 /* ---- the run side ---- */
 
@@ -292,6 +309,8 @@ struct lease_run_options {
     const char *const *tables; /* "<type>": the resources are all that these tables have, see LARGE STARTS; at most 100 */
     size_t table_count;
     unsigned line_ms;    /* 0: refused at once if somebody is in the way; otherwise see WAITING IN LINE */
+    uint64_t min_hold_ms; /* with `again`: refused as held until so long after the previous generation's last grant */
+    bool again;           /* begin a new generation if the run has ended */
 };
 LEASE_API void lease_run_options_init_sized(struct lease_run_options *options, size_t size);
 static inline void lease_run_options_init(struct lease_run_options *options) {

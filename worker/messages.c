@@ -23,9 +23,9 @@ static void put_number(struct buf *data, const char *name, int64_t number) {
     buf_append_number(data, number);
 }
 
-void messages_write_claim(struct buf *data, uint64_t credit_total, uint64_t refresh, unsigned wait_ms, unsigned ttl_ms) {
-    buf_appendf(data, "{\"credit_total\":%llu,\"refresh\":%llu,\"wait_ms\":%u,\"ttl_ms\":%u}",
-                (unsigned long long)credit_total, (unsigned long long)refresh, wait_ms, ttl_ms);
+void messages_write_claim(struct buf *data, uint64_t credit_total, uint64_t refresh, unsigned wait_ms, unsigned ttl_ms, bool bundles) {
+    buf_appendf(data, "{\"credit_total\":%llu,\"refresh\":%llu,\"wait_ms\":%u,\"ttl_ms\":%u%s}",
+                (unsigned long long)credit_total, (unsigned long long)refresh, wait_ms, ttl_ms, bundles ? ",\"bundles\":true" : "");
 }
 
 static void put_texts(struct buf *data, const char *name, const char *const *texts, size_t count) {
@@ -44,6 +44,8 @@ void messages_write_start(struct buf *data, const struct messages_start *start) 
     put_text(data, "holder", start->holder);
     put_number(data, "ttl_ms", start->ttl_ms);
     put_texts(data, "resources", start->resources, start->resource_count);
+    if (start->again)
+        buf_appendf(data, ",\"again\":true,\"min_hold_ms\":%" PRIu64, start->min_hold_ms);
     if (start->more)
         buf_append_text(data, ",\"more\":true");
     put_texts(data, "tables", start->tables, start->table_count);
@@ -194,10 +196,26 @@ void messages_free(struct messages_document *document) {
     free(document);
 }
 
-static struct messages_document *parse(const struct message *record) {
-    if (!record->value)
+/* The user's object called `opaque` is not parsed: it may be large, or hold numbers that the parser refuses. */
+static struct messages_document *parse(const struct message *record, const char *opaque, struct json_member *ret_opaque) {
+    const char *text = record->value;
+    json_t *root;
+    if (!text)
         return NULL;
-    json_t *root = load(record->value, record->value_size, 0);
+    if (json_text_find_member(text, record->value_size, opaque, ret_opaque) && ret_opaque->value[0] == '{') {
+        struct buf rest = BUF_INIT;
+        size_t before = (size_t)(ret_opaque->value - text), after = before + ret_opaque->value_size;
+        buf_reserve(&rest, record->value_size);
+        buf_append(&rest, text, before);
+        buf_append_byte(&rest, '0');
+        buf_append(&rest, text + after, record->value_size - after);
+        root = load(rest.data, rest.size, 0);
+        token_wipe(rest.data, rest.size);
+        buf_release(&rest);
+    } else {
+        *ret_opaque = (struct json_member){0};
+        root = load(text, record->value_size, 0);
+    }
     if (!json_is_object(root)) {
         json_decref(root);
         return NULL;
@@ -223,13 +241,14 @@ static struct messages_command command_of(const json_t *root) {
 
 static bool is_sound(const struct lease_grant *grant) {
     struct claim_id ignored;
-    return grant->kind && grant->lease && grant->holder && grant->claim_id && grant->token && grant->fence >= 1 &&
+    return grant->kind && grant->lease && grant->holder && grant->claim_id && grant->token && grant->fence >= 1 && grant->bundled <= LEASE_ITEMS_MAX &&
            grant->fence <= LEASE_FENCE_MAX && claim_id_parse(grant->claim_id, strlen(grant->claim_id), &ignored) &&
            token_is_well_formed(grant->token, strlen(grant->token));
 }
 
 bool messages_read_grant(const struct message *record, struct messages_grant *ret) {
-    struct messages_document *document = parse(record);
+    struct json_member payload;
+    struct messages_document *document = parse(record, "payload", &payload);
     if (!document)
         return false;
     const json_t *root = document->root;
@@ -243,12 +262,11 @@ bool messages_read_grant(const struct message *record, struct messages_grant *re
         .until = text_of(root, "until"),
         .document = document,
     };
-    struct json_member payload;
-    if (json_is_object(json_object_get(root, "payload")) &&
-        json_text_find_member(record->value, record->value_size, "payload", &payload)) {
-        ret->grant.payload = payload.value;
-        ret->grant.payload_size = payload.value_size;
-    }
+    int64_t generation = number_of(root, "generation"), bundled = number_of(root, "count");
+    ret->grant.generation = generation > 1 && generation <= INT32_MAX ? (int)generation : 1;
+    ret->grant.bundled = bundled > 0 ? (size_t)bundled : 0;
+    ret->grant.payload = payload.value;
+    ret->grant.payload_size = payload.value_size;
     if (is_sound(&ret->grant))
         return true;
     messages_free(document);
@@ -273,7 +291,8 @@ static void read_blocker(const json_t *root, struct lease_answer *answer) {
 }
 
 bool messages_read_result(const struct message *record, struct messages_result *ret) {
-    struct messages_document *document = parse(record);
+    struct json_member ignored;
+    struct messages_document *document = parse(record, "result", &ignored);
     if (!document)
         return false;
     const json_t *root = document->root;

@@ -17,7 +17,7 @@
 
 /* ---- out: the data of commands ---- */
 
-void messages_write_claim(struct buf *data, uint64_t credit_total, uint64_t refresh, unsigned wait_ms, unsigned ttl_ms);
+void messages_write_claim(struct buf *data, uint64_t credit_total, uint64_t refresh, unsigned wait_ms, unsigned ttl_ms, bool bundles);
 
 struct messages_start {
     const char *holder;
@@ -28,6 +28,8 @@ struct messages_start {
     bool more;           /* covers will follow */
     const char *const *tables; /* with more */
     size_t table_count;
+    bool again;
+    uint64_t min_hold_ms;
 };
 void messages_write_start(struct buf *data, const struct messages_start *start);
 /* The same start, which waits in line. A copy; MESSAGES_PATIENCE_MAX bytes longer at most. */

@@ -55,8 +55,8 @@ bool options_settle_worker(const struct lease_worker_options *given, struct leas
     if (!check_size(given->size, offsetof(struct lease_worker_options, lost), error))
         return false;
     memcpy(ret, given, given->size < sizeof *ret ? given->size : sizeof *ret);
-    if (!ret->work || !ret->kind || !ret->name)
-        return error_set(error, ERROR_FATAL, "options", "kind, name and work are required");
+    if (!ret->work == !ret->batch || !ret->kind || !ret->name)
+        return error_set(error, ERROR_FATAL, "options", "kind, name and either work or batch are required");
     if (!is_within("ttl_ms", ret->ttl_ms, TTL_MIN_MS, LEASE_TTL_MS_MAX, error) ||
         !is_within("concurrency", ret->concurrency, 1, CONCURRENCY_MAX, error))
         return false;

@@ -1,4 +1,5 @@
 /* A pool worker's handle, the threads that call `work`, and what they may ask of an item. Public functions; any thread. */
+#include "worker/batch.h"
 #include "worker/worker_private.h"
 
 #include "common/buf.h"
@@ -156,7 +157,10 @@ static void *work_thread(void *context) {
     struct lease_item *item;
     while ((item = take_item(worker)) != NULL) {
         pthread_mutex_unlock(&worker->lock);
-        worker->work(worker->context, item);
+        if (worker->batch)
+            batch_run(worker->batch, worker->context, item);
+        else
+            worker->work(worker->context, item);
         pthread_mutex_lock(&worker->lock);
         if (put_item(worker, item)) {
             pthread_mutex_unlock(&worker->lock);
@@ -173,6 +177,7 @@ static void *work_thread(void *context) {
 static void worker_init(struct lease_worker *worker, const struct lease_worker_options *options, struct link *link) {
     worker->link = link;
     worker->work = options->work;
+    worker->batch = options->batch;
     worker->lost = options->lost;
     worker->settled = options->settled;
     worker->context = options->context;

@@ -32,6 +32,7 @@ enum { SEND_ITEMS = 1000, SEND_BYTES = 200000, COMMANDS_MAX = 4096 };
 struct lease_worker {
     /* Fixed after the start. */
     struct link *link;
+    lease_batch_fn *batch;
     lease_work_fn *work;
     lease_lost_fn *lost;
     lease_settled_fn *settled;

@@ -106,7 +106,8 @@ class Inbox:
         connection = psycopg2.connect(self.database.conninfo)
         try:
             with connection, connection.cursor() as cursor:
-                cursor.execute("SELECT lease_gate.admit(%s, %s, %s, 'accept')", (key, fence, claim_id))
+                item, mark, generation = key.partition("#")
+                cursor.execute("SELECT lease_gate.admit(%s, %s, %s, %s)", (item, fence, claim_id, f"accept{mark}{generation}"))
                 verdict = cursor.fetchone()[0]
                 if verdict == "admit":
                     cursor.execute("INSERT INTO inbox.message (key, body, fence, claim_id) VALUES (%s, %s, %s, %s)",

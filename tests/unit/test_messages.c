@@ -48,7 +48,7 @@ static void test_messages__writes_claims_that_are_read(void **state) {
     (void)state;
     struct buf data = BUF_INIT;
     struct command command;
-    messages_write_claim(&data, 12, 3, 10000, 30000);
+    messages_write_claim(&data, 12, 3, 10000, 30000, false);
     decode("cleanup.claim", HOLDER, &data, &command);
     assert_int_equal(command.credit_total, 12);
     assert_int_equal(command.refresh, 3);

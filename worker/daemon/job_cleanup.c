@@ -87,8 +87,7 @@ static bool wait_for_another_try(struct daemon *daemon, struct lease_item *item,
     return daemon_pause(daemon, ms < most ? ms : most) && lease_item_progress(item);
 }
 
-/* The one that the item is named after, unless its payload names another: a dead item stays dead, and its file can be asked for under a
- * new name. NULL: the payload's is no text. */
+/* The one that the item is named after, unless its payload names another. NULL: the payload's is no text. */
 static const char *file_of(const struct lease_grant *grant, const json_t *payload) {
     const json_t *file = json_object_get(payload, "file");
     return file != NULL ? json_string_value(file) : grant->lease;
@@ -111,10 +110,12 @@ static void clean_up(struct daemon *daemon, struct lease_item *item, const struc
 
 static void work(struct daemon *daemon, struct lease_item *item) {
     const struct lease_grant *granted = lease_item_grant(item);
-    json_t *payload = granted->payload != NULL ? json_loadb(granted->payload, granted->payload_size, 0, NULL) : NULL;
+    json_t *payload = granted->payload != NULL ? json_loadb(granted->payload, granted->payload_size, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
     const struct file_grant grant = {.file = file_of(granted, payload), .fence = granted->fence, .claim_id = granted->claim_id};
     CRASH_POINT("worker.granted");
-    if (grant.file != NULL)
+    if (granted->payload != NULL && payload == NULL)
+        lease_item_fail(item, "the payload cannot be parsed, so its file is unknown", false, -1);
+    else if (grant.file != NULL)
         clean_up(daemon, item, &grant);
     else
         lease_item_fail(item, "the payload's member \"file\" is no text", false, -1);

@@ -55,6 +55,7 @@ static void work(struct daemon *daemon, struct lease_item *item) {
         .fence = grant->fence,
         .claim_id = grant->claim_id,
         .attempt = grant->attempt,
+        .generation = grant->generation,
         .payload = grant->payload,
         .payload_size = grant->payload_size,
     };

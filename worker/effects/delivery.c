@@ -117,7 +117,7 @@ static void append_encoded(struct buf *buf, const char *item) {
 
 static void write_key(struct buf *key, const struct delivery_message *message, const struct buf *encoded) {
     buf_appendf(key, "%s/", message->kind);
-    if (key->size + encoded->size <= KEY_BYTES_MAX) {
+    if (key->size + encoded->size + (message->generation > 1 ? strlen("#2147483647") : 0) <= KEY_BYTES_MAX) {
         buf_append(key, encoded->data, encoded->size);
         return;
     }
@@ -133,6 +133,8 @@ static struct curl_slist *make_headers(const struct delivery *delivery, const st
     struct buf item = BUF_INIT, key = BUF_INIT;
     append_encoded(&item, message->item);
     write_key(&key, message, &item);
+    if (message->generation > 1) /* no encoded name has a # */
+        buf_appendf(&key, "#%d", message->generation);
     add_header(&headers, "Content-Type", "application/json");
     add_header(&headers, "Expect", ""); /* no second round trip before the body */
     add_header(&headers, "Lease-Kind", message->kind);

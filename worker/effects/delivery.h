@@ -3,7 +3,7 @@
  *   POST <url>
  *   Content-Type: application/json
  *   Lease-Kind, Lease-Item, Lease-Fence, Lease-Claim, Lease-Attempt     whose grant this is
- *   Idempotency-Key: <kind>/<item>                                       the same in every attempt, under whatever grant
+ *   Idempotency-Key: <kind>/<item>[#<generation>]                        the same in every attempt, under whatever grant
  *
  * In both headers the item is percent-encoded, but for letters, digits and ._:@/+=-. Where that makes the key longer than 255
  * bytes, it is <kind>/~<SHA-256 of the item, in hexadecimal>.
@@ -51,7 +51,7 @@ struct delivery_message {
     const char *item;
     int64_t fence;
     const char *claim_id;
-    int attempt;
+    int attempt, generation;
     const char *payload; /* NULL: {} */
     size_t payload_size;
 };
