@@ -39,7 +39,7 @@ final class Effects {
             throw new Unusable("there is no gate (lease_gate.resource) in " + database.where);
         }
         progress.tell("looking at the gate in %s", database.where);
-        long base = Long.parseLong(database.value("SELECT last_value FROM lease_gate.base"));
+        long base = forgottenBelow(database);
         String[] resource = {null};
         long[] fence = {0};
         String[] claim = {null};
@@ -106,7 +106,7 @@ final class Effects {
             throw new Unusable("there is no file server (fileserver.lifecycle) in " + database.where);
         }
         progress.tell("looking at the file server in %s", database.where);
-        long base = Long.parseLong(database.value("SELECT last_value FROM lease_gate.base"));
+        long base = forgottenBelow(database);
         Life life = new Life();
         database.each("SELECT l.file, l.event, l.fence, l.claim_id::text, l.bytes_change, l.number, f.state, f.bytes, f.settled_by, nullif(g.fence, 0), g.claim_id::text,"
                 + " lead(l.file) OVER (ORDER BY l.file, l.number) IS DISTINCT FROM l.file, g.min_fence"
@@ -228,5 +228,11 @@ final class Effects {
             database.over();
             leases.over();
         }
+    }
+
+    /** The gate may have deleted what it knew of lower fences. Its first version has no fence floor. */
+    private static long forgottenBelow(Database database) throws Exception {
+        String floor = database.has("lease_gate.fence_floor") ? "(SELECT fence_floor FROM lease_gate.fence_floor)" : "0";
+        return Long.parseLong(database.value("SELECT greatest(last_value, " + floor + ") FROM lease_gate.base"));
     }
 }

@@ -66,7 +66,7 @@ final class FenceBook extends Book {
         }
         boolean isBegun = row.is("granted") && "begin".equals(row.command);
         int type = isBegun ? BEGUN : row.is("covered") || row.is("advanced") ? USED : row.isLapse() ? LAPSED
-                : Row.ENDS.contains(row.event) && (row.isHolders() || row.isResolved()) ? ENDED : -1;
+                : Row.ENDS.contains(row.event) && (row.isHolders() || row.isResolved()) || row.isCancelled() ? ENDED : -1;
         if (type >= 0) {
             of(row.fence, row.number, type).number(row.at).number(row.until).text(row.event + " " + row.lease()).flag(row.isHolders());
             add();

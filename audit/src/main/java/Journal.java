@@ -16,7 +16,7 @@ final class Journal {
     private static final String US = "(extract(epoch FROM %s) * 1000000)::bigint";
     private static final String ROWS = "SELECT number, " + us("at") + ", event, kind, subject, command, source, message_id, origin_topic, origin_partition,"
             + " origin_offset, holder, claim_id::text, fence, " + us("since") + ", " + us("lease_until") + ", min_fence, state, attempt, step, reason, field,"
-            + " changes_lease, is_grant, previous_number, basis::text, blocker::text, original::text, operator::text, traceparent"
+            + " changes_lease, is_grant, previous_number, basis::text, blocker::text, original::text, operator::text, traceparent, generation, bundled_items"
             + " FROM lease.timeline WHERE number > ? AND number <= ? ORDER BY number LIMIT " + ROWS_AT_ONCE;
 
     private final Database database;
@@ -191,6 +191,7 @@ final class Journal {
         row.changesLease = found.getBoolean(23);
         row.isGrant = found.getBoolean(24);
         row.previous = Database.number(found, 25);
+        row.generation = found.getLong("generation");
         return row;
     }
 
@@ -207,6 +208,10 @@ final class Journal {
         if (row.isOfLease() && !"claim".equals(row.command)) {
             books.leases.row(row);
             lease(row);
+        }
+        Array bundled = found.getArray("bundled_items");
+        for (String item : bundled == null ? new String[0] : (String[]) bundled.getArray()) {
+            books.leases.bundled(item, row);
         }
         named(row);
         basis(row, found.getString(26));

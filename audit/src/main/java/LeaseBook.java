@@ -8,7 +8,7 @@ import java.util.Objects;
  * one came before, so that is passed on to the book of fences.
  */
 final class LeaseBook extends Book {
-    private static final int ROW = 0, SAID = 1, UNSEEN = 2, RECORD = 3, TABLE = 4;
+    private static final int ROW = 0, SAID = 1, UNSEEN = 2, RECORD = 3, TABLE = 4, BUNDLED = 5;
 
     /** A lease as it stands in the table. */
     record Now(String state, String holder, String claimId, long fence, long since, long until, String step) {}
@@ -21,7 +21,7 @@ final class LeaseBook extends Book {
     private String step; // as the last row of any sort told it
     private Row grant; // the last grant
     private boolean isLive; // granted, and not ended since
-    private long finalAt, finalNumber;
+    private long finalAt, finalNumber, generation;
     private String finalEvent;
     private boolean isUnfenced; // in progress under no grant
     private long itsFence; // the one that covers for it then
@@ -53,6 +53,33 @@ final class LeaseBook extends Book {
     void said(String kind, String subject, long number, String event, Message.Grant grant, long until) throws IOException {
         of(kind, subject, number, SAID).text(event).text(grant.holder()).number(grant.fence()).text(grant.claimId()).number(until);
         add();
+    }
+
+    /** The item was granted or finished as part of the row's bundle. */
+    void bundled(String item, Row row) throws IOException {
+        of(row.kind, item, row.number, BUNDLED).number(row.at).flag(row.isGrant);
+        add();
+    }
+
+    private void bundled(Fact.In in, long number) {
+        Row row = new Row();
+        row.number = number;
+        row.at = in.number();
+        row.isGrant = in.flag();
+        row.event = row.isGrant ? "granted in a bundle" : "finished";
+        report.judged(Report.Invariant.I2);
+        if (finalNumber != Fact.NONE) {
+            afterTheEnd(row);
+        } else if (last != null) {
+            report.broken(Report.Invariant.I2, number, "%s is in a bundle at number %d, although it has its own lease since number %d", name(), number, last.number);
+        }
+        last = null;
+        generation = 1;
+        if (!row.isGrant) {
+            finalNumber = number;
+            finalAt = row.at;
+            finalEvent = row.event;
+        }
     }
 
     void renewedUnseen(String kind, String subject, long number) throws IOException {
@@ -92,6 +119,7 @@ final class LeaseBook extends Book {
         switch (in.type()) {
             case ROW -> row(in);
             case SAID -> said(in, number);
+            case BUNDLED -> bundled(in, number);
             case UNSEEN -> isUnseen = true;
             case RECORD -> {
                 if (number > cut.published) {
@@ -115,6 +143,10 @@ final class LeaseBook extends Book {
         if (row.isDueInState() && row.number <= cut.published) {
             due = row.number;
         }
+        if (row.is("purged")) {
+            due = 0;
+            return;
+        }
         if (row.is("restated")) {
             return;
         }
@@ -125,7 +157,11 @@ final class LeaseBook extends Book {
         step = row.step;
         if (finalNumber != Fact.NONE) {
             afterTheEnd(row);
+        } else if (last != null && row.generation != generation) {
+            report.broken(Report.Invariant.I10, row.number, "%s has generation %d at number %d, and generation %d had not ended", name(), row.generation,
+                    row.number, generation);
         }
+        generation = row.generation;
         if (row.isGrant) {
             granted(row);
         } else if (row.isHolders()) {
@@ -145,6 +181,8 @@ final class LeaseBook extends Book {
             } else {
                 isLive = isUnfenced = false;
             }
+        } else if (row.isCancelled()) {
+            isLive = false;
         } else if (row.isLapse()) {
             lapsed(row);
         }
@@ -170,11 +208,13 @@ final class LeaseBook extends Book {
         itsFence = row.fence;
     }
 
-    /** An ended lease is forgotten after a while, and its name may be used anew. */
+    /** An ended name goes on only by a retry, in a new generation, or after it was purged. */
     private void afterTheEnd(Row row) {
         report.judged(Report.Invariant.I10);
         Cut.Kind rules = cut.kinds.get(kind);
-        if ((row.isGrant || row.is("requested") || row.is("imported")) && rules != null && row.at - finalAt >= rules.keepFinalUs()) {
+        boolean begins = row.isGrant || row.is("requested") || row.is("imported");
+        boolean isRetried = row.is("retried") && !finalEvent.equals("finished") && row.generation == generation;
+        if (isRetried || begins && (row.generation > generation || rules != null && row.at - finalAt >= rules.keepFinalUs())) {
             grant = null;
             isLive = isUnfenced = false;
         } else {

@@ -159,7 +159,7 @@ final class PlaceBook extends Book {
         }
         List<Row> answers = new ArrayList<>();
         for (Row row : rows) {
-            if (!(message.hasItems && Row.ENDS.contains(row.event))) {
+            if (!(message.hasItems && (Row.ENDS.contains(row.event) || row.is("requested")))) {
                 answers.add(row);
             }
         }
@@ -333,6 +333,13 @@ final class PlaceBook extends Book {
                         books.leases.renewedUnseen(answer.kind, item.lease(), answer.number);
                     }
                 }
+            }
+            return;
+        }
+        if ("request".equals(answer.command)) { // it lists only the names that did not go into bundles
+            if (!message.items.stream().map(Message.Grant::lease).collect(java.util.stream.Collectors.toSet())
+                    .containsAll(items.items.stream().map(Item::lease).toList())) {
+                report.broken(Report.Invariant.I4, answer.number, "number %d lists an item that %s does not name", answer.number, here());
             }
             return;
         }

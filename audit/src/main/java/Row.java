@@ -5,10 +5,10 @@ final class Row {
     static final Set<String> HOLDER_COMMANDS = Set.of("cover", "begin", "renew", "advance", "finish", "fail", "release");
     static final Set<String> CHANGES = Set.of("granted", "covered", "renewed", "advanced", "finished", "failed", "released");
     static final Set<String> ENDS = Set.of("finished", "failed", "released");
-    static final Set<String> FINAL_STATES = Set.of("finished", "failed", "dead");
-    private static final Set<String> INTERNAL = Set.of("dead_letter", "jumped", "restated", "excepted", "exception_ended");
+    static final Set<String> FINAL_STATES = Set.of("finished", "failed", "dead", "cancelled");
+    private static final Set<String> INTERNAL = Set.of("dead_letter", "jumped", "restated", "purged", "excepted", "exception_ended");
 
-    long number, at, partition, offset, fence, since, until, minFence, attempt, previous;
+    long number, at, partition, offset, fence, since, until, minFence, attempt, previous, generation;
     String event, kind, subject, command, source, id, topic, holder, claimId, state, step, reason, field;
     boolean changesLease, isGrant;
 
@@ -26,6 +26,10 @@ final class Row {
         return command == null && (is("lapsed") || is("dead"));
     }
 
+    boolean isCancelled() {
+        return changesLease && is("cancelled");
+    }
+
     boolean isResolved() {
         return "resolve".equals(command) && CHANGES.contains(event);
     }
@@ -33,7 +37,7 @@ final class Row {
     /** Whether it tells of a lease that is its subject. */
     boolean isOfLease() {
         return kind != null && subject != null
-                && (isGrant || changesLease || isHolders() || isResolved() || isLapse() || is("imported") || is("requested"));
+                && (isGrant || changesLease || isHolders() || isResolved() || isLapse() || is("imported"));
     }
 
     boolean isFinal() {
@@ -49,7 +53,7 @@ final class Row {
     }
 
     boolean isDueInState() {
-        return changesLease && kind != null && subject != null;
+        return changesLease && kind != null && subject != null && !is("purged");
     }
 
     String lease() {
@@ -62,7 +66,7 @@ final class Row {
 
     void put(Fact.Out out) {
         out.value(number).value(at).value(partition).value(offset).value(fence).value(since).value(until).value(minFence).value(attempt)
-                .value(previous);
+                .value(previous).value(generation);
         for (String text : new String[] {event, kind, subject, command, source, id, topic, holder, claimId, state, step, reason, field}) {
             out.text(text);
         }
@@ -81,6 +85,7 @@ final class Row {
         row.minFence = in.value();
         row.attempt = in.value();
         row.previous = in.value();
+        row.generation = in.value();
         row.event = in.text();
         row.kind = in.text();
         row.subject = in.text();
