@@ -122,7 +122,20 @@ class Soak(Storm):
             self.events.send("delivery", "request", f"m{n}", {"payload": {"n": n}})
         for n in self.due("edits", elapsed):
             self.edit(n)
+            self.operate(n)
         self.events.flush()
+
+    def operate(self, number):
+        """Generations, cancels and retries, on runs and items of their own; pauses of the deliveries."""
+        name = f"nightly-{self.chance.randrange(5)}"
+        self.events.send("settlement", "start", name, {"holder": f"cron-{number}", "again": True, "ttl_ms": 500, "resources": [f"album/{number % CONTRACTS}"]})
+        self.events.send("settlement", self.chance.choice(("cancel", "retry")), name, {})
+        self.events.send("delivery", "request", "bulk", {"items": [{"lease": name}], "again": True})
+        self.events.send("delivery", self.chance.choice(("cancel", "retry")), name, {"actor": "ann", "reason": "soak"})
+        if number % 100 in (50, 60):
+            self.events.send("delivery", "pause" if number % 100 == 50 else "resume", "delivery", {})
+        with contextlib.suppress(psycopg2.OperationalError):
+            self.place.database.query("SELECT lease.enqueue('delivery', %s, again => true)", (name,))
 
     def edit(self, number):
         """By turns as a message, which may be parked, and as an operator types it, who may be refused."""
@@ -226,12 +239,13 @@ class Soak(Storm):
             assert coordinator.is_ready(), f"{coordinator.name} is not ready"
         ended = self.place.database.value(ENDED)
         assert ended >= self.sent["files"], f"{self.sent['files'] - ended} files are not done"
-        delivered = self.place.database.value("SELECT count(*) FROM lease.leases WHERE kind = 'delivery' AND state = 'finished'")
+        delivered = self.place.database.value("SELECT count(*) FROM lease.leases WHERE kind = 'delivery' AND state = 'finished' AND lease ~ '^m'")
         assert delivered == self.sent["deliveries"], f"{self.sent['deliveries'] - delivered} messages are not delivered"
         return self.place.is_idle()
 
     def converge(self, limit):
         self.heal()
+        self.events.place_of("delivery", "resume", "delivery", {})
         begun = time.monotonic()
         eventually(self.has_converged, limit, "everything that was asked for is done", every=0.2)
         took = time.monotonic() - begun
@@ -246,7 +260,7 @@ class Soak(Storm):
         broken = dict(found.broken) if found.report else {"audit": repr(found)}
         broken.update(books_files.check(self.files_found()))
         late, forged = self.latecomer, self.forger
-        assert self.inbox.messages().keys() == {f"delivery/m{n}" for n in range(self.sent["deliveries"])}
+        assert {key for key in self.inbox.messages() if "nightly" not in key} == {f"delivery/m{n}" for n in range(self.sent["deliveries"])}
         return {"broken": broken, "judged": {name: one["judged"] for name, one in found.report["invariants"].items()} if found.report else {},
                 "late": late.tried, "forged": forged.tried, "refused_at_the_gate": dict(late.refused)}
 
