@@ -21,12 +21,15 @@ CREATE FUNCTION sweep(p_fence bigint, p_claim uuid, p_attempt int, p_names text[
 RETURNS TABLE (index int, reason text, retry boolean) LANGUAGE sql AS $$
   SELECT pg_advisory_xact_lock_shared(pg_backend_pid());
   WITH item AS (SELECT name, no, n, n = 0 OR n = 100 AND p_attempt = 1 AS fails
-                  FROM unnest(p_names, p_payloads) WITH ORDINALITY u (name, payload, no), mod((payload::json ->> 'n')::int, 200) n),
+                  FROM unnest(p_names, p_payloads) WITH ORDINALITY u (name, payload, no),
+                       mod((payload::json ->> 'n')::int, 200) n),
        done AS (INSERT INTO public.effect (name, fence, verdict) SELECT resource, p_fence, verdict
-                  FROM lease_gate.require_each(ARRAY(SELECT name FROM item WHERE NOT fails), p_fence, p_claim, 'delete'))
+                  FROM lease_gate.require_each(ARRAY(SELECT name FROM item WHERE NOT fails),
+                                               p_fence, p_claim, 'delete'))
   SELECT no::int - 1, name || repeat('거부', 300), n <> 0 FROM item WHERE fails
 $$;
-UPDATE lease.kind SET bundle_max = 1000, backoff_base_ms = 10, backoff_max_ms = 100, attempts_max = 100 WHERE kind = 'delivery'"""
+UPDATE lease.kind SET bundle_max = 1000, backoff_base_ms = 10, backoff_max_ms = 100, attempts_max = 100
+ WHERE kind = 'delivery'"""
 
 
 def name_of(number):
@@ -118,7 +121,9 @@ def test_each_item__ends_once_and_no_stale_write_passes(small_place, worker):
 
     books = audit.Books(place)
     database.query(
-        "GRANT USAGE ON SCHEMA lease_gate TO lease_reader; GRANT SELECT ON ALL TABLES IN SCHEMA lease_gate TO lease_reader; GRANT SELECT ON lease_gate.base TO lease_reader"
+        "GRANT USAGE ON SCHEMA lease_gate TO lease_reader;"
+        "GRANT SELECT ON ALL TABLES IN SCHEMA lease_gate TO lease_reader;"
+        "GRANT SELECT ON lease_gate.base TO lease_reader"
     )
     found = books.audit(limit=900)
     assert found.code == 0, found

@@ -14,7 +14,8 @@ from rules import Meanwhile, claim, command, request, waits_for_a_lock
 
 KIND = "delivery"
 STATES = """SELECT lease, state, attempt FROM lease.leases WHERE items IS NULL
-            UNION ALL SELECT b.lease, b.state, l.attempt FROM lease.bundled_items b JOIN lease.leases l ON l.lease = b.bundle"""
+            UNION ALL SELECT b.lease, b.state, l.attempt
+            FROM lease.bundled_items b JOIN lease.leases l ON l.lease = b.bundle"""
 workers = (f"w{i}" for i in itertools.count())
 
 

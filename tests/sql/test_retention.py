@@ -125,10 +125,11 @@ def test_an_old_snapshot__does_not_lengthen_searches(new_lane):
 
 def test_import__reads_only_its_own_rows_and_still_finds_late_ones(lane):
     lane.query(
-        "CREATE TABLE old (id int PRIMARY KEY, status text); INSERT INTO old SELECT i, 'PENDING' FROM generate_series(1, 3000) i"
+        "CREATE TABLE old (id int PRIMARY KEY, status text);"
+        "INSERT INTO old SELECT i, 'PENDING' FROM generate_series(1, 3000) i"
     )
     call = "SELECT * FROM lease.import_claims('old', 'ann', 'cut-over', p_limit => %s)"
-    read = "SELECT pg_stat_get_xact_tuples_returned('old'::regclass) + pg_stat_get_xact_tuples_returned('old_pkey'::regclass)"
+    read = "SELECT sum(pg_stat_get_xact_tuples_returned(r)) FROM unnest('{old,old_pkey}'::regclass[]) r"
     assert lane.query(call, (1000,)) == [("ready", 1000)]
     before = lane.value(read)
     assert lane.query(call, (100,)) == [("ready", 100)]
