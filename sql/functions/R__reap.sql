@@ -15,7 +15,7 @@ SET enable_seqscan = off SET jit = off AS $$
 #variable_conflict use_column
 DECLARE
   v_due jsonb; v_cut timestamptz := coalesce(p_at, clock_timestamp());
-  v_from timestamptz; v_skipped text[];
+  v_from timestamptz; v_skipped text[]; v_ready text[]; v_scanned constant bigint := lease.entries_scanned();
 BEGIN
   PERFORM lease.keep_schema();
   turned := 0; granted := 0;
@@ -30,9 +30,10 @@ BEGIN
     FROM (SELECT l.kind, l.lease AS subject, 'lapse' AS command, true AS is_internal
             FROM lease.lease l WHERE l.check_at BETWEEN v_from AND v_cut AND l.kind <> ALL (coalesce(v_skipped, '{}'))
            ORDER BY l.check_at LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED) u;
-  IF looked > 0
-     OR EXISTS (SELECT FROM lease.kind k WHERE CASE WHEN k.mode = 'pool' AND NOT k.is_paused AND lease.first_in_scan(k.kind, v_cut + interval '1 us') <= v_cut THEN
-                  (SELECT true FROM lease.demand d WHERE d.kind = k.kind AND d.credit_total > d.granted_total AND NOT d.is_over AND d.open_until >= v_cut LIMIT 1) END) THEN
+  SELECT array_agg(k.kind) INTO v_ready FROM lease.kind k
+   WHERE CASE WHEN k.mode = 'pool' AND NOT k.is_paused THEN lease.first_in_scan(k.kind, v_cut + interval '1 us') <= v_cut END;
+  IF looked > 0 OR v_ready IS NOT NULL AND EXISTS (
+       SELECT FROM lease.demand d WHERE d.kind = ANY (v_ready) AND d.credit_total > d.granted_total AND NOT d.is_over AND d.open_until >= v_cut) THEN
     SELECT count(*) FILTER (WHERE a.ord < 0), count(*) FILTER (WHERE a.ord = 0 AND a.number IS NOT NULL), max(a.number)
       INTO turned, granted, last_number
       FROM lease.apply(v_due, p_at) AS a;
@@ -40,7 +41,7 @@ BEGIN
   IF EXISTS (SELECT FROM lease.letter_act a WHERE NOT a.is_noted) THEN
     last_number := greatest(last_number, lease.note_letter_acts(p_limit, p_at));
   END IF;
-  PERFORM lease.advance_scans(v_cut);
+  PERFORM lease.advance_scans(v_scanned, v_cut);
   next_check := nullif(lease.first_in_scan('', v_cut + interval '1 second'), v_cut + interval '1 second');
   has_enqueued := (SELECT max(e.no) FROM lease.enqueued e) IS NOT NULL;
   has_line := EXISTS (SELECT FROM lease.waiter);

@@ -46,8 +46,9 @@ LANGUAGE sql AS $$
        + pg_stat_get_xact_tuples_returned('lease.lease_to_check'::regclass)
 $$;
 
--- Moves a start forward if its search passes many dead rows. Locks: the journal, only in that case.
-CREATE OR REPLACE FUNCTION lease.advance_scans(p_at timestamptz) RETURNS void
+-- Moves a start forward if its search passes many dead rows. p_scanned: entries_scanned before the caller's own
+-- searches. Locks: the journal, only in that case.
+CREATE OR REPLACE FUNCTION lease.advance_scans(p_scanned bigint, p_at timestamptz) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
   dead_max constant int := 2000;   -- passing so many costs about as much as the commit that skips them
@@ -55,6 +56,9 @@ DECLARE
   v_scanned bigint;
   v_first timestamptz;
 BEGIN
+  IF lease.entries_scanned() - p_scanned < dead_max THEN
+    RETURN;
+  END IF;
   FOR v_scan IN SELECT '' UNION ALL SELECT k.kind FROM lease.kind k WHERE k.mode = 'pool' LOOP
     v_scanned := lease.entries_scanned();
     v_first := lease.first_in_scan(v_scan, p_at);
