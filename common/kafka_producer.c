@@ -285,6 +285,11 @@ bool kafka_producer_flush(struct kafka_producer *producer, int timeout_ms, struc
     return code ? kafka_error_set(error, code, "waiting for delivery", NULL) : true;
 }
 
+/* The broker threads ignore linger.ms only while a flush is waiting, so it waits for a moment. */
+void kafka_producer_push(struct kafka_producer *producer) {
+    rd_kafka_flush(producer->client.handle, 1);
+}
+
 void kafka_producer_purge(struct kafka_producer *producer) {
     struct error error;
     kafka_error_set(&error, RD_KAFKA_RESP_ERR__PURGE_QUEUE, "purged", NULL);

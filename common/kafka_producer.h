@@ -93,4 +93,7 @@ size_t kafka_producer_in_flight(const struct kafka_producer *producer);
 bool kafka_producer_partition_count(struct kafka_producer *producer, const char *topic, int timeout_ms,
                                     int32_t *ret_count, struct error *error) MUST_USE;
 
+/* Sends the records that are waiting for linger_ms. Takes a millisecond at most, and may report deliveries. */
+void kafka_producer_push(struct kafka_producer *producer);
+
 #endif

@@ -14,6 +14,7 @@ enum {
     BATCH_BYTES = 2 * 1024 * 1024, /* of the journal in memory at once; a single larger row still passes */
     FULL_BYTES = 512 * 1024,       /* a read that fetched this much may have left a large row behind */
     QUEUE_KBYTES = 4096,
+    LINGER_MS = 20,                /* the records of one read leave together, when it is pushed */
     WINDOW_BATCHES = 4,            /* rows in flight, in batches */
     MARK_INTERVAL_MS = 60000,
     STATE_MARK_MS = 5000, /* a straggler shows as a gap before our next record: there is one this often */
@@ -105,6 +106,7 @@ bool publisher_init(struct publisher *publisher, const struct publisher_options 
         .batch_bytes = options->limits->batch_bytes,
         .queue_messages = PUBLISHER_QUEUE_MESSAGES,
         .queue_kbytes = QUEUE_KBYTES,
+        .linger_ms = LINGER_MS,
         .delivered = on_delivery,
         .context = publisher,
     };
@@ -414,7 +416,7 @@ static bool send_row(struct publisher *publisher, const struct journal_row *row,
     return true;
 }
 
-static bool send_rows(struct publisher *publisher, struct error *error) {
+static bool queue_rows(struct publisher *publisher, struct error *error) {
     if (!publisher->rows)
         return true;
     bool is_full = false;
@@ -437,6 +439,15 @@ static bool send_rows(struct publisher *publisher, struct error *error) {
     publisher->rows = NULL;
     if (CRASH_POINT("relay.produced"))
         return error_set(error, ERROR_RETRY, "crash_point", "relay.produced");
+    return true;
+}
+
+static bool send_rows(struct publisher *publisher, struct error *error) {
+    size_t before = kafka_producer_in_flight(publisher->producer);
+    if (!queue_rows(publisher, error))
+        return false;
+    if (kafka_producer_in_flight(publisher->producer) > before)
+        kafka_producer_push(publisher->producer);
     return true;
 }
 
