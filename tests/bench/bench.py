@@ -20,7 +20,8 @@ import release                        # noqa: E402
 from kafka import GivenKafka          # noqa: E402
 from place import Place               # noqa: E402
 from postgres import GivenPostgres    # noqa: E402
-from pool import workers              # noqa: E402
+from history import history           # noqa: E402
+from pool import peak_rss_mb, workers # noqa: E402
 from guard import guard               # noqa: E402
 from line import line                 # noqa: E402
 from ctl import ctl                   # noqa: E402
@@ -37,6 +38,9 @@ ROWS = [
     ("start_1e6_vs_update", 1.5, "lower", "the same over 10^6 contracts, a whole guarded table, against plain UPDATEs of the same rows"),
     ("hot_key_events_per_s", None, "higher", "events of one single lease through the full path"),
     ("rss_mb", 64, "lower", "the coordinator's largest resident memory under full load"),
+    ("old_snapshot_vs_none", 2, "lower", "database CPU per item after 100,000 items, with an open REPEATABLE READ transaction and without"),
+    ("stored_bytes_per_item", 1500, "lower", "tables and indexes in PostgreSQL for a finished cleanup item"),
+    ("retained_10x_vs_1x", 1.2, "lower", "what lease.state, lease.resource and the SQL gate keep after purging ten times the items"),
     ("guard_vs_none", 1.4, "lower", "an edit of a guarded row that no run covers against the same table without a guard"),
     ("dead_stamp_us", 10, "lower", "what the stamp of a run that has finished adds to an edit of its row"),
     ("lapse_to_edit_ms", 10, "lower", "from a killed run's expiry to the first edit that is let through"),
@@ -49,6 +53,9 @@ ROWS = [
     ("ctl_console_ms", 50, "lower", "the slowest page of the console, likewise"),
     ("items_vs_release", 2, "higher", "pool items against the released version: the lower of delivery and cleanup"),
     ("items_vs_peer", 0.3, "higher", "pool items that ask for nothing, against the faster of two job libraries"),
+    ("bundled_items_vs_peer", 1.5, "higher", "the same in bundles of 1,000"),
+    ("bundled_with_enqueue_vs_peer", 1.5, "higher", "the same, with enqueueing timed on both sides"),
+    ("bundled_rss_mb", 64, "lower", "the coordinator's largest resident memory meanwhile"),
     ("item_latency_p50_ms", 6, "lower", "an item's request sent → its handler begun, on an idle system"),
 ]
 
@@ -138,14 +145,6 @@ class Bench:
         return got["count"] / (got["us"] / 1e6), rss
 
 
-def peak_rss_mb(pid):
-    with open(f"/proc/{pid}/status", encoding="ascii") as status:
-        for line in status:
-            if line.startswith("VmHWM:"):
-                return int(line.split()[1]) / 1024
-    raise RuntimeError("no VmHWM")
-
-
 def mixed_load(bench, run):
     place = bench.place()
     try:
@@ -229,19 +228,19 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "guard": guard, "line": line, "workers": workers, "ctl": ctl}
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "line": line, "workers": workers, "ctl": ctl}
 BY_NAME = ("guard", "workers", "ctl")      # run only when asked for
 
 
 def show(found):
-    print(f"{'measured':<26} {'value':>10} {'aim':>8}  {'figures':<38} what")
+    print(f"{'measured':<28} {'value':>10} {'aim':>8}  {'figures':<38} what")
     for name, aim, better, what in ROWS:
         if name not in found:
             continue
         value, behind = found[name]
         bound = "" if aim is None else f"{'≥' if better == 'higher' else '≤'} {aim:g}"
         is_met = aim is None or (value >= aim if better == "higher" else value <= aim)
-        print(f"{name:<26} {value:>10,.2f} {bound:>8}{' ' if is_met else '!'} {behind:<38} {what}")
+        print(f"{name:<28} {value:>10,.2f} {bound:>8}{' ' if is_met else '!'} {behind:<38} {what}")
 
 
 def main():

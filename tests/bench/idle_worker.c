@@ -1,6 +1,6 @@
 /* A worker process of the benchmarks: its items ask for nothing to be done.
  *
- *   bench-worker BROKERS PREFIX KIND CREDIT
+ *   bench-worker BROKERS PREFIX KIND CREDIT [batch]
  *
  * Says "ready", waits for a line on its standard input, works; says "finished N" whenever N has grown, and "begun ID MICROSECONDS" (of
  * CLOCK_REALTIME) for each item if CREDIT is 1; drains at the end of its input. */
@@ -25,6 +25,10 @@ static void work(void *context, struct lease_item *item) {
     lease_item_finish(item, NULL);
 }
 
+static void work_on_batch(void *context, struct lease_item *item, const struct lease_entry *entries, size_t count) {
+    (void)context, (void)item, (void)entries, (void)count;
+}
+
 static void say(void *context, enum lease_log_level level, const char *text) {
     (void)context;
     if (level >= LEASE_LOG_WARNING)
@@ -39,8 +43,8 @@ static bool is_over(int wait_ms) {
 
 int main(int count, char **words) {
     char line[16];
-    if (count != 5) {
-        fprintf(stderr, "usage: bench-worker BROKERS PREFIX KIND CREDIT\n");
+    if (count != 5 && count != 6) {
+        fprintf(stderr, "usage: bench-worker BROKERS PREFIX KIND CREDIT [batch]\n");
         return 64;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
@@ -52,7 +56,8 @@ int main(int count, char **words) {
     options.connection.log = say;
     options.kind = words[3];
     options.name = "bench";
-    options.work = work;
+    options.work = count == 5 ? work : NULL;
+    options.batch = count == 6 ? work_on_batch : NULL;
     options.context = &tells;
     options.concurrency = tells ? 1 : 4;
     options.credit = (unsigned)strtoul(words[4], NULL, 10);

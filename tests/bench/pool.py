@@ -98,6 +98,14 @@ def run(start, count, is_done):
             process.end()
 
 
+def peak_rss_mb(pid):
+    with open(f"/proc/{pid}/status", encoding="ascii") as status:
+        for line in status:
+            if line.startswith("VmHWM:"):
+                return int(line.split()[1]) / 1024
+    raise RuntimeError("no VmHWM")
+
+
 def url_of(conninfo):
     """libpq's conninfo as the URL that the others want."""
     parts = dict(part.split("=", 1) for part in conninfo.split())
@@ -107,11 +115,12 @@ def url_of(conninfo):
 
 
 def peer_seconds(bench, command, left, count, items):
+    """To enqueue the jobs, and to work them off."""
     database = bench.postgres.create_database()
     try:
         url = url_of(database.conninfo)
-        subprocess.run([*command, "prepare", url, str(items)], check=True, stdout=subprocess.DEVNULL)
-        return run(lambda: Process([*command, "work", url]), count, lambda _: database.value(left) == 0)
+        enqueue = float(subprocess.check_output([*command, "prepare", url, str(items)]))
+        return enqueue, run(lambda: Process([*command, "work", url]), count, lambda _: database.value(left) == 0)
     finally:
         database.drop()
 
@@ -140,6 +149,38 @@ def our_seconds(bench, count, items, kind="delivery"):
         place.close()
 
 
+def bundled_seconds(bench, count, items):
+    """To enqueue the items, and to work them off in bundles; and the coordinator's peak memory."""
+    place = bench.place()
+    try:
+        place.database.query("UPDATE lease.kind SET bundle_max = 1000 WHERE kind = 'delivery'")
+        coordinator, events = place.coordinator().start(), place.events()
+        request(place, 1, "warm-up", "cleanup")
+        place.wait_idle()
+        begun = time.monotonic()
+        for first in range(0, items, 1000):
+            events.send("delivery", "request", f"part-{first}", {"items": [{"lease": f"item-{n}"} for n in range(first, first + 1000)]})
+        events.flush()
+        eventually(lambda: place.database.value("SELECT sum(items) FROM lease.lease") == items, LIMIT_S, "all are requested", every=0.05)
+        enqueue = time.monotonic() - begun
+        work = run(lambda: Process([*our_words(bench, place, 16), "batch"]), count,
+                   lambda processes: sum(process.finished for process in processes) * 1000 >= items)
+        assert place.database.value("SELECT count(*) FROM lease.bundled_items WHERE state = 'finished'") == items
+        return enqueue, work, peak_rss_mb(coordinator.child.process.pid)
+    finally:
+        place.close()
+
+
+def bundled(bench, items, peers):
+    """The best number of processes on each side."""
+    ours = [bundled_seconds(bench, count, items) for count in PROCESSES]
+    for row, with_enqueue in (("bundled_items_vs_peer", 0), ("bundled_with_enqueue_vs_peer", 1)):
+        seconds = min(with_enqueue * enqueue + work for enqueue, work, _ in ours)
+        theirs, name = min((with_enqueue * enqueue + work, name) for name, enqueue, work in peers)
+        yield row, theirs / seconds, f"{items / seconds:,.0f}/s against {items / theirs:,.0f}/s ({name})"
+    yield "bundled_rss_mb", max(rss for _, _, rss in ours), f"{items:,} items in bundles of 1,000"
+
+
 def latency_ms(bench, rounds):
     """Request sent → handler begun, one at a time, on a system that does nothing else."""
     place = bench.place()
@@ -166,7 +207,7 @@ def latency_ms(bench, rounds):
 def workers(bench):
     items = bench.sizes.items
     rates = {}
-    libraries = []
+    libraries, peers = [], []
     for name, needs, install, left in LIBRARIES:
         missing = [program for program in needs if shutil.which(program) is None]
         if missing:
@@ -175,13 +216,15 @@ def workers(bench):
             libraries.append((name, install(), left))
     for count in PROCESSES:
         for name, command, left in libraries:
-            rates[name, count] = items / peer_seconds(bench, command, left, count, items)
+            peers.append((name, *peer_seconds(bench, command, left, count, items)))
+            rates[name, count] = items / peers[-1][2]
         rates["ours", count] = items / our_seconds(bench, count, items)
         bench.tell(f"  {count} processes: " + ", ".join(f"{name} {rates[name, count]:,.0f}/s" for name, at in rates if at == count))
     ours = max(rates["ours", count] for count in PROCESSES)
     if libraries:
         fastest = max((rate, name, count) for (name, count), rate in rates.items() if name != "ours")
         yield "items_vs_peer", ours / fastest[0], f"{ours:,.0f}/s against {fastest[0]:,.0f}/s ({fastest[1]}, {fastest[2]} processes)"
+        yield from bundled(bench, items, peers)
     if bench.sizes.with_release:
         old = bench.released()
         ratios = {kind: our_seconds(old, 2, items, kind) / our_seconds(bench, 2, items, kind) for kind in ("delivery", "cleanup")}

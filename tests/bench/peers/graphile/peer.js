@@ -20,9 +20,11 @@ async function prepare() {
   const utils = await makeWorkerUtils({ connectionString, logger });
   await utils.migrate();
   await utils.release();
+  const begun = performance.now();
   await query(
     `SELECT graphile_worker.add_jobs(array_agg(json_populate_record(null::graphile_worker.job_spec, '{"identifier": "nothing"}')))
        FROM generate_series(1, $1::int)`, [count]);
+  console.log((performance.now() - begun) / 1000);
   await query("VACUUM ANALYZE graphile_worker._private_jobs");
 }
 

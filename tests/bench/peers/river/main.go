@@ -39,6 +39,7 @@ func prepare(ctx context.Context, pool *pgxpool.Pool, count int) {
 	must(err)
 	client, err := river.NewClient(driver, &river.Config{})
 	must(err)
+	begun := time.Now()
 	for count > 0 {
 		jobs := make([]river.InsertManyParams, min(count, 5000))
 		for i := range jobs {
@@ -48,6 +49,7 @@ func prepare(ctx context.Context, pool *pgxpool.Pool, count int) {
 		must(err)
 		count -= len(jobs)
 	}
+	fmt.Println(time.Since(begun).Seconds())
 	_, err = pool.Exec(ctx, "VACUUM ANALYZE river_job")
 	must(err)
 }
