@@ -261,7 +261,8 @@ static bool read_list(struct reading *reading, const struct member *member, cons
 
 static bool read_resources(struct reading *reading, const struct member *member, const json_t *value) {
     struct list list = {0};
-    if (!read_list(reading, member, value, event_text_resource, EVENT_RULE_RESOURCE, &list))
+    bool is_start = reading->decoder->command->command == LEASE_COMMAND_START;
+    if (!read_list(reading, member, value, is_start ? event_text_start_resource : event_text_resource, EVENT_RULE_RESOURCE, &list))
         return false;
     reading->decoder->command->resources = list.items;
     reading->decoder->command->resource_count = list.count;

@@ -28,7 +28,7 @@ enum event_reason event_text_id(struct slice text) {
     return text.size > LEASE_ID_MAX ? EVENT_TOO_LONG : check_line(text, LEASE_ID_MAX);
 }
 
-enum event_reason event_text_resource(struct slice text) {
+enum event_reason event_text_start_resource(struct slice text) {
     enum event_reason reason = event_text_id(text);
     if (reason != EVENT_REASON_NONE)
         return reason;
@@ -36,7 +36,15 @@ enum event_reason event_text_resource(struct slice text) {
     const char *last = text.data + text.size - 1;
     if (slash == NULL || slash == text.data || slash == last)
         return EVENT_NOT_ALLOWED_CHARACTERS;
-    bool is_whole_type = slash + 1 == last && *last == '*'; /* reserved for a start's `tables` */
+    return EVENT_REASON_NONE;
+}
+
+enum event_reason event_text_resource(struct slice text) {
+    enum event_reason reason = event_text_start_resource(text);
+    if (reason != EVENT_REASON_NONE)
+        return reason;
+    const char *last = text.data + text.size - 1;
+    bool is_whole_type = *last == '*' && memchr(text.data, '/', text.size) == last - 1;
     return is_whole_type ? EVENT_NOT_ALLOWED_CHARACTERS : EVENT_REASON_NONE;
 }
 

@@ -19,6 +19,7 @@ struct slice {
 /* EVENT_REASON_NONE, or what is wrong with the text. */
 enum event_reason event_text_id(struct slice text);       /* subject, holder, CloudEvents id and source */
 enum event_reason event_text_resource(struct slice text); /* `<type>/<id>` */
+enum event_reason event_text_start_resource(struct slice text); /* also with the id `*`: a whole table */
 enum event_reason event_text_table(struct slice text);    /* `<type>` */
 enum event_reason event_text_step(struct slice text);
 enum event_reason event_text_reason(struct slice text);   /* one line, as an operator gives it */
@@ -26,7 +27,7 @@ bool event_text_is_traceparent(struct slice text);
 
 /* Each rule above in words, for error messages: "must be ...". */
 #define EVENT_RULE_ID "UTF-8 text of 1 to 1200 bytes without control characters"
-#define EVENT_RULE_RESOURCE "<type>/<id> with an id other than *, as " EVENT_RULE_ID
+#define EVENT_RULE_RESOURCE "<type>/<id> (the id * only in a start), as " EVENT_RULE_ID
 #define EVENT_RULE_TABLE "a resource type without slash or comma, as " EVENT_RULE_ID
 #define EVENT_RULE_STEP "1 to 64 lower-case letters, digits, _ or -, starting with a letter"
 #define EVENT_RULE_REASON "one line of 1 to 500 characters"

@@ -87,7 +87,7 @@ bool options_settle_client(const struct lease_client_options *given, struct leas
 }
 
 bool options_check_resource(const char *resource, struct error *error) {
-    if (event_text_resource((struct slice){resource, strlen(resource)}) == EVENT_REASON_NONE)
+    if (event_text_start_resource((struct slice){resource, strlen(resource)}) == EVENT_REASON_NONE)
         return true;
     return error_set(error, ERROR_REJECT, "options", "a resource must be " EVENT_RULE_RESOURCE ", not '%s'", resource);
 }

@@ -320,7 +320,7 @@ static bool look_once(struct reaper *reaper, struct look *ret_found, struct erro
 /* ---- guarded tables ---- */
 
 static const char findings_sql[] =
-    "SELECT coalesce(type, ''), table_name, code, finding, remedy, stops_starts FROM lease.guard_findings ORDER BY table_name, code, finding LIMIT 200";
+    "SELECT coalesce(type, ''), table_name, code, finding, remedy, stops_starts FROM lease.guard_findings WHERE NOT is_advice ORDER BY table_name, code, finding LIMIT 200";
 
 static uint64_t add_to_sum(uint64_t sum, const char *text) {
     for (; *text != '\0'; text++)

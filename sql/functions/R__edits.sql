@@ -28,12 +28,12 @@ BEGIN
     IF c.attnum IS NULL THEN
       PERFORM lease.refuse_guard(format('%s has no column %I any more', p_guarded.relation, c.name), format('SELECT lease.repair_guard(%L)', p_guarded.type));
     ELSIF c.is_made THEN
-      PERFORM lease.refuse_guard(format('the column %I of %s is generated', c.name, p_guarded.relation), 'Guard the columns that it is made of instead; lease.unguard_table, then guard it anew.');
+      PERFORM lease.refuse_guard(format('the column %I of %s is generated', c.name, p_guarded.relation), 'Remove the guard, then guard the columns that it is computed from.');
     END IF;
     BEGIN   -- as the edit compares, and as arrays compare their elements; nothing of the type's is called
       EXECUTE format('SELECT FROM (SELECT NULL::%1$s AS c) q WHERE q.c IS NOT DISTINCT FROM NULL::%1$s GROUP BY q.c', c.type);
     EXCEPTION WHEN undefined_function OR ambiguous_function THEN
-      PERFORM lease.refuse_guard(format('the column %I of %s is of a type without equality', c.name, p_guarded.relation), 'An edit says what the column was. For json: jsonb has it.');
+      PERFORM lease.refuse_guard(format('the column %I of %s is of a type without equality', c.name, p_guarded.relation), 'Edits compare the old value. Use jsonb instead of json.');
     END;
   END LOOP;
 END
@@ -47,13 +47,10 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET client_min_messages =
 DECLARE
   g lease.guarded; v_columns text; v_name constant text := quote_ident(p_type || '.edit');
 BEGIN
-  PERFORM lease.assert_registrar();
-  SELECT * INTO g FROM lease.guarded x WHERE x.type = p_type FOR UPDATE;
-  IF NOT FOUND THEN
-    PERFORM lease.refuse_guard(format('no table is guarded as %s', coalesce(p_type, 'NULL')), 'First: SELECT lease.guard_table(...)');
-  END IF;
+  g := lease.registered(p_type);
   PERFORM lease.assert_editable(g);
-  v_columns := (SELECT string_agg(format('%I', c), ', ') FROM unnest(g.columns) c);
+  v_columns := (SELECT string_agg(format('%I', c), ', ') FROM unnest(g.columns || g.version_column) c WHERE c IS NOT NULL);
+  PERFORM lease.text_of_version_step(g);   -- refuses a version column that is gone
   EXECUTE format('GRANT SELECT (%s, %s), UPDATE (%s) ON TABLE %s TO lease_editor', (SELECT string_agg(format('%I', c), ', ') FROM unnest(g.key_columns) c), v_columns, v_columns, g.relation);
   EXECUTE format('GRANT USAGE ON SCHEMA %I TO lease_editor', g.schema_name);
   -- What an edit runs in a stranger's table has lease_editor's rights on all tables that take edits: see lease.guard_stamper.
@@ -117,7 +114,7 @@ BEGIN
   END IF;
   RETURN CASE WHEN v_id IS NULL THEN 'no_such_row' ELSE 'row_changed' END;
 END
-$body$ $text$, p_name, t.keys, v_table, v_table, v_exact, v_table, v_sets, t.others, t.is_in, t.id, v_olds, t.id, t.tables, t.is_in);
+$body$ $text$, p_name, t.keys, v_table, v_table, v_exact, v_table, concat_ws(', ', v_sets, lease.text_of_version_step(p_guarded)), t.others, t.is_in, t.id, v_olds, t.id, t.tables, t.is_in);
 END
 $$;
 
@@ -172,7 +169,7 @@ BEGIN
   IF p_live <> '{}' THEN
     v_stamps := lease.read_stamps(p_type, ARRAY[p_id]);
     IF v_stamps && p_live THEN
-      outcome := 'parked'; blocked_by := v_stamps[1];
+      outcome := 'parked'; blocked_by := (SELECT max(u) FROM unnest(v_stamps) u WHERE u = ANY (p_live));
       PERFORM set_config('lock_timeout', v_lock_timeout, true);
       RETURN;
     END IF;
@@ -502,7 +499,7 @@ DECLARE
   inbox_max constant int := 100000;
 BEGIN
   IF (SELECT count(*) FROM (SELECT FROM lease.edit_inbox LIMIT inbox_max) q) >= inbox_max THEN
-    RAISE EXCEPTION 'too many edits wait to be taken in' USING ERRCODE = 'configuration_limit_exceeded', HINT = 'Is a coordinator running?';
+    RAISE EXCEPTION 'too many edits are waiting for a coordinator: the limit is %', inbox_max USING ERRCODE = 'configuration_limit_exceeded', HINT = 'Is a coordinator running?';
   END IF;
 END
 $$;
@@ -518,14 +515,14 @@ DECLARE
 BEGIN
   IF NOT lease.is_resource(p_resource) OR jsonb_typeof(p_new) IS DISTINCT FROM 'object' OR p_new = '{}' OR p_old IS NOT NULL AND jsonb_typeof(p_old) <> 'object'
      OR p_old IS NULL AND p_follows IS NULL OR p_follows IS NOT NULL AND NOT lease.is_name(p_follows) THEN
-    RAISE EXCEPTION 'an edit names a row, its new values, and what they were or the edit that it follows' USING ERRCODE = 'invalid_parameter_value',
+    RAISE EXCEPTION 'an edit needs a resource, new values, and either old values or the edit that it follows' USING ERRCODE = 'invalid_parameter_value',
       HINT = 'SELECT lease.ask_edit(''album-contract/42'', ''{"rate": "60"}'', ''{"rate": "70"}'')';
   END IF;
   IF octet_length(p_new::text) + coalesce(octet_length(p_old::text), 0) > edit_max THEN
-    RAISE EXCEPTION 'an edit has % bytes at most', edit_max USING ERRCODE = 'program_limit_exceeded';
+    RAISE EXCEPTION 'the values of an edit are limited to % bytes', edit_max USING ERRCODE = 'program_limit_exceeded';
   END IF;
   IF coalesce(p_park <= interval '0' OR p_park > interval '30 days', true) THEN
-    RAISE EXCEPTION 'an edit is parked for 30 days at most' USING ERRCODE = 'invalid_parameter_value';
+    RAISE EXCEPTION 'p_park must be positive and at most 30 days' USING ERRCODE = 'invalid_parameter_value';
   END IF;
   PERFORM lease.assert_inbox_has_room();
   INSERT INTO lease.edit_inbox (command, subject, editor, message_id, payload, names, park_ms)
@@ -556,7 +553,7 @@ DECLARE
   v_id constant text := gen_random_uuid()::text;
 BEGIN
   IF NOT (lease.is_resource(p_resource) AND lease.is_name(p_edit)) THEN
-    RAISE EXCEPTION 'a row and the id of a parked edit are named' USING ERRCODE = 'invalid_parameter_value', HINT = 'SELECT lease.cancel(''album-contract/42'', ''<id>'')';
+    RAISE EXCEPTION 'a resource and the id of a parked edit are required' USING ERRCODE = 'invalid_parameter_value', HINT = 'SELECT lease.cancel(''album-contract/42'', ''<id>'')';
   END IF;
   PERFORM lease.assert_inbox_has_room();
   INSERT INTO lease.edit_inbox (command, subject, editor, message_id, names) VALUES ('cancel', p_resource, session_user, v_id, p_edit);

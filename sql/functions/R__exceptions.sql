@@ -12,15 +12,15 @@ DECLARE
   v_no bigint;
 BEGIN
   IF NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type) THEN
-    PERFORM lease.refuse_guard(format('no table is guarded as %s', coalesce(p_type, 'NULL')), 'SELECT * FROM lease.guarded_tables shows those that are.');
+    PERFORM lease.refuse_guard(format('no table is guarded as %s', coalesce(p_type, 'NULL')), 'lease.guarded_tables lists the guarded types.');
   END IF;
   IF NOT lease.is_line(p_why) OR p_until IS NULL OR p_until <= clock_timestamp() OR p_until > clock_timestamp() + interval '30 days'
      OR p_ids = '{}' OR cardinality(p_ids) > 1000 OR EXISTS (SELECT FROM unnest(p_ids) u WHERE NOT lease.is_resource(p_type || '/' || u)) THEN
-    RAISE EXCEPTION 'an exception has a reason, rows, and an end within 30 days' USING ERRCODE = 'invalid_parameter_value',
+    RAISE EXCEPTION 'an exception needs a reason, 1 to 1000 valid ids (or NULL for all rows), and an end within 30 days' USING ERRCODE = 'invalid_parameter_value',
       HINT = 'SELECT lease.allow_exception(''album-contract'', ''ann'', ARRAY[''42''], ''a wrong rate, see ticket 7'', now() + interval ''10 minutes'')';
   END IF;
   IF NOT EXISTS (SELECT FROM pg_roles r WHERE r.rolname = p_login AND r.rolcanlogin) THEN
-    RAISE EXCEPTION 'there is no login %', p_login USING ERRCODE = 'undefined_object', HINT = 'Exceptions are for the login of a session, not for a role it has.';
+    RAISE EXCEPTION 'there is no login %', p_login USING ERRCODE = 'undefined_object', HINT = 'Name the role that logs in, not a group that it belongs to.';
   END IF;
   INSERT INTO lease.guard_exception (type, ids, login, why, valid_until, granted_by) VALUES (p_type, p_ids, p_login, p_why, p_until, session_user) RETURNING no INTO v_no;
   RETURN v_no;
@@ -37,18 +37,12 @@ END
 $$;
 
 -- Whether this session's login may edit this row whoever covers it. Part of the guard's trigger.
-CREATE OR REPLACE FUNCTION lease.is_excepted(p_relation oid, p_row record) RETURNS boolean
+DROP FUNCTION IF EXISTS lease.is_excepted(oid, record);
+CREATE OR REPLACE FUNCTION lease.is_excepted(p_type text, p_id text) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
-DECLARE
-  g record; v_id text;
 BEGIN
-  IF NOT EXISTS (SELECT FROM lease.guard_exception x WHERE x.login = session_user AND x.valid_until > clock_timestamp() AND x.ended_at IS NULL) THEN
-    RETURN false;
-  END IF;
-  SELECT * INTO g FROM lease.guard_of(p_relation);
-  v_id := lease.id_in(lease.row_text(p_row, g.key_columns), g.key_columns);
-  RETURN g.is_registered AND EXISTS (SELECT FROM lease.guard_exception x
-    WHERE x.login = session_user AND x.valid_until > clock_timestamp() AND x.ended_at IS NULL AND x.type = g.type AND (x.ids IS NULL OR v_id = ANY (x.ids)));
+  RETURN EXISTS (SELECT FROM lease.guard_exception x
+    WHERE x.login = session_user AND x.valid_until > clock_timestamp() AND x.ended_at IS NULL AND x.type = p_type AND (x.ids IS NULL OR p_id = ANY (x.ids)));
 END
 $$;
 

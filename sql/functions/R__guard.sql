@@ -35,7 +35,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.distrust_session() RETURNS void
 LANGUAGE plpgsql SET client_min_messages = notice AS $$
 BEGIN
-  RAISE NOTICE 'a stranger''s code may have changed the session' USING ERRCODE = 'LE016';
+  RAISE NOTICE 'user-defined code may have changed the session' USING ERRCODE = 'LE016';
 END
 $$;
 
@@ -47,7 +47,7 @@ CREATE OR REPLACE FUNCTION lease.settings_as(p_role text) RETURNS text[]
 LANGUAGE plpgsql AS $$
 BEGIN
   IF CURRENT_USER OPERATOR(pg_catalog.<>) p_role::pg_catalog.name OR pg_catalog.current_setting('search_path') OPERATOR(pg_catalog.<>) 'pg_catalog, pg_temp'::pg_catalog.text THEN
-    RAISE EXCEPTION 'a function of a guarded table was altered' USING ERRCODE = 'LE012', HINT = 'lease.guard_findings tells which; lease.repair_guard puts it right.';
+    RAISE EXCEPTION 'a function of a guarded table was altered' USING ERRCODE = 'LE012', HINT = 'lease.guard_findings names it, and lease.repair_guard restores it.';
   END IF;
   RETURN lease.session_settings();
 END
@@ -61,8 +61,8 @@ DECLARE
 BEGIN
   IF p_before OPERATOR(pg_catalog.<>) v_now THEN
     PERFORM lease.distrust_session();
-    RAISE EXCEPTION 'something on the guarded table changed the session' USING ERRCODE = 'LE015',
-      HINT = 'A trigger, a check or a type of it calls SET or set_config (give that function a SET clause instead), prepares a statement, or leaves a cursor WITH HOLD.';
+    RAISE EXCEPTION 'code on the guarded table changed the session' USING ERRCODE = 'LE015',
+      HINT = 'One of its triggers, checks or types calls SET or set_config (give that function a SET clause instead), prepares a statement, or leaves a cursor WITH HOLD.';
   END IF;
 END
 $$;
@@ -121,9 +121,9 @@ SET extra_float_digits = 1 SET bytea_output = 'hex' AS $$
 DECLARE
   v_text jsonb;
 BEGIN
-  EXECUTE 'SELECT jsonb_build_object(' || (SELECT string_agg(format(
-    '%1$L, CASE WHEN num_nulls(($1).%1$I) > 0 THEN NULL WHEN pg_typeof(($1).%1$I) = ''bpchar''::regtype THEN rtrim(format(''%%s'', ($1).%1$I)) ELSE format(''%%s'', ($1).%1$I) END', c), ', ')
-                                             FROM unnest(p_columns) AS c) || ')'
+  EXECUTE 'SELECT jsonb_object(ARRAY[' || (SELECT string_agg(format(
+    '%1$L, CASE WHEN num_nulls(($1).%1$I) > 0 THEN NULL WHEN pg_typeof(($1).%1$I) = ''bpchar''::regtype THEN rtrim(format(''%%s'', ($1).%1$I)) ELSE format(''%%s'', ($1).%1$I) END COLLATE "C"', c), ', ')
+                                             FROM unnest(p_columns) AS c) || '])'
     INTO v_text USING p_row;
   RETURN v_text;
 END
@@ -182,35 +182,14 @@ LANGUAGE sql STABLE AS $$
 $$;
 
 -- Tells the person whose edit meets a live lease what is in the way, until when, and where to find out more. Always raises LE010.
--- p_may_edit: the lease's holder, or one with an exception, who wanted more than to edit. On a table that is not registered nothing is told of the lease: anybody
--- may put the trigger on a table of his own, and ask there about any fence.
-DROP FUNCTION IF EXISTS lease.refuse_edit(oid, record, bigint);   -- before it had p_may_edit
-CREATE OR REPLACE FUNCTION lease.refuse_edit(p_relation oid, p_row record, p_fence bigint, p_may_edit boolean DEFAULT false) RETURNS void
+DROP FUNCTION IF EXISTS lease.refuse_edit(oid, record, bigint, boolean);
+CREATE OR REPLACE FUNCTION lease.refuse_edit(p_relation oid, p_row record, p_fence bigint) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
-  g record; l record; t record;
-  v_id text;
+  g record;
 BEGIN
   SELECT * INTO g FROM lease.guard_of(p_relation);
-  IF NOT g.is_registered THEN
-    RAISE EXCEPTION 'this row cannot be changed while a lease covers it' USING ERRCODE = 'LE010';
-  END IF;
-  v_id := lease.id_in(lease.row_text(p_row, g.columns), g.key_columns);
-  SELECT c.relname, n.nspname INTO t FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = p_relation;
-  SELECT x.kind, x.lease, x.holder, x.since, x.lease_until, x.state INTO l FROM lease.lease x WHERE x.fence = p_fence;
-  IF NOT FOUND THEN   -- it was granted anew, without this row, while we waited; or is granted in this very transaction
-    RAISE EXCEPTION USING ERRCODE = 'LE010', SCHEMA = t.nspname, TABLE = t.relname, MESSAGE = format('%s %s could not be changed in this moment', g.label, v_id),
-      DETAIL = format('Type %s, id %s; fence %s; its lease has just ended, or is being granted.', g.type, v_id, p_fence), HINT = 'Try again.';
-  END IF;
-  RAISE EXCEPTION USING ERRCODE = 'LE010', SCHEMA = t.nspname, TABLE = t.relname,
-    MESSAGE = format('%s %s cannot be changed while %s %s is using it', g.label, v_id, l.kind, l.lease),
-    DETAIL = format('Type %s, id %s; kind %s, run %s, holder %s; fence %s; since %s; ', g.type, v_id, l.kind, l.lease, l.holder, p_fence, coalesce(lease.utc(l.since), 'unknown'))
-      || CASE WHEN l.state <> 'held' THEN 'it has ended in this moment: try again.'   -- whoever ended it had it in hand
-              WHEN l.lease_until IS NULL THEN 'without an expiry: an operator has to resolve it.'
-              ELSE format('until %s, in %s s, unless it is renewed.', lease.utc(l.lease_until),
-                          greatest(0, round(extract(epoch FROM l.lease_until - clock_timestamp()), 3))) END,
-    HINT = CASE WHEN p_may_edit THEN 'You may change its columns meanwhile, but neither delete it nor give it another key: it would be out of the lease''s reach.'
-                ELSE format('Only its columns %s are guarded. More: leasectl show %s', array_to_string(g.columns, ', '), lease.shell_word(l.kind || '/' || l.lease)) END;
+  PERFORM lease.refuse_covered(CASE WHEN g.is_registered THEN g.type END, lease.id_in(lease.row_text(p_row, g.columns), g.key_columns), p_fence, p_relation, g.columns, false);
 END
 $$;
 
@@ -230,7 +209,7 @@ DECLARE
 BEGIN
   SELECT * INTO g FROM lease.guard_of(p_relation);
   RAISE EXCEPTION USING ERRCODE = 'LE013',
-    MESSAGE = format('lease_fence of %s %s is a stamp that only a lease sets', g.label, lease.id_in(lease.row_text(p_row, g.columns), g.key_columns)),
+    MESSAGE = format('lease_fence of %s %s can be set only by a lease', g.label, lease.id_in(lease.row_text(p_row, g.columns), g.key_columns)),
     HINT = 'Leave the column lease_fence out of the statement, or NULL in rows that you insert.';
 END
 $$;
@@ -265,11 +244,11 @@ $$;
 CREATE OR REPLACE FUNCTION lease.guard_row() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  v_fence bigint; v_state text; v_until timestamptz; v_claim uuid; is_overtaken boolean; is_unfinished boolean; is_restamped boolean; is_holder boolean;
+  v_fence bigint; v_state text; v_until timestamptz; v_claim uuid; is_overtaken boolean; is_unfinished boolean; is_restamped boolean; g record;
 BEGIN
   -- Anybody may put this trigger on a table of his own: a column of his own type would bring its own cast.
   IF pg_typeof(CASE WHEN TG_OP = 'INSERT' THEN NEW.lease_fence ELSE OLD.lease_fence END) <> 'bigint'::regtype THEN
-    RAISE EXCEPTION 'lease_fence of %.% is no bigint', TG_TABLE_SCHEMA, TG_TABLE_NAME USING ERRCODE = 'LE012';
+    RAISE EXCEPTION 'lease_fence of %.% must be a bigint', TG_TABLE_SCHEMA, TG_TABLE_NAME USING ERRCODE = 'LE012';
   END IF;
   IF TG_OP = 'INSERT' THEN
     v_fence := NEW.lease_fence;
@@ -283,7 +262,7 @@ BEGIN
       PERFORM lease.refuse_edit(TG_RELID, OLD, v_fence);
     END IF;
   END IF;
-  is_unfinished := v_state = 'held' OR v_state IN ('free', 'ready') AND v_claim IS NOT NULL AND NOT is_overtaken;
+  is_unfinished := lease.can_finish(v_state, v_claim, is_overtaken);
   IF TG_OP = 'UPDATE' THEN
     is_restamped := NEW.lease_fence IS DISTINCT FROM v_fence;
     IF NOT is_restamped AND (is_unfinished IS NOT TRUE OR NOT lease.is_changed(TG_RELID, OLD, NEW)) THEN
@@ -294,13 +273,13 @@ BEGIN
     IF TG_OP = 'INSERT' THEN
       PERFORM lease.refuse_stamp(TG_RELID, NEW);
     END IF;
-    is_holder := is_restamped IS NOT TRUE AND lease.is_presented(v_fence, v_claim);
-    IF NOT is_holder AND (is_restamped OR NOT lease.is_excepted(TG_RELID, OLD)) THEN
+    IF is_restamped THEN
       PERFORM lease.refuse_edit(TG_RELID, OLD, v_fence);
-    ELSIF TG_OP = 'DELETE' OR NOT lease.has_same_id(TG_RELID, OLD, NEW) THEN
-      PERFORM lease.refuse_edit(TG_RELID, OLD, v_fence, true);
-    ELSIF NOT is_holder THEN   -- an operator's exception: the run is told of it when it finishes
-      PERFORM lease.record_edit(TG_RELID, v_fence, OLD, NEW, true, true);
+    END IF;
+    SELECT * INTO g FROM lease.guard_of(TG_RELID);
+    IF lease.admit_edit(CASE WHEN g.is_registered THEN g.type END, lease.id_in(lease.row_text(OLD, g.columns), g.key_columns), v_fence, TG_RELID, g.columns,
+                        TG_OP = 'DELETE' OR g.key_columns IS NULL OR NOT lease.has_same_id(TG_RELID, OLD, NEW)) THEN
+      PERFORM lease.record_edit(TG_RELID, v_fence, OLD, NEW, true, TG_OP <> 'DELETE');
     END IF;
     RETURN NULL;
   END IF;
@@ -328,7 +307,7 @@ CREATE OR REPLACE FUNCTION lease.guard_stamper() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF pg_trigger_depth() <> 1 OR current_setting('lease.stamping', true) IS DISTINCT FROM lease.stamping_token(TG_RELID) THEN
-    RAISE EXCEPTION 'only what lease.apply does itself is done to %.% as %', TG_TABLE_SCHEMA, TG_TABLE_NAME, CASE TG_NAME WHEN 'lease_guard_editor' THEN 'lease_editor' ELSE 'lease_stamper' END
+    RAISE EXCEPTION 'only lease.apply may update %.% as %', TG_TABLE_SCHEMA, TG_TABLE_NAME, CASE TG_NAME WHEN 'lease_guard_editor' THEN 'lease_editor' ELSE 'lease_stamper' END
       USING ERRCODE = 'LE013';
   END IF;
   RETURN NULL;
@@ -342,9 +321,8 @@ DECLARE
   g record;
 BEGIN
   SELECT * INTO g FROM lease.guard_of(TG_RELID);
-  RAISE EXCEPTION USING ERRCODE = 'LE011', SCHEMA = TG_TABLE_SCHEMA, TABLE = TG_TABLE_NAME,
-    MESSAGE = format('%I.%I holds the rows of type %s and is never truncated', TG_TABLE_SCHEMA, TG_TABLE_NAME, g.type),
-    HINT = format('DELETE looks at each row. To take the guard away first: SELECT lease.unguard_table(%L)', g.type);
+  PERFORM lease.refuse_truncate(g.type, TG_TABLE_SCHEMA, TG_TABLE_NAME);
+  RETURN NULL;
 END
 $$;
 

@@ -49,7 +49,7 @@ CREATE OR REPLACE FUNCTION lease.refuse_children(p_relation regclass) RETURNS vo
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   PERFORM lease.refuse_guard(format('%s inherits from %s', r, p_relation),
-                             format('Partitions can be guarded, inheritance cannot: triggers are not passed on. First: ALTER TABLE %s NO INHERIT %s', r, p_relation))
+                             format('Inheritance is not supported, because triggers are not inherited. First: ALTER TABLE %s NO INHERIT %s', r, p_relation))
     FROM lease.guard_tree(p_relation) r JOIN pg_class c ON c.oid = r WHERE r <> p_relation AND NOT c.relispartition;
 END
 $$;
@@ -61,8 +61,8 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   PERFORM lease.refuse_guard(format('items of the kind %s cover the type %s', k.kind, p_type), 'Guard the table as another type.')
     FROM lease.kind k WHERE k.covers = p_type;
-  PERFORM lease.refuse_guard(format('%s is covered by %s %s, which knows nothing of a table', x.resource, l.kind, l.lease),
-                             format('Guard the table when that has ended, or as another type. More: leasectl show %s', lease.shell_word(l.kind || '/' || l.lease)))
+  PERFORM lease.refuse_guard(format('%s is covered by %s %s, which started without a guard', x.resource, l.kind, l.lease),
+                             format('Guard the table when that run has ended, or as another type. More: leasectl show %s', lease.shell_word(l.kind || '/' || l.lease)))
     FROM lease.resource x JOIN lease.lease l ON l.fence = x.fence
    WHERE x.resource >= p_type || '/' AND x.resource < p_type || '0'   -- the character behind '/'
      AND (l.state = 'held' AND (NOT l.guarded OR lease.stamp_is_live(l.fence, l.lease_until))
@@ -96,8 +96,8 @@ DROP TRIGGER IF EXISTS refuse_covered_registration ON lease.guarded;
 CREATE CONSTRAINT TRIGGER refuse_covered_registration AFTER INSERT ON lease.guarded DEFERRABLE INITIALLY DEFERRED
   FOR EACH ROW EXECUTE FUNCTION lease.refuse_covered_registration();
 
--- Raises LE020, with what to do instead, unless the table can be guarded.
-CREATE OR REPLACE FUNCTION lease.assert_guardable(p_table regclass, p_type text, p_columns text[]) RETURNS void
+-- Raises LE020, with what to do instead, unless triggers can see every change of the table.
+CREATE OR REPLACE FUNCTION lease.assert_watchable(p_table regclass) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   t record;
@@ -105,58 +105,79 @@ DECLARE
 BEGIN
   SELECT c.*, n.nspname INTO t FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = p_table;
   IF t IS NULL THEN
-    PERFORM lease.refuse_guard('there is no such table', 'Name a table that is there.');
-  END IF;
-  IF coalesce(p_type !~ '^[a-z][a-z0-9_-]{0,31}$', true) THEN
-    PERFORM lease.refuse_guard(format('%L is no name for a type of resource', p_type), 'A letter, then at most 31 of a-z, 0-9, _ and -; for example: album-contract');
+    PERFORM lease.refuse_guard('there is no such table', 'Name an existing table.');
   END IF;
   IF t.relkind NOT IN ('r', 'p') THEN
-    PERFORM lease.refuse_guard(format('%s is %s', v_name, CASE t.relkind WHEN 'v' THEN 'a view' WHEN 'm' THEN 'a materialized view' WHEN 'f' THEN 'a foreign table' ELSE 'no table' END),
-      CASE t.relkind WHEN 'v' THEN 'Guard the table below it: edits through the view are then guarded too.'
+    PERFORM lease.refuse_guard(format('%s is %s', v_name, CASE t.relkind WHEN 'v' THEN 'a view' WHEN 'm' THEN 'a materialized view' WHEN 'f' THEN 'a foreign table' ELSE 'not a table' END),
+      CASE t.relkind WHEN 'v' THEN 'Guard its base table: edits through the view are then guarded too.'
                      WHEN 'f' THEN 'Guard it on the server where its rows are.' ELSE 'Only tables can be guarded.' END);
   END IF;
   IF t.relpersistence = 't' THEN
-    PERFORM lease.refuse_guard(format('%s is a temporary table', v_name), 'Nobody else sees its rows: there is nothing to guard.');
+    PERFORM lease.refuse_guard(format('%s is a temporary table', v_name), 'Other sessions cannot edit it, so it needs no guard.');
   END IF;
   IF t.nspname IN ('pg_catalog', 'information_schema', 'lease', 'lease_stamp') THEN
-    PERFORM lease.refuse_guard(format('%s is not yours', v_name), 'Guard tables of your own.');
-  END IF;
-  IF t.relispartition THEN
-    PERFORM lease.refuse_guard(format('%s is a partition', v_name), format('Guard the whole table: %s', pg_partition_root(p_table)));
+    PERFORM lease.refuse_guard(format('%s is a system table', v_name), 'Guard an application table.');
   END IF;
   IF EXISTS (SELECT FROM lease.guard_tree(p_table) r JOIN pg_class c ON c.oid = r WHERE c.relkind = 'f') THEN
-    PERFORM lease.refuse_guard(format('%s has a partition that is a foreign table', v_name), 'Its rows are on another server, where no lease of this one is seen.');
+    PERFORM lease.refuse_guard(format('%s has a partition that is a foreign table', v_name), 'Its rows are on another server, which cannot see these leases.');
   END IF;
-  PERFORM lease.refuse_guard(format('%s is unlogged', r), format('A crash empties it, also under a live lease. First: ALTER TABLE %s SET LOGGED', r))
+  PERFORM lease.refuse_guard(format('%s is unlogged', r), format('A crash empties it, even under a live lease. First: ALTER TABLE %s SET LOGGED', r))
     FROM lease.guard_tree(p_table) r JOIN pg_class c ON c.oid = r WHERE c.relkind = 'r' AND c.relpersistence = 'u';
   PERFORM lease.refuse_children(p_table);
-  IF t.reloftype <> 0 THEN
-    PERFORM lease.refuse_guard(format('%s is a table of a type', v_name), 'It can get no column; ALTER TABLE ... NOT OF makes it an ordinary one.');
-  END IF;
   IF t.relrowsecurity THEN
-    PERFORM lease.refuse_guard(format('%s has row security', v_name), 'It would hide rows from the role that stamps them.');
+    PERFORM lease.refuse_guard(format('%s has row security', v_name), 'Row-level security would hide rows from the guard.');
   END IF;
-  IF NOT EXISTS (SELECT FROM lease.key_of(p_table)) THEN
-    PERFORM lease.refuse_guard(format('%s has no primary key', v_name), 'A row is named by its key: ALTER TABLE ... ADD PRIMARY KEY (...).');
+  IF NOT pg_has_role(t.relowner, 'USAGE') THEN
+    RAISE EXCEPTION 'must be owner of table %', v_name USING ERRCODE = 'insufficient_privilege';
   END IF;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.assert_columns(p_table regclass, p_columns text[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_name constant text := p_table::text;
+BEGIN
   IF coalesce(cardinality(p_columns), 0) = 0 OR array_position(p_columns, NULL) IS NOT NULL THEN
-    PERFORM lease.refuse_guard('no columns to guard', 'Name those that must not change while a lease covers the row.');
+    PERFORM lease.refuse_guard('no columns to guard', 'Name the columns that must not change while a lease covers the row.');
   END IF;
   IF (SELECT count(DISTINCT c) FROM unnest(p_columns) c) < cardinality(p_columns) THEN
     PERFORM lease.refuse_guard('a column is named twice', 'Name each column once.');
   END IF;
-  PERFORM lease.refuse_guard(format('%s has no column %I', v_name, c), 'Columns are named as the catalogue has them, without quotes.')
+  PERFORM lease.refuse_guard(format('%s has no column %I', v_name, c), 'Column names are case-sensitive and take no quotes.')
     FROM unnest(p_columns) c
    WHERE NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = p_table AND a.attname = c AND a.attnum > 0 AND NOT a.attisdropped);
-  PERFORM lease.refuse_guard(format('the column %I of %s is virtual', a.attname, v_name), 'Triggers do not see its values. Guard the columns that it is made of.')
+  PERFORM lease.refuse_guard(format('the column %I of %s is virtual', a.attname, v_name), 'Triggers do not see its values. Guard the columns that it is computed from.')
     FROM pg_attribute a WHERE a.attrelid = p_table AND a.attname = ANY (p_columns) AND a.attgenerated = 'v';
-  PERFORM lease.refuse_guard(format('%s is guarded already, as %s', v_name, g.type), format('To guard other columns: SELECT lease.unguard_table(%L), then guard it anew.', g.type))
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.assert_guardable(p_table regclass, p_type text, p_columns text[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_name constant text := p_table::text;
+BEGIN
+  PERFORM lease.assert_watchable(p_table);
+  IF coalesce(p_type !~ '^[a-z][a-z0-9_-]{0,31}$', true) THEN
+    PERFORM lease.refuse_guard(format('invalid resource type: %L', p_type), 'Use a letter, then at most 31 of a-z, 0-9, _ and -; for example: album-contract');
+  END IF;
+  IF pg_partition_root(p_table) <> p_table THEN
+    PERFORM lease.refuse_guard(format('%s is a partition', v_name), format('Guard the whole table: %s', pg_partition_root(p_table)));
+  END IF;
+  IF (SELECT c.reloftype FROM pg_class c WHERE c.oid = p_table) <> 0 THEN
+    PERFORM lease.refuse_guard(format('%s is a typed table', v_name), 'First: ALTER TABLE ... NOT OF');
+  END IF;
+  IF NOT EXISTS (SELECT FROM lease.key_of(p_table)) THEN
+    PERFORM lease.refuse_guard(format('%s has no primary key', v_name), 'A row is named by its key: ALTER TABLE ... ADD PRIMARY KEY (...).');
+  END IF;
+  PERFORM lease.assert_columns(p_table, p_columns);
+  PERFORM lease.refuse_guard(format('%s is already guarded as %s', v_name, g.type), format('To guard other columns: SELECT lease.unguard_table(%L), then guard it again.', g.type))
     FROM lease.guarded g WHERE g.relation = p_table;
-  PERFORM lease.refuse_guard(format('the type %s is that of %s', p_type, g.relation), 'A type is one table.')
+  PERFORM lease.refuse_guard(format('the type %s is already used for %s', p_type, g.relation), 'Each table needs its own type.')
     FROM lease.guarded g WHERE g.type = p_type;
   PERFORM lease.refuse_covered_type(p_type);
   IF EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = p_table AND a.attname = 'lease_fence' AND NOT a.attisdropped) THEN
-    PERFORM lease.refuse_guard(format('%s has a column lease_fence', v_name), 'The guard brings its own. If it is left over from an older guard, drop it first.');
+    PERFORM lease.refuse_guard(format('%s has a column lease_fence', v_name), 'That name is reserved. If it is left over from an older guard, drop it first.');
   END IF;
 END
 $$;
@@ -347,17 +368,35 @@ $$;
 -- What lease_stamper needs on the table, and nothing more.
 CREATE OR REPLACE FUNCTION lease.grant_stamping(p_relation regclass) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  v_schema regnamespace;
 BEGIN
   EXECUTE format('GRANT SELECT (%s, lease_fence), UPDATE (lease_fence) ON TABLE %s TO lease_stamper',
                  (SELECT string_agg(format('%I', k.name), ', ') FROM lease.key_of(p_relation) k), p_relation);
-  FOR v_schema IN SELECT lease.stamping_schemas(p_relation) LOOP
-    CONTINUE WHEN has_schema_privilege('lease_stamper', v_schema, 'USAGE');
-    EXECUTE format('GRANT USAGE ON SCHEMA %s TO lease_stamper', v_schema);
-    IF NOT has_schema_privilege('lease_stamper', v_schema, 'USAGE') THEN
-      PERFORM lease.refuse_guard(format('the schema %s is not yours', v_schema), format('Have its owner do this first: GRANT USAGE ON SCHEMA %s TO lease_stamper', v_schema));
-    END IF;
+  PERFORM lease.grant_schema(s, 'lease_stamper') FROM lease.stamping_schemas(p_relation) s;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.grant_schema(p_schema regnamespace, p_role name) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_grant constant text := format('GRANT USAGE ON SCHEMA %s TO %I', p_schema, p_role);
+BEGIN
+  IF NOT has_schema_privilege(p_role, p_schema, 'USAGE') THEN
+    EXECUTE v_grant;
+  END IF;
+  IF NOT has_schema_privilege(p_role, p_schema, 'USAGE') THEN
+    PERFORM lease.refuse_guard(format('you cannot grant access to the schema %s', p_schema), 'Ask its owner to run: ' || v_grant);
+  END IF;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.revoke_stamping(p_relation regclass) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_schema regnamespace;
+BEGIN
+  EXECUTE format('REVOKE ALL ON TABLE %s FROM lease_stamper', p_relation);
+  FOR v_schema IN SELECT lease.stamping_schemas(p_relation) EXCEPT SELECT lease.stamping_schemas(x.relation) FROM lease.guarded x WHERE NOT x.has_side_rows LOOP
+    EXECUTE format('REVOKE ALL ON SCHEMA %s FROM lease_stamper', v_schema);
   END LOOP;
 END
 $$;
@@ -367,11 +406,11 @@ CREATE OR REPLACE FUNCTION lease.assert_registrar() RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF NOT (pg_has_role(current_user, 'lease_owner', 'USAGE') AND pg_has_role(current_user, 'lease_stamper', 'MEMBER')) THEN
-    RAISE EXCEPTION 'only who manages leases may guard tables' USING ERRCODE = 'insufficient_privilege',
+    RAISE EXCEPTION 'guarding a table requires the roles lease_owner and lease_stamper' USING ERRCODE = 'insufficient_privilege',
       HINT = format('GRANT lease_owner, lease_stamper TO %I', current_user);
   END IF;
   IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-    PERFORM lease.refuse_guard('this transaction does not see what others commit', 'A run may have covered a row meanwhile: BEGIN ISOLATION LEVEL READ COMMITTED');
+    PERFORM lease.refuse_guard('guards can be changed only under READ COMMITTED', 'An older snapshot could miss a run. Use BEGIN ISOLATION LEVEL READ COMMITTED');
   END IF;
   PERFORM pg_advisory_xact_lock(1279611205, 6);
 END
@@ -397,19 +436,15 @@ BEGIN
   PERFORM lease.make_guard_triggers(p_table, p_columns);
   PERFORM lease.grant_stamping(p_table);
   PERFORM lease.make_stamp_functions(p_table, p_type);
-  INSERT INTO lease.guarded (type, relation, schema_name, table_name, key_columns, key_types, columns, label)
-  SELECT p_type, p_table, n.nspname, c.relname, k.names, k.types, p_columns, coalesce(p_label, replace(p_type, '-', ' '))
-    FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace, (SELECT array_agg(q.name), array_agg(q.type) FROM lease.key_of(p_table) q) AS k (names, types)
-   WHERE c.oid = p_table;
-  PERFORM lease.bring_back(p_type);
-  ANALYZE lease.guarded;   -- so few rows are never analyzed by themselves, and the views' plans would be made for hundreds
+  PERFORM lease.register(p_table, p_type, p_columns, p_label);
+  PERFORM lease.give_advice(p_type);
   -- A stamp is an UPDATE, by a role that may do nothing else: the table's own triggers should know.
   SELECT string_agg(t.tgname, ', ') INTO v_triggers
     FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid
    WHERE t.tgrelid = p_table AND NOT t.tgisinternal AND t.tgname NOT LIKE 'lease\_guard\_%' AND t.tgtype & 16 <> 0 AND t.tgattr::text = '' AND NOT p.prosecdef;
   IF v_triggers IS NOT NULL THEN
-    RAISE NOTICE 'stamping will fire triggers of this table with the rights of lease_stamper: %', v_triggers
-      USING HINT = 'If one needs more, make its function SECURITY DEFINER, or fire it for its own columns only (UPDATE OF ...).';
+    RAISE NOTICE 'starts will fire triggers of this table with the privileges of lease_stamper: %', v_triggers
+      USING HINT = 'lease.convert_guard avoids this. Otherwise, if a trigger needs more privileges, make its function SECURITY DEFINER, or fire it for its own columns only (UPDATE OF ...).';
   END IF;
 END
 $$;
@@ -423,7 +458,7 @@ BEGIN
 EXCEPTION WHEN dependent_objects_still_exist THEN
   GET STACKED DIAGNOSTICS v_detail = PG_EXCEPTION_DETAIL;
   PERFORM lease.refuse_guard(format('the column lease_fence of %s is in use elsewhere', p_relation),
-                             format('Make these without it first; SELECT * of a view means every column that there was. %s', v_detail));
+                             format('Recreate these objects without it. A view defined with SELECT * includes it. %s', v_detail));
 END
 $$;
 
@@ -433,30 +468,24 @@ $$;
 CREATE OR REPLACE FUNCTION lease.unguard_table(p_type text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  g lease.guarded; l record; v_schema regnamespace;
-  v_unfinished bigint[]; v_schemas regnamespace[];
+  g constant lease.guarded := lease.registered(p_type);
+  v_unfinished bigint[]; v_stamps bigint[];
 BEGIN
-  PERFORM lease.assert_registrar();
   PERFORM lease.refuse_edits(p_type);
-  DELETE FROM lease.guarded x WHERE x.type = p_type RETURNING * INTO g;
-  IF NOT FOUND THEN
-    PERFORM lease.refuse_guard(format('no table is guarded as %s', coalesce(p_type, 'NULL')), 'SELECT * FROM lease.guarded_tables shows those that are.');
+  IF g.has_side_rows THEN
+    PERFORM lease.drop_side_guard(g);
   END IF;
+  DELETE FROM lease.guarded x WHERE x.type = p_type;
   -- Whoever guards another table under this name is to make his own exceptions.
   UPDATE lease.guard_exception x SET ended_at = clock_timestamp(), ended_by = session_user WHERE x.type = p_type AND x.ended_at IS NULL AND x.valid_until > clock_timestamp();
   PERFORM lease.drop_stamp_functions(p_type);
-  IF NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation) THEN
-    RETURN;   -- the table has been dropped
+  IF g.has_side_rows OR NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation) THEN
+    RETURN;   -- there is no fence column, or the table has been dropped
   END IF;
-  v_schemas := ARRAY(SELECT lease.stamping_schemas(g.relation));
   PERFORM lease.drop_guard_triggers(g.relation);
   IF EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = g.relation AND a.attname = 'lease_fence' AND NOT a.attisdropped) THEN
-    EXECUTE format('SELECT l.kind, l.lease FROM (SELECT DISTINCT t.lease_fence AS fence FROM %s AS t WHERE t.lease_fence IS NOT NULL) s JOIN lease.lease l USING (fence)'
-                   ' WHERE l.state = ''held'' AND lease.stamp_is_live(l.fence, l.lease_until) LIMIT 1', g.relation) INTO l;
-    IF l.lease IS NOT NULL THEN
-      RAISE EXCEPTION '% is in use by % %', g.relation, l.kind, l.lease
-        USING ERRCODE = 'LE021', HINT = format('Wait for its end. More: leasectl show %s', lease.shell_word(l.kind || '/' || l.lease));
-    END IF;
+    EXECUTE format('SELECT ARRAY(SELECT DISTINCT t.lease_fence FROM %s AS t)', g.relation) INTO v_stamps;
+    PERFORM lease.refuse_in_use(g.relation, v_stamps);
     v_unfinished := ARRAY(SELECT x.fence FROM lease.lease x WHERE x.state IN ('held', 'free') AND x.claim_id IS NOT NULL AND NOT x.overtaken);
     -- Whoever is granted one of these names from now on finds their stamps where those of all other names are.
     EXECUTE format('INSERT INTO lease.resource AS r (resource, fence) SELECT $1 || ''/'' || lease.id_in(lease.row_text(t, $2), $2), t.lease_fence FROM %s AS t WHERE t.lease_fence = ANY ($3)'
@@ -465,14 +494,9 @@ BEGIN
     -- Nobody will see what is edited from now on: a run that has lapsed and is finished after all cannot be told that nothing was.
     EXECUTE format('INSERT INTO lease.admitted_edit (fence, type, id, at, by) SELECT DISTINCT t.lease_fence, $1, ''*'', clock_timestamp(), session_user FROM %s AS t WHERE t.lease_fence = ANY ($2)', g.relation)
       USING p_type, v_unfinished;
-    EXECUTE format('REVOKE ALL ON TABLE %s FROM lease_stamper', g.relation);
     PERFORM lease.drop_stamp_column(g.relation);
   END IF;
-  FOREACH v_schema IN ARRAY v_schemas LOOP
-    IF NOT EXISTS (SELECT FROM lease.guarded x CROSS JOIN LATERAL lease.stamping_schemas(x.relation) s WHERE s = v_schema) THEN
-      EXECUTE format('REVOKE ALL ON SCHEMA %s FROM lease_stamper', v_schema);
-    END IF;
-  END LOOP;
+  PERFORM lease.revoke_stamping(g.relation);
 END
 $$;
 
@@ -487,13 +511,16 @@ DECLARE
   g lease.guarded; c record;
   v_columns text[];
 BEGIN
-  PERFORM lease.assert_registrar();
-  SELECT * INTO g FROM lease.guarded x WHERE x.type = p_type;
+  g := lease.registered(p_type);
+  IF g.has_side_rows THEN
+    PERFORM lease.build_side_guard(p_type);
+    RETURN;
+  END IF;
   SELECT t.relname, n.nspname, t.relrowsecurity INTO c FROM pg_class t JOIN pg_namespace n ON n.oid = t.relnamespace WHERE t.oid = g.relation;
   IF NOT FOUND THEN
-    PERFORM lease.refuse_guard(format('no table is guarded as %s', coalesce(p_type, 'NULL')), 'SELECT * FROM lease.guarded_tables shows those that are.');
+    PERFORM lease.refuse_guard(format('the table of %s was dropped', p_type), format('Remove the guard: SELECT lease.unguard_table(%L)', p_type));
   ELSIF c.relrowsecurity OR NOT EXISTS (SELECT FROM lease.key_of(g.relation)) THEN
-    PERFORM lease.refuse_guard(format('%s has row security, or no primary key', g.relation), 'Put that right first, or unguard the table.');
+    PERFORM lease.refuse_guard(format('%s has row security, or no primary key', g.relation), 'Fix that first, or remove the guard.');
   END IF;
   PERFORM lease.refuse_children(g.relation);
   -- The trigger's list of columns has followed a renamed one; the names that were registered have not.
@@ -506,7 +533,7 @@ BEGIN
                             WHERE t.tgrelid = g.relation AND t.tgname = 'lease_guard_columns' AND d.refobjid = g.relation AND d.refobjsubid = a.attnum))
      ORDER BY a.attnum);
   IF v_columns = '{}' THEN
-    PERFORM lease.refuse_guard(format('no guarded column of %s is left', g.relation), format('SELECT lease.unguard_table(%L), then guard it anew.', p_type));
+    PERFORM lease.refuse_guard(format('no guarded column of %s is left', g.relation), format('SELECT lease.unguard_table(%L), then guard it again.', p_type));
   END IF;
   PERFORM lease.drop_guard_triggers(g.relation);
   IF NOT EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = g.relation AND a.attname = 'lease_fence' AND NOT a.attisdropped) THEN
@@ -516,12 +543,7 @@ BEGIN
   PERFORM lease.grant_stamping(g.relation);
   PERFORM lease.drop_stamp_functions(p_type);
   PERFORM lease.make_stamp_functions(g.relation, p_type);
-  UPDATE lease.guarded x SET schema_name = c.nspname, table_name = c.relname, columns = v_columns, key_columns = k.names, key_types = k.types
-    FROM (SELECT array_agg(q.name) AS names, array_agg(q.type) AS types FROM lease.key_of(g.relation) q) AS k
-   WHERE x.type = p_type;
-  IF g.takes_edits THEN
-    PERFORM lease.allow_edits(p_type);
-  END IF;
+  PERFORM lease.refresh_registration(p_type, v_columns);
 END
 $$;
 
@@ -545,7 +567,7 @@ BEGIN
         FROM pg_trigger t WHERE t.tgrelid = r.relation) AS t;
   IF v_table IS NULL OR v_bad IS NOT NULL THEN
     RAISE EXCEPTION 'the guard of % is not in place on %', p_type, coalesce(v_bad::text, 'its table')
-      USING ERRCODE = 'LE012', HINT = format('SELECT * FROM lease.guard_findings tells what is wrong; SELECT lease.repair_guard(%L) puts most of it right.', p_type);
+      USING ERRCODE = 'LE012', HINT = format('See lease.guard_findings. To fix most findings: SELECT lease.repair_guard(%L)', p_type);
   END IF;
   RETURN is_certain;
 END
@@ -561,12 +583,12 @@ BEGIN
   IF EXISTS (SELECT FROM lease.guarded) THEN
     PERFORM lease.assert_registrar();
   END IF;
-  FOR g IN SELECT x.type, x.relation FROM lease.guarded x JOIN pg_class c ON c.oid = x.relation LOOP
+  FOR g IN SELECT x.type, x.relation FROM lease.guarded x JOIN pg_class c ON c.oid = x.relation WHERE NOT x.has_side_rows LOOP
     BEGIN
       PERFORM lease.drop_stamp_functions(g.type);
       PERFORM lease.make_stamp_functions(g.relation, g.type);
     EXCEPTION WHEN OTHERS THEN
-      RAISE WARNING 'the stamping functions of % are as they were: %', g.type, SQLERRM USING HINT = format('SELECT lease.repair_guard(%L)', g.type);
+      RAISE WARNING 'the guard functions of % could not be updated: %', g.type, SQLERRM USING HINT = format('SELECT lease.repair_guard(%L)', g.type);
     END;
   END LOOP;
 END

@@ -38,7 +38,6 @@ BEGIN
     edit_kind := CASE WHEN g.takes_edits THEN (SELECT min(k.kind) FROM lease.kind k WHERE k.mode = 'edit') END;
     BEGIN
       EXECUTE format('SELECT lease_stamp.%I($1), lease_stamp.%I($1)', v_type || '.stamps', v_type || '.missing') INTO v_stamps, v_missing USING ARRAY[v_id];
-      v_fence := v_stamps[1];
       state := CASE WHEN v_missing IS NOT NULL THEN 'absent' END;
       is_read := true;
       RAISE EXCEPTION USING ERRCODE = 'LE000', MESSAGE = 'takes back what a stranger''s code has done';
@@ -48,14 +47,17 @@ BEGIN
         reason := CASE WHEN SQLSTATE = '55P03' THEN 'locked' WHEN state = 'unknown' THEN lower(SQLSTATE) END;
       END IF;
     END;
-    is_excepted := EXISTS (SELECT FROM lease.guard_exception x WHERE x.type = v_type AND x.login = session_user AND x.ended_at IS NULL AND x.valid_until > clock_timestamp()
-                                                                 AND (x.ids IS NULL OR v_id = ANY (x.ids)));
+    is_excepted := lease.is_excepted(v_type, v_id);
   ELSE
     SELECT 'resource', x.fence INTO named, v_fence FROM lease.resource x WHERE x.resource = p_name;
+    IF v_id = '*' THEN
+      v_stamps := lease.runs_over(ARRAY[v_type]);
+      named := CASE WHEN v_stamps <> '{}' THEN 'resource' ELSE named END;
+    END IF;
   END IF;
 
   SELECT l.kind, l.lease, l.condition, l.holder, l.fence, l.claim_id, l.since, l.lease_until INTO kind, lease, condition, holder, fence, claim_id, since, lease_until
-    FROM lease.leases l WHERE l.fence = v_fence AND l.state = 'held';
+    FROM lease.leases l WHERE l.fence = ANY (v_stamps || v_fence) AND l.state = 'held' ORDER BY l.lease_until DESC;
   IF named IS NULL THEN
     SELECT 'lease', l.kind, l.lease, l.condition, l.holder, l.fence, l.claim_id, l.since, l.lease_until INTO named, kind, lease, condition, holder, fence, claim_id, since, lease_until
       FROM lease.leases l WHERE l.kind = v_type AND l.lease = v_id;

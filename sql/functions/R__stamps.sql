@@ -2,7 +2,7 @@ SET LOCAL ROLE lease_owner;
 
 -- Resources by name, whether they are rows of lease.resource or of a guarded table: parts of lease.apply, which has pinned the search_path.
 -- Only their owner may call them. A resource is <type>/<id>; where the type is that of a guarded table (lease.guarded), its stamp stands on that
--- table's row, and the functions that registration has made in the schema lease_stamp read and write it, with rights to the stamps alone.
+-- table's row or its side row, and the functions that registration has made in the schema lease_stamp read and write it, with rights to the stamps alone.
 -- Nobody is waited for: whoever has such a table or row locked makes its stamps unreadable, and the start that wants it busy.
 
 -- Splits these names. p_guards: the types of guarded tables, or NULL where none is meant. <type>/* is no row. What is named twice comes twice.
@@ -276,7 +276,8 @@ CREATE OR REPLACE FUNCTION lease.basis_of(p_fence bigint) RETURNS jsonb
 LANGUAGE sql STABLE AS $$
   WITH edit AS (
          SELECT jsonb_build_object('resource', e.type || '/' || e.id, 'old', e.old, 'new', e.new, 'by', e.by,
-                                   'at', to_char(e.at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')) AS change, e.at, e.type, e.id
+                                   'at', to_char(e.at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'))
+                || jsonb_strip_nulls(jsonb_build_object('table', e.related_table)) AS change, e.at, e.type, e.id
            FROM lease.admitted_edit e WHERE e.fence = p_fence),
        told AS (
          SELECT q.change, q.no FROM (SELECT change, row_number() OVER w AS no, sum(octet_length(change::text)) OVER w AS size FROM edit WINDOW w AS (ORDER BY at, type, id)) q

@@ -26,6 +26,7 @@ GOOD = {
     "start": [
         {"holder": "run-1"},
         {"holder": "run-1", "ttl_ms": 30000, "resources": ["album/1", "track/a:b@c+d=e-f_g.h/i"], "payload": {"share": 0.7}},
+        {"holder": "run-1", "resources": ["album/*"], "require_guarded": True},
         {"holder": "run-1", "more": True, "tables": ["album", "track"]},
         {"holder": "run-1", "more": False, "resources": ["album/%05d" % i for i in range(10000)]},
         {"holder": "run-1", "again": True, "min_hold_ms": 60000},

@@ -19,6 +19,7 @@ DECLARE
   v_stampers constant lease.input[] := ARRAY(
     SELECT c FROM (SELECT unnest(p_inputs) AS c) u WHERE (c).refusal IS NULL AND ((c).more OR (c).resources <> '{}'));
   v_targets lease.targets;
+  v_tables text[];
 BEGIN
   IF p_batch.stampers = 1 THEN
     v_targets := lease.split_targets(lease.names_of(v_stampers[1]), v_guards);
@@ -26,7 +27,13 @@ BEGIN
   ELSE
     v_targets := lease.split_targets(ARRAY(SELECT unnest(lease.names_of(unnest(v_stampers)))), v_guards);
   END IF;
-  IF v_targets.rows <> '{}' THEN
+  IF v_guards <> '{}' AND v_targets.plain <> '{}' THEN
+    v_tables := ARRAY(SELECT unnest(lease.whole_tables(unnest(v_stampers), v_guards)));
+  END IF;
+  IF v_tables <> '{}' THEN
+    p_batch.guards := v_guards;
+    p_batch.stamps := lease.runs_over(v_tables);
+  ELSIF v_targets.rows <> '{}' THEN
     p_batch.guards := v_guards;
     -- A lone command need not read the fences on guarded rows where no other run can have a live one.
     IF p_batch.stampers = 1 THEN
@@ -36,7 +43,7 @@ BEGIN
       v_targets.rows := '{}';
     END IF;
   END IF;
-  p_batch.stamps := lease.stamps_on(v_targets);
+  p_batch.stamps := p_batch.stamps || lease.stamps_on(v_targets);
   IF EXISTS (SELECT FROM unnest(v_stampers) c WHERE c.command = 'start' AND (c.more OR p_batch.guards IS NOT NULL)) THEN
     PERFORM lease.announce_stamping();
   END IF;
@@ -94,6 +101,7 @@ RETURNS lease.taking LANGUAGE plpgsql AS $$
 DECLARE
   v_lock_timeout text := current_setting('lock_timeout');
   v_count bigint;
+  v_context text;
 BEGIN
   t.is_guarded := false;
   IF p_is_patient THEN
@@ -122,6 +130,10 @@ BEGIN
         || ARRAY(SELECT array_position(p_fences, u) FROM unnest(lease.overtake_edited(p_targets.rows, t.fence, p_fences)) u);
     END IF;
   END IF;
+  IF t.whole_tables <> '{}' THEN
+    t.is_guarded := true;
+    PERFORM lease.stamp_table(u, t.fence, t.dead) FROM unnest(t.whole_tables) u;
+  END IF;
   IF t.taken + t.owned <> cardinality(p_names) THEN
     t.is_short := t.taken + t.owned <> (SELECT count(DISTINCT u) FROM unnest(p_names) u);
     IF t.is_short THEN
@@ -147,6 +159,10 @@ EXCEPTION WHEN OTHERS OR assert_failure OR query_canceled THEN
   ELSIF SQLSTATE <> '55006' AND left(SQLSTATE, 2) <> '40' THEN   -- neither object_in_use nor a conflict
     t.reason := CASE SQLSTATE WHEN 'LE012' THEN 'guard_not_in_place' ELSE 'stamp_refused' END;
   END IF;
+  IF t.reason IS NOT NULL OR left(SQLSTATE, 2) = '22' THEN
+    GET STACKED DIAGNOSTICS v_context = PG_EXCEPTION_CONTEXT;
+    t.detail := lease.describe_table_error(p_targets.rows, SQLSTATE, SQLERRM, v_context);
+  END IF;
   RETURN t;
 END
 $$;
@@ -157,10 +173,15 @@ CREATE OR REPLACE FUNCTION lease.take_resources(l lease.lease, c lease.input, p_
 RETURNS lease.taking LANGUAGE plpgsql AS $$
 DECLARE
   v_targets constant lease.targets := coalesce(p_batch.targets, lease.split_targets(p_names, p_batch.guards));
-  v_stamps constant bigint[] := CASE WHEN p_batch.stampers = 1 THEN p_batch.stamps ELSE lease.stamps_on(v_targets) END;
+  v_tables constant text[] := lease.whole_tables(c, p_batch.guards);
+  v_stamps bigint[] := CASE WHEN p_batch.stampers = 1 THEN p_batch.stamps ELSE lease.stamps_on(v_targets) END;
   t lease.taking;
 BEGIN
   t.owned := 0;
+  IF v_tables <> '{}' THEN   -- runs granted in this batch are not written yet
+    v_stamps := ARRAY(SELECT unnest(v_stamps || lease.runs_over(v_tables))
+                      UNION SELECT u.fence FROM unnest(p_leases) u WHERE u.state = 'held' AND u.guarded_types && v_tables);
+  END IF;
   IF v_stamps IS NOT NULL THEN
     t := lease.check_stamps(l, v_targets, v_stamps, p_batch, p_leases, p_fences);
   END IF;
@@ -177,6 +198,7 @@ BEGIN
   END IF;
 
   t.fence := CASE WHEN c.command = 'start' THEN nextval('lease.fence') ELSE l.fence END;
+  t.whole_tables := v_tables;
   t := lease.write_stamps(t, p_names, v_targets,
                           CASE WHEN p_batch.dead_below > t.fence THEN t.fence ELSE p_batch.dead_below END, p_fences);
   IF v_targets.rows <> '{}' THEN
@@ -189,7 +211,9 @@ BEGIN
     RETURN lease.take_resources(l, c, p_names, p_batch, p_leases, p_fences);
   END IF;
   IF t.refusal IS NULL AND t.is_guarded THEN
-    t.guarded_types := ARRAY(SELECT u.type FROM unnest(v_targets.rows) u);
+    t.guarded_types := v_tables || ARRAY(SELECT u.type FROM unnest(v_targets.rows) u);
+  ELSIF t.refusal = 'busy' AND t.reason IS NULL AND v_tables <> '{}' AND (c.wait_ms > 0 OR c.ticket IS NOT NULL) THEN
+    PERFORM lease.want_tables(v_tables);
   END IF;
   IF t.refusal IS NULL AND v_targets.plain <> '{}' THEN
     t.unguarded_types := lease.unguarded_among(v_targets.plain);
@@ -207,7 +231,7 @@ BEGIN
   IF t.detail IS NOT NULL THEN
     r.basis := lease.with_unguarded(jsonb_build_object('detail', t.detail), t.unguarded_types);
   END IF;
-  r.field := CASE WHEN t.refusal = 'unknown' OR t.reason IN ('stamp_refused', 'guard_not_in_place') THEN 'resources' END;
+  r.field := CASE WHEN t.refusal = 'unknown' OR t.detail IS NOT NULL THEN 'resources' END;
   r.blocker := coalesce(t.blocker, CASE WHEN t.resource IS NOT NULL THEN jsonb_build_object('resource', t.resource) END);
   RETURN r;
 END

@@ -16,7 +16,7 @@ BEGIN
     t.blocker := CASE WHEN l.state = 'held' THEN lease.held_by(l, NULL, p_batch.at) END;
   ELSIF t.refusal IS NULL AND p_batch.has_queue THEN
     SELECT 'held', 'in_line', a.ticket, jsonb_strip_nulls(to_jsonb(a) - 'ticket') INTO t.refusal, t.reason, t.behind, t.blocker
-      FROM lease.ahead_in_line(c.kind, c.subject, c.holder, lease.names_of(c), p_batch.at) a;
+      FROM lease.ahead_in_line(c.kind, c.subject, c.holder, lease.overlapping_names(c, p_batch.guards), p_batch.at) a;
   END IF;
   IF t.refusal IS NULL AND k.is_paused THEN
     t.refusal := 'busy';

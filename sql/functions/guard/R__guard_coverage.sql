@@ -41,6 +41,7 @@ CREATE OR REPLACE FUNCTION lease.check_coverage(c lease.input, p_is_required boo
 RETURNS lease.taking LANGUAGE plpgsql STABLE AS $$
 DECLARE
   v_names constant text[] := coalesce((p_batch.targets).plain, lease.names_of(c));
+  v_type text;
   t lease.taking;
 BEGIN
   IF p_is_required THEN
@@ -51,6 +52,18 @@ BEGIN
     t.reason := 'not_guarded';
     t.detail := concat('no table is guarded as ', t.unguarded_types[1],
                        '; the nearest guarded type is ' || lease.nearest_guarded_type(t.unguarded_types[1]));
+    RETURN t;
+  END IF;
+  FOR v_type IN SELECT left(u, -2) FROM unnest(v_names) u WHERE lease.is_whole_type(u) AND u = ANY (c.resources) LOOP
+    IF v_type = ANY (c.tables) THEN
+      t.detail := format('%s is named both as a whole table and in tables', v_type);
+    ELSIF NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = v_type AND g.has_side_rows) THEN
+      t.detail := format('%s/* needs a guard with side rows: see leasectl guard add, or leasectl guard convert', v_type);
+    END IF;
+  END LOOP;
+  IF t.detail IS NOT NULL THEN
+    t.refusal := 'malformed';
+    t.reason := 'not_allowed_characters';
   END IF;
   RETURN t;
 END

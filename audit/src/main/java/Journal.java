@@ -63,7 +63,7 @@ final class Journal {
                 row -> cut.kinds.put(row.getString(1), new Cut.Kind(row.getString(1), row.getString(2), row.getString(3), row.getLong(4))));
         consumed(cut.consumed);
         afterNumbers(cut.afterNumbers);
-        database.each("SELECT table_name, code FROM lease.guard_findings WHERE type IS NOT NULL",
+        database.each("SELECT table_name, code FROM lease.guard_findings WHERE type IS NOT NULL AND NOT is_advice",
                 row -> report.leftOut(Report.Invariant.I7, "what the guard of " + row.getString(1) + " may not see (" + row.getString(2) + ")"));
         database.each("SELECT type, ids, login, " + us("granted_at") + ", " + us("least(valid_until, coalesce(ended_at, valid_until))") + " FROM lease.guard_exceptions",
                 row -> cut.exceptions.add(new Cut.Exception(row.getString(1), texts(row.getArray(2)), row.getString(3), row.getLong(4), row.getLong(5))));
