@@ -252,6 +252,12 @@ static void append_number(struct buf *buf, const char *before, const struct docu
         buf_appendf(buf, "%s%lld", before, (long long)number);
 }
 
+static void append_unguarded(struct buf *buf, const struct document *value) {
+    const char *type = NULL;
+    for (size_t i = 0; (type = document_text_at(value, "unguarded", i)) != NULL; i++)
+        append_text(buf, i == 0 ? "  unguarded " : ",", type);
+}
+
 /* The floor, where it says more than the fence does. */
 static void append_floor(struct buf *buf, const struct document *value) {
     int64_t fence = 0, floor = 0;
@@ -334,6 +340,7 @@ static void describe_result(const struct document *value, bool colored, struct b
     append_duration(buf, "  lapses in ", value, "remaining_ms");
     append_blocker(buf, value);
     append_number(buf, "  basis changed, edits ", value, "edits");
+    append_unguarded(buf, value);
     append_text(buf, "  originally ", document_text(value, "original.outcome"));
     append_text(buf, "  ", document_text(value, "reason"));
     append_text(buf, " in ", document_text(value, "field"));

@@ -85,6 +85,10 @@ const char *document_text(const struct document *document, const char *path) {
     return json_string_value(find(document, path));
 }
 
+const char *document_text_at(const struct document *document, const char *path, size_t index) {
+    return json_string_value(json_array_get(find(document, path), index));
+}
+
 bool document_number(const struct document *document, const char *path, int64_t *ret_number) {
     const json_t *value = find(document, path);
     if (!json_is_integer(value))

@@ -24,6 +24,7 @@ void document_free(struct document *document); /* NULL allowed */
 
 bool document_is_object(const struct document *document);
 const char *document_text(const struct document *document, const char *path); /* NULL: absent, or no text */
+const char *document_text_at(const struct document *document, const char *path, size_t index); /* of an array */
 bool document_number(const struct document *document, const char *path, int64_t *ret_number);
 bool document_has(const struct document *document, const char *path);
 

@@ -65,6 +65,9 @@ BEGIN
   EXECUTE format('ALTER FUNCTION lease_stamp.%s(text, jsonb, jsonb) OWNER TO lease_editor', v_name);
   REVOKE CREATE ON SCHEMA lease_stamp FROM lease_editor;
   UPDATE lease.guarded x SET takes_edits = true WHERE x.type = p_type;
+  IF NOT g.takes_edits THEN
+    PERFORM lease.give_advice(p_type);
+  END IF;
 END
 $$;
 

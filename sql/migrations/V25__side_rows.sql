@@ -53,17 +53,17 @@ CREATE TABLE lease.side_row (
 COMMENT ON TABLE lease.side_row IS 'One row for each row of a guarded table. Starts update it, and edits lock it.';
 
 CREATE TABLE lease.guard_stripe (
-  type      text COLLATE "C" NOT NULL REFERENCES lease.guarded ON DELETE CASCADE,
-  no        int NOT NULL,
-  fence     bigint,                           -- of the last run over the whole table
-  is_wanted boolean NOT NULL DEFAULT false,   -- a start over the whole table may be queued
+  type         text COLLATE "C" NOT NULL REFERENCES lease.guarded ON DELETE CASCADE,
+  no           int NOT NULL,
+  fence        bigint,        -- of the last run over the whole table
+  wanted_until timestamptz,   -- a queued start over the whole table has met open edits
   PRIMARY KEY (type, no),
   CONSTRAINT new_fence_conflicts_with_key_share UNIQUE (fence, no, type)
 ) WITH (fillfactor = 30);
-COMMENT ON TABLE lease.guard_stripe IS 'The side row of a whole table, in copies, so that sessions lock different rows.';
+COMMENT ON TABLE lease.guard_stripe IS 'The side row of a whole table, in copies, to spread the row locks.';
 
 ALTER TABLE lease.admitted_edit ADD COLUMN related_table text;
 
-UPDATE lease.setting SET schema_version = 25;
+UPDATE lease.setting SET schema_version = 25, oldest_program = 25;
 
 RESET ROLE;

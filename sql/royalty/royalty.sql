@@ -12,7 +12,7 @@
 -- album-contract, track-contract, video-contract. In the coordinator's own database its table can be guarded, so that nobody changes
 -- a rate while a settlement reads it:
 --
---   SELECT lease.guard_table('royalty.album_contract', 'album-contract', ARRAY['payee', 'rate']);     -- and so on
+--   SELECT * FROM lease.add_guard('royalty.album_contract', 'album-contract', '{payee,rate}', '{royalty.album_share}');     -- and so on
 --
 -- Where it is not, what keeps editors out is up to them, and a settlement may well be computed on two bases.
 --
@@ -90,11 +90,31 @@ BEGIN
   END LOOP;
 END $$;
 
--- All of them, by the type of the resource.
+-- The part of a contract's royalty that each rights holder is owed. Only these parts are paid, and all of it if there are none.
+CREATE TABLE IF NOT EXISTS royalty.album_share (
+  contract text COLLATE "C" REFERENCES royalty.album_contract ON DELETE CASCADE,
+  payee    text,
+  ratio    numeric(7,6) NOT NULL CHECK (ratio BETWEEN 0 AND 1),
+  PRIMARY KEY (contract, payee)
+);
+CREATE TABLE IF NOT EXISTS royalty.track_share (
+  LIKE royalty.album_share INCLUDING ALL, FOREIGN KEY (contract) REFERENCES royalty.track_contract ON DELETE CASCADE);
+CREATE TABLE IF NOT EXISTS royalty.video_share (
+  LIKE royalty.album_share INCLUDING ALL, FOREIGN KEY (contract) REFERENCES royalty.video_contract ON DELETE CASCADE);
+
+-- All contracts, by the type of the resource. The rate is multiplied by the sum of the share ratios and rounded to six decimals.
 CREATE OR REPLACE VIEW royalty.contract AS
-SELECT 'album-contract'::text AS type, c.contract, c.payee, c.rate FROM royalty.album_contract c
-UNION ALL SELECT 'track-contract', c.contract, c.payee, c.rate FROM royalty.track_contract c
-UNION ALL SELECT 'video-contract', c.contract, c.payee, c.rate FROM royalty.video_contract c;
+SELECT 'album-contract'::text AS type, c.contract, c.payee,
+       (c.rate * (SELECT coalesce(sum(s.ratio), 1) FROM royalty.album_share s WHERE s.contract = c.contract))::numeric(7,6) AS rate
+  FROM royalty.album_contract c
+UNION ALL
+SELECT 'track-contract'::text AS type, c.contract, c.payee,
+       (c.rate * (SELECT coalesce(sum(s.ratio), 1) FROM royalty.track_share s WHERE s.contract = c.contract))::numeric(7,6) AS rate
+  FROM royalty.track_contract c
+UNION ALL
+SELECT 'video-contract'::text AS type, c.contract, c.payee,
+       (c.rate * (SELECT coalesce(sum(s.ratio), 1) FROM royalty.video_share s WHERE s.contract = c.contract))::numeric(7,6) AS rate
+  FROM royalty.video_contract c;
 
 -- What was sold: of a contract, a work (the number of an album, track or video in it). A return is negative.
 CREATE TABLE IF NOT EXISTS royalty.sale (

@@ -28,11 +28,13 @@ CREATE OR REPLACE VIEW lease.side_guard_damage AS
      SELECT c.oid, v.code, v.finding
        FROM lease.guard_tree(m.relation) r JOIN pg_class c ON c.oid = r
       CROSS JOIN LATERAL (
-        SELECT count(*) AS present, bool_or(t.tgenabled = 'D') AS is_disabled, bool_or(t.tgenabled IN ('O', 'R')) AS is_weak
+        SELECT count(*) AS present, bool_or(t.tgenabled = 'D') AS is_disabled,
+               bool_or(t.tgenabled IN ('O', 'R')) AS is_weak
           FROM pg_trigger t
          WHERE t.tgrelid = c.oid AND starts_with(t.tgname || '.', concat('lease_guard.', m.type, '.', m.no, '.'))) t
       CROSS JOIN LATERAL (VALUES
-        (c.oid <> m.relation AND NOT c.relispartition, 'inherits', 'it inherits from a guarded table, but not its triggers'),
+        (c.oid <> m.relation AND NOT c.relispartition,
+         'inherits', 'it inherits from a guarded table, but not its triggers'),
         (c.relpersistence = 'u', 'unlogged', 'it is unlogged: a crash empties it, even under a live lease'),
         (c.relrowsecurity, 'row_security', 'row-level security can hide rows from the guard'),
         (t.present < 2, 'trigger_missing', 'a trigger of the guard is missing'),
@@ -46,15 +48,17 @@ CREATE OR REPLACE VIEW lease.side_guard_damage AS
              OFFSET 0) w (owner)
       CROSS JOIN LATERAL (VALUES
         (w.owner IS NULL, 'column_dropped', 'the table or one of its guarded columns was dropped'),
-        (NOT (has_table_privilege(w.owner, m.relation, 'SELECT') AND has_table_privilege(w.owner, m.relation, 'UPDATE')),
+        (NOT (has_table_privilege(w.owner, m.relation, 'SELECT')
+              AND has_table_privilege(w.owner, m.relation, 'UPDATE')),
          'privilege_missing', 'the role that added the guard can no longer read and lock the table'),
         (m.no = 0 AND cardinality(m.parts) > 1 AND NOT m.parts <@ ARRAY(SELECT lease.guard_tree(m.relation)),
          'partition_removed', 'a partition was detached or dropped'),
         (w.owner IS NOT NULL
          AND NOT m.columns <@ ARRAY(SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = m.relation),
          'column_renamed', 'a guarded column was renamed; it is still guarded'),
-        (m.no > 0 AND NOT EXISTS (SELECT FROM pg_constraint f
-                                   WHERE f.conname = m.foreign_key AND m.relation IN (f.conrelid, f.confrelid)),
+        (m.no > 0 AND w.owner IS NOT NULL
+         AND NOT EXISTS (SELECT FROM pg_constraint f
+                          WHERE f.conname = m.foreign_key AND m.relation IN (f.conrelid, f.confrelid)),
          'foreign_key_dropped', format('the foreign key %s was dropped or renamed', m.foreign_key))
         ) v (is_found, code, finding)
       WHERE v.is_found) d (relation, code, finding);
@@ -86,7 +90,8 @@ CREATE OR REPLACE VIEW lease.guard_advice (type, table_name, code, finding, reme
      AND a.attname <> ALL (g.columns || g.key_columns)
   UNION ALL
   SELECT g.type, g.relation::text, 'trigger_may_fail',
-         format('the trigger %I appears to write to a table, but %s fire it without privileges or a search_path', t.tgname,
+         format('the trigger %I appears to write to a table, but %s fire it without privileges or a search_path',
+                t.tgname,
                 CASE WHEN g.has_side_rows THEN 'parked edits' ELSE 'starts' END),
          CASE WHEN g.has_side_rows
               THEN format('ALTER FUNCTION %s SECURITY DEFINER SET search_path = %I, pg_temp', p.oid::regprocedure,
@@ -118,13 +123,15 @@ CREATE OR REPLACE VIEW lease.guard_protection AS
           WHERE (f.conrelid = m.relation AND a.attnum = ANY (f.conkey)
                  OR f.confrelid = m.relation AND a.attnum = ANY (f.confkey))
             AND (f.contype = 'p'
-                 OR f.conname IN (SELECT x.foreign_key FROM member x WHERE x.type = m.type AND m.no IN (x.no, x.parent_no))))
+                 OR f.conname IN (SELECT x.foreign_key FROM member x
+                                   WHERE x.type = m.type AND m.no IN (x.no, x.parent_no))))
      GROUP BY m.type, m.no, m.relation
     UNION ALL
     SELECT a.type, NULL, a.table_name, false, a.finding FROM lease.guard_advice a
   )
   SELECT type, table_name, is_protected, detail FROM line ORDER BY type, NOT is_protected, no, table_name, detail;
 
-GRANT SELECT ON lease.guard_protection TO lease_coordinator, lease_reader;
+GRANT SELECT ON lease.open_links, lease.side_guard_damage, lease.guard_advice, lease.guard_protection
+  TO lease_coordinator, lease_reader;
 
 RESET ROLE;

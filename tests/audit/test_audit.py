@@ -189,6 +189,12 @@ def an_edit_under_a_live_lease(world, database):
     return "I7", "album/live was changed by ann"
 
 
+def a_grandchild_edit_that_a_broken_guard_admits(world, database):
+    database.query("CREATE OR REPLACE FUNCTION lease.stamp_is_live(p_fence bigint, p_lease_until timestamptz) RETURNS boolean RETURN false;"
+                   " INSERT INTO part_share VALUES (3)")
+    return "I7", "contract/3 was changed by"
+
+
 def a_run_that_was_told_of_an_edit_while_it_lived(world, database):
     number = database.value("UPDATE lease.journal j SET basis = jsonb_set(basis, '{changes,0,at}', to_jsonb(to_char((SELECT g.since FROM lease.journal g WHERE g.subject = 'lapsing'"
                             " AND g.is_grant) AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"'))) WHERE subject = 'lapsing' AND event = 'finished' RETURNING number")
@@ -249,7 +255,7 @@ MORE = [[a_resource_taken_from_a_live_lease, a_lease_of_another_holder, an_answe
         [a_lease_that_is_live_longer_than_told, quota_that_is_settled_twice],
         [a_resource_that_is_no_more, a_lease_that_nobody_granted, an_offset_behind_the_end_of_its_log, an_edit_long_after_the_clock_went_back,
          an_ended_item_that_is_requested_again],
-        [a_step_that_nobody_took]]
+        [a_step_that_nobody_took, a_grandchild_edit_that_a_broken_guard_admits]]
 IN_FILES = (an_effect_with_a_lower_fence, an_effect_above_the_gate, quota_that_is_settled_twice)
 
 

@@ -91,7 +91,8 @@ class World:
         owner.autocommit = True
         with owner, owner.cursor() as cursor:
             cursor.execute("CREATE TABLE contract (id text PRIMARY KEY, rate numeric NOT NULL); INSERT INTO contract SELECT n, 70 FROM generate_series(1, 9) n;"
-                           " SELECT lease.guard_table('public.contract', 'contract', ARRAY['rate'])")
+                           " CREATE TABLE part (id int PRIMARY KEY, contract text REFERENCES contract); CREATE TABLE part_share (part int REFERENCES part);"
+                           " INSERT INTO part VALUES (1, '1'), (3, '3'); SELECT lease.add_guard('contract', 'contract', '{rate}', '{part,part_share}')")
             cursor.execute("CREATE TABLE old_cleanup (id text, status text, claim_owner text);"
                            " INSERT INTO old_cleanup SELECT u, 'IN_PROGRESS', 'host-3' FROM unnest(ARRAY['old-1', 'old-2', 'old-5']) u")
             cursor.execute("SELECT lease.import_claims('old_cleanup', 'ann', 'cut-over')")
@@ -117,13 +118,14 @@ class World:
     def _late_edits(self):
         """A run lapses, one of its rows is edited, and it finishes late."""
         stage = self.stage
-        fence = stage.ask("settlement", "start", "lapsing", {"holder": "a", "ttl_ms": 100, "resources": ["contract/1"]})["fence"]
+        fence = stage.ask("settlement", "start", "lapsing", {"holder": "a", "ttl_ms": 100, "resources": ["contract/*"]})["fence"]
         stage.event("lapsed", "settlement", "lapsing")
-        self.place.database.query("UPDATE contract SET rate = 60 WHERE id = '1'")
+        self.place.database.query("UPDATE contract SET rate = 60 WHERE id = '1'; INSERT INTO part_share VALUES (1)")
         assert stage.ask("settlement", "finish", "lapsing", stage.as_holder(stage.grant(fence)))["basis"] == "changed"
         stage.ask("settlement", "start", "lapsed", {"holder": "a", "ttl_ms": 100, "resources": ["contract/2"]})
         stage.event("lapsed", "settlement", "lapsed")
-        self.place.database.query("UPDATE contract SET rate = 60 WHERE id = '2'")
+        self.place.database.query("UPDATE contract SET rate = 60 WHERE id = '2'; INSERT INTO part VALUES (2, '2'); INSERT INTO part_share VALUES (2)")
+        stage.ask("settlement", "start", "guarding", {"holder": "a", "ttl_ms": 3600000, "resources": ["contract/3"]})
 
     def _grant(self, item, kind="cleanup"):
         """The item's first grant, by the claim that is open."""

@@ -45,7 +45,10 @@ TABLES = """
   CREATE TABLE public.bench_guarded (id bigint PRIMARY KEY, rate bigint NOT NULL, payee text NOT NULL, note text) WITH (fillfactor = 70);
   INSERT INTO public.bench_free SELECT i, 70, 'payee ' || i, 'a note' FROM generate_series(1, {rows}) i;
   INSERT INTO public.bench_guarded SELECT i, 70, 'payee ' || i, 'a note' FROM generate_series(1, {rows}) i;
-  SELECT lease.guard_table('public.bench_guarded', 'bench-contract', ARRAY['rate', 'payee']);
+  CREATE TABLE public.bench_single AS SELECT 1 AS id, 70 AS rate;
+  ALTER TABLE public.bench_single ADD PRIMARY KEY (id);
+  SELECT lease.add_guard('public.bench_single', 'bench-single', ARRAY['rate']);
+  SELECT lease.add_guard('public.bench_guarded', 'bench-contract', ARRAY['rate', 'payee']);
 """
 EDITS = 1000            # in one statement
 SINGLE_EDITS = 200      # in one round
@@ -69,8 +72,8 @@ def guarded_place(bench, rows):
 
 
 def tidy(place):
-    for table in ("bench_free", "bench_guarded"):
-        place.database.query(f"VACUUM ANALYZE public.{table}")
+    for table in ("public.bench_free", "public.bench_guarded", "lease.side_row"):
+        place.database.query(f"VACUUM ANALYZE {table}")
 
 
 def names(ids):
@@ -125,6 +128,15 @@ def cost_of(place, rows, rounds):
         start.append(run.us("bench_command('start', %s, %s::text[], 3600000)", f"cost-{number}", names(ids)))
     run.close()
     return [statistics.median(values) for values in (alone, alone_guarded, free, guarded, update, start)]
+
+
+def table_start_us(place, rounds):
+    """Medians of a start over a whole table as one resource: the large table, and one with a single row."""
+    run = Rounds(place)
+    pairs = [[run.us("bench_command('start', 'table', %s::text[], 3600000)", [f"{kind}/*"]) for kind in ("bench-contract", "bench-single")]
+             for _ in range(rounds)]
+    run.close()
+    return [statistics.median(values) for values in zip(*pairs)]
 
 
 def dead_stamp_us(place, rounds):
@@ -330,20 +342,22 @@ def guard(bench):
     for rows in (small, large):
         place = guarded_place(bench, rows)
         alone, alone_guarded, free, guarded, update, start = cost_of(place, rows, bench.sizes.guard_rounds)
-        edits += [alone_guarded / alone, guarded / free]
+        edits.append(alone_guarded / alone)
         starts.append(start / update)
-        figures.append(f"{rows:,}: {alone_guarded:.0f} µs against {alone:.0f} alone, {guarded:.1f} against {free:.1f} of many")
+        figures.append(f"{rows:,}: {alone_guarded:.0f} µs against {alone:.0f} alone, {guarded:.1f} against {free:.1f} a row in bulk ({guarded / free:.1f} times)")
         bench.tell(f"  {rows:,} rows: an edit {figures[-1]}; a start over {min(START_ROWS, rows):,} {start / 1000:.1f} ms, an UPDATE {update / 1000:.1f} ms")
         if rows == small:
             dead = dead_stamp_us(place, bench.sizes.guard_rounds)
             late = lapse_to_edit_ms(place)
         else:
+            table, single = table_start_us(place, bench.sizes.guard_rounds)
             gap, beside = longest_gap(place, rows)
             whole, whole_update = whole_table_us(place, rows)
         place.close()
     yield "guard_vs_none", max(edits), "; ".join(figures)
     yield "start_vs_update", max(starts), f"{starts[0]:.2f} in a table of {small:,}, {starts[1]:.2f} in one of {large:,}"
     yield "start_1e6_vs_update", whole / whole_update, f"{whole / 1e6:.1f} s against {whole_update / 1e6:.1f} s, {COVER:,} rows at a time"
+    yield "table_start_1e6_vs_1", table / single, f"{table / 1000:.1f} ms for {large:,} rows against {single / 1000:.1f} ms for one"
     yield "dead_stamp_us", dead, "added to an edit, of 1,000 in one statement"
     yield "lapse_to_edit_ms", late, f"{LAPSES} runs of {LAPSE_TTL_MS} ms, killed"
     yield "longest_gap_ms", gap, beside

@@ -167,7 +167,8 @@ static void check_accepted(const struct command *command) {
         check_token(command->token);
     if (command->payload != NULL)
         check_object_text(command->payload, command->command == LEASE_COMMAND_EDIT ? 2 * LEASE_PAYLOAD_MAX + 20 : LEASE_PAYLOAD_MAX);
-    check_names(command->resources, command->resource_count, LEASE_RESOURCES_MAX, event_text_resource);
+    check_names(command->resources, command->resource_count, LEASE_RESOURCES_MAX,
+                command->command == LEASE_COMMAND_START ? event_text_start_resource : event_text_resource);
     check_names(command->tables, command->table_count, LEASE_TABLES_MAX, event_text_table);
     if (is_over_many)
         check_items(command);

@@ -9,6 +9,7 @@ sys.dont_write_bytecode = True
 import pytest  # noqa: E402
 
 import contracts  # noqa: E402
+import label  # noqa: E402
 import rules  # noqa: E402  (it also makes tests/support importable)
 from harness import GivenPostgres  # noqa: E402
 
@@ -31,13 +32,21 @@ def fixture_template(server):
     database.drop()
 
 
+@pytest.fixture(name="form", params=contracts.FORMS)
+def fixture_form(request):
+    return request.param
+
+
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared(server, template):
-    """One database for all tests of a file, with the contracts of contracts.py: for tests that leave it as it was."""
-    database = server.create_database("lease_guard", template=template.name)
-    contracts.create(database)
-    yield database
-    database.drop()
+    """One database per form for all tests of a file, with the contracts of contracts.py: for tests that leave it as it was."""
+    databases = {form: server.create_database("lease_guard", template=template.name) for form in contracts.FORMS}
+    for form, database in databases.items():
+        contracts.create(database, form)
+    databases["add_guard"].query(contracts.CHILDREN)
+    yield databases
+    for database in databases.values():
+        database.drop()
 
 
 @pytest.fixture(scope="module", name="reused")
@@ -58,6 +67,14 @@ def fixture_bare(reused):
 def fixture_database(bare):
     """The same, with the contracts of contracts.py."""
     contracts.create(bare)
+    return bare
+
+
+@pytest.fixture(name="labelled")
+def fixture_labelled(bare):
+    """The same, with the guarded tables of label.py."""
+    bare.query(f"DO $$ BEGIN CREATE ROLE {contracts.editor_role(bare)}; EXCEPTION WHEN duplicate_object THEN NULL; END $$")
+    bare.query(label.TABLES + label.GUARD)
     return bare
 
 

@@ -30,9 +30,21 @@ CREATE TABLE track_contract_kr PARTITION OF track_contract FOR VALUES IN ('kr');
 CREATE TABLE track_contract_jp PARTITION OF track_contract FOR VALUES IN ('jp');
 INSERT INTO track_contract SELECT 'kr', i, 70, 'note' FROM generate_series(1, 100) i;
 
-SELECT lease.guard_table('album_contract', 'album-contract', ARRAY['rate', 'terms', 'artist'], 'album contract');
-SELECT lease.guard_table('track_contract', 'track-contract', ARRAY['rate']);
+SELECT lease.{form}('album_contract', 'album-contract', ARRAY['rate', 'terms', 'artist'], p_label => 'album contract');
+SELECT lease.{form}('track_contract', 'track-contract', ARRAY['rate']);
 GRANT SELECT, INSERT, UPDATE, DELETE, TRUNCATE ON artist, album_contract, album_rate, track_contract, track_contract_kr TO {editor};
+"""
+
+FORMS = ("guard_table", "add_guard")   # with a fence column, and with side rows
+
+# For side rows only: album contract n has song n, which has share n.
+CHILDREN = """
+CREATE TABLE song (id int PRIMARY KEY, contract int REFERENCES album_contract ON DELETE CASCADE ON UPDATE CASCADE);
+CREATE TABLE share (id int PRIMARY KEY, song int REFERENCES song ON DELETE CASCADE, rate numeric(5,2), note text);
+INSERT INTO song SELECT id, id FROM album_contract;
+INSERT INTO share SELECT id, id, 70 FROM album_contract;
+SELECT lease.guard_related('album-contract', 'song', 'child'), lease.guard_related('album-contract', 'share', 'child', ARRAY['rate']);
+GRANT ALL ON song, share TO PUBLIC;
 """
 
 # Whatever a test made, and every lease.
@@ -42,7 +54,7 @@ DECLARE
   r record;
 BEGIN
   FOR r IN SELECT oid::regprocedure AS name FROM pg_proc WHERE pronamespace = 'lease_stamp'::regnamespace LOOP
-    EXECUTE format('DROP FUNCTION %s', r.name);
+    EXECUTE format('DROP FUNCTION %s CASCADE', r.name);
   END LOOP;
   FOR r IN SELECT nspname AS name FROM pg_namespace WHERE nspname !~ '^(pg_|lease|information_schema)' LOOP
     EXECUTE format('DROP SCHEMA %I CASCADE', r.name);
@@ -50,6 +62,8 @@ BEGIN
   DROP FOREIGN DATA WRAPPER IF EXISTS w CASCADE;
   DELETE FROM lease.guarded;
   DELETE FROM lease.lease;
+  DELETE FROM lease.side_row;
+  DELETE FROM lease.waiter;
   DELETE FROM lease.admitted_edit;
   DELETE FROM lease.parked_edit;
   CREATE SCHEMA public;
@@ -59,8 +73,8 @@ $$
 """
 
 
-def create(database):
-    database.query(TABLES.format(editor=editor_role(database)))
+def create(database, form="guard_table"):
+    database.query(TABLES.format(editor=editor_role(database), form=form))
 
 
 def editor_role(database):

@@ -25,6 +25,12 @@ WRITES = {"update": EDIT, "delete": "DELETE FROM album_contract WHERE id = 1",
           "merge": "MERGE INTO album_contract t USING (VALUES (1)) AS s (id) ON t.id = s.id WHEN MATCHED THEN UPDATE SET rate = 60"}
 
 
+@pytest.fixture(name="database")
+def fixture_database(bare, form):
+    contracts.create(bare, form)
+    return bare
+
+
 def begin(editor, level):
     """A transaction whose snapshot is taken now."""
     editor.rollback()
@@ -69,7 +75,7 @@ def test_F8_a_start_meets_an_edit_that_is_on_its_way_as_busy(lane, editor, level
     begun = time.monotonic()
     assert run_over(lane, "r1", "album-contract/2", "album-contract/1") is None
     assert time.monotonic() - begun < IMMEDIATE_S
-    assert lane.value("SELECT count(*) FROM album_contract WHERE lease_fence IS NOT NULL") == 0, "all or none"
+    assert lane.value("SELECT lease.read_stamps('album-contract', '{1,2}')") == [], "all or none"
     editor.rollback()
     assert run_over(lane, "r2", "album-contract/2", "album-contract/1")
 
@@ -231,7 +237,7 @@ def test_guard__the_row_opens_with_the_expiry_and_without_a_coordinator(lane, ed
 
 
 @pytest.mark.parametrize("level", LEVELS)
-def test_guard__the_holder_writes_and_nobody_else_does(database, lane, connect, level):
+def test_guard__the_holder_writes_and_nobody_else_does(database, lane, connect, level, form):
     """Fence and claim id are no secrets: they count only under a login that was granted lease_holder."""
     holder, stranger = connect(database, contracts.editor_of(database)), connect(database, contracts.editor_of(database))
     name = holder.value("SELECT current_user")
@@ -253,4 +259,4 @@ def test_guard__the_holder_writes_and_nobody_else_does(database, lane, connect, 
     assert presented(holder, "", "") == "LE010"
     with isolation(holder, level):
         holder.query("SELECT set_config('lease.fence', %s, true), set_config('lease.claim_id', %s, true)", (str(grant.fence), grant.claim_id))
-        assert code_of(holder, "UPDATE album_contract SET lease_fence = NULL WHERE id = 1") == "LE010", "the stamp is not his"
+        assert code_of(holder, "UPDATE album_contract SET lease_fence = NULL WHERE id = 1" if form == "guard_table" else WRITES["delete"]) == "LE010", "the stamp is not his"

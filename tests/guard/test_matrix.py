@@ -4,6 +4,8 @@
 A state is made once, on a row of its own, and every edit is rolled back. All edits but the one under session_replication_role are made
 by somebody who has no right on the schema lease.
 """
+import contextlib
+
 import psycopg2
 import pytest
 
@@ -45,6 +47,12 @@ GUARDED = {
     "delete of a partitioned table": "DELETE FROM track_contract WHERE id = %(id)s",
     "move to another partition": "UPDATE track_contract SET region = 'jp' WHERE id = %(id)s",
     "delete and insert": "WITH d AS (DELETE FROM album_contract WHERE id = %(id)s RETURNING *) INSERT INTO album_contract SELECT d.id + 1000, d.artist, 60 FROM d",
+    "related: insert": "INSERT INTO song VALUES (1000, %(id)s)",
+    "related: move out": "UPDATE song SET contract = 99 WHERE id = %(id)s",
+    "related: delete, cascading": "DELETE FROM song WHERE id = %(id)s",
+    "related: update of a grandchild": "UPDATE share SET rate = 60 WHERE id = %(id)s",
+    "related: upsert of a grandchild": "INSERT INTO share VALUES (99) ON CONFLICT (id) DO UPDATE SET song = %(id)s",
+    "related: merge of a grandchild": "MERGE INTO share t USING (VALUES (%(id)s)) AS s (id) ON t.id = s.id WHEN MATCHED THEN DELETE",
     "clear the stamp": "UPDATE album_contract SET lease_fence = NULL WHERE id = %(id)s AND lease_fence IS NOT NULL",
     "clear the stamp and update": "UPDATE album_contract SET lease_fence = NULL, rate = 60 WHERE id = %(id)s",
 }
@@ -57,12 +65,14 @@ FREE = {
     "insert of a new row": "INSERT INTO album_contract VALUES (%(id)s + 1000, 1, 60)",
     "another column through a view": "UPDATE album_rate SET note = 'changed' WHERE id = %(id)s",
     "another column of a partition": "UPDATE track_contract SET note = 'changed' WHERE id = %(id)s",
+    "related: another column": "UPDATE share SET note = 'changed', rate = rate WHERE id = %(id)s",
     "lock": "SELECT * FROM album_contract WHERE id = %(id)s FOR UPDATE",
     "insert of a child row": "UPDATE artist SET name = 'changed' WHERE id = %(id)s",
 }
 # Edits that nobody makes, whatever the lease does.
 NEVER = {
-    "truncate": ("LE011", "TRUNCATE album_contract"),
+    "truncate": ("LE011", "TRUNCATE album_contract CASCADE"),
+    "related: truncate": ("LE011", "TRUNCATE share"),
     "truncate, cascading": ("LE011", "TRUNCATE artist CASCADE"),
     "truncate of a partitioned table": ("LE011", "TRUNCATE track_contract"),
     "truncate of one partition": ("LE011", "TRUNCATE track_contract_kr"),
@@ -70,8 +80,19 @@ NEVER = {
 }
 
 
-@pytest.fixture(scope="module", name="stage")
-def fixture_stage(shared):
+@pytest.fixture(scope="module", name="stages")
+def fixture_stages(shared):
+    with contextlib.ExitStack() as stack:
+        yield {form: stack.enter_context(staged(database)) for form, database in shared.items()}
+
+
+@pytest.fixture(name="stage")
+def fixture_stage(stages, form):
+    return stages[form]
+
+
+@contextlib.contextmanager
+def staged(shared):
     """The states, made; and the edits' connections."""
     from rules import Lane
     lane = Lane(shared.conninfo)
@@ -95,6 +116,12 @@ def fixture_stage(shared):
         one.close()
 
 
+def in_each_form(*paths):
+    """Only a fence column has stamps to write, and only side rows guard related tables."""
+    lacks = {"guard_table": "related", "add_guard": "stamp"}
+    return pytest.mark.parametrize("form, path", [(form, path) for form in contracts.FORMS for path in paths if lacks[form] not in path])
+
+
 def expected(path, state):
     """The outcome of one field of the matrix."""
     if path in NEVER:
@@ -114,7 +141,7 @@ def outcomes(lane, level, sql, *before):
 
 
 @pytest.mark.parametrize("level", LEVELS)
-@pytest.mark.parametrize("path", [*GUARDED, *FREE, *NEVER])
+@in_each_form(*GUARDED, *FREE, *NEVER)
 def test_guard__an_edit_meets(stage, path, level):
     editor, superuser, _ = stage
     sql = GUARDED.get(path) or FREE.get(path) or NEVER[path][1]
@@ -123,7 +150,7 @@ def test_guard__an_edit_meets(stage, path, level):
     assert outcomes(lane, level, sql) == {state: expected(path, state) for state in STATES}
 
 
-@pytest.mark.parametrize("path", [*GUARDED, *NEVER])
+@in_each_form(*GUARDED, *NEVER)
 def test_guard__F10_a_session_in_the_role_of_a_replica_meets_the_same(stage, path):
     """session_replication_role = replica turns ordinary triggers off, foreign keys among them."""
     _, superuser, _ = stage
@@ -133,6 +160,7 @@ def test_guard__F10_a_session_in_the_role_of_a_replica_meets_the_same(stage, pat
 
 
 @pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.parametrize("form", ["guard_table"])
 def test_guard__nobody_stamps_by_hand(stage, level):
     """A forged stamp would close a row to everybody, or open it to the lease that comes to this fence."""
     editor, _, lane = stage
@@ -146,7 +174,7 @@ def test_guard__nobody_stamps_by_hand(stage, level):
         assert code_of(editor, "INSERT INTO album_contract (id, rate, lease_fence) VALUES (1000, 1, %s)", (live,)) == "LE013"
 
 
-@pytest.mark.parametrize("path", GUARDED)
+@in_each_form(*GUARDED)
 def test_guard__an_edit_under_an_unfinished_lease_is_recorded(stage, path):
     """So that a late finish is told what its base data became. No other edit leaves a trace."""
     _, lane, _ = stage
@@ -159,7 +187,7 @@ def test_guard__an_edit_under_an_unfinished_lease_is_recorded(stage, path):
         assert bool(records) == (state in UNFINISHED), state
         for row_id, by, old, new in records:
             assert by == "postgres" and row_id in (str(row), f"kr:{row}", f"jp:{row}")
-            assert old is None or old["rate"] == "70.00"
+            assert old is None or "contract" in old or old["rate"] == "70.00"
             assert old != new or "stamp" in path
 
 
@@ -195,7 +223,7 @@ def test_guard__a_lease_that_was_just_ended_is_no_operators_case(stage):
         superuser.query("SELECT lease.refuse_edit('album_contract'::regclass, c, l.fence) FROM album_contract c JOIN lease.lease l ON l.lease = 'run ' || c.id"
                         f" WHERE c.id = {STATES['finished']}")
     superuser.rollback()
-    assert caught.value.diag.message_detail.endswith("it has ended in this moment: try again.")
+    assert caught.value.diag.message_detail.endswith("it has just ended: try again.")
 
 
 def test_guard__a_lease_that_was_just_granted_anew_without_the_row_is_no_operators_case(stage):
@@ -205,4 +233,4 @@ def test_guard__a_lease_that_was_just_granted_anew_without_the_row_is_no_operato
         superuser.query("SELECT lease.refuse_edit('album_contract'::regclass, c, 999999) FROM album_contract c WHERE c.id = 2")
     superuser.rollback()
     told = caught.value.diag
-    assert (told.sqlstate, told.message_primary, told.message_hint) == ("LE010", "album contract 2 could not be changed in this moment", "Try again.")
+    assert (told.sqlstate, told.message_primary, told.message_hint) == ("LE010", "album contract 2 cannot be changed right now", "Try again.")

@@ -1,4 +1,4 @@
-# ctest: LABEL guard TIMEOUT 600 TAKES 30
+# ctest: LABEL guard TIMEOUT 600 TAKES 60
 """Eight sessions edit at random while runs start, renew, lapse and finish at random over the same 1,000 contracts.
 
 history.py then judges what was seen from outside: no guarded change inside any live lease, no refusal outside of one, and every
@@ -26,8 +26,24 @@ TABLE = """
 CREATE TABLE race_contract (id int PRIMARY KEY, rate bigint NOT NULL, note text);
 CREATE SEQUENCE edit_no;
 INSERT INTO race_contract SELECT i, nextval('edit_no') FROM generate_series(1, 1000) i;
-SELECT lease.guard_table('race_contract', 'race', '{rate}');
+CREATE TABLE race_track (id int PRIMARY KEY, contract int REFERENCES race_contract, rate bigint);
+CREATE TABLE race_share (track int REFERENCES race_track, rate bigint);
+CREATE INDEX ON race_track (contract);
+CREATE INDEX ON race_share (track);
+INSERT INTO race_track SELECT id, id, rate FROM race_contract;
+INSERT INTO race_share SELECT id, rate FROM race_contract;
 """
+GUARDS = {"guard_table": "SELECT lease.guard_table('race_contract', 'race', '{rate}')",
+          "add_guard": "SELECT lease.add_guard('race_contract', 'race', '{rate}', '{race_track,race_share}')"}
+# A contract's value includes its children and grandchildren.
+LOOK = """
+SELECT array_agg(ARRAY[c.id, c.rate + (SELECT sum(t.rate + s.rate)::bigint FROM race_track t JOIN race_share s ON s.track = t.id WHERE t.contract = c.id)]),
+       extract(epoch FROM clock_timestamp())::float8
+  FROM race_contract c WHERE c.id = ANY (%s)
+"""
+RELATED_EDITS = ["UPDATE race_track SET rate = nextval('edit_no') WHERE contract = ANY (%(rows)s)",
+                 "UPDATE race_share SET rate = nextval('edit_no') WHERE track = ANY (%(rows)s)",
+                 "INSERT INTO race_share SELECT u, nextval('edit_no') FROM unnest(%(rows)s) u"]
 # Each changes the rows %(rows)s, whatever they are; the last two touch no guarded column.
 EDITS = ["UPDATE race_contract SET rate = nextval('edit_no') WHERE id = ANY (%(rows)s)",
          "UPDATE race_contract SET rate = nextval('edit_no'), note = 'x' WHERE id = ANY (%(rows)s)",
@@ -39,7 +55,8 @@ OTHER_EDITS = ["UPDATE race_contract SET note = 'y' WHERE id = ANY (%(rows)s)", 
 class Race:
     """The threads and what they saw."""
 
-    def __init__(self, database, seconds, seed, reaps):
+    def __init__(self, database, seconds, seed, reaps, form):
+        self.has_side_rows = form == "add_guard"
         self.database, self.seconds, self.seed, self.reaps = database, seconds, seed, reaps
         self.edits, self.other_edits, self.looks, self.transactions, self.errors = [], [], [], [], []
         self.started = {}       # fence -> its rows, the moment at which it was known, its commands
@@ -73,7 +90,7 @@ class Race:
         return moment
 
     def edit(self, lane, draw):
-        edits = [sql for sql in EDITS if not sql.startswith("MERGE") or lane.connection.server_version >= 150000]
+        edits = [sql for sql in EDITS if not sql.startswith("MERGE") or lane.connection.server_version >= 150000] + RELATED_EDITS * self.has_side_rows
         while not self.over.is_set():
             rows = sorted(draw.sample(range(1, ROWS + 1), draw.choice((1, 1, 1, 3))))
             is_guarded = draw.random() < 0.85
@@ -99,8 +116,11 @@ class Race:
             number += 1
             first, count = draw.randrange(1, ROWS), draw.choice((1, 20, 100))
             rows = [row for row in range(first, first + count) if row <= ROWS]
+            names = [f"race/{row}" for row in rows]
+            if self.has_side_rows and draw.random() < 0.2:
+                rows, names = list(range(1, ROWS + 1)), ["race/*"]
             began = self.now(lane)
-            grant = run_over(lane, f"run {draw.random()} {number}", *[f"race/{row}" for row in rows], ttl=draw.choice((50, 150, 400)))
+            grant = run_over(lane, f"run {draw.random()} {number}", *names, ttl=draw.choice((50, 150, 400)))
             known = self.now(lane)
             self.transactions.append(Moments(began, known))
             if grant is None:
@@ -114,7 +134,7 @@ class Race:
         leaves_off_at = self.now(lane) + draw.choice((0.02, 0.1, 0.3, 0.6))
         is_renewing = draw.random() < 0.5
         while True:
-            values, at = lane.query("SELECT array_agg(ARRAY[id, rate]), extract(epoch FROM clock_timestamp())::float8 FROM race_contract WHERE id = ANY (%s)", (rows,))[0]
+            values, at = lane.query(LOOK, (rows,))[0]
             lane.rollback()
             self.looks.append(Look(grant.fence, at, dict(map(tuple, values))))
             if at > leaves_off_at:
@@ -161,17 +181,17 @@ class Race:
         return faults(self.edits, self.looks, list(self.lives()), self.transactions)
 
 
-def race_on(database, seconds, reaps=True):
+def race_on(database, seconds, form, reaps=True):
     seed = os.environ.get("LEASE_TEST_SEED", str(random.randrange(2 ** 31)))
     print(f"LEASE_TEST_SEED={seed}")
-    database.query(TABLE)
-    race = Race(database, seconds, seed, reaps)
+    database.query(TABLE + GUARDS[form])
+    race = Race(database, seconds, seed, reaps, form)
     race.run()
     return race
 
 
-def test_race__no_change_under_a_live_lease_and_no_refusal_outside_of_one(bare):
-    race = race_on(bare, SECONDS)
+def test_race__no_change_under_a_live_lease_and_no_refusal_outside_of_one(bare, form):
+    race = race_on(bare, SECONDS, form)
     lives = list(race.lives())
     codes = [edit.code for edit in race.edits]
     tally = {"leases": len(lives), "lapsed": sum(life.turned is not None for life in lives), "finished late, changed": sum(life.basis == "changed" for life in lives),
@@ -186,13 +206,13 @@ def test_race__no_change_under_a_live_lease_and_no_refusal_outside_of_one(bare):
 START_ANEW = """
 DELETE FROM lease.lease;
 SELECT lease.unguard_table('race');
-DROP TABLE race_contract;
+DROP TABLE race_contract, race_track, race_share;
 DROP SEQUENCE edit_no;
 """
 
 
 @pytest.mark.parametrize("word, sentence", [("false", "under the live lease"), ("true", "was refused")])
-def test_race__the_judge_finds_a_guard_that_is_broken(bare, word, sentence):
+def test_race__the_judge_finds_a_guard_that_is_broken(bare, form, word, sentence):
     """Its look at the lease always says the same. A refusal too many takes a lapsed lease that nobody has turned over: there is no reaper then.
     Where the machine stood still for the whole race, there is another one."""
     told = bare.value("SELECT pg_get_functiondef('lease.stamp_is_live'::regproc)")
@@ -200,7 +220,7 @@ def test_race__the_judge_finds_a_guard_that_is_broken(bare, word, sentence):
                f"$$ BEGIN RETURN {word}; END $$")
     try:
         for _ in range(6):
-            found = [fault for fault in race_on(bare, BROKEN_SECONDS, reaps=word == "false").faults() if sentence in fault]
+            found = [fault for fault in race_on(bare, BROKEN_SECONDS, form, reaps=word == "false").faults() if sentence in fault]
             if found:
                 break
             bare.query(START_ANEW)

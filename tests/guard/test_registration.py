@@ -124,7 +124,7 @@ def test_registration__guards_covers_and_leaves_the_table_as_it_was(bare, regist
     before = schema_of(bare)
     guard(registrar, name, "row", column)
     assert_adds_what_is_documented(before, schema_of(bare))
-    assert registrar.query("SELECT * FROM lease.guard_findings") == []
+    assert registrar.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
     # A session that shows times and numbers in its own way names the same rows.
     registrar.query("SET timezone = 'Asia/Seoul'")
     grant = run_over(registrar, "r1", *[f"row/{row}" for row in ids])
@@ -157,12 +157,12 @@ def test_registration__columns_without_an_equality_are_compared_all_the_same(reg
 
 
 REFUSED = {
-    "a view": ("CREATE VIEW v AS SELECT 1 AS id, 2 AS rate", "v", ["rate"], "is a view", "the table below it"),
+    "a view": ("CREATE VIEW v AS SELECT 1 AS id, 2 AS rate", "v", ["rate"], "is a view", "its base table"),
     "a materialized view": ("CREATE MATERIALIZED VIEW v AS SELECT 1 AS id, 2 AS rate", "v", ["rate"], "is a materialized view", "Only tables"),
     "a foreign table": ("CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE v (id int, rate int) SERVER s", "v", ["rate"],
                         "is a foreign table", "where its rows are"),
-    "a sequence": ("CREATE SEQUENCE v", "v", ["rate"], "is no table", "Only tables"),
-    "a temporary table": ("CREATE TEMP TABLE v (id int PRIMARY KEY, rate int)", "v", ["rate"], "is a temporary table", "nothing to guard"),
+    "a sequence": ("CREATE SEQUENCE v", "v", ["rate"], "is not a table", "Only tables"),
+    "a temporary table": ("CREATE TEMP TABLE v (id int PRIMARY KEY, rate int)", "v", ["rate"], "is a temporary table", "needs no guard"),
     "an unlogged table": ("CREATE UNLOGGED TABLE v (id int PRIMARY KEY, rate int)", "v", ["rate"], "public.v is unlogged", "ALTER TABLE public.v SET LOGGED"),
     "an unlogged partition": ("CREATE TABLE v (id int PRIMARY KEY, rate int) PARTITION BY LIST (id); CREATE UNLOGGED TABLE v1 PARTITION OF v FOR VALUES IN (1)", "v", ["rate"],
                               "public.v1 is unlogged", "A crash empties it"),
@@ -170,28 +170,28 @@ REFUSED = {
                     "is a partition", "the whole table: public.t"),
     "a foreign partition": ("CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE TABLE v (id int, rate int) PARTITION BY LIST (id); "
                             "CREATE FOREIGN TABLE v1 PARTITION OF v FOR VALUES IN (1) SERVER s", "v", ["rate"], "partition that is a foreign table", "another server"),
-    "a table with heirs": ("CREATE TABLE v (id int PRIMARY KEY, rate int); CREATE TABLE w () INHERITS (v)", "v", ["rate"], "inherits from", "triggers are not passed on"),
-    "a table of a type": ("CREATE TYPE ty AS (id int, rate int); CREATE TABLE v OF ty (PRIMARY KEY (id))", "v", ["rate"], "table of a type", "NOT OF"),
+    "a table with heirs": ("CREATE TABLE v (id int PRIMARY KEY, rate int); CREATE TABLE w () INHERITS (v)", "v", ["rate"], "inherits from", "triggers are not inherited"),
+    "a table of a type": ("CREATE TYPE ty AS (id int, rate int); CREATE TABLE v OF ty (PRIMARY KEY (id))", "v", ["rate"], "typed table", "NOT OF"),
     "row security": ("CREATE TABLE v (id int PRIMARY KEY, rate int); ALTER TABLE v ENABLE ROW LEVEL SECURITY", "v", ["rate"], "row security", "hide rows"),
     "no primary key": ("CREATE TABLE v (id int UNIQUE NOT NULL, rate int)", "v", ["rate"], "no primary key", "ADD PRIMARY KEY"),
-    "an unknown column": ("CREATE TABLE v (id int PRIMARY KEY, rate int)", "v", ["rate", "Rate"], 'no column "Rate"', "without quotes"),
-    "a dropped column": ("CREATE TABLE v (id int PRIMARY KEY, rate int, x int); ALTER TABLE v DROP COLUMN x", "v", ["x"], "no column x", "without quotes"),
-    "a system column": ("CREATE TABLE v (id int PRIMARY KEY, rate int)", "v", ["ctid"], "no column ctid", "without quotes"),
-    "a virtual column": ("CREATE TABLE v (id int PRIMARY KEY, rate int, twice int GENERATED ALWAYS AS (rate * 2))", "v", ["rate", "twice"], "twice of public.v is virtual", "that it is made of"),
+    "an unknown column": ("CREATE TABLE v (id int PRIMARY KEY, rate int)", "v", ["rate", "Rate"], 'no column "Rate"', "no quotes"),
+    "a dropped column": ("CREATE TABLE v (id int PRIMARY KEY, rate int, x int); ALTER TABLE v DROP COLUMN x", "v", ["x"], "no column x", "no quotes"),
+    "a system column": ("CREATE TABLE v (id int PRIMARY KEY, rate int)", "v", ["ctid"], "no column ctid", "no quotes"),
+    "a virtual column": ("CREATE TABLE v (id int PRIMARY KEY, rate int, twice int GENERATED ALWAYS AS (rate * 2))", "v", ["rate", "twice"], "twice of public.v is virtual", "computed from"),
     "no columns": ("CREATE TABLE v (id int PRIMARY KEY, rate int)", "v", [], "no columns to guard", "must not change"),
     "a column twice": ("CREATE TABLE v (id int PRIMARY KEY, rate int)", "v", ["rate", "rate"], "named twice", "once"),
-    "a column lease_fence": ("CREATE TABLE v (id int PRIMARY KEY, rate int, lease_fence text)", "v", ["rate"], "has a column lease_fence", "brings its own"),
-    "a table of ours": ("SELECT 1", "lease.lease", ["holder"], "is not yours", "your own"),
-    "a table of the catalogue": ("SELECT 1", "pg_class", ["relname"], "is not yours", "your own"),
+    "a column lease_fence": ("CREATE TABLE v (id int PRIMARY KEY, rate int, lease_fence text)", "v", ["rate"], "has a column lease_fence", "reserved"),
+    "a table of ours": ("SELECT 1", "lease.lease", ["holder"], "is a system table", "application table"),
+    "a table of the catalogue": ("SELECT 1", "pg_class", ["relname"], "is a system table", "application table"),
 }
 
 
 @pytest.mark.parametrize("what", REFUSED)
-def test_registration__refuses_what_it_cannot_guard_and_says_why(registrar, what):
+def test_registration__refuses_what_it_cannot_guard_and_says_why(registrar, what, form):
     made, table, columns, why, advice = REFUSED[what]
     registrar.query(made)
     with pytest.raises(psycopg2.Error) as caught:
-        registrar.query("SELECT lease.guard_table(%s, 'row', %s)", (table, columns))
+        registrar.query(f"SELECT lease.{form}(%s, 'row', %s)", (table, columns))
     assert (caught.value.pgcode, why in caught.value.diag.message_primary, advice in caught.value.diag.message_hint) == ("LE020", True, True), caught.value
 
 
@@ -204,7 +204,7 @@ def test_registration__refuses_a_name_that_no_message_could_carry(registrar, kin
 def test_registration__a_table_and_a_type_are_registered_once(registrar):
     registrar.query("CREATE TABLE v (id int PRIMARY KEY, rate int); CREATE TABLE w (id int PRIMARY KEY, rate int)")
     guard(registrar, "v", "row", "rate")
-    for table, kind, why in (("v", "other", "is guarded already, as row"), ("w", "row", "the type row is that of v")):
+    for table, kind, why in (("v", "other", "is already guarded as row"), ("w", "row", "the type row is already used for v")):
         with pytest.raises(psycopg2.Error) as caught:
             registrar.query("SELECT lease.guard_table(%s, %s, '{rate}')", (table, kind))
         registrar.rollback()
@@ -305,7 +305,7 @@ def test_catalogue__shows_what_was_altered_and_repair_puts_it_right(bare, regist
     registrar.query(TABLES["partitions below partitions"][3])
     guard(registrar, "parted", "row", "rate")
     reader = connect(bare, bare.login("lease_reader"))
-    found = "SELECT DISTINCT code FROM lease.guard_findings WHERE type = 'row'"
+    found = "SELECT DISTINCT code FROM lease.guard_findings WHERE type = 'row' AND NOT is_advice"
     assert reader.query(found) == []
     assert reader.query("SELECT table_name, partitions, key_columns, columns, is_sound FROM lease.guarded_tables") == [
         ("public.parted" if "public." in reader.value("SELECT table_name FROM lease.guarded_tables") else "parted", 2, ["region", "id"], ["rate"], True)]
@@ -321,7 +321,7 @@ def test_catalogue__shows_what_was_altered_and_repair_puts_it_right(bare, regist
         registrar.rollback()
     registrar.query("SELECT lease.repair_guard('row')")
     registrar.commit()
-    assert reader.query("SELECT * FROM lease.guard_findings") == []
+    assert reader.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
     reader.rollback()
     table = "elsewhere.other" if code == "table_renamed" else "parted"
     grant = run_over(registrar, "r1", "row/kr:1")
@@ -337,7 +337,7 @@ def test_catalogue__a_table_that_inherits_is_told_and_stops_starts(registrar):
     guard(registrar, "plain", "row", "rate")
     registrar.query("CREATE TABLE heir () INHERITS (plain); INSERT INTO heir VALUES (500, 70)")
     registrar.commit()
-    assert registrar.query("SELECT table_name, code, stops_starts FROM lease.guard_findings") == [("heir", "inherits", True)]
+    assert registrar.query("SELECT table_name, code, stops_starts FROM lease.guard_findings WHERE NOT is_advice") == [("heir", "inherits", True)]
     assert run_over(registrar, "r1", "row/500") is None and run_over(registrar, "r1", "row/1") is None
     with pytest.raises(psycopg2.Error) as caught:
         registrar.query("SELECT lease.repair_guard('row')")
@@ -345,7 +345,7 @@ def test_catalogue__a_table_that_inherits_is_told_and_stops_starts(registrar):
     assert caught.value.pgcode == "LE020" and "NO INHERIT" in caught.value.diag.message_hint
     registrar.query("ALTER TABLE heir NO INHERIT plain")
     registrar.commit()
-    assert registrar.query("SELECT * FROM lease.guard_findings") == [] and run_over(registrar, "r1", "row/1")
+    assert registrar.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == [] and run_over(registrar, "r1", "row/1")
 
 
 @pytest.mark.parametrize("code, altered", [("row_security", "ALTER TABLE plain ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON plain USING (true)"),
@@ -355,7 +355,7 @@ def test_catalogue__what_is_said_to_stop_starts_does(registrar, code, altered):
     guard(registrar, "plain", "row", "rate")
     registrar.query(altered)
     registrar.commit()
-    assert registrar.query("SELECT code, stops_starts FROM lease.guard_findings") == [(code, True)]
+    assert registrar.query("SELECT code, stops_starts FROM lease.guard_findings WHERE NOT is_advice") == [(code, True)]
     assert run_over(registrar, "r1", "row/1") is None
 
 
@@ -375,7 +375,7 @@ def test_catalogue__a_guarded_column_is_not_dropped_by_mistake(registrar):
     guard(registrar, "plain", "row", "rate")
     assert edit(registrar, "ALTER TABLE plain DROP COLUMN rate") == "2BP01"
     assert edit(registrar, "ALTER TABLE plain DROP COLUMN rate CASCADE") is None
-    codes = {row[0] for row in registrar.query("SELECT code FROM lease.guard_findings")}
+    codes = {row[0] for row in registrar.query("SELECT code FROM lease.guard_findings WHERE NOT is_advice")}
     assert codes == {"column_dropped", "trigger_missing"}
     assert edit(registrar, "SELECT lease.repair_guard('row')") == "LE020", "nothing is left to guard"
     assert edit(registrar, "SELECT lease.unguard_table('row')") is None
@@ -388,7 +388,7 @@ def test_catalogue__a_guarded_column_that_has_become_virtual_is_told(registrar):
     registrar.query("ALTER TABLE plain DROP COLUMN rate CASCADE; ALTER TABLE plain ADD COLUMN rate bigint GENERATED ALWAYS AS (id * 2)")
     registrar.commit()
     registrar.query("SELECT lease.repair_guard('row')")
-    assert registrar.query("SELECT code, remedy FROM lease.guard_findings") == [("column_virtual", "SELECT lease.unguard_table('row'), then guard it anew by the columns that this one is made of")]
+    assert registrar.query("SELECT code, remedy FROM lease.guard_findings WHERE NOT is_advice") == [("column_virtual", "SELECT lease.unguard_table('row'), then guard the columns that this one is computed from")]
 
 
 def test_catalogue__a_dropped_table_is_told_and_can_be_forgotten(registrar):
@@ -396,15 +396,15 @@ def test_catalogue__a_dropped_table_is_told_and_can_be_forgotten(registrar):
     guard(registrar, "plain", "row", "rate")
     registrar.query("DROP TABLE plain")
     registrar.commit()
-    assert registrar.query("SELECT code, remedy FROM lease.guard_findings") == [("table_dropped", "SELECT lease.unguard_table('row')")]
+    assert registrar.query("SELECT code, remedy FROM lease.guard_findings WHERE NOT is_advice") == [("table_dropped", "SELECT lease.unguard_table('row')")]
     registrar.query("SELECT lease.unguard_table('row')")
-    assert registrar.query("SELECT * FROM lease.guard_findings") == []
+    assert registrar.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
 
 
 def test_catalogue__names_the_contract_like_table_that_is_not_guarded(registrar):
     registrar.query("CREATE TABLE video_Contract_terms (id int PRIMARY KEY, rate int) PARTITION BY LIST (id); "
                     "CREATE TABLE contract_1 PARTITION OF video_contract_terms FOR VALUES IN (1); CREATE TABLE invoice (id int); CREATE TEMP TABLE contract (id int)")
-    found = "SELECT type, replace(table_name, 'public.', ''), code, stops_starts FROM lease.guard_findings"
+    found = "SELECT type, replace(table_name, 'public.', ''), code, stops_starts FROM lease.guard_findings WHERE NOT is_advice"
     assert registrar.query(found) == [(None, "video_contract_terms", "not_guarded", False)]
     registrar.query("INSERT INTO lease.guard_pattern VALUES ('inv%', 'why not')")
     assert len(registrar.query(found)) == 2
@@ -424,7 +424,7 @@ def test_registration__a_dump_brings_back_table_guard_and_stamps(bare, registrar
     try:
         subprocess.run([f"{programs}/pg_restore", "-e", "-d", copy.conninfo], input=archive, check=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=60)
         lane = Lane(copy.conninfo)
-        assert lane.query("SELECT * FROM lease.guard_findings") == []
+        assert lane.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
         assert edit(lane, "UPDATE plain SET rate = 60 WHERE id = 1") == "LE010"
         assert edit(lane, "UPDATE plain SET rate = 60 WHERE id = 2") is None
         assert edit(lane, "SELECT lease.repair_guard('row')") is None
@@ -447,4 +447,4 @@ def test_registration__says_which_triggers_a_stamp_will_fire(registrar):
     registrar.query("SET client_min_messages = notice")
     guard(registrar, "v", "row", "rate")
     told = "".join(registrar.connection.notices)
-    assert "with the rights of lease_stamper: on_all\n" in told
+    assert "with the privileges of lease_stamper: on_all\n" in told

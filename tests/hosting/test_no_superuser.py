@@ -16,6 +16,11 @@ CONTRACTS = """
     CREATE TABLE contract (id int PRIMARY KEY, rate int);
     INSERT INTO contract VALUES (1, 10), (2, 20);
     SELECT lease.guard_table('contract', 'contract', ARRAY['rate']);
+    CREATE TABLE deal (id int PRIMARY KEY, rate int);
+    CREATE TABLE deal_part (id int PRIMARY KEY, deal int REFERENCES deal);
+    CREATE TABLE deal_share (part int REFERENCES deal_part);
+    SELECT lease.add_guard('deal', 'deal', '{rate}', '{deal_part,deal_share}');
+    INSERT INTO deal VALUES (1); INSERT INTO deal_part VALUES (1, 1); INSERT INTO deal_share VALUES (1);
     SELECT lease.allow_edits('contract')"""
 
 
@@ -37,7 +42,7 @@ def test_migrate_uses_roles_that_the_administrator_created_earlier(managed_place
         managed_place.database.query(f"CREATE ROLE {role}")
     managed_place.ctl("migrate")
     managed_place.database.query(CONTRACTS)
-    assert managed_place.database.query("TABLE lease.guard_findings") == []
+    assert managed_place.database.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
 
 
 PRIVILEGES = """
@@ -70,7 +75,7 @@ def test_an_administrator_dumps_and_restores(managed_place, folder, is_new_serve
         assert early.child.wait() == CONFIGURATION and "leasectl restore finish" in early.log_text()
         new.ctl("restore", "finish")
         assert new.database.query(PRIVILEGES) == old.database.query(PRIVILEGES)
-        assert new.database.query("TABLE lease.guard_findings") == []
+        assert new.database.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
         new.ctl("jump", "--actor", "operator", "--reason", "restored")
         new.coordinator().start()
         new.wait_idle()

@@ -70,6 +70,22 @@ def test_two_bases__are_refused_where_the_table_is_guarded(office, guarded):
     office.royalty.edit("0.60", "guarded")                                       # the settlement has ended
 
 
+def test_share_ratios__are_read_from_a_child_table_that_the_run_freezes(office, guarded):
+    office.royalty.story("split")
+    office.royalty.story("other")
+    office.royalty.database.query("INSERT INTO royalty.track_share VALUES ('split', 'Ann', 0.3), ('split', 'Bo', 0.2), ('other', 'Cy', 0.4)")
+    run = office.run("split", contracts="track-contract/split", chunk_sales=HALF, ttl_ms=60000)
+    run.start(crash="royalty.written:1:stop").stopped_at("royalty.written")
+    refused(office, "INSERT INTO royalty.track_share VALUES ('split', 'Di', 0.5)")
+    refused(office, "UPDATE royalty.track_share SET ratio = 0.7 WHERE payee = 'Bo'")
+    refused(office, "DELETE FROM royalty.track_share WHERE payee = 'Bo'")
+    refused(office, "UPDATE royalty.track_share SET contract = 'split' WHERE payee = 'Cy'")
+    office.royalty.database.query("UPDATE royalty.track_share SET ratio = 0.7 WHERE payee = 'Cy'")
+    run.resume()
+    status, said = run.wait()
+    assert (status, said["basis"], Decimal(said["total"])) == (0, "unchanged", total("0.35", TRACKS))
+
+
 def test_two_bases__of_a_run_that_lost_its_lease_are_reported(office, guarded):
     office.royalty.story("late")
     run = office.run("late", contracts="track-contract/late", chunk_sales=HALF, ttl_ms=5000)

@@ -52,7 +52,7 @@ SPARE_REFERENCES = 1_000_000
 GUARDED = f"""
   CREATE TABLE public.album (id int PRIMARY KEY, rate bigint NOT NULL);
   INSERT INTO public.album SELECT i, 0 FROM generate_series(0, {CONTRACTS - 1}) i;
-  SELECT lease.guard_table('public.album', 'album', ARRAY['rate']);
+  SELECT lease.add_guard('public.album', 'album', ARRAY['rate']);
   SELECT lease.allow_edits('album');
 """
 FLAT_FROM_S = 1800           # before, memory still comes to what the largest backlog so far has taken

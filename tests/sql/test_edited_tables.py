@@ -133,20 +133,20 @@ def test_a_repaired_guard_takes_edits_as_before(lane):
 
 def test_an_upgrade_makes_the_stamping_functions_anew_and_leaves_edits_as_they_are(lane):
     lane.query(FINE + """DROP FUNCTION lease_stamp."c.stamp"(bigint, text[], bigint[], bigint)""")
-    assert lane.query("SELECT code FROM lease.guard_findings") == [("function_altered",)]
+    assert lane.query("SELECT code FROM lease.guard_findings WHERE NOT is_advice") == [("function_altered",)]
     with open(next(path for path in sql_files() if path.endswith("R__guard_table.sql")), encoding="utf-8") as file:
         lane.query(file.read())
     lane.commit()
-    assert lane.query("SELECT code FROM lease.guard_findings") == []
+    assert lane.query("SELECT code FROM lease.guard_findings WHERE NOT is_advice") == []
     assert answer_to(lane, edit(1, {"rate": 2}, {"rate": 1})) == ("applied", None)
     assert lane.outcomes(start("s1", resources=["c/1"])) == "granted"
 
 
 def test_an_edit_function_that_is_gone_is_a_finding_and_can_be_taken_away(lane):
     lane.query(FINE + """DROP FUNCTION lease_stamp."c.edit"(text, jsonb, jsonb)""")
-    assert lane.query("SELECT code, stops_starts, remedy FROM lease.guard_findings") == [("function_altered", False, "SELECT lease.repair_guard('c')")]
+    assert lane.query("SELECT code, stops_starts, remedy FROM lease.guard_findings WHERE NOT is_advice") == [("function_altered", False, "SELECT lease.repair_guard('c')")]
     lane.query("SELECT lease.repair_guard('c')")
-    assert lane.query("SELECT code FROM lease.guard_findings") == []
+    assert lane.query("SELECT code FROM lease.guard_findings WHERE NOT is_advice") == []
     lane.query("""DROP FUNCTION lease_stamp."c.edit"(text, jsonb, jsonb); SELECT lease.refuse_edits('c'); SELECT lease.unguard_table('c')""")
 
 

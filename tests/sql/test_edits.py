@@ -15,9 +15,9 @@ SHOP = """
 """
 
 
-@pytest.fixture(name="shop")
-def fixture_shop(lane):
-    lane.query(SHOP)
+@pytest.fixture(name="shop", params=["guard_table", "add_guard"])
+def fixture_shop(lane, request):
+    lane.query(SHOP.replace("guard_table", request.param))
     lane.commit()
     return lane
 
@@ -417,9 +417,9 @@ def test_F36_an_edit_of_one_table_gives_nobody_the_editors_rights_on_another(sho
     answer = shop.decide(command("contract", "edit", "bobs/1", holder="bob", payload=json.dumps({"new": {"rate": 2}, "old": {"rate": 1}})))
     assert (answer.outcome, shop.journal()[-1]["reason"], rate(shop, 1)) == ("bounced", "refused_le013", "70.000")
     shop.query("ALTER TABLE contract DISABLE TRIGGER lease_guard_editor")
-    assert shop.query("SELECT code, stops_starts FROM lease.guard_findings") == [("trigger_disabled", False)]
+    assert shop.query("SELECT code, stops_starts FROM lease.guard_findings WHERE NOT is_advice") == [("trigger_disabled", False)]
     shop.query("SELECT lease.repair_guard('contract')")
-    assert shop.query("SELECT * FROM lease.guard_findings") == []
+    assert shop.query("SELECT * FROM lease.guard_findings WHERE NOT is_advice") == []
 
 
 def test_one_at_a_time_takes_the_inbox_in(shop, new_lane):
@@ -479,6 +479,7 @@ def test_expired_edits_hide_none_of_other_rows_and_do_not_wait_for_their_turn(sh
     assert {told(shop, message)[-1][:2] for message in brief} == {("bounced", "expired")} and told(shop, first)[-1][0] == "parked"
 
 
+@pytest.mark.parametrize("shop", ["add_guard"], indirect=True)   # a second round would read the dead rows of the first
 def test_a_look_at_many_parked_edits_reads_only_those_that_are_due(shop):
     """By the rows that a look reads, which no clock disturbs."""
     shop.query("""INSERT INTO lease.parked_edit (kind, type, id, editor, old, new, source, message_id, asked_at, expires_at, blocked_by, retry_at)

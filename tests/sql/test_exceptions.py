@@ -11,9 +11,10 @@ SHOP = """
 """
 
 
-@pytest.fixture(name="shop")
-def fixture_shop(lane):
-    lane.query(SHOP)
+@pytest.fixture(name="shop", params=["guard_table", "add_guard"])
+def fixture_shop(lane, request):
+    lane.form = request.param
+    lane.query(SHOP.replace("guard_table", request.param))
     lane.commit()
     return lane
 
@@ -77,6 +78,7 @@ def test_only_the_login_the_rows_and_the_time_of_an_exception_are_let_through(sh
     assert basis["basis"] == "changed" and [(change["by"], change["resource"]) for change in basis["changes"]] == [(ann.name, "contract/1")]
 
 
+@pytest.mark.parametrize("shop", ["guard_table"], indirect=True)
 def test_a_whole_table_can_be_excepted_and_the_stamp_never(shop, ann, operator):
     shop.grant_of(start("s1", resources=["contract/1", "contract/2"]))
     allow(operator, ann.name, None)
@@ -108,7 +110,7 @@ def test_a_covered_row_stays_under_its_name_whoever_may_edit_it(shop, ann, opera
     """Inserted anew it would carry no stamp: anybody could edit it, and another run cover it."""
     shop.query(f"""CREATE TABLE public.parted (region text, id int, rate int, PRIMARY KEY (region, id)) PARTITION BY LIST (region);
         CREATE TABLE public.parted_a PARTITION OF public.parted FOR VALUES IN ('a'); CREATE TABLE public.parted_b PARTITION OF public.parted FOR VALUES IN ('b');
-        INSERT INTO public.parted VALUES ('a', 1, 70); SELECT lease.guard_table('public.parted', 'parted', ARRAY['rate']);
+        INSERT INTO public.parted VALUES ('a', 1, 70); SELECT lease.{shop.form}('public.parted', 'parted', ARRAY['rate']);
         GRANT SELECT, INSERT, UPDATE, DELETE ON public.parted TO "{ann.name}" """)
     shop.commit()
     grant = shop.grant_of(start("s1", resources=["parted/a:1"]))
@@ -127,7 +129,7 @@ def test_a_covered_row_stays_under_its_name_whoever_may_edit_it(shop, ann, opera
             assert code is None
         except psycopg2.Error as error:
             ann.rollback()
-            assert error.pgcode == code and "neither delete it nor give it another key" in error.diag.message_hint
+            assert error.pgcode == code and "not delete it or change its key" in error.diag.message_hint
     assert shop.outcomes(start("s2", holder="h2", resources=["parted/a:1"])) == "held"
 
 

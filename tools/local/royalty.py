@@ -20,6 +20,7 @@ FILES = (ROOT / "sql" / "gate" / "gate.sql", ROOT / "sql" / "royalty" / "royalty
 PERIOD = "2026-06"
 TYPES = ("album-contract", "track-contract", "video-contract")
 TABLES = {kind: f"royalty.{kind.replace('-', '_')}" for kind in TYPES}
+GUARDS = [f"SELECT lease.add_guard('{table}', '{kind}', '{{payee,rate}}', '{{{table.replace('contract', 'share')}}}')" for kind, table in TABLES.items()]
 TRACKS = 1000
 HALF = 2 * TRACKS // 2          # sales of the first half of the tracks: a chunk
 AMOUNT = "1.234567"
@@ -47,8 +48,8 @@ class Royalty:
 
     def guard(self):
         """Registers the three tables with the coordinator's own database."""
-        for kind, table in TABLES.items():
-            self.database.query("SELECT lease.guard_table(%s::regclass, %s, ARRAY['payee', 'rate'])", (table, kind))
+        for statement in GUARDS:
+            self.database.query(statement)
 
     def generate(self, seed, contracts=100, sales=5000):
         self.database.query("SELECT royalty.generate(%s, %s, %s, %s)", (seed, contracts, sales, PERIOD))

@@ -12,7 +12,7 @@ import time
 import psycopg2
 
 from fileserver import FileServer
-from royalty import HALF, PERIOD, TABLES, LeaseRoyalty, Royalty
+from royalty import HALF, PERIOD, GUARDS, LeaseRoyalty, Royalty
 from waiting import eventually
 from workers import LeaseWorker
 
@@ -219,12 +219,13 @@ def two_bases(teller, royalty, run):
 
 def one_basis(teller, royalty, run):
     royalty.edit("0.70")
-    teller.says("Now the three tables of contracts are registered: PostgreSQL itself refuses to change payee or rate of a contract under a live "
+    teller.says("Now the three tables of contracts are guarded: PostgreSQL itself refuses to change the payee, rate or share ratios of a contract under a live "
                 "lease, whoever asks. The same settlement again.")
-    for kind, table in TABLES.items():
-        operator(teller, royalty.database, f"SELECT lease.guard_table('{table}', '{kind}', ARRAY['payee', 'rate'])")
+    for statement in GUARDS:
+        operator(teller, royalty.database, statement)
     half_settled(teller, run)
     operator(teller, royalty.database, "UPDATE royalty.track_contract SET rate = 0.60 WHERE contract = 'A'", "LE010")
+    operator(teller, royalty.database, "INSERT INTO royalty.track_share VALUES ('A', 'Ann', 0.5)", "LE010")
     total = settled(teller, royalty, run, 1)
     if total != str(royalty.right_total()):
         raise RuntimeError(f"the demo expected a total of {royalty.right_total()}, and got {total}")

@@ -58,7 +58,7 @@ BEGIN
     IF v_type = ANY (c.tables) THEN
       t.detail := format('%s is named both as a whole table and in tables', v_type);
     ELSIF NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = v_type AND g.has_side_rows) THEN
-      t.detail := format('%s/* needs a guard with side rows: see leasectl guard add, or leasectl guard convert', v_type);
+      t.detail := format('%s/* needs a guard with side rows: see leasectl guard add or guard convert', v_type);
     END IF;
   END LOOP;
   IF t.detail IS NOT NULL THEN

@@ -8,7 +8,7 @@ CREATE OR REPLACE FUNCTION lease.whole_tables(c lease.input, p_guards text[]) RE
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
   IF p_guards IS NULL THEN
-    RETURN '{}';
+    RETURN '{}'::text[];
   END IF;
   RETURN ARRAY(SELECT u FROM unnest(p_guards) u WHERE u || '/*' = ANY (c.resources) ORDER BY u);
 END
@@ -35,19 +35,20 @@ BEGIN
   END IF;
   PERFORM pg_advisory_xact_lock(lease.table_lock_class(), hashtext(p_type));
   PERFORM set_config('lock_timeout', '1ms', true);
-  UPDATE lease.guard_stripe s SET fence = p_fence, is_wanted = false WHERE s.type = p_type;
+  UPDATE lease.guard_stripe s SET fence = p_fence, wanted_until = NULL WHERE s.type = p_type;
   IF NOT FOUND OR NOT lease.runs_over(ARRAY[p_type]) <@ coalesce(p_dead, '{}') THEN
     RAISE EXCEPTION 'a run started, or the guard was removed, in between' USING ERRCODE = 'object_in_use';
   END IF;
 END
 $$;
 
--- Makes edits call lease.yield_to_queued_start. A locked stripe is marked at the start's next try.
+-- Makes edits call lease.yield_to_queued_start until after the start's next try, which is at most 5 s away. A start
+-- that then waits for another reason, such as a paused kind, no longer keeps edits out.
 CREATE OR REPLACE FUNCTION lease.want_tables(p_types text[]) RETURNS void
 LANGUAGE sql AS $$
-  UPDATE lease.guard_stripe s SET is_wanted = true
+  UPDATE lease.guard_stripe s SET wanted_until = clock_timestamp() + interval '10 seconds'
    WHERE (s.type, s.no) IN (SELECT x.type, x.no FROM lease.guard_stripe x
-                             WHERE x.type = ANY (p_types) AND NOT x.is_wanted FOR NO KEY UPDATE SKIP LOCKED)
+                             WHERE x.type = ANY (p_types) FOR NO KEY UPDATE SKIP LOCKED)
 $$;
 
 -- A start's names, and the queued names that overlap them: a whole table and its rows share one queue order.

@@ -22,7 +22,8 @@ CREATE OR REPLACE FUNCTION lease.register(p_table regclass, p_type text, p_colum
 LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO lease.guarded (type, relation, schema_name, table_name, key_columns, key_types, columns, label)
-  SELECT p_type, p_table, n.nspname, c.relname, k.names, k.types, p_columns, coalesce(p_label, replace(p_type, '-', ' '))
+  SELECT p_type, p_table, n.nspname, c.relname, k.names, k.types, p_columns,
+         coalesce(p_label, replace(p_type, '-', ' '))
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace,
          (SELECT array_agg(q.name), array_agg(q.type) FROM lease.key_of(p_table) q) k (names, types)
    WHERE c.oid = p_table;
@@ -58,7 +59,7 @@ $$;
 
 -- Migration tools show notices, but not always the rows of a query.
 CREATE OR REPLACE FUNCTION lease.give_advice(p_type text) RETURNS void
-LANGUAGE plpgsql AS $$
+LANGUAGE plpgsql SET client_min_messages = notice AS $$
 DECLARE
   a record;
 BEGIN
@@ -90,8 +91,10 @@ BEGIN
   END IF;
   PERFORM lease.build_side_guard(p_type);
   PERFORM lease.give_advice(p_type);
-EXCEPTION WHEN SQLSTATE 'LE000' THEN
-  RETURN;
+EXCEPTION WHEN SQLSTATE 'LE000' THEN   -- matches the whole class LE
+  IF SQLSTATE <> 'LE000' THEN
+    RAISE;
+  END IF;
 END
 $$;
 
@@ -157,7 +160,8 @@ BEGIN
    WHERE l.fence = ANY (p_fences) AND l.state = 'held' AND lease.stamp_is_live(l.fence, l.lease_until);
   IF FOUND THEN
     RAISE EXCEPTION '% is in use by % %', p_table, live.kind, live.lease USING ERRCODE = 'LE021',
-      HINT = format('Wait for the run to end. More: leasectl show %s', lease.shell_word(live.kind || '/' || live.lease));
+      HINT = format('Wait for the run to end. More: leasectl show %s',
+                    lease.shell_word(live.kind || '/' || live.lease));
   END IF;
 END
 $$;

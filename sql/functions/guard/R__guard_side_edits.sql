@@ -64,20 +64,20 @@ DECLARE
   v_stripe constant int := pg_backend_pid() % lease.stripe_count();
   v_row_fence bigint;
   v_table_fence bigint;
-  v_is_wanted boolean;
+  v_wanted_until timestamptz;
   is_settled boolean := NOT lease.gets_side_row(p_id);
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type));
   IF current_setting('transaction_isolation') = 'read committed' THEN
-    SELECT s.fence, s.is_wanted INTO v_table_fence, v_is_wanted
+    SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
       FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = v_stripe;
   ELSE
-    SELECT s.fence, s.is_wanted INTO v_table_fence, v_is_wanted
+    SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
       FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = v_stripe FOR KEY SHARE;
   END IF;
   IF NOT FOUND THEN
     PERFORM lease.refuse_old_snapshot(p_type);
-  ELSIF v_is_wanted THEN
+  ELSIF v_wanted_until > clock_timestamp() THEN
     PERFORM lease.yield_to_queued_start(p_type);
   END IF;
 
@@ -93,7 +93,7 @@ BEGIN
     END IF;
   END IF;
   IF v_row_fence IS NULL AND v_table_fence IS NULL THEN
-    RETURN '{}';
+    RETURN '{}'::bigint[];
   END IF;
   RETURN ARRAY(SELECT l.fence FROM lease.lease l
                 WHERE l.fence = ANY (ARRAY[v_row_fence, v_table_fence])

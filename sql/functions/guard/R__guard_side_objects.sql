@@ -22,14 +22,16 @@ DECLARE
   v_names text;
   v_values text;
 BEGIN
-  SELECT string_agg('c' || a.attnum, ', ' ORDER BY a.attnum), string_agg(format('t.%I', a.attname), ', ' ORDER BY a.attnum)
+  SELECT string_agg('c' || a.attnum, ', ' ORDER BY a.attnum),
+         string_agg(format('t.%I', a.attname), ', ' ORDER BY a.attnum)
     INTO v_names, v_values FROM pg_attribute a
    WHERE a.attrelid = m.relation AND a.attname = ANY (m.columns || lease.structural_columns(m));
   EXECUTE format('CREATE VIEW %1$s (%2$s, lockable) AS SELECT %3$s, true FROM %4$s t; '
                  'GRANT SELECT, UPDATE (lockable) ON %1$s TO lease_owner',
                  lease.member_object(m), v_names, v_values, m.relation);
   PERFORM lease.create_guard_function(lease.member_object(m, 'row'),
-    format('(t %1$s) RETURNS %2$s IMMUTABLE RETURN ROW(%3$s, true)::%2$s', m.relation, lease.member_object(m), v_values));
+    format('(t %1$s) RETURNS %2$s IMMUTABLE RETURN ROW(%3$s, true)::%2$s',
+           m.relation, lease.member_object(m), v_values));
 END
 $$;
 
@@ -144,13 +146,15 @@ BEGIN
          added AS (
            INSERT INTO lease.side_row (id, type, fence)
            SELECT p.id, $1, p.fence FROM present p
-            WHERE lease.gets_side_row(p.id) AND NOT EXISTS (SELECT FROM lease.side_row r WHERE r.id = p.id AND r.type = $1)
+            WHERE lease.gets_side_row(p.id)
+              AND NOT EXISTS (SELECT FROM lease.side_row r WHERE r.id = p.id AND r.type = $1)
             ORDER BY 1),
          gone AS (
            DELETE FROM lease.side_row r WHERE r.type = $1 AND NOT EXISTS (SELECT FROM present p WHERE p.id = r.id)
            RETURNING r.id, r.fence)
     INSERT INTO lease.admitted_edit (fence, type, id, at, by)
-    SELECT f, $1, g.id, clock_timestamp(), session_user FROM gone g, unnest(ARRAY[g.fence, $3]) f WHERE f = ANY ($2)$sql$,
+    SELECT f, $1, g.id, clock_timestamp(), session_user
+      FROM gone g, unnest(ARRAY[g.fence, $3]) f WHERE f = ANY ($2)$sql$,
     (lease.key_texts(m.relation)).id, coalesce(quote_ident(p_fence_column), 'NULL'), m.relation)
     USING m.type, lease.runs_over(ARRAY[m.type]), v_table_fence;
   DELETE FROM lease.guard_stripe s WHERE s.type = m.type;
@@ -168,7 +172,8 @@ DECLARE
   m lease.guard_member;
 BEGIN
   PERFORM lease.lock_side_guard(p_type);
-  DELETE FROM lease.guard_member x WHERE x.type = p_type AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = x.relation);
+  DELETE FROM lease.guard_member x
+   WHERE x.type = p_type AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = x.relation);
   UPDATE lease.guard_member x SET columns = lease.listed_columns(x) WHERE x.type = p_type;
   PERFORM lease.assert_members(p_type);
   PERFORM lease.sync_side_rows(lease.member(p_type, 0), p_fence_column);
@@ -197,7 +202,8 @@ BEGIN
                              'Its text depends on the session. Use numeric.')
      FROM lease.key_of(root.relation) k WHERE (lease.base_of(k.type::regtype, -1)).name = 'money';
   PERFORM lease.assert_watchable(m.relation) FROM lease.guard_member m WHERE m.type = p_type;
-  PERFORM lease.refuse_guard(format('the foreign key %I, which links %s to %s, is gone', m.foreign_key, m.relation, p_type),
+  PERFORM lease.refuse_guard(
+            format('the foreign key %I, which links %s to %s, is gone', m.foreign_key, m.relation, p_type),
             format('Restore it, or take the table out: SELECT lease.ignore_related(%L, %L)', p_type, m.relation))
      FROM lease.guard_member m WHERE m.type = p_type AND m.no > 0 AND NOT EXISTS (SELECT FROM lease.member_link(m));
 END

@@ -80,7 +80,7 @@ DECLARE
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type));
   PERFORM lease.assert_side_guard(p_type);
-  UPDATE lease.guard_stripe s SET is_wanted = s.is_wanted   -- the new row version is what lease.hold_starts meets
+  UPDATE lease.guard_stripe s SET fence = s.fence   -- the new row version is what lease.hold_starts meets
    WHERE s.type = p_type
      AND s.no = (SELECT x.no FROM lease.guard_stripe x WHERE x.type = p_type LIMIT 1 FOR NO KEY UPDATE SKIP LOCKED)
   RETURNING s.fence INTO v_table_fence;

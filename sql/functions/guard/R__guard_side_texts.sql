@@ -28,7 +28,8 @@ CREATE OR REPLACE FUNCTION lease.text_of_id_settings(p_relation regclass) RETURN
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
   IF EXISTS (SELECT FROM lease.key_of(p_relation) k
-              WHERE k.type NOT IN ('smallint', 'integer', 'bigint', 'numeric', 'uuid', 'text', 'character varying')) THEN
+              WHERE k.type NOT IN ('smallint', 'integer', 'bigint', 'numeric',
+                                   'uuid', 'text', 'character varying')) THEN
     RETURN 'SET datestyle = ''ISO, YMD'' SET timezone = ''UTC'' SET intervalstyle = postgres '
            'SET extra_float_digits = 1 SET bytea_output = hex';
   END IF;
@@ -90,7 +91,7 @@ BEGIN
     PERFORM lease.hold_starts(%7$L);
     RETURN %8$s($1, false);
   END IF;
-  RETURN '{}';
+  RETURN '{}'::text[];
 END$body$, lease.member_object(p), p.no, lease.text_of_link(m),
     CASE WHEN p.no > 0 THEN 'FOR SHARE' WHEN NOT lease.links_to_id(m) THEN 'FOR KEY SHARE' END,
     lease.member_object(p, 'ids'), lease.text_of_link_columns(m, 'r' || m.no), m.type, lease.member_object(m, 'ids'));
@@ -134,7 +135,8 @@ BEGIN
   RETURN (SELECT format($body$IF NOT v_old <@ v_new THEN
     PERFORM lease.delete_side_row(%L, v_old[1]) WHERE NOT EXISTS (SELECT FROM %s t WHERE %s AND %s(t, false) = v_old);
   END IF;$body$, m.type, lease.member_object(m),
-                 string_agg(concat_ws(' ', lease.text_of_column('t', a), k.equals, lease.text_of_column('o', a)), ' AND '),
+                 string_agg(concat_ws(' ', lease.text_of_column('t', a), k.equals, lease.text_of_column('o', a)),
+                            ' AND '),
                  lease.member_object(m, 'ids'))
             FROM lease.key_of(m.relation) k JOIN pg_attribute a ON a.attrelid = m.relation AND a.attname = k.name);
 END
@@ -149,8 +151,8 @@ BEGIN
 DECLARE
   o %1$s;
   n %1$s;
-  v_old text[] := '{}';
-  v_new text[] := '{}';
+  v_old text[] := '{}'::text[];
+  v_new text[] := '{}'::text[];
   v_id text;
   v_fence bigint;
 BEGIN

@@ -1,0 +1,60 @@
+# ctest: LABEL cli TIMEOUT 240
+"""leasectl guard, from the dry run to the removal."""
+
+import json
+
+import psycopg2
+import pytest
+
+from waiting import eventually
+
+TABLES = """
+CREATE TABLE deal (id int PRIMARY KEY, rate int, payee text, memo text, version int);
+CREATE TABLE "지분, 1" (deal int CONSTRAINT of_deal REFERENCES deal);
+CREATE TABLE unrelated (id int PRIMARY KEY, rate int);
+INSERT INTO deal VALUES (1);
+"""
+ADD = ("guard", "add", "deal", "--type", "deal", "--columns", "rate,payee", "--child", '"지분, 1"')
+MISTAKES = [
+    (ADD[:5], "64.*--columns"),
+    ((*ADD, "--child", "nowhere"), '65.*"nowhere" does not exist'),
+    ((*ADD, "--reference", "unrelated"), "65.*no unguarded foreign key"),
+    ((*ADD, "--columns", "Rate"), "65.*has no column"),
+    ((*ADD, "--version-column", "memo"), "65.*invalid version column"),
+    (("guard", "remove", "deal"), "65.*no table is guarded as deal"),
+]
+
+
+def test_guard__is_added_checked_used_and_removed(small_place):
+    place = small_place
+    place.database.query(TABLES)
+    for words, error in MISTAKES:
+        with pytest.raises(RuntimeError, match=f"(?s)ended with {error}"):
+            place.ctl(*words)
+    planned = place.ctl_json(*ADD, "--dry-run")
+    assert [(line["protected"], line["detail"].split(":")[0]) for line in planned] == [
+        (True, "DELETE, UPDATE of rate, payee and keys"),
+        (True, "INSERT, DELETE, UPDATE of any column (of_deal)"),
+        (False, "UPDATE of memo, version"),
+        (False, "nothing is protected"),
+    ]
+    assert place.ctl_json("guard", "ls") == []
+    assert place.ctl_json(*ADD, "--version-column", "version") == planned
+    assert [finding["code"] for finding in place.ctl_json("guard", "check", ok=(1,))] == ["no_coordinator"]
+
+    place.coordinator().start()
+    eventually(lambda: place.ctl_json("guard", "check", ok=(0, 1)) == [], 60, "the coordinator's heartbeat")
+    start = ("send", "settlement.start", "r", "holder=a", "ttl_ms=600000", 'resources:=["deal/*","deals/1"]', "--wait")
+    refusal = place.ctl(*start, "require_guarded=true", ok=(1,))
+    assert "unguarded deals" in refusal and "the nearest guarded type is deal" in refusal
+    assert '"unguarded": ["deals"]' in json.dumps(place.ctl_json(*start))
+    with pytest.raises(psycopg2.Error, match="지분, 1 of deal 1 cannot be changed while settlement r is using it"):
+        place.database.query('INSERT INTO "지분, 1" VALUES (1)')
+    place.ctl("can-edit", "deal/1", ok=(1,))
+    place.ctl("guard", "remove", "deal", ok=(1,))
+
+    place.database.query("SELECT lease.guard_table('unrelated', 'old', '{rate}')")
+    place.ctl("guard", "convert", "old")
+    assert place.database.value("SELECT bool_and(has_side_rows) FROM lease.guarded_tables")
+    place.ctl("guard", "remove", "old")
+    assert {line["type"] for line in place.ctl_json("guard", "ls")} == {"deal"}
