@@ -8,7 +8,7 @@
 
 extern char **environ;
 
-enum { COMMANDS_MAX = 32 };
+enum { COMMANDS_MAX = 128 };
 
 /* ---- help ---- */
 
@@ -20,7 +20,7 @@ static void print_overview(FILE *file) {
           "Commands:\n",
           file);
     for (size_t i = 0; cli_commands[i] != NULL; i++)
-        fprintf(file, "  %-11s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
+        fprintf(file, "  %-13s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     fputs("\n"
           "'leasectl COMMAND --help' teaches each of them, with examples; --version says which one this is, 'config show'\n"
           "which settings it takes. 'leasectl doctor' tells whether a coordinator could start here.\n"
@@ -63,7 +63,7 @@ static bool print_second_words(const char *word, FILE *file) {
             continue;
         if (found++ == 0)
             fprintf(file, "Usage: leasectl %s COMMAND [ARGUMENTS] [OPTIONS]\n\nCommands:\n", word);
-        fprintf(file, "  %-11s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
+        fprintf(file, "  %-13s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     }
     if (found > 0)
         fprintf(file, "\n'leasectl %s COMMAND --help' teaches each of them, with examples.\n", word);

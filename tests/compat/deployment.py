@@ -135,7 +135,7 @@ class Deployment:
         self.send("cleanup.request", "by-payload", 'payload:={"file": "ready"}')
 
     def _fill_royalties(self):
-        self.royalty.guard()
+        self.royalty.guard_with_fence_columns()
         for contract in ("paused", "crashed"):
             self.royalty.story(contract)
         self.paused = self.settlement(self.old, "paused", crash="royalty.written:1:stop")

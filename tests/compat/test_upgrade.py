@@ -71,6 +71,13 @@ def test_live_lease_guards_its_row_then_yields_to_the_queue_and_the_parked_edit(
     eventually(lambda: site.database.value(rates) == [60, 50], 60, "the parked edit is applied")
 
 
+def test_released_guard_converts_to_side_rows(site):
+    database = site.place.database
+    database.query("SELECT lease.convert_guard('contract')")
+    assert database.value("SELECT has_side_rows AND is_sound FROM lease.guarded_tables WHERE type = 'contract'")
+    assert database.value("SELECT count(*) FROM lease.side_row") == database.value("SELECT count(*) FROM contract")
+
+
 def test_dead_letter_is_still_listed(site):
     (before,), (after,) = site.dead_letters, site.new.ctl_json("dlq", "ls")
     assert {field: after[field] for field in before} == before

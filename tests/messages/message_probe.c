@@ -168,6 +168,7 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "delay_ms", number_or_null(command->delay_ms));
     json_object_set_new(object, "park_ms", number_or_null(command->park_ms));
     json_object_set_new(object, "more", number_or_null(command->more));
+    json_object_set_new(object, "require_guarded", number_or_null(command->require_guarded));
     json_object_set_new(object, "again", number_or_null(command->again));
     json_object_set_new(object, "min_hold_ms", number_or_null(command->min_hold_ms));
     json_object_set_new(object, "bundles", number_or_null(command->bundles));

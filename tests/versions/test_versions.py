@@ -17,7 +17,8 @@ from harness import Postgres  # noqa: E402
 from postgres import VERSIONS, program_folder  # noqa: E402
 from system import temporary_folder  # noqa: E402
 
-FILES = ("sql/test_lanes.py", "sql/test_items.py", "sql/test_line.py", "sql/test_rights.py", "guard/test_matrix.py")
+FILES = ("sql/test_lanes.py", "sql/test_items.py", "sql/test_line.py", "sql/test_rights.py", "guard/test_matrix.py",
+         "guard/test_related_rows.py")
 INSTALLED = program_folder().split("/")[-2]
 
 

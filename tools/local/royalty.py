@@ -51,6 +51,11 @@ class Royalty:
         for statement in GUARDS:
             self.database.query(statement)
 
+    def guard_with_fence_columns(self):
+        """The only form that release 0.1.0 has."""
+        for kind, table in TABLES.items():
+            self.database.query("SELECT lease.guard_table(%s::regclass, %s, ARRAY['payee', 'rate'])", (table, kind))
+
     def generate(self, seed, contracts=100, sales=5000):
         self.database.query("SELECT royalty.generate(%s, %s, %s, %s)", (seed, contracts, sales, PERIOD))
 
