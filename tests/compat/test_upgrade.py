@@ -72,7 +72,7 @@ def test_live_lease_guards_its_row_then_yields_to_the_queue_and_the_parked_edit(
 
 
 def test_released_guard_converts_to_side_rows(site):
-    database = site.place.database
+    database = site.database
     database.query("SELECT lease.convert_guard('contract')")
     assert database.value("SELECT has_side_rows AND is_sound FROM lease.guarded_tables WHERE type = 'contract'")
     assert database.value("SELECT count(*) FROM lease.side_row") == database.value("SELECT count(*) FROM contract")
