@@ -23,6 +23,7 @@ ROOT = release.ROOT
 CLANG_FORMAT = ("clang-format-19", f"--style=file:{ROOT}/.clang-format")
 CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"-p={ROOT}/build")
 RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
+PYTHON_CLIENT = "clients/python/src/leasehold"
 LANGUAGES = {
     ".c": "c",
     ".h": "c",
@@ -97,8 +98,10 @@ def checks(files: list[str]) -> Iterator[Step]:
         yield "ruff format", [python_tool("ruff"), "format", RUFF_CONFIG, "--diff", *python]
         # Older modules and the client libraries are untyped.
         imports = ["--ignore-missing-imports", "--follow-imports=silent", "--allow-untyped-calls"]
+        if any(name.startswith(PYTHON_CLIENT) for name in python):
+            yield "mypy", [python_tool("mypy"), "--strict", f"--cache-dir={os.devnull}", f"{ROOT}/{PYTHON_CLIENT}"]
         for name in python:
-            if not name.startswith("tests/"):
+            if not name.startswith(("tests/", PYTHON_CLIENT)):
                 yield "mypy", [python_tool("mypy"), "--strict", *imports, f"--cache-dir={os.devnull}", name]
     if shell := written_in("shell", files):
         yield "shellcheck", ["shellcheck", *shell]

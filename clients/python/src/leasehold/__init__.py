@@ -1,0 +1,32 @@
+"""Client for the Leasehold lease coordinator. Start with `Client`. Durations are in seconds."""
+
+from ._batch import Batch, Entry
+from ._client import Client
+from ._errors import BasisChanged, Final, Held, LeaseError, LeaseLost, Refused, Unanswered
+from ._item import Item
+from ._lease import Lease
+from ._results import Position, Result, Results
+from ._run import Run
+from ._sql import enqueue
+from ._worker import Worker
+
+__all__ = [
+    "BasisChanged",
+    "Batch",
+    "Client",
+    "Entry",
+    "Final",
+    "Held",
+    "Item",
+    "Lease",
+    "LeaseError",
+    "LeaseLost",
+    "Position",
+    "Refused",
+    "Result",
+    "Results",
+    "Run",
+    "Unanswered",
+    "Worker",
+    "enqueue",
+]

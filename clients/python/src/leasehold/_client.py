@@ -1,0 +1,184 @@
+"""The entry point."""
+
+import inspect
+import os
+import threading
+import weakref
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any, Self, Unpack
+
+from ._batch import Batch
+from ._errors import LeaseError, Unanswered
+from ._item import Item
+from ._kafka import Kafka
+from ._lease import Renewals, Terms
+from ._link import Link
+from ._results import Results
+from ._run import Run, start
+from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
+from ._worker import Worker, WorkerOptions
+
+
+class Client:
+    """A thread-safe connection to Leasehold, opened on first use.
+
+    `brokers` and `topic_prefix` default to LEASE_BROKERS and LEASE_TOPIC_PREFIX. `name` begins the holder names.
+    `kafka` has librdkafka properties. A call raises Unanswered after `answer_timeout` seconds without a result.
+    """
+
+    def __init__(
+        self,
+        brokers: str | None = None,
+        *,
+        name: str = "python",
+        topic_prefix: str | None = None,
+        kafka: Mapping[str, Any] | None = None,
+        answer_timeout: float = 30,
+    ) -> None:
+        brokers = brokers or os.environ.get("LEASE_BROKERS", "localhost:9092")
+        prefix = os.environ.get("LEASE_TOPIC_PREFIX", "") if topic_prefix is None else topic_prefix
+        self._kafka = Kafka({"bootstrap.servers": brokers, **(kafka or {})}, prefix)
+        self._name, self._timeout = check_name(name, 150), answer_timeout
+        self._lock = threading.Lock()
+        self._renewals: Renewals | None = None
+        self._pid: int | None = None
+        self._workers: weakref.WeakSet[Worker] = weakref.WeakSet()
+        self._is_closed = False
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def holder(self) -> str:
+        """The holder of this client's runs."""
+        return self._connect().link.holder
+
+    def run(
+        self,
+        kind: str,
+        name: str,
+        resources: Iterable[str] = (),
+        *,
+        payload: Json | None = None,
+        wait: float = 0,
+        again: bool = False,
+        min_hold: float | None = None,
+        require_guarded: bool = False,
+        ttl: float = 30,
+        timeout: float = 3600,
+        on_lost: Callable[[Run], object] | None = None,
+    ) -> Run:
+        """Starts a run over all the resources, queueing for up to `wait` seconds, or raises Refused.
+
+        The lease is renewed until the run ends or `timeout` seconds pass without a `check`.
+        """
+        data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded or None)
+        data |= fields(min_hold_ms=millis(min_hold))
+        return start(self._connect(), kind, name, resources, data, wait, Terms(ttl, timeout, on_lost))
+
+    def worker(self, kind: str, handler: Callable[[Item], Json | None], **options: Unpack[WorkerOptions]) -> Worker:
+        """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
+
+        A lease is renewed until the handler returns or `timeout` seconds pass without a `check`.
+        """
+        _check_handler(handler)
+        return self._start_worker(kind, handler, False, options)
+
+    def batch_worker(self, kind: str, handler: Callable[[Batch], object], **options: Unpack[WorkerOptions]) -> Worker:
+        """Like `worker`, for a kind that leases its items in bundles."""
+        _check_handler(handler)
+        return self._start_worker(kind, lambda item: Batch(item)._handle(handler), True, options)
+
+    def request(
+        self, kind: str, name: str, payload: Json | None = None, *, delay: float | None = None, again: bool = False
+    ) -> None:
+        """Adds an item unless it is already waiting. Raises Held if a worker has it, and Final if it has ended."""
+        data = fields(payload=check_payload(payload), delay_ms=millis(delay), again=again or None)
+        self._connect().link.call(kind, "request", name, data, "requested")
+
+    def request_many(
+        self, kind: str, items: Iterable[str] | Mapping[str, Json], *, delay: float | None = None, again: bool = False
+    ) -> dict[str, str]:
+        """Adds names, or names with payloads, up to 1,000 per message. Returns the outcomes of the refused names."""
+        if isinstance(items, str):
+            raise TypeError("items must be a list of names, not one string")
+        pairs = items.items() if isinstance(items, Mapping) else ((name, None) for name in items)
+        entries = ((None, check_name(name), fields(lease=name, payload=check_payload(data))) for name, data in pairs)
+        link, refused = self._connect().link, dict[str, str]()
+        for _, part in split(entries):
+            data = fields(items=part, delay_ms=millis(delay), again=again or None)
+            result = link.call(kind, "request", link.holder, data, "answered")
+            if "original" in result:
+                raise Unanswered(f"the result of a bulk {kind}.request was lost; later items were not sent")
+            refused |= {
+                one["lease"]: one["outcome"] for one in result.get("items", ()) if one["outcome"] != "requested"
+            }
+        return refused
+
+    def cancel(self, kind: str, name: str, reason: str | None = None) -> None:
+        """Cancels an item or run, so that its holder becomes stale. Raises Final if it has ended."""
+        data = fields(actor=self.holder, reason=reason_of(reason) if reason else None)
+        self._connect().link.call(kind, "cancel", name, data, "cancelled")
+
+    def send(self, kind: str, command: str, subject: str, data: Json | None = None) -> str:
+        """Sends any command and returns its id once Kafka has it, without waiting for the result."""
+        link = self._connect().link
+        sent = link.ask(kind, command, subject, data or {})
+        try:
+            link.wait(sent, lambda: sent.is_delivered)
+        finally:
+            link.forget(sent)
+        return sent.id
+
+    def results(self, positions: Mapping[int, Sequence[int]] | None = None, *, from_end: bool = False) -> Results:
+        """Reads the results of all holders, from `positions` or else from the topic's beginning or end."""
+        return Results(self._kafka, positions or {}, from_end, self._timeout)
+
+    def close(self) -> None:
+        """Drains the workers and disconnects. Open runs are lost, and left to expire as they may still be writing."""
+        with self._lock:
+            workers = list(self._workers)
+        for worker in workers:
+            worker._stop_claiming()
+        for worker in workers:
+            worker.close()
+        with self._lock:
+            self._is_closed = True
+        if renewals := self._renewals:
+            with renewals.link.lock:
+                for run in list(renewals.leases):
+                    renewals.lose(run)
+            renewals.link.close()
+
+    def _check_usable(self) -> None:
+        if self._is_closed:
+            raise LeaseError("the client is closed")
+        if self._pid not in (None, os.getpid()):
+            raise LeaseError("the client was used before this process was forked; create one in each process")
+        self._pid = os.getpid()
+
+    def _new_link(self) -> Link:
+        return Link(self._kafka, self._name, self._timeout)
+
+    def _start_worker(
+        self, kind: str, handler: Callable[[Item], Json | None], bundles: bool, options: WorkerOptions
+    ) -> Worker:
+        with self._lock:
+            self._check_usable()
+            worker = Worker(self._new_link, kind, handler, bundles, **options)
+            self._workers.add(worker)
+        return worker
+
+    def _connect(self) -> Renewals:
+        with self._lock:
+            self._check_usable()
+            self._renewals = self._renewals or Renewals(self._new_link())
+            return self._renewals
+
+
+def _check_handler(handler: object) -> None:
+    if not callable(handler) or inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
+        raise TypeError("the handler must be an ordinary function; for a coroutine, call asyncio.run inside one")

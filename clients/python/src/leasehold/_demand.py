@@ -1,0 +1,75 @@
+"""A worker's claims. Used under the link's lock."""
+
+import math
+
+from ._errors import LeaseError, refusal
+from ._kafka import log
+from ._link import Command, Link, clock
+from ._wire import Json, fields, millis
+
+CLAIMS_KEPT = 4096  # a grant that names an older claim is released
+SILENCE_S = 3600  # the coordinator forgets the totals of a worker that is silent for a day
+GRACE_S = 0.3  # grants and results are on different topics, so grants may follow the last claim's result
+
+
+class Demand:
+    def __init__(self, link: Link, kind: str, ttl: float, bundles: bool) -> None:
+        self._link, self._kind, self._ttl, self._bundles = link, kind, ttl, bundles
+        self._asked = self._granted = self._refresh = 0
+        self._claims: dict[int, Command] = {}
+        self._claimed_at = -math.inf
+        self._closed_at = math.inf
+        self._is_closing = False
+        self._granted_when_empty: int | None = None
+
+    @property
+    def error(self) -> LeaseError | None:
+        return self._claims[self._refresh].error if self._claims else None
+
+    @property
+    def is_closed(self) -> bool:
+        return self._asked == self._granted or clock() >= self._closed_at or self.error is not None
+
+    def keep_open(self, room: int, now: float) -> None:
+        wanted = max(self._asked, self._granted + room)
+        if wanted > self._asked or now - self._claimed_at >= (self._ttl / 6 if wanted > self._granted else SILENCE_S):
+            self._asked = wanted
+            self._claim(self._ttl / 3)
+
+    def close(self) -> None:
+        self._is_closing = True
+        if all(claim.sent == math.inf for claim in self._claims.values()):
+            self._asked = self._granted
+        self._claim(0)
+
+    def abandon(self) -> None:
+        self._closed_at = -math.inf
+
+    def take(self, grant: Json) -> float:
+        """Counts the grant and returns when its claim was sent."""
+        self._granted = min(self._granted + 1, self._asked)
+        claim = self._claims.get(grant["refresh"])
+        return claim.sent if claim else -math.inf
+
+    def _claim(self, wait: float) -> None:
+        if self._claims:
+            self._link.forget(self._claims[self._refresh])
+        self._refresh += 1
+        self._claimed_at = clock()
+        data = fields(credit_total=self._asked, refresh=self._refresh, bundles=self._bundles or None)
+        data |= {"wait_ms": millis(wait), "ttl_ms": millis(self._ttl)}
+        self._claims[self._refresh] = self._link.ask(self._kind, "claim", self._link.holder, data, self._answered)
+        self._claims.pop(self._refresh - CLAIMS_KEPT, None)
+
+    def _answered(self, claim: Command) -> None:
+        assert claim.result
+        if self._is_closing:
+            self._closed_at = clock() + GRACE_S
+        elif claim.outcome == "malformed":
+            claim.error = refusal(claim.result)
+            log.error("claims are refused: %s", claim.error)
+        elif claim.outcome == "empty" and self._granted_when_empty == self._granted < self._asked:
+            log.warning("%d grants never arrived; claiming again", self._asked - self._granted)
+            self._granted = self._asked
+        self._granted_when_empty = self._granted if claim.outcome == "empty" else None
+        claim.result = {"outcome": claim.outcome}  # thousands of claims are kept

@@ -1,0 +1,142 @@
+"""What runs and items share: a grant, its deadline, and renewal in the background."""
+
+import math
+from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from . import _sql
+from ._errors import LeaseLost
+from ._kafka import log
+from ._link import Command, Link, clock, credentials
+from ._wire import Json, millis, split
+
+TRUSTED = 0.9  # of the TTL; the rest is the margin in which a holder stops
+
+
+@dataclass(frozen=True)
+class Terms:
+    ttl: float
+    timeout: float
+    on_lost: Callable[[Any], object] | None
+
+    def __post_init__(self) -> None:
+        if not 1 <= self.ttl <= 86400 or not self.timeout > 0:
+            raise ValueError(f"ttl must be 1 to 86400 seconds and timeout positive, not {self.ttl} and {self.timeout}")
+
+
+class Lease:
+    """A grant. Pass `fence` and `claim_id` to whatever you write to."""
+
+    def __init__(self, grant: Json, asked: float, terms: Terms) -> None:
+        self.kind: str = grant["kind"]
+        self.name: str = grant["lease"]
+        self.holder: str = grant["holder"]
+        self.fence: int = grant["fence"]
+        self.claim_id: str = grant["claim_id"]
+        self.attempt: int = grant.get("attempt", 1)
+        self.generation: int = grant.get("generation", 1)
+        self.payload: Json = grant.get("payload", {})
+        self._credentials = credentials(grant)
+        self._is_bundle = "count" in grant
+        self._terms = terms
+        self._deadline = asked + terms.ttl * TRUSTED
+        self._renew_at = asked + terms.ttl / 3
+        self._progressed = clock()
+        self._is_over = self._is_ending = False
+
+    def __repr__(self) -> str:
+        return f"{self.kind}/{self.name} (fence {self.fence})"
+
+    @property
+    def held(self) -> bool:
+        """Whether the next effect may begin. Once false, it stays false."""
+        if clock() >= self._deadline:
+            self._is_over = True
+        return not self._is_over
+
+    def check(self) -> None:
+        """Reports progress, which restarts the timeout. Raises LeaseLost unless the lease is held."""
+        if not self.held:
+            raise LeaseLost(f"{self} is no longer held")
+        self._progressed = clock()
+
+    def gate(self, connection: _sql.Connection, resource: str | None = None) -> None:
+        """Fences the connection's transaction: raises LeaseLost if a successor has written to the resource."""
+        self._require(connection, [f"{self.kind}/{self.name}" if resource is None else resource], None)
+
+    def once(self, connection: _sql.Connection, effect: str) -> bool:
+        """Like `gate`, and returns False if an attempt of this generation has already committed the effect."""
+        return self._require(connection, [f"{self.kind}/{self.name}"], effect)[0]
+
+    def _require(self, connection: _sql.Connection, resources: list[str], effect: str | None) -> list[bool]:
+        self.check()
+        _sql.require_transaction(connection)
+        if effect is not None and self.generation > 1:
+            effect += f"#{self.generation}"
+        query = """SELECT array_agg(verdict = 'admit' ORDER BY ord)
+                     FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""
+        try:
+            return list(_sql.select(connection, query, resources, self.fence, self.claim_id, effect))
+        except Exception as error:
+            if _sql.sqlstate(error) != "LE101":
+                raise
+            self._is_over = True
+            raise LeaseLost(f"{self} is stale at the gate") from error
+
+
+class Renewals:
+    """Renews a link's leases and reports each loss once. Used under the link's lock."""
+
+    def __init__(self, link: Link, on_lost: Callable[[Any], None] | None = None) -> None:
+        self.link = link
+        self.leases: set[Lease] = set()
+        self._on_lost = on_lost
+        self._next = math.inf
+        link.timers.append(self._tick)
+
+    def add(self, lease: Lease) -> None:
+        self.leases.add(lease)
+        self._next = min(self._next, lease._renew_at)
+
+    def remove(self, lease: Lease) -> None:
+        lease._is_over = True
+        self.leases.discard(lease)
+
+    def lose(self, lease: Lease) -> None:
+        is_news = lease in self.leases and not lease._is_ending
+        self.remove(lease)
+        if is_news:
+            log.warning("lost %s", lease)
+            self.link.notify(lease._terms.on_lost, lease)
+            if self._on_lost:
+                self._on_lost(lease)
+
+    def _tick(self, now: float) -> None:
+        if now < self._next:
+            return
+        due = defaultdict(list)
+        for lease in list(self.leases):
+            ttl = lease._terms.ttl
+            if not lease.held:
+                self.lose(lease)
+            elif now >= lease._renew_at - ttl / 24:  # slightly early, to share a message
+                lease._renew_at = now + ttl / 6
+                if lease._is_ending or now - lease._progressed < lease._terms.timeout:
+                    due[lease.kind, ttl].append((lease, lease.name, {"lease": lease.name, **lease._credentials}))
+        self._next = min((min(lease._renew_at, lease._deadline) for lease in self.leases), default=math.inf)
+        for (kind, ttl), entries in due.items():
+            for leases, items in split(entries):
+                data = {"holder": self.link.holder, "ttl_ms": millis(ttl), "items": items}
+                self.link.ask(kind, "renew", self.link.holder, data, partial(self._answered, leases), lifetime=ttl)
+
+    def _answered(self, leases: list[Lease], command: Command) -> None:
+        assert command.result
+        for lease, answer in zip(leases, command.result.get("items", ()), strict=False):
+            if answer["outcome"] == "renewed" and lease.held:
+                lease._deadline = max(lease._deadline, command.sent + lease._terms.ttl * TRUSTED)
+                lease._renew_at = max(lease._renew_at, command.sent + lease._terms.ttl / 3)
+            elif answer["outcome"] != "busy":
+                self.lose(lease)

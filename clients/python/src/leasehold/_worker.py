@@ -1,0 +1,193 @@
+"""A pool worker: hands granted items to threads and reports how they ended."""
+
+import queue
+import signal
+import threading
+import time
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from functools import partial
+from typing import Self, TypedDict
+
+from ._demand import Demand
+from ._item import Item
+from ._kafka import log
+from ._lease import Renewals, Terms
+from ._link import RETRY_S, TICK_S, Command, Link, clock
+from ._wire import Json, split
+
+
+class WorkerOptions(TypedDict, total=False):
+    concurrency: int
+    prefetch: int
+    ttl: float
+    timeout: float
+    on_lost: Callable[[Item], object]
+    on_settled: Callable[[Item, str], object]
+
+
+class Worker:
+    """Works in the background from its creation by `Client.worker` until `close`."""
+
+    def __init__(
+        self,
+        connect: Callable[[], Link],
+        kind: str,
+        handler: Callable[[Item], Json | None],
+        bundles: bool,
+        *,
+        concurrency: int = 4,
+        prefetch: int = 0,
+        ttl: float = 30,
+        timeout: float = 600,
+        on_lost: Callable[[Item], object] | None = None,
+        on_settled: Callable[[Item, str], object] | None = None,
+    ) -> None:
+        if not (1 <= concurrency <= 256 and 0 <= prefetch <= 10000):
+            raise ValueError(f"concurrency must be 1 to 256 and prefetch 0 to 10000, not {concurrency} and {prefetch}")
+        self._terms = Terms(ttl, timeout, on_lost)
+        self._link = link = connect()
+        self.holder = link.holder
+        self._kind, self._handler, self._on_settled = kind, handler, on_settled
+        self._concurrency, self._credit = concurrency, concurrency + prefetch
+        self._demand = Demand(link, kind, ttl, bundles)
+        self._renewals = Renewals(link, self._give_back)
+        self._in_hand: set[Item] = set()
+        # Handler threads share these three without the lock. The thread that pops an unstarted item owns it.
+        self._unstarted: dict[Item, bool] = {}
+        self._ready: queue.SimpleQueue[Item | None] = queue.SimpleQueue()
+        self._done: queue.SimpleQueue[Item] = queue.SimpleQueue()
+        self._outcomes: Counter[str] = Counter()
+        self._active_at = clock()
+        self._is_draining = False
+        link.on_grant = self._take
+        link.timers.append(self._tick)
+        for _ in range(concurrency):
+            threading.Thread(target=self._work, name=f"leasehold-{kind}", daemon=True).start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    @property
+    def outcomes(self) -> Counter[str]:
+        """Grants by the coordinator's answer (`finished`, `failed`, `stale`, ...), or else `lost` or `unanswered`."""
+        with self._link.lock:
+            return self._outcomes.copy()
+
+    def serve(self, *, until_idle: float | None = None, drain: float = 30) -> None:
+        """Blocks until SIGTERM, SIGINT, `close` or `until_idle` seconds without an item, then drains.
+
+        Raises LeaseError if the worker cannot claim items of its kind.
+        """
+        received: list[int] = []
+        signals = (signal.SIGTERM, signal.SIGINT) if threading.current_thread() is threading.main_thread() else ()
+        previous = {number: signal.signal(number, lambda got, _: received.append(got)) for number in signals}
+        try:
+            while not received and not self._is_draining:
+                with self._link.lock:
+                    if error := self._demand.error:
+                        raise error
+                    if until_idle is not None and not self._in_hand and clock() - self._active_at >= until_idle:
+                        return
+                time.sleep(RETRY_S)
+        finally:
+            for number, handler in previous.items():
+                signal.signal(number, handler)
+            self.close(drain)
+
+    def close(self, drain: float = 30) -> None:
+        """Releases unstarted items and waits up to `drain` seconds for the others, which are then lost."""
+        until = clock() + drain
+        with self._link.lock:
+            self._stop_claiming()
+            while (self._in_hand or not self._demand.is_closed) and clock() < until:
+                self._link.lock.wait(TICK_S)
+            self._tick(clock())
+            self._demand.abandon()
+            for item in list(self._in_hand):
+                self._renewals.lose(item)
+                self._settle(item, "unanswered" if item._is_ending else "lost")
+        self._link.close()
+
+    def _stop_claiming(self) -> None:
+        with self._link.lock:
+            if self._is_draining:
+                return
+            self._is_draining = True
+            self._demand.close()
+            for item in self._in_hand:
+                self._give_back(item)
+            for _ in range(self._concurrency):
+                self._ready.put(None)
+
+    def _take(self, grant: Json) -> None:
+        item = Item(grant, self._demand.take(grant), self._terms)
+        self._in_hand.add(item)
+        self._unstarted[item] = True
+        if self._is_draining or not item.held:
+            self._give_back(item)
+        else:
+            self._renewals.add(item)
+            self._ready.put(item)
+
+    def _give_back(self, item: Item) -> None:
+        if self._unstarted.pop(item, False):
+            item.release()
+            self._done.put(item)
+
+    def _work(self) -> None:
+        while (item := self._ready.get()) is not None:
+            if self._unstarted.pop(item, False):
+                item._handle(self._handler)
+                self._done.put(item)
+                if self._ready.empty():  # otherwise the next tick reports many at once
+                    self._link.wake.set()
+
+    def _tick(self, now: float) -> None:
+        done = [self._done.get() for _ in range(self._done.qsize())]
+        for item in done:
+            if not item.held:
+                self._renewals.lose(item)
+            item._is_ending = True
+        self._report(done)
+        if not self._is_draining:
+            self._demand.keep_open(self._credit - len(self._in_hand), now)
+
+    def _report(self, items: list[Item], delay: float = 0) -> None:
+        by_verb = defaultdict(list)
+        for item in items:
+            if item._verdict is None:
+                self._settle(item, "lost")
+            else:
+                verb, data = item._verdict
+                by_verb[verb].append((item, item.name, {"lease": item.name, **item._credentials, **data}))
+        for verb, entries in by_verb.items():
+            for part, values in split(entries):
+                data = {"holder": self.holder, "items": values}
+                self._link.ask(self._kind, verb, self.holder, data, partial(self._answered, part), delay=delay)
+
+    def _answered(self, items: list[Item], command: Command) -> None:
+        assert command.result
+        if command.outcome == "malformed" and len(items) == 1:
+            log.error("%s of %s was refused: %s", command.type, items[0], command.result)
+            self._settle(items[0], "malformed")
+        elif command.outcome == "malformed":  # one invalid item must not hold up the others
+            for item in items:
+                self._report([item])
+        else:
+            # A duplicate's result lacks the items, so they are asked about again, like those that were locked.
+            for item, answer in zip(items, command.result.get("items", ()), strict=False):
+                if answer["outcome"] != "busy":
+                    self._settle(item, answer["outcome"])
+            self._report([item for item in items if item in self._in_hand], RETRY_S)
+
+    def _settle(self, item: Item, outcome: str) -> None:
+        if item in self._in_hand:
+            self._in_hand.remove(item)
+            self._renewals.remove(item)
+            self._outcomes[outcome] += 1
+            self._active_at = clock()
+            self._link.notify(self._on_settled, item, outcome)
