@@ -1,0 +1,104 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/** A bundle, or a single item. Returning finishes the items that were not failed; an exception fails all. */
+public final class Batch {
+    private record Failure(String reason, boolean retry) {}
+
+    /** One item of a batch. */
+    public static final class Entry {
+        private final JsonNode fields;
+        private volatile Failure failure;
+
+        private Entry(JsonNode fields) {
+            this.fields = fields;
+        }
+
+        public String name() {
+            return fields.path("lease").asText();
+        }
+
+        public JsonNode payload() {
+            return fields.hasNonNull("payload") ? fields.get("payload") : Wire.object();
+        }
+
+        /** Fails this item alone. */
+        public void fail(String reason, boolean retry) {
+            failure = new Failure(Objects.toString(reason, ""), retry);
+        }
+    }
+
+    private final Item lease;
+    private final boolean isBundle;
+    private final List<Entry> items = new ArrayList<>();
+
+    Batch(Item lease) {
+        this.lease = lease;
+        isBundle = lease.grant.has("count");
+        (isBundle ? lease.payload().path("items") : List.of(lease.grant)).forEach(one -> items.add(new Entry(one)));
+    }
+
+    public List<Entry> items() {
+        return Collections.unmodifiableList(items);
+    }
+
+    public long fence() {
+        return lease.fence();
+    }
+
+    public UUID claimId() {
+        return lease.claimId();
+    }
+
+    /** See {@link Lease#check}. */
+    public void check() {
+        lease.check();
+    }
+
+    /** Fences the transaction for every item, and returns those for which the effect is not yet committed. */
+    public List<Entry> once(Connection connection, String effect) throws SQLException {
+        List<String> resources = Stream.concat(items.stream().map(Entry::name), Stream.of(lease.name()))
+                .distinct().map(name -> lease.kind() + "/" + name).toList();
+        Boolean[] isNew = lease.require(connection, resources, Objects.requireNonNull(effect));
+        return IntStream.range(0, items.size()).filter(i -> isNew[i]).mapToObj(items::get).toList();
+    }
+
+    void handle(Handler<Batch, ?> handler) throws Exception {
+        handler.handle(this);
+        if (isBundle && lease.isHeld()) {
+            int length = Wire.REASON_CHARACTERS;
+            while (Wire.encode(failures(length)).length > Wire.PAYLOAD_BYTES) {
+                length /= 2;
+            }
+            lease.finish(failures(length));
+        } else if (!isBundle && items.get(0).failure != null) {
+            lease.fail(items.get(0).failure.reason, items.get(0).failure.retry);
+        }
+    }
+
+    private JsonNode failures(int length) {
+        ArrayNode failed = Wire.JSON.createArrayNode();
+        Map<Failure, ArrayNode> groups = new HashMap<>();
+        for (int i = 0; i < items.size(); i++) {
+            Failure failure = items.get(i).failure;
+            if (failure != null) {
+                groups.computeIfAbsent(new Failure(Wire.reason(failure.reason, length), failure.retry), key ->
+                        failed.addObject().put("reason", key.reason).put("retry", key.retry).putArray("items")).add(i);
+            }
+        }
+        return Wire.object().set("failed", failed);
+    }
+}

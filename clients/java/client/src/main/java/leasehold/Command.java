@@ -1,0 +1,46 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.util.Map;
+import java.util.function.Consumer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+
+/** One message and what became of it. Guarded by its link's monitor; times are those of {@link Link#now}. */
+final class Command {
+    static final long NEVER = Long.MAX_VALUE;
+
+    final String id;
+    final String topic;
+    final String type;
+    final String subject;
+    private final byte[] data;
+    Consumer<Command> onResult;
+    long due;
+    long expires = NEVER;
+    long firstSent = NEVER;
+    int deliveries;
+    boolean isFollowed;
+    JsonNode result;
+    JsonNode grant;
+    LeaseException error;
+
+    Command(String id, String topic, String type, String subject, JsonNode data) {
+        this.id = id;
+        this.topic = topic;
+        this.type = type;
+        this.subject = Wire.checkName(subject, Wire.NAME_BYTES);
+        this.data = Wire.encode(data);
+    }
+
+    boolean is(String outcome) {
+        return result != null && Wire.outcome(result).equals(outcome);
+    }
+
+    ProducerRecord<String, byte[]> toRecord() {
+        var record = new ProducerRecord<>(topic, subject, data);
+        Map.of("ce_specversion", "1.0", "ce_id", id, "ce_source", "/leasehold-java", "ce_type", type,
+                "ce_subject", subject, "content-type", "application/json")
+                .forEach((name, value) -> record.headers().add(name, Wire.utf8(value)));
+        return record;
+    }
+}

@@ -1,0 +1,137 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.sql.Connection;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Objects;
+import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+
+/** A grant. Pass its fence and claim id to whatever you write to. Thread-safe. */
+public abstract class Lease {
+    record Terms(long ttlMs, long timeoutMs, Consumer<Lease> onLost) {
+        Terms {
+            Wire.checkRange("ttl in milliseconds", ttlMs, 1000, TimeUnit.DAYS.toMillis(1));
+            Wire.checkRange("timeout in milliseconds", timeoutMs, 1, Long.MAX_VALUE);
+        }
+    }
+
+    final JsonNode grant;
+    final Terms terms;
+    long renewAt;
+    volatile long deadline;
+    volatile long progressed = Link.now();
+    volatile boolean isOver;
+    volatile boolean isEnding;
+
+    Lease(JsonNode grant, long asked, Terms terms) {
+        this.grant = grant;
+        this.terms = terms;
+        extend(asked);
+    }
+
+    public String kind() {
+        return grant.path("kind").asText();
+    }
+
+    public String name() {
+        return grant.path("lease").asText();
+    }
+
+    public String holder() {
+        return grant.path("holder").asText();
+    }
+
+    public long fence() {
+        return grant.path("fence").asLong();
+    }
+
+    public UUID claimId() {
+        return UUID.fromString(grant.path("claim_id").asText());
+    }
+
+    public int attempt() {
+        return grant.path("attempt").asInt(1);
+    }
+
+    public long generation() {
+        return grant.path("generation").asLong(1);
+    }
+
+    /** An empty object if there is no payload. */
+    public JsonNode payload() {
+        return grant.has("payload") ? grant.get("payload") : Wire.object();
+    }
+
+    public <T> T payload(Class<T> type) {
+        return Wire.JSON.convertValue(payload(), type);
+    }
+
+    /** Whether the next effect may begin. Once false, it stays false. */
+    public boolean isHeld() {
+        if (Link.now() >= deadline) {
+            isOver = true;
+        }
+        return !isOver;
+    }
+
+    /** Reports progress, which restarts the timeout. Throws LeaseLostException unless the lease is held. */
+    public void check() {
+        if (!isHeld()) {
+            throw new LeaseLostException(this + " is no longer held", null);
+        }
+        progressed = Link.now();
+    }
+
+    /** Fences the connection's transaction: throws LeaseLostException if a successor has passed the gate. */
+    public void gate(Connection connection) throws SQLException {
+        gate(connection, Wire.label(grant));
+    }
+
+    /** The same, for a resource that leases of different names write to. */
+    public void gate(Connection connection, String resource) throws SQLException {
+        require(connection, List.of(resource), null);
+    }
+
+    /** Like {@code gate}, and returns false if an attempt of this generation has already committed the effect. */
+    public boolean once(Connection connection, String effect) throws SQLException {
+        return require(connection, List.of(Wire.label(grant)), Objects.requireNonNull(effect))[0];
+    }
+
+    @Override
+    public String toString() {
+        return Wire.label(grant) + " (fence " + fence() + ")";
+    }
+
+    /** The last tenth of the TTL is the margin in which a holder stops. */
+    final void extend(long asked) {
+        deadline = Math.max(deadline, asked + terms.ttlMs - terms.ttlMs / 10);
+        renewAt = Math.max(renewAt, asked + terms.ttlMs / 3);
+    }
+
+    Boolean[] require(Connection connection, List<String> resources, String effect) throws SQLException {
+        check();
+        if (connection.getAutoCommit()) {
+            throw new IllegalStateException("the gate must share a transaction with the effect, but autocommit is on");
+        }
+        try (var query = connection.prepareStatement(
+                "SELECT array_agg(verdict = 'admit' ORDER BY ord) FROM lease_gate.require_each(?, ?, ?, ?::text)")) {
+            query.setArray(1, connection.createArrayOf("text", resources.toArray()));
+            query.setLong(2, fence());
+            query.setObject(3, claimId());
+            query.setString(4, effect == null || generation() == 1 ? effect : effect + "#" + generation());
+            ResultSet row = query.executeQuery();
+            row.next();
+            return (Boolean[]) row.getArray(1).getArray();
+        } catch (SQLException error) {
+            if (!"LE101".equals(error.getSQLState())) {
+                throw error;
+            }
+            isOver = true;
+            throw new LeaseLostException(this + " is stale at the gate", error);
+        }
+    }
+}

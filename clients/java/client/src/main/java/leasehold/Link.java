@@ -1,0 +1,322 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.security.SecureRandom;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.KafkaException;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * One holder's connection: sends commands until they have a result.
+ *
+ * <p>The reader thread may block on Kafka. The timer thread never does, so it reports lost leases during an outage.
+ * The link's monitor guards the link and everything built on it.
+ */
+final class Link {
+    static final Logger LOG = LoggerFactory.getLogger("leasehold");
+    static final long RETRY_MS = 50;
+    private static final long TICK_MS = 25;
+    private static final long RESEND_MS = 2000;
+    private static final int RESEND_DOUBLINGS = 4;
+    private static final long ORIGIN = System.nanoTime();
+
+    final String holder;
+    final List<LongConsumer> timers = new CopyOnWriteArrayList<>();
+    volatile Consumer<JsonNode> onGrant = this::matchGrant;
+
+    private final String incarnation = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
+    private final String prefix;
+    private final long timeoutMs;
+    private final KafkaProducer<String, byte[]> producer;
+    private final Reader reader;
+    private final Map<String, Command> commands = new LinkedHashMap<>();
+    private final Queue<Runnable> callbacks = new ConcurrentLinkedQueue<>();
+    private final Thread readerThread = daemon("leasehold-reader", () -> repeat(this::read));
+    private final Thread timerThread = daemon("leasehold-timer", () -> repeat(this::tick));
+    private long lastId;
+    private volatile Exception kafkaError;
+    private volatile boolean isClosed;
+
+    Link(Kafka kafka, String name, Duration timeout) {
+        holder = name + "." + incarnation;
+        prefix = kafka.prefix;
+        timeoutMs = timeout.toMillis();
+        reader = new Reader(kafka, holder);
+        producer = kafka.producer();
+        readerThread.start();
+        timerThread.start();
+    }
+
+    /** Monotonic milliseconds, never negative. */
+    static long now() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - ORIGIN);
+    }
+
+    static Thread daemon(String name, Runnable work) {
+        var thread = new Thread(work, name);
+        thread.setDaemon(true);
+        return thread;
+    }
+
+    void wake() {
+        LockSupport.unpark(timerThread);
+    }
+
+    /** Queues a command. It is kept until its {@code onResult} is called, it expires or it is forgotten. */
+    synchronized Command ask(String kind, String verb, String subject, JsonNode data) {
+        String topic = prefix + (verb.equals("renew") ? "lease.renewals" : kind + ".events");
+        var command = new Command(incarnation + "-" + ++lastId, topic, kind + "." + verb, subject, data);
+        command.isFollowed = reader.isFollowing(topic, subject);
+        commands.put(command.id, command);
+        wake();
+        return command;
+    }
+
+    /** Sends a command that only saves others from waiting for an expiry. */
+    synchronized Command tell(String kind, String verb, String subject, ObjectNode data) {
+        Command command = ask(kind, verb, subject, data.put("holder", holder));
+        command.expires = now() + TimeUnit.HOURS.toMillis(1);
+        command.onResult = answered -> {
+            if (answered.is("busy")) {
+                tell(kind, verb, subject, data).due = now() + RETRY_MS;
+            }
+        };
+        return command;
+    }
+
+    void giveBack(JsonNode grant) {
+        tell(grant.path("kind").asText(), "release", grant.path("lease").asText(), Wire.credentials(grant));
+    }
+
+    synchronized void forget(Command command) {
+        commands.remove(command.id);
+        if (command.grant != null) {
+            giveBack(command.grant);
+        }
+    }
+
+    /** Waits until the condition holds, the time is over or the link is closed. */
+    synchronized void await(BooleanSupplier condition, long limitMs) {
+        long since = now();
+        try {
+            while (!condition.getAsBoolean() && !isClosed && now() - since < limitMs) {
+                wait(TICK_MS);
+            }
+        } catch (InterruptedException interrupt) {
+            Thread.currentThread().interrupt();
+            throw new LeaseException("interrupted while waiting for Leasehold", interrupt);
+        }
+    }
+
+    synchronized void require(Command command, BooleanSupplier condition) {
+        await(() -> condition.getAsBoolean() || command.error != null, timeoutMs);
+        if (condition.getAsBoolean()) {
+            return;
+        }
+        if (command.error != null) {
+            throw new LeaseException(command.error.getMessage(), command.error);
+        }
+        String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
+        throw new UnansweredException("no result for " + command.type + " " + command.subject + " within " + timeoutMs
+                + " ms; " + (isClosed ? "the client is closed" : cause));
+    }
+
+    /** Returns the expected result or throws the refusal. Retries while a row is locked. */
+    synchronized JsonNode call(String kind, String verb, String subject, JsonNode data, String expected) {
+        long until = now() + timeoutMs;
+        while (true) {
+            Command command = ask(kind, verb, subject, data);
+            try {
+                require(command, () -> command.result != null);
+            } finally {
+                forget(command);
+            }
+            if (command.is(expected)) {
+                return command.result;
+            }
+            if (!command.is("busy") || now() >= until) {
+                throw RefusedException.of(command.result);
+            }
+            await(() -> false, RETRY_MS);
+        }
+    }
+
+    /** Calls the user's code on the timer thread, outside the monitor. */
+    void later(Runnable callback) {
+        callbacks.add(callback);
+    }
+
+    void close() {
+        boolean wasInterrupted = Thread.interrupted();
+        synchronized (this) {
+            await(() -> commands.values().stream().allMatch(command -> command.deliveries > 0), RESEND_MS);
+            isClosed = true;
+        }
+        try {
+            timerThread.join();
+            readerThread.join(RESEND_MS);
+        } catch (InterruptedException interrupt) {
+            wasInterrupted = true;
+        }
+        runCallbacks();
+        producer.close(Duration.ZERO);
+        if (wasInterrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    private void repeat(Runnable step) {
+        while (!isClosed) {
+            try {
+                step.run();
+            } catch (RuntimeException error) {
+                note(error);
+                LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_MS));
+            }
+        }
+        if (Thread.currentThread() == readerThread) {
+            reader.close();
+        }
+    }
+
+    private void note(Exception error) {
+        if (!error.toString().equals(String.valueOf(kafkaError))) {
+            LOG.warn("{} will retry: {}", holder, error.toString());
+        }
+        kafkaError = error;
+    }
+
+    private void tick() {
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(TICK_MS));
+        synchronized (this) {
+            long now = now();
+            timers.forEach(timer -> timer.accept(now));
+            for (Command command : List.copyOf(commands.values())) {
+                if (now >= command.expires) {
+                    forget(command);
+                } else if (command.isFollowed && command.result == null && now >= command.due) {
+                    command.firstSent = Math.min(command.firstSent, now);
+                    command.due = Command.NEVER;
+                    send(command);
+                }
+            }
+        }
+        runCallbacks();
+    }
+
+    private void runCallbacks() {
+        for (Runnable callback = callbacks.poll(); callback != null; callback = callbacks.poll()) {
+            try {
+                callback.run();
+            } catch (RuntimeException | Error error) {
+                LOG.error("a callback failed", error);
+            }
+        }
+    }
+
+    private void send(Command command) {
+        try {
+            producer.send(command.toRecord(), (metadata, error) -> delivered(command, error));
+        } catch (KafkaException error) {
+            delivered(command, error);
+        }
+    }
+
+    private synchronized void delivered(Command command, Exception error) {
+        if (error == null) {
+            command.due = now() + (RESEND_MS << Math.min(command.deliveries++, RESEND_DOUBLINGS));
+            notifyAll();
+        } else if (now() - command.firstSent < RESEND_MS) { // usually the topic's metadata is still on its way
+            command.due = now() + TICK_MS;
+        } else {
+            command.due = now() + RESEND_MS;
+            note(error);
+        }
+    }
+
+    private synchronized Set<String> awaited() {
+        var keys = new HashSet<>(Set.of(holder));
+        commands.values().forEach(command -> keys.add(command.subject));
+        return keys;
+    }
+
+    private void read() {
+        List<Command> waiting;
+        synchronized (this) {
+            reader.dropIdle(awaited());
+            waiting = commands.values().stream().filter(command -> !command.isFollowed).toList();
+        }
+        try {
+            waiting.forEach(this::follow);
+        } catch (KafkaException error) {
+            note(error);
+        }
+        List<JsonNode> records = reader.poll(this::awaited);
+        if (!records.isEmpty()) {
+            synchronized (this) {
+                records.stream().filter(record -> !record.has("outcome")).forEach(onGrant);
+                records.stream().filter(record -> record.has("outcome")).forEach(this::matchResult);
+                notifyAll();
+            }
+            wake();
+        }
+    }
+
+    private void follow(Command command) {
+        try {
+            reader.follow(command.topic, command.subject);
+            synchronized (this) {
+                command.isFollowed = true;
+            }
+            wake();
+        } catch (LeaseException error) {
+            note(error);
+            synchronized (this) {
+                command.error = error;
+                forget(command);
+            }
+        }
+    }
+
+    private void matchGrant(JsonNode grant) {
+        Command command = commands.get(grant.path("command").path("id").asText());
+        if (command == null) {
+            giveBack(grant);
+        } else {
+            command.grant = grant;
+        }
+    }
+
+    private void matchResult(JsonNode result) {
+        Command command = commands.get(result.path("command").path("id").asText());
+        if (command == null || !command.subject.equals(result.path("lease").asText())) {
+            return;
+        }
+        if (!(result.get("original") instanceof ObjectNode original)) {
+            command.result = result;
+        } else if (command.result == null) {
+            command.result = ((ObjectNode) result).setAll(original);
+        }
+        if (command.onResult != null) {
+            forget(command);
+            command.onResult.accept(command);
+        }
+    }
+}

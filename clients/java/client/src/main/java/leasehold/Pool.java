@@ -1,0 +1,82 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Types;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.function.Supplier;
+
+/** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
+public final class Pool {
+    private final Supplier<Link> link;
+    private final String kind;
+    private final ObjectNode options;
+
+    Pool(Supplier<Link> link, String kind, ObjectNode options) {
+        this.link = link;
+        this.kind = kind;
+        this.options = options;
+    }
+
+    /** A pool whose items wait this long before a worker can claim them. */
+    public Pool delay(Duration delay) {
+        return new Pool(link, kind, options.deepCopy().put("delay_ms", delay.toMillis()));
+    }
+
+    /** A pool that begins a new generation of a name that has ended. */
+    public Pool again(boolean again) {
+        var pool = new Pool(link, kind, options.deepCopy());
+        Wire.flag(pool.options, "again", again);
+        return pool;
+    }
+
+    public void request(String name) {
+        request(name, null);
+    }
+
+    /** Adds an item unless it is already waiting. Throws RefusedException if a worker has it or it has ended. */
+    public void request(String name, Object payload) {
+        link.get().call(kind, "request", name, Wire.payload("payload", payload).setAll(options), "requested");
+    }
+
+    /** Adds items, up to 1,000 per message. Returns the outcomes of the refused names. */
+    public Map<String, String> requestMany(Iterable<String> names) {
+        return requestMany(names, name -> null);
+    }
+
+    public Map<String, String> requestMany(Iterable<String> names, Function<String, ?> payloads) {
+        Map<String, String> refused = new LinkedHashMap<>();
+        Function<String, JsonNode> toJson = name ->
+                Wire.payload("payload", payloads.apply(name)).put("lease", Wire.checkName(name, Wire.NAME_BYTES));
+        Wire.split(names, Wire.ITEMS, toJson, (part, items) -> {
+            JsonNode data = options.deepCopy().set("items", items);
+            JsonNode result = link.get().call(kind, "request", link.get().holder, data, "answered");
+            if (result.has("original")) {
+                throw new UnansweredException("the result of a bulk request was lost; later items were not sent");
+            }
+            for (JsonNode item : result.path("items")) {
+                if (!Wire.outcome(item).equals("requested")) {
+                    refused.put(item.path("lease").asText(), Wire.outcome(item));
+                }
+            }
+        });
+        return refused;
+    }
+
+    /** Requests an item if the connection's transaction commits. Needs the role lease_producer, and not Kafka. */
+    public void enqueue(Connection connection, String name, Object payload) throws SQLException {
+        try (var query = connection.prepareStatement("SELECT lease.enqueue(?, ?, ?::jsonb, ? * interval '1 ms', ?)")) {
+            query.setString(1, kind);
+            query.setString(2, Wire.checkName(name, Wire.NAME_BYTES));
+            query.setString(3, payload == null ? null : Wire.payload("payload", payload).get("payload").toString());
+            query.setObject(4, options.path("delay_ms").numberValue(), Types.BIGINT);
+            query.setBoolean(5, options.has("again"));
+            query.execute();
+        }
+    }
+}

@@ -1,0 +1,107 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.utils.Utils;
+
+/** Reads the partitions of lease.grants and lease.results on which one holder expects records. Single-threaded. */
+final class Reader {
+    private static final Duration QUERY = Duration.ofSeconds(2);
+    private static final Duration POLL = Duration.ofMillis(50);
+    // How long an unused partition stays assigned, because assigning it again costs a round trip.
+    private static final long IDLE_MS = 10000;
+
+    private final KafkaConsumer<String, byte[]> consumer;
+    private final String grants;
+    private final String results;
+    private final String holder;
+    private final Map<String, Integer> partitions = new ConcurrentHashMap<>();
+    private final Map<TopicPartition, Long> used = new ConcurrentHashMap<>();
+    private long lastGrant;
+
+    Reader(Kafka kafka, String holder) {
+        this.consumer = kafka.consumer("latest");
+        this.grants = kafka.prefix + "lease.grants";
+        this.results = kafka.prefix + "lease.results";
+        this.holder = holder;
+    }
+
+    /** Other threads may ask, unless {@link #dropIdle} is running. */
+    boolean isFollowing(String topic, String subject) {
+        return partitions.containsKey(topic)
+                && places(subject).stream().allMatch(place -> used.replace(place, Link.now()) != null);
+    }
+
+    /** Checks a command's topic and fixes the read positions, so that its result cannot be missed. */
+    void follow(String topic, String subject) {
+        for (String name : List.of(grants, results, topic)) {
+            partitions.computeIfAbsent(name, absent -> Kafka.countPartitions(consumer, name, QUERY));
+        }
+        var missing = new HashSet<>(places(subject));
+        missing.removeAll(used.keySet());
+        if (!missing.isEmpty()) {
+            var ends = consumer.endOffsets(missing, QUERY);
+            missing.forEach(place -> used.put(place, Link.now()));
+            consumer.assign(used.keySet());
+            ends.forEach(consumer::seek);
+        }
+    }
+
+    void dropIdle(Set<String> awaited) {
+        if (used.entrySet().removeIf(place -> Link.now() - place.getValue() > IDLE_MS
+                && awaited.stream().noneMatch(subject -> places(subject).contains(place.getKey())))) {
+            consumer.assign(used.keySet());
+        }
+    }
+
+    /** The holder's new grants, and the results under the keys that are awaited once the records have arrived. */
+    List<JsonNode> poll(Supplier<Set<String>> awaited) {
+        List<JsonNode> found = new ArrayList<>();
+        if (used.isEmpty()) {
+            LockSupport.parkNanos(POLL.toNanos());
+            return found;
+        }
+        var records = consumer.poll(POLL);
+        Set<String> keys = awaited.get();
+        for (var record : records) {
+            boolean isGrant = record.topic().equals(grants);
+            if (record.value() == null || !(isGrant ? holder.equals(record.key()) : keys.contains(record.key()))) {
+                continue;
+            }
+            try {
+                JsonNode value = Wire.JSON.readTree(record.value());
+                long number = value.path("number").asLong();
+                if (isGrant ? number > lastGrant : value.has("outcome")) {
+                    lastGrant = isGrant ? number : lastGrant;
+                    found.add(value);
+                }
+            } catch (IOException invalid) {
+                Link.LOG.warn("skipped an invalid record on {} at offset {}", record.topic(), record.offset());
+            }
+        }
+        return found;
+    }
+
+    void close() {
+        consumer.close();
+    }
+
+    private List<TopicPartition> places(String subject) {
+        return List.of(place(grants, holder), place(results, holder), place(results, subject));
+    }
+
+    private TopicPartition place(String topic, String key) {
+        return new TopicPartition(topic, Utils.toPositive(Utils.murmur2(Wire.utf8(key))) % partitions.get(topic));
+    }
+}

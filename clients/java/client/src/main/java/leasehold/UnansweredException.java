@@ -1,0 +1,8 @@
+package leasehold;
+
+/** No result arrived in time. The command may still take effect. */
+public final class UnansweredException extends LeaseException {
+    UnansweredException(String message) {
+        super(message);
+    }
+}

@@ -1,0 +1,202 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+
+/** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
+public final class Worker implements AutoCloseable {
+    private final Leasehold client;
+    private final Link link;
+    private final String kind;
+    private final Handler<Item, ?> handler;
+    private final Lease.Terms terms;
+    private final BiConsumer<Item, String> onSettled;
+    private final int credit;
+    private final Demand demand;
+    private final Renewals<Item> renewals;
+    private final ThreadPoolExecutor threads;
+    private final Set<Item> inHand = new HashSet<>();
+    private final LinkedBlockingQueue<Item> done = new LinkedBlockingQueue<>();
+    private final Map<String, Long> outcomes = new ConcurrentHashMap<>();
+    private long activeAt = Link.now();
+    private boolean isDraining;
+
+    Worker(WorkerBuilder options, Handler<Item, ?> handler, boolean bundles) {
+        this.handler = handler;
+        client = options.client;
+        kind = options.kind;
+        terms = options.terms;
+        onSettled = options.onSettled;
+        credit = options.concurrency + options.prefetch;
+        link = client.newLink();
+        demand = new Demand(link, kind, terms.ttlMs(), bundles);
+        renewals = new Renewals<>(link, this::giveBack);
+        threads = new ThreadPoolExecutor(options.concurrency, options.concurrency, 0, TimeUnit.SECONDS,
+                new LinkedBlockingQueue<>(), work -> Link.daemon("leasehold-" + options.kind, work));
+        client.workers.add(this);
+        link.onGrant = this::take;
+        link.timers.add(this::tick);
+    }
+
+    public String holder() {
+        return link.holder;
+    }
+
+    /** Counts grants by the coordinator's answer (finished, failed, stale, ...), or else as lost or unanswered. */
+    public Map<String, Long> outcomes() {
+        return Map.copyOf(outcomes);
+    }
+
+    /** Blocks until the worker is closed or the JVM shuts down, then drains. Throws if its claims are refused. */
+    public void serve() {
+        serve(Duration.ofMillis(Command.NEVER));
+    }
+
+    /** The same, but also ends after this long without an item. */
+    public void serve(Duration untilIdle) {
+        var hook = new Thread(this::close);
+        Runtime.getRuntime().addShutdownHook(hook);
+        try {
+            synchronized (link) {
+                link.await(() -> isDraining || demand.error() != null
+                        || inHand.isEmpty() && Link.now() - activeAt >= untilIdle.toMillis(), Command.NEVER);
+                if (demand.error() != null) {
+                    throw demand.error();
+                }
+            }
+        } finally {
+            close();
+            try {
+                Runtime.getRuntime().removeShutdownHook(hook);
+            } catch (IllegalStateException shuttingDown) {
+                Link.LOG.debug("{} was drained by the JVM's shutdown", holder());
+            }
+        }
+    }
+
+    /** Claims nothing more and releases the unstarted items, without waiting. */
+    public void stopClaiming() {
+        synchronized (link) {
+            if (!isDraining) {
+                isDraining = true;
+                demand.close();
+                inHand.forEach(this::giveBack);
+            }
+        }
+    }
+
+    /** Drains for up to 30 seconds. */
+    @Override
+    public void close() {
+        close(Duration.ofSeconds(30));
+    }
+
+    /** Stops claiming and waits for the running items. Those that take longer are lost and interrupted. */
+    public void close(Duration drain) {
+        stopClaiming();
+        try {
+            link.await(() -> inHand.isEmpty() && demand.isClosed(), drain.toMillis());
+        } finally {
+            synchronized (link) {
+                tick(Link.now());
+                renewals.loseAll();
+                List.copyOf(inHand).forEach(item -> settle(item, item.isEnding ? "unanswered" : "lost"));
+            }
+            threads.shutdownNow();
+            link.close();
+            client.workers.remove(this);
+        }
+    }
+
+    private void take(JsonNode grant) {
+        var item = new Item(grant, demand.take(grant), terms);
+        inHand.add(item);
+        if (isDraining || !item.isHeld()) {
+            giveBack(item);
+        } else {
+            renewals.add(item);
+            threads.execute(() -> work(item));
+        }
+    }
+
+    private void giveBack(Item item) {
+        if (!item.isTaken.getAndSet(true)) {
+            item.release();
+            done.add(item);
+        }
+    }
+
+    private void work(Item item) {
+        if (!item.isTaken.getAndSet(true)) {
+            item.handle(handler);
+            done.add(item);
+            if (threads.getQueue().isEmpty()) { // otherwise the next tick reports many at once
+                link.wake();
+            }
+        }
+    }
+
+    private void tick(long now) {
+        List<Item> items = new ArrayList<>();
+        done.drainTo(items);
+        items.forEach(renewals::beginEnding);
+        report(items, now);
+        if (!isDraining) {
+            demand.keepOpen(credit - inHand.size(), now);
+        }
+    }
+
+    private void report(List<Item> items, long due) {
+        Map<String, List<Item>> byVerb = new HashMap<>();
+        for (Item item : items) {
+            if (item.verdict == null) {
+                settle(item, "lost");
+            } else {
+                byVerb.computeIfAbsent(item.verdict.verb(), verb -> new ArrayList<>()).add(item);
+            }
+        }
+        byVerb.forEach((verb, all) -> Wire.split(all, Wire.ITEMS, Item::toJson, (part, list) -> {
+            Command command = link.ask(kind, verb, holder(), Wire.object().put("holder", holder()).set("items", list));
+            command.due = due;
+            command.onResult = answered -> answered(part, answered);
+        }));
+    }
+
+    private void answered(List<Item> items, Command command) {
+        if (command.is("malformed") && items.size() == 1) {
+            Link.LOG.error("{} of {} was refused: {}", command.type, items.get(0), command.result);
+            settle(items.get(0), "malformed");
+        } else if (command.is("malformed")) { // one invalid item must not hold up the others
+            items.forEach(item -> report(List.of(item), Link.now()));
+        } else {
+            // A duplicate's result lacks the items, so they are asked about again, like those that were locked.
+            JsonNode answers = command.result.path("items");
+            for (int i = 0; i < answers.size(); i++) {
+                if (!Wire.outcome(answers.get(i)).equals("busy")) {
+                    settle(items.get(i), Wire.outcome(answers.get(i)));
+                }
+            }
+            report(items.stream().filter(inHand::contains).toList(), Link.now() + Link.RETRY_MS);
+        }
+    }
+
+    private void settle(Item item, String outcome) {
+        if (inHand.remove(item)) {
+            renewals.remove(item);
+            outcomes.merge(outcome, 1L, Long::sum);
+            activeAt = Link.now();
+            link.later(() -> onSettled.accept(item, outcome));
+        }
+    }
+}

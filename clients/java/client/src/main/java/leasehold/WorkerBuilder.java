@@ -1,0 +1,65 @@
+package leasehold;
+
+import java.time.Duration;
+import java.util.function.BiConsumer;
+import java.util.function.Consumer;
+
+/** The options of a worker. Nothing is claimed before {@link #start} or {@link #startBatches}. */
+public final class WorkerBuilder {
+    final Leasehold client;
+    final String kind;
+    int concurrency = 4;
+    int prefetch;
+    Lease.Terms terms = new Lease.Terms(30000, 600000, lease -> { });
+    BiConsumer<Item, String> onSettled = (item, outcome) -> { };
+
+    WorkerBuilder(Leasehold client, String kind) {
+        this.client = client;
+        this.kind = kind;
+    }
+
+    /** The number of threads that call the handler. The default is 4. */
+    public WorkerBuilder concurrency(int threads) {
+        concurrency = (int) Wire.checkRange("concurrency", threads, 1, 256);
+        return this;
+    }
+
+    /** How many more items to claim in advance. The default is 0. */
+    public WorkerBuilder prefetch(int items) {
+        prefetch = (int) Wire.checkRange("prefetch", items, 0, 10000);
+        return this;
+    }
+
+    /** How long a lease outlives a crashed worker. The default is 30 seconds. */
+    public WorkerBuilder ttl(Duration ttl) {
+        terms = new Lease.Terms(ttl.toMillis(), terms.timeoutMs(), terms.onLost());
+        return this;
+    }
+
+    /** How long a lease is renewed without a {@link Lease#check}. The default is 10 minutes. */
+    public WorkerBuilder timeout(Duration timeout) {
+        terms = new Lease.Terms(terms.ttlMs(), timeout.toMillis(), terms.onLost());
+        return this;
+    }
+
+    /** Called once per lost lease, on the worker's own thread. It must return quickly and not close the worker. */
+    public WorkerBuilder onLost(Consumer<Lease> onLost) {
+        terms = new Lease.Terms(terms.ttlMs(), terms.timeoutMs(), onLost);
+        return this;
+    }
+
+    /** Called like {@code onLost}, once per grant, with one of the {@link Worker#outcomes}. */
+    public WorkerBuilder onSettled(BiConsumer<Item, String> onSettled) {
+        this.onSettled = onSettled;
+        return this;
+    }
+
+    public Worker start(Handler<Item, Exception> handler) {
+        return new Worker(this, handler, false);
+    }
+
+    /** For a kind that leases its items in bundles. */
+    public Worker startBatches(Handler<Batch, Exception> handler) {
+        return new Worker(this, item -> new Batch(item).handle(handler), true);
+    }
+}

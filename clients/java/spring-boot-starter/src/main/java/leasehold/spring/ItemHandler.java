@@ -1,0 +1,27 @@
+package leasehold.spring;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Runs a worker for a singleton bean's method while the application context runs. The method returns void and
+ * takes an Item or a Batch. Attributes take {@code ${properties}}.
+ */
+@Documented
+@Retention(RetentionPolicy.RUNTIME)
+@Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
+public @interface ItemHandler {
+    String kind();
+
+    String concurrency() default "4";
+
+    String prefetch() default "0";
+
+    String ttl() default "30s";
+
+    /** How long a lease is renewed without a {@code check()}. */
+    String timeout() default "10m";
+}

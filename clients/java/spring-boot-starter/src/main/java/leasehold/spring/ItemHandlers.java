@@ -1,0 +1,93 @@
+package leasehold.spring;
+
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.locks.LockSupport;
+import leasehold.Batch;
+import leasehold.Item;
+import leasehold.Leasehold;
+import leasehold.Worker;
+import leasehold.WorkerBuilder;
+import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.convert.DurationStyle;
+import org.springframework.context.SmartLifecycle;
+import org.springframework.util.ReflectionUtils;
+
+/** Starts a worker for each {@link ItemHandler}, and drains them before the context destroys its beans. */
+final class ItemHandlers implements SmartLifecycle {
+    private final ConfigurableListableBeanFactory beans;
+    private final Leasehold client;
+    private final LeaseholdProperties properties;
+    private final List<Worker> workers = new CopyOnWriteArrayList<>();
+    private Thread keepAlive;
+
+    ItemHandlers(ConfigurableListableBeanFactory beans, Leasehold client, LeaseholdProperties properties) {
+        this.beans = beans;
+        this.client = client;
+        this.properties = properties;
+    }
+
+    @Override
+    public boolean isAutoStartup() {
+        return properties.workersEnabled();
+    }
+
+    @Override
+    public boolean isRunning() {
+        return !workers.isEmpty();
+    }
+
+    @Override
+    public void start() {
+        for (String name : beans.getBeanNamesForType(Object.class, false, false)) {
+            AnnotatedMethods.find(AutoProxyUtils.determineTargetClass(beans, name), ItemHandler.class)
+                    .forEach((method, options) -> workers.add(start(beans.getBean(name), method, options)));
+        }
+        // Workers have daemon threads, so an application without a web server would exit.
+        keepAlive = new Thread(() -> {
+            while (isRunning()) {
+                LockSupport.park();
+            }
+        }, "leasehold-keep-alive");
+        keepAlive.start();
+    }
+
+    @Override
+    public void stop() {
+        long until = System.nanoTime() + properties.drainTimeout().toNanos();
+        workers.forEach(Worker::stopClaiming);
+        workers.forEach(worker -> worker.close(Duration.ofNanos(until - System.nanoTime())));
+        workers.clear();
+        LockSupport.unpark(keepAlive);
+    }
+
+    private Worker start(Object bean, Method declared, ItemHandler options) {
+        Method method = AopUtils.selectInvocableMethod(declared, bean.getClass());
+        ReflectionUtils.makeAccessible(method);
+        WorkerBuilder worker = client.worker(beans.resolveEmbeddedValue(options.kind()))
+                .concurrency(Integer.parseInt(beans.resolveEmbeddedValue(options.concurrency())))
+                .prefetch(Integer.parseInt(beans.resolveEmbeddedValue(options.prefetch())))
+                .ttl(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.ttl())))
+                .timeout(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.timeout())));
+        Class<?> work = method.getParameterCount() == 1 ? method.getParameterTypes()[0] : null;
+        if (work != Item.class && work != Batch.class || method.getReturnType() != void.class) {
+            throw new IllegalStateException("@ItemHandler needs a void method with an Item or a Batch: " + declared);
+        }
+        return work == Item.class
+                ? worker.start(item -> invoke(bean, method, item))
+                : worker.startBatches(batch -> invoke(bean, method, batch));
+    }
+
+    private static void invoke(Object bean, Method method, Object work) throws Exception {
+        try {
+            method.invoke(bean, work);
+        } catch (InvocationTargetException wrapped) {
+            ReflectionUtils.rethrowException(wrapped.getCause());
+        }
+    }
+}

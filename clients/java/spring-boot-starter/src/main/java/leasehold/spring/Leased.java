@@ -1,0 +1,42 @@
+package leasehold.spring;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+
+/**
+ * Makes each call of a bean's method a run. Returning finishes the run, and an exception fails it. The run encloses
+ * the method's transaction. A refused start throws, except that a {@code @Scheduled} method is skipped if the run is
+ * held or final.
+ *
+ * <p>Text attributes take {@code ${properties}}. Name and resources also take {@code #{SpEL}} over the arguments.
+ */
+@Documented
+@Retention(RetentionPolicy.RUNTIME)
+@Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
+public @interface Leased {
+    String kind();
+
+    /** The default is the qualified name of the method, which implies {@link #again}. */
+    String name() default "";
+
+    /** Each is a name, or one expression that gives a collection or array of names. */
+    String[] resources() default {};
+
+    /** Begins a new generation if the name has ended. Implied for a scheduled method whose name has no expression. */
+    boolean again() default false;
+
+    /** Refuses a new generation until this long after the last grant, so that hosts with skewed clocks run once. */
+    String minHold() default "";
+
+    boolean requireGuarded() default false;
+
+    String waitUpTo() default "0s";
+
+    String ttl() default "30s";
+
+    /** How long the lease is renewed without a {@code check()}. */
+    String timeout() default "1h";
+}

@@ -1,0 +1,122 @@
+package leasehold.spring;
+
+import java.lang.reflect.Method;
+import java.time.Duration;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import leasehold.FinalException;
+import leasehold.HeldException;
+import leasehold.Leasehold;
+import leasehold.Run;
+import leasehold.RunBuilder;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.boot.convert.DurationStyle;
+import org.springframework.context.expression.BeanFactoryResolver;
+import org.springframework.context.expression.MethodBasedEvaluationContext;
+import org.springframework.core.DefaultParameterNameDiscoverer;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.expression.EvaluationContext;
+import org.springframework.expression.Expression;
+import org.springframework.expression.ExpressionParser;
+import org.springframework.expression.ParserContext;
+import org.springframework.expression.common.CompositeStringExpression;
+import org.springframework.expression.spel.standard.SpelExpressionParser;
+import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.ClassUtils;
+
+/** Wraps a call of a {@link Leased} method in a run. */
+final class LeasedInterceptor implements MethodInterceptor {
+    private static final Logger LOG = LoggerFactory.getLogger("leasehold");
+    private static final ExpressionParser PARSER = new SpelExpressionParser();
+
+    private final ConfigurableListableBeanFactory beans;
+
+    LeasedInterceptor(ConfigurableListableBeanFactory beans) {
+        this.beans = beans;
+    }
+
+    @Override
+    public Object invoke(MethodInvocation call) throws Throwable {
+        Method method = AopUtils.getMostSpecificMethod(call.getMethod(), AopUtils.getTargetClass(call.getThis()));
+        if (TransactionSynchronizationManager.isActualTransactionActive()) {
+            throw new IllegalStateException("the run would end before the caller's transaction commits: " + method);
+        }
+        Run run;
+        try {
+            run = describe(method, call).start();
+        } catch (HeldException | FinalException refusal) {
+            if (!isScheduled(method) || refusal.outcome().equals("busy") && !"paused".equals(refusal.reason())) {
+                throw refusal;
+            }
+            LOG.info("skipped {}", refusal.getMessage());
+            return null;
+        }
+        Run outer = CurrentRun.RUN.get();
+        CurrentRun.RUN.set(run);
+        try {
+            Object result = call.proceed();
+            run.complete(null);
+            return result;
+        } catch (Throwable error) {
+            run.complete(error);
+            throw error;
+        } finally {
+            CurrentRun.RUN.set(outer);
+        }
+    }
+
+    private static boolean isScheduled(Method method) {
+        return !AnnotatedElementUtils.findMergedRepeatableAnnotations(method, Scheduled.class).isEmpty();
+    }
+
+    private RunBuilder describe(Method method, MethodInvocation call) {
+        Leased leased = AnnotatedElementUtils.findMergedAnnotation(method, Leased.class);
+        var context = new MethodBasedEvaluationContext(
+                call.getThis(), method, call.getArguments(), new DefaultParameterNameDiscoverer());
+        context.setBeanResolver(new BeanFactoryResolver(beans));
+        boolean isUnnamed = leased.name().isEmpty();
+        String name = isUnnamed
+                ? ClassUtils.getQualifiedMethodName(method, ClassUtils.getUserClass(call.getThis()))
+                : evaluate(leased.name(), context).toString();
+        RunBuilder run = beans.getBean(Leasehold.class).run(beans.resolveEmbeddedValue(leased.kind()), name)
+                .again(leased.again() || isUnnamed || isScheduled(method) && !leased.name().contains("#{"))
+                .requireGuarded(leased.requireGuarded()).waitUpTo(duration(leased.waitUpTo()))
+                .ttl(duration(leased.ttl())).timeout(duration(leased.timeout()));
+        for (String resource : leased.resources()) {
+            Object value = evaluate(resource, context);
+            Iterable<?> names = value instanceof Iterable<?> many ? many
+                    : value instanceof Object[] array ? List.of(array) : List.of(value);
+            names.forEach(one -> run.resources(one.toString()));
+        }
+        return leased.minHold().isEmpty() ? run : run.minHold(duration(leased.minHold()));
+    }
+
+    private Object evaluate(String template, EvaluationContext context) {
+        var parsed = PARSER.parseExpression(beans.resolveEmbeddedValue(template), ParserContext.TEMPLATE_EXPRESSION);
+        if (parsed instanceof CompositeStringExpression parts) {
+            return Stream.of(parts.getExpressions()).map(part -> value(part, context).toString())
+                    .collect(Collectors.joining());
+        }
+        return value(parsed, context);
+    }
+
+    /** SpEL would turn a misspelled argument into empty text, and so lease the wrong name. */
+    private static Object value(Expression expression, EvaluationContext context) {
+        Object value = expression.getValue(context);
+        if (value == null) {
+            throw new IllegalArgumentException("@Leased: " + expression.getExpressionString() + " is null");
+        }
+        return value;
+    }
+
+    private Duration duration(String text) {
+        return DurationStyle.detectAndParse(beans.resolveEmbeddedValue(text));
+    }
+}
