@@ -71,7 +71,7 @@ x-worker: &worker
 x-example: &example
   <<: *contained
   # Compose gives each service a tag of its own.
-  build: examples
+  build: {context: ., dockerfile: examples/Dockerfile}
   read_only: true
   depends_on:
     init: {condition: service_completed_successfully}

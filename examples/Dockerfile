@@ -3,7 +3,8 @@ FROM debian:bookworm-slim
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3-confluent-kafka \
  && rm -rf /var/lib/apt/lists/*
-COPY python /examples
+COPY clients/python/src/leasehold /examples/leasehold
+COPY examples/python/*.py /examples/
 WORKDIR /examples
 ENV PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1
 USER 10001:10001

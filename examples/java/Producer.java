@@ -1,5 +1,5 @@
-import com.fasterxml.jackson.databind.node.ObjectNode;
-import org.apache.kafka.clients.producer.KafkaProducer;
+import java.util.Map;
+import leasehold.Leasehold;
 
 /** Sends one command for each subject: Producer cleanup.request file-1 file-2 */
 public final class Producer {
@@ -9,10 +9,9 @@ public final class Producer {
             System.exit(64);
         }
         String[] type = words[0].split("\\.", 2);
-        try (KafkaProducer<String, String> to = Leasehold.producer()) {
+        try (var client = Leasehold.builder().build()) {
             for (int i = 1; i < words.length; i++) {
-                ObjectNode data = Leasehold.JSON.createObjectNode();
-                System.out.println(words[i] + " " + Leasehold.send(to, type[0], type[1], words[i], data));
+                System.out.println(words[i] + " " + client.send(type[0], type[1], words[i], Map.of()));
             }
         }
     }

@@ -4,17 +4,18 @@ import argparse
 import http.server
 import urllib.parse
 
-from results import Gate
-
 
 class Inbox(http.server.BaseHTTPRequestHandler):
     """One request at a time, so that nobody comes between the look at the gate and the effect. (A service keeps both in its database.)"""
-    gate, taken = Gate(), set()
+    highest, taken = {}, set()      # item: (fence, claim id); idempotency keys, which differ between generations
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"] or 0))
         item, key = urllib.parse.unquote(self.headers["Lease-Item"]), self.headers["Idempotency-Key"]
-        if not self.gate.admits(item, int(self.headers["Lease-Fence"]), self.headers["Lease-Claim"]):
+        grant = int(self.headers["Lease-Fence"]), self.headers["Lease-Claim"]
+        if grant[0] > self.highest.get(item, (0, None))[0]:
+            self.highest[item] = grant
+        if grant != self.highest.get(item):
             self.send_error(409, "outdated fence")
             return
         if key not in self.taken:

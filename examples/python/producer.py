@@ -15,16 +15,14 @@ def main():
     parser.add_argument("--every", type=float, metavar="SECONDS", help="go on: again after so long, with a new number behind each subject")
     options = parser.parse_args()
     kind, command = options.type.split(".")
-    to = leasehold.producer()
-    while True:
-        end = f"-{time.time_ns() // 1000000}" if options.every else ""
-        for subject in options.subject:
-            print(subject + end, leasehold.send(to, kind, command, subject + end, options.data), flush=True)
-        if to.flush(30) > 0:
-            raise SystemExit("not everything was delivered; sending it again under the same ids is safe")
-        if not options.every:
-            break
-        time.sleep(options.every)
+    with leasehold.Client() as client:
+        while True:
+            end = f"-{time.time_ns() // 1000000}" if options.every else ""
+            for subject in options.subject:
+                print(subject + end, client.send(kind, command, subject + end, options.data), flush=True)
+            if not options.every:
+                break
+            time.sleep(options.every)
 
 
 if __name__ == "__main__":

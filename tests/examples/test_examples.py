@@ -2,16 +2,20 @@
 """The examples for other languages do what their README says, against the real system: what one language requests, another works on, and
 every item is finished once. They are run as a reader would run them, not imported."""
 import collections
-import glob
+import http.client
 import os
+import pathlib
 import re
+import socket
 import subprocess
 import sys
 
 import pytest
 
 import books
-from kafka import jars
+from java_client import JAVA, classpath
+from kafka import JVM_QUICK
+from processes import Child, free_port
 from waiting import eventually
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -42,11 +46,8 @@ def fixture_python(place):
 
 
 @pytest.fixture(name="java")
-def fixture_java(place, tmp_path):
-    classes, kafka_jars = str(tmp_path / "classes"), jars()
-    sources = glob.glob(os.path.join(EXAMPLES, "java", "*.java"))
-    subprocess.run(["javac", "-Xlint:all", "-Werror", "-cp", f"{kafka_jars}/*", "-d", classes, *sources], check=True, timeout=120)
-    start = ["java", "-Xmx128m", "-cp", f"{classes}:{kafka_jars}/*"]
+def fixture_java(place):
+    start = [*JAVA, *JVM_QUICK, "-cp", classpath(*sorted(pathlib.Path(EXAMPLES).glob("java/*.java")))]
     return Language(place, {name: [*start, name.capitalize()] for name in ("producer", "results", "worker")})
 
 
@@ -84,3 +85,24 @@ def test_a_run_is_started_by_the_producer(place, python):
     python.run("producer", "settlement.start", "run-1", "--data", '{"holder": "me", "resources": ["album/7"]}')
     place.wait_idle()
     assert re.search(r"^\d+ granted settlement/run-1 fence 1$", python.run("results", "--until-idle", "5"), re.M)
+
+
+def test_the_inbox_takes_each_generation_once_and_no_stale_fence(folder):
+    def listens():
+        with socket.socket() as probe:
+            return inbox.must_run() or probe.connect_ex(("127.0.0.1", port)) == 0
+
+    def post(fence, claim, key):
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+        connection.request("POST", "/", "{}", {"Lease-Item": "m", "Lease-Fence": fence, "Lease-Claim": claim, "Idempotency-Key": key})
+        return connection.getresponse().status
+
+    port = free_port()
+    inbox = Child("inbox", [sys.executable, f"{EXAMPLES}/python/inbox.py", "--port", port], folder / "inbox.log").start()
+    try:
+        eventually(listens)
+        sent = [(1, "a", "m"), (2, "b", "m"), (1, "a", "m"), (2, "c", "m"), (3, "d", "m#2")]
+        assert [post(*one) for one in sent] == [204, 204, 409, 409, 204]
+        assert inbox.log_tail().count("took m") == 2
+    finally:
+        inbox.kill()
