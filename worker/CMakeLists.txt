@@ -43,3 +43,21 @@ install(FILES lease_worker.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/lease-worker.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/lease-worker-config.cmake
   ${CMAKE_CURRENT_BINARY_DIR}/lease-worker-config-version.cmake DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/lease-worker)
+
+# liblease-gate: the topic gate and the results reader. It is separate because its names have no common prefix, and
+# static because its structs have no size field. Only the names that its headers declare stay global.
+set(gate_headers gate.h gate_reader.h results_reader.h buf.h error.h kafka_config.h lease.h message.h)
+set(gate_names gate_* results_* buf_* utf8_* unicode_* memory_* error_* kafka_name_check kafka_property_*
+  kafka_partition_of_key lease_* claim_id_*)
+list(TRANSFORM gate_headers PREPEND ${PROJECT_SOURCE_DIR}/common/)
+list(TRANSFORM gate_names PREPEND --keep-global-symbol=)
+add_custom_command(OUTPUT liblease-gate.a
+  COMMAND ${CMAKE_LINKER} -r -o lease-gate.o -u gate_reader_new -u results_reader_new $<TARGET_FILE:lease_common>
+  COMMAND ${CMAKE_OBJCOPY} --wildcard ${gate_names} lease-gate.o
+  COMMAND ${CMAKE_AR} rcsD liblease-gate.a lease-gate.o
+  DEPENDS lease_common VERBATIM COMMENT "Making liblease-gate.a")
+add_custom_target(lease_gate_static ALL DEPENDS liblease-gate.a)
+configure_file(lease-gate.pc.in lease-gate.pc @ONLY)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/liblease-gate.a DESTINATION ${CMAKE_INSTALL_LIBDIR})
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/lease-gate.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
+install(FILES ${gate_headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/leasehold/common)

@@ -4,7 +4,7 @@ include(GNUInstallDirs)
 set(etc ${CMAKE_INSTALL_FULL_SYSCONFDIR}/leasehold)
 
 # A row for each component: its name, its package, its section, and what a person reads.
-set(CPACK_COMPONENTS_ALL coordinator worker tools library development)
+set(CPACK_COMPONENTS_ALL coordinator worker tools library development audit)
 function(describe component package section summary text)
   string(TOUPPER ${component} upper)
   set(CPACK_DEBIAN_${upper}_PACKAGE_NAME ${package} PARENT_SCOPE)
@@ -17,11 +17,13 @@ describe(coordinator leasehold-coordinator database "leases for work that must n
 describe(worker leasehold-worker database "leases for work that must not be done twice: workers"
   "lease-worker removes files or delivers messages, lease-royalty settles royalties; each under a lease, and each refused where a successor has taken over.")
 describe(tools leasehold-tools database "leases for work that must not be done twice: the operator's command"
-  "leasectl sets up, looks and acts. With it comes the SQL for databases that receive effects, in /usr/share/leasehold/sql.")
+  "leasectl sets up, looks and acts. With it comes the SQL for databases that receive effects, in /usr/share/leasehold/sql, and the message schemas.")
 describe(library liblease-worker0 libs "leases for programs that do work"
   "Claims items, renews while there is progress, and tells a program when to stop.")
 describe(development liblease-worker-dev libdevel "leases for programs that do work: header and static library"
-  "With descriptions for pkg-config and CMake.")
+  "With descriptions for pkg-config and CMake, and liblease-gate: the topic gate and the results reader.")
+describe(audit leasehold-audit database "leases for work that must not be done twice: the audit"
+  "lease-audit checks the invariants against the topics and the database. It needs Java 17 or later.")
 
 add_custom_command(OUTPUT changelog.gz DEPENDS ${PROJECT_SOURCE_DIR}/CHANGELOG.md
   COMMAND sh -c "gzip -9n <${PROJECT_SOURCE_DIR}/CHANGELOG.md >changelog.gz" VERBATIM)
@@ -53,12 +55,33 @@ service(worker lease-worker lease-worker@.service lease-worker@*.service worker-
 
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/sql/gate ${PROJECT_SOURCE_DIR}/sql/fileserver ${PROJECT_SOURCE_DIR}/sql/royalty
   DESTINATION share/leasehold/sql COMPONENT tools)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/schemas DESTINATION share/leasehold COMPONENT tools)
+install(FILES ${PROJECT_SOURCE_DIR}/asyncapi.yaml DESTINATION share/leasehold COMPONENT tools)
+
+# ---- the audit ----
+
+set(audit ${CMAKE_CURRENT_BINARY_DIR}/audit)
+file(GLOB_RECURSE audit_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/audit/src/*.java)
+add_custom_command(OUTPUT ${audit}/lease-audit.jar WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/audit
+  COMMAND ${CMAKE_COMMAND} -E rm -rf ${audit}
+  COMMAND umask 022 # a jar records the modes of its files
+  COMMAND mvn --quiet --batch-mode -Doutput=${audit} package
+  COMMAND ./lease-audit --help > ${audit}/help
+  COMMAND ./lease-audit --version > ${audit}/version
+  DEPENDS ${audit_sources} ${PROJECT_SOURCE_DIR}/audit/pom.xml VERBATIM)
+add_custom_target(audit_jar ALL DEPENDS ${audit}/lease-audit.jar)
+install(PROGRAMS ${PROJECT_SOURCE_DIR}/audit/lease-audit TYPE BIN COMPONENT audit)
+install(FILES ${audit}/lease-audit.jar ${audit}/help ${audit}/version DESTINATION share/leasehold/audit COMPONENT audit)
+install(DIRECTORY ${audit}/lib DESTINATION share/leasehold/audit COMPONENT audit)
 
 # ---- what needs what ----
 
 # What the programs are linked with is added by dpkg-shlibdeps.
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SHLIBDEPS OFF)
+set(CPACK_DEBIAN_AUDIT_PACKAGE_SHLIBDEPS OFF)
+# Only recommended, because Java is often installed without a package.
+set(CPACK_DEBIAN_AUDIT_PACKAGE_RECOMMENDS "default-jre-headless | java17-runtime-headless")
 set(CPACK_DEBIAN_COORDINATOR_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_COORDINATOR_PACKAGE_RECOMMENDS "leasehold-tools (= ${PROJECT_VERSION})")
 set(CPACK_DEBIAN_WORKER_PACKAGE_DEPENDS adduser)

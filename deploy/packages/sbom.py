@@ -110,6 +110,15 @@ class Bill:
             for file in glob.glob(f"{folder}/usr/**", recursive=True):
                 if os.path.isfile(file) and not os.path.islink(file) and is_linked(file):
                     self.add_linked(name, file)
+            for jar in glob.glob(f"{folder}/usr/share/leasehold/*/lib/*.jar"):
+                self.add_jar(name, jar)
+
+    def add_jar(self, package, path):
+        """A bundled library, named GROUP.ARTIFACT-VERSION.jar."""
+        group, name, version = re.fullmatch(r"([a-z0-9.]+)\.([a-z][a-z0-9-]*)-(\d.*)\.jar", os.path.basename(path)).groups()
+        purl = f"pkg:maven/{group}/{name}@{version}"
+        self.components[purl] = {"type": "library", "bom-ref": purl, "group": group, "name": name, "version": version, "purl": purl}
+        self.needs[package].add(purl)
 
     def add_asked_for(self, fields):
         """What the package asks apt for."""

@@ -21,7 +21,8 @@ EXPECTED = {
     "leasehold-worker": ({"/usr/bin/lease-worker", "/usr/bin/lease-royalty", "/usr/lib/systemd/system/lease-worker@.service",
                           "/etc/leasehold/worker-cleanup.conf", "/etc/leasehold/worker-delivery.conf"}, {"adduser", "libcurl4", "libpq5", "librdkafka1"}),
     "leasehold-tools": ({"/usr/bin/leasectl", "/usr/share/leasehold/sql/gate/gate.sql", "/usr/share/leasehold/sql/fileserver/fileserver.sql",
-                         "/usr/share/leasehold/sql/royalty/royalty.sql"}, {"libpq5", "librdkafka1"}),
+                         "/usr/share/leasehold/sql/royalty/royalty.sql", "/usr/share/leasehold/schemas/result.json", "/usr/share/leasehold/asyncapi.yaml"}, {"libpq5", "librdkafka1"}),
+    "leasehold-audit": ({"/usr/bin/lease-audit", "/usr/share/leasehold/audit/lease-audit.jar"}, set()),
     "liblease-worker0": ({"*/liblease-worker.so.0"}, {"libc6", "librdkafka1", "libjansson4"}),
     "liblease-worker-dev": ({"/usr/include/lease_worker.h", "*/liblease-worker.so", "*/liblease-worker.a", "*/pkgconfig/lease-worker.pc",
                              "*/cmake/lease-worker/lease-worker-config.cmake"}, {"liblease-worker0", "librdkafka-dev", "libjansson-dev", "libssl-dev"}),
@@ -40,7 +41,7 @@ def test_each_package_has_what_it_is_there_for(packages):
         there = packages[name].files()
         missing = {wish for wish in files if not any(path == wish or wish[0] == "*" and path.endswith(wish[1:]) for path in there)}
         assert not missing, name
-        assert needs <= names_in(packages[name].fields["Depends"]), name
+        assert needs <= names_in(packages[name].fields.get("Depends", "")), name
 
 
 def test_no_file_is_in_two_packages(packages):
@@ -127,6 +128,7 @@ def test_bill_of_materials__tells_what_is_linked_and_required(bill, packages):
     # What the libraries need in turn, and what is only compiled in.
     assert components["libssl3"]["bom-ref"] in needs[components["libpq5"]["bom-ref"]]
     assert "uthash-dev" in components
-    for name in set(components) - set(packages):
+    assert components["kafka-clients"]["purl"].startswith("pkg:maven/org.apache.kafka/kafka-clients@")
+    for name in {name for name in components if "group" not in components[name]} - set(packages):
         version = subprocess.run(["dpkg-query", "--show", "--showformat", "${Version}", name], check=True, stdout=subprocess.PIPE, text=True).stdout
         assert (components[name]["version"], bool(components[name]["licenses"])) == (version, True), name
