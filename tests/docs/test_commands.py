@@ -30,6 +30,7 @@ ELSEWHERE = [
     (r"(sudo )?apt |systemctl ", "needs a machine of its own: packages/test_installed_packages.py"),
     (r"docker compose |deploy/make-secrets", "needs an engine of its own: compose/"),
     (r"cmake |cc ", "builds: worker/test_installed.py, packages/"),
+    (r"pip |mvn ", "installs a client: clients/test_installed_clients.py"),
     (r"leasectl accept ", "needs a topic that was halted: fault/test_changed_topics.py"),
     (r"audit/lease-audit ", "takes a compiler and a minute: audit/"),
     (r"export PATH=\$PWD/build|cd \"", "the shell of the test has it already"),
@@ -278,7 +279,7 @@ def test_commands_of_a_page__do_what_it_says(page, place, world):
 
 def test_the_client_in_the_readme__finishes_its_settlement(place):
     (_, _, program), = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
-    environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "examples" / "python")}
+    environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "clients/python/src")}
     subprocess.run([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, check=True)
     query = "SELECT state FROM lease.leases WHERE kind = 'settlement' AND lease = '2026-05'"
     eventually(lambda: place.database.query(query) == [("finished",)], LIMIT, "the settlement is finished")
