@@ -53,6 +53,8 @@ ROWS = [
     ("ctl_timeline_ms", 50, "lower", "leasectl timeline, likewise"),
     ("ctl_console_ms", 50, "lower", "the slowest page of the console, likewise"),
     ("items_vs_release", 2, "higher", "pool items against the released version: the lower of delivery and cleanup"),
+    ("java_vs_c", 0.8, "higher", "pool items a second with the Java client, against the C library"),
+    ("python_vs_c", 0.4, "higher", "the same with the Python client"),
     ("items_vs_peer", 0.3, "higher", "pool items that ask for nothing, against the faster of two job libraries"),
     ("bundled_items_vs_peer", 1.5, "higher", "the same in bundles of 1,000"),
     ("bundled_with_enqueue_vs_peer", 1.5, "higher", "the same, with enqueueing timed on both sides"),

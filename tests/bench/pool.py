@@ -5,12 +5,15 @@
 Everything on the same server, in turn, in the same run. What the others do less is said in peers/README.md.
 """
 import os
+import pathlib
 import shutil
 import statistics
 import subprocess
+import sys
 import threading
 import time
 
+from java_client import JAVA, ROOT, classpath
 from waiting import eventually
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -125,8 +128,8 @@ def peer_seconds(bench, command, left, count, items):
         database.drop()
 
 
-def our_words(bench, place, credit, kind="delivery"):
-    return [os.path.join(bench.build, "tests/bench/bench-worker"), bench.kafka.brokers, place.prefix, kind, str(credit)]
+def our_words(bench, place, credit, kind="delivery", program=None):
+    return [*(program or [os.path.join(bench.build, "tests/bench/bench-worker")]), bench.kafka.brokers, place.prefix, kind, str(credit)]
 
 
 def request(place, count, name="item", kind="delivery"):
@@ -136,14 +139,14 @@ def request(place, count, name="item", kind="delivery"):
     events.flush()
 
 
-def our_seconds(bench, count, items, kind="delivery"):
+def our_seconds(bench, count, items, kind="delivery", program=None):
     place = bench.place()
     try:
         place.coordinator().start()
         request(place, items, kind=kind)
         place.wait_idle(120)
         place.database.query("VACUUM ANALYZE lease.lease")
-        return run(lambda: Process(our_words(bench, place, CREDIT // count, kind)), count,
+        return run(lambda: Process(our_words(bench, place, CREDIT // count, kind, program)), count,
                    lambda processes: sum(process.finished for process in processes) >= items)
     finally:
         place.close()
@@ -204,6 +207,17 @@ def latency_ms(bench, rounds):
         place.close()
 
 
+def clients(bench):
+    """One process of each, including its connection and, for Java, its warm-up."""
+    items = bench.sizes.items
+    programs = {"java": [*JAVA, "-cp", classpath(pathlib.Path(HERE, "IdleWorker.java")), "IdleWorker"],
+                "python": ["env", f"PYTHONPATH={ROOT}/clients/python/src", sys.executable, "-B", f"{HERE}/idle_worker.py"]}
+    in_c = items / our_seconds(bench, 1, items)
+    for language, program in programs.items():
+        rate = items / our_seconds(bench, 1, items, program=program)
+        yield f"{language}_vs_c", rate / in_c, f"{rate:,.0f}/s against {in_c:,.0f}/s"
+
+
 def workers(bench):
     items = bench.sizes.items
     rates = {}
@@ -229,4 +243,5 @@ def workers(bench):
         old = bench.released()
         ratios = {kind: our_seconds(old, 2, items, kind) / our_seconds(bench, 2, items, kind) for kind in ("delivery", "cleanup")}
         yield "items_vs_release", min(ratios.values()), ", ".join(f"{kind} {ratio:.2f}" for kind, ratio in ratios.items())
+    yield from clients(bench)
     yield "item_latency_p50_ms", latency_ms(bench, bench.sizes.pings), f"{bench.sizes.pings} items, one at a time"
