@@ -1,6 +1,7 @@
 """The test's end of a way to the broker that can be cut; see apart.py."""
 import os
 import socket
+import struct
 import threading
 
 from apart import pump
@@ -50,6 +51,11 @@ class BrokerLink:
                 except OSError:
                     pass
             self._open.clear()
+
+    def bytes_from_broker(self):
+        """The sum of tcpi_bytes_received since the last cut."""
+        with self._lock:
+            return sum(struct.unpack_from("Q", end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 256), 128)[0] for end in self._open[1::2])
 
     def mend(self):
         with self._lock:

@@ -1,0 +1,58 @@
+"""Probe processes in one language. All speak the line protocol of tests/worker/worker_probe.c."""
+
+import sys
+from functools import cache
+from pathlib import Path
+
+from java_client import JAVA, ROOT, classpath, jdbc_url
+from kafka import JVM_QUICK
+from probe import Probes
+from waiting import eventually
+
+HERE = Path(__file__).resolve().parent
+LONG = 120000  # a TTL, in milliseconds, that no test waits for
+SHORT = 4000
+
+
+@cache
+def java_probe():
+    return [*JAVA, *JVM_QUICK, "-cp", classpath(HERE / "ClientProbe.java"), "ClientProbe"]
+
+
+class Services(Probes):
+    def __init__(self, place, language, folder):
+        super().__init__(self)  # probes take their command, brokers, prefix and folder from here
+        self.system, self.language = place, language
+        self.kafka, self.prefix, self.folder = place.kafka, place.prefix, folder
+
+    def command(self, c_program):
+        database = self.system.database.conninfo
+        if self.language == "java":
+            return ["env", f"DATABASE={jdbc_url(database)}", *java_probe()]
+        if self.language == "python":
+            settings = [f"DATABASE={database}", f"PYTHONPATH={ROOT}/clients/python/src"]
+            return ["env", *settings, sys.executable, "-B", HERE / "client_probe.py"]
+        return self.system.command(c_program)
+
+
+def request(place, *names, kind="cleanup", **payload):
+    events = place.events()
+    for name in names:
+        events.send(kind, "request", name, {"payload": payload})
+    events.flush()
+
+
+def state_of(place, name):
+    rows = place.database.query("SELECT state FROM lease.leases WHERE lease = %s", [name])
+    return rows[0][0] if rows else None
+
+
+def wait_for_state(place, name, state):
+    eventually(lambda: state_of(place, name) == state, 60, f"{name} is {state}", every=0.1)
+
+
+def result_of(place, name, outcome):
+    def is_it(record):
+        return (record.key.decode(), record.outcome) == (name, outcome)
+
+    return place.reader("lease.results").wait_for(is_it).value
