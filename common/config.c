@@ -284,7 +284,7 @@ struct flag {
 static bool take_property_flag(struct config *config, const struct flag *flag, struct error *error) {
     const char *equals = flag->value != NULL ? strchr(flag->value, '=') : NULL;
     if (equals == NULL || equals == flag->value)
-        return error_set(error, ERROR_FATAL, "usage", "-X wants name=value");
+        return error_set(error, ERROR_FATAL, "usage", "-X needs name=value");
     char *name = memory_copy_bytes(flag->value, (size_t)(equals - flag->value));
     struct buf where = BUF_INIT;
     buf_appendf(&where, "-X %s", name);
@@ -298,12 +298,12 @@ static bool take_row_flag(struct config *config, const struct config_row *row, b
                           const struct flag *flag, struct error *error) {
     if (row->secrecy == CONFIG_SECRET_NO_FLAG && !is_path)
         return error_set(error, ERROR_FATAL, "usage",
-                         "%s would show to everybody on this machine: use %s-file or the environment", name, name);
+                         "%s would be visible to every local user: use %s-file or the environment", name, name);
     const char *value = flag->value;
     if (row->type == CONFIG_BOOL && (value == NULL || flag->takes_next))
         value = "true";
     if (value == NULL)
-        return error_set(error, ERROR_FATAL, "usage", "%s wants a value", name);
+        return error_set(error, ERROR_FATAL, "usage", "%s needs a value", name);
     return add_setting(config, row, CONFIG_FLAG, is_path, name, value, error);
 }
 
@@ -491,7 +491,7 @@ static bool check_line(struct reader *reader, const char *line) {
     if (blank > 0)
         return refuse_line(reader, "a line must not begin with a space (or a no-break space), it would continue the value above");
     if (has_inline_comment(line))
-        return refuse_line(reader, "';' behind a space would begin a comment: start a comment behind a value with '#'");
+        return refuse_line(reader, "';' after a space would begin a comment: use '#' for a comment after a value");
     return true;
 }
 
@@ -507,7 +507,7 @@ static char *read_line(char *line, int size, void *stream) {
     bool is_comment = blank == length || reader->rest[blank] == '#' || reader->rest[blank] == ';';
     if (!is_comment && length > CONFIG_LINE_MAX) {
         static_assert(CONFIG_LINE_MAX == 190, "the message states the limit");
-        refuse_line(reader, "the line is too long (the limit is 190 bytes); a long secret can stand in a file of its own (<key>_file)");
+        refuse_line(reader, "the line is too long (the limit is 190 bytes); put a long secret in its own file (<key>_file)");
         return NULL;
     }
     size_t kept = is_comment ? 0 : length;
@@ -531,14 +531,14 @@ static bool read_file_row(struct reader *reader, const char *where, const char *
         return true;
     if (row->secrecy == CONFIG_SECRET_NO_FLAG && !is_path && reader->is_loose)
         return error_set(reader->error, ERROR_FATAL, "secret_file",
-                         "%s: others may read this file: close it (chmod 600), or use %s_file", where, row->key);
+                         "%s: others may read this file: run chmod 600, or use %s_file", where, row->key);
     return add_setting(config, row, CONFIG_FILE, is_path, where, value, reader->error);
 }
 
 static bool read_file_property(struct reader *reader, const char *where, const char *name, const char *value) {
     if (reader->is_loose && reader->config->schema->property_is_secret(name))
         return error_set(reader->error, ERROR_FATAL, "secret_file",
-                         "%s: others may read this file: close it (chmod 600), or use %s_file", where, name);
+                         "%s: others may read this file: run chmod 600, or use %s_file", where, name);
     return add_property(reader->config, CONFIG_FILE, where, name, value, reader->error);
 }
 
@@ -742,7 +742,7 @@ static bool store_text(const struct config_row *row, const char *where, const ch
                        struct error *error) {
     size_t length = strlen(value);
     if (length < (size_t)row->minimum || length > (size_t)row->maximum)
-        return refuse_value(row, where, error, "%zu bytes long, allowed are %lld to %lld", length,
+        return refuse_value(row, where, error, "%zu bytes long, must be %lld to %lld", length,
                             (long long)row->minimum, (long long)row->maximum);
     struct error why;
     if (row->check != NULL && !row->check(value, &why))
@@ -789,7 +789,7 @@ static bool store_choice(const struct config_row *row, const char *where, const 
     }
     struct buf choices = BUF_INIT;
     append_choices(row, &choices);
-    refuse_value(row, where, error, "\"%s\" is none of %s", value, buf_text(&choices));
+    refuse_value(row, where, error, "\"%s\" is not one of %s", value, buf_text(&choices));
     buf_release(&choices);
     return false;
 }

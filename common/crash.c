@@ -44,7 +44,7 @@ static enum crash_mode parse_mode(const char *text) {
     if (strcmp(text, "note") == 0)
         return MODE_NOTE;
     if (strcmp(text, "error") != 0)
-        refuse("the mode is none of kill, stop, error, note");
+        refuse("the mode must be kill, stop, error or note");
     return MODE_ERROR;
 }
 
@@ -60,7 +60,7 @@ static void parse_plan(char *text, struct plan *plan) {
     char *end;
     plan->nth = strtol(nth, &end, 10);
     if (plan->nth < 1 || *end != '\0')
-        refuse("nth is not a number from 1");
+        refuse("nth must be a positive integer");
     plan->mode = parse_mode(mode);
     strcpy(plan->name, name);
     atomic_store(&plan->passed, 0);

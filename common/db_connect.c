@@ -29,7 +29,7 @@ static bool wait_connected(PGconn *connection, int64_t deadline, struct error *e
             /* Nor does it give a code. It may pass: the account is made, or the password changed, in a moment. */
             bool is_login = strstr(line, "password authentication failed") != NULL || strstr(line, "no password supplied") != NULL;
             return error_set(error, ERROR_RETRY, is_login ? "db_login" : "db_lost", "connect: %s%s", line,
-                             is_certificate ? " (the server's certificate was signed by no authority in sslrootcert, or it is out of date)" : "");
+                             is_certificate ? " (the server's certificate is not signed by a CA in sslrootcert, or it has expired)" : "");
         }
     }
     return true;

@@ -43,7 +43,7 @@ static const struct fault_row fault_rows[] = {
     [JSON_FAULT_SURROGATE] = {EVENT_INVALID_JSON, "half a surrogate pair (text cut inside a character)"},
     [JSON_FAULT_NUMBER] = {EVENT_INVALID_JSON, "not a number"},
     [JSON_FAULT_DEPTH] = {EVENT_TOO_DEEP, "nested too deep"},
-    [JSON_FAULT_ELEMENTS] = {EVENT_TOO_COMPLEX, "too many members and elements"},
+    [JSON_FAULT_ELEMENTS] = {EVENT_TOO_COMPLEX, "too many fields and elements"},
     [JSON_FAULT_GAP] = {EVENT_TOO_COMPLEX, "too much white space"},
     [JSON_FAULT_NUMBER_RANGE] = {EVENT_TOO_COMPLEX, "a number too long"},
 };
@@ -74,9 +74,9 @@ static bool parser_fault(struct decoder *decoder, const json_error_t *error, boo
     enum event_reason reason = code == json_error_duplicate_key  ? EVENT_DUPLICATE_MEMBER
                                : code == json_error_invalid_utf8 ? EVENT_INVALID_ENCODING
                                                                  : EVENT_INVALID_JSON;
-    const char *what = code == json_error_duplicate_key             ? "a member's name stands twice"
+    const char *what = code == json_error_duplicate_key             ? "duplicate field name"
                        : code == json_error_premature_end_of_input  ? "the text ends early"
-                       : code == json_error_end_of_input_expected   ? "text behind the end"
+                       : code == json_error_end_of_input_expected   ? "text after the JSON value"
                                                                     : "not JSON";
     if (is_position_known && error->position >= 0)
         return json_fault_at(decoder, reason, what, (size_t)error->position);
@@ -270,7 +270,7 @@ static bool parse_event(struct decoder *decoder, enum event_mode mode, struct do
     if (is_connect_envelope(value->root))
         return EVENT_REFUSE(decoder, EVENT_NOT_CLOUDEVENTS, NULL, CONNECT_ADVICE);
     return mode != EVENT_MODE_UNDECLARED ||
-           event_fault_text(decoder, EVENT_NOT_CLOUDEVENTS, "neither ce_* headers nor a member specversion");
+           event_fault_text(decoder, EVENT_NOT_CLOUDEVENTS, "neither ce_* headers nor a specversion field");
 }
 
 static bool decode_structured(struct decoder *decoder, enum event_mode mode, struct document *value, struct document *inner) {

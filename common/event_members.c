@@ -405,7 +405,7 @@ static bool finish_resolve(struct reading *reading) {
     bool is_extended = strcmp(command->resolution, "extend") == 0, has_ttl = command->ttl_ms != COMMAND_ABSENT;
     if (is_extended != has_ttl)
         return EVENT_REFUSE(reading->decoder, is_extended ? EVENT_MISSING : EVENT_UNKNOWN_MEMBER, "ttl_ms",
-                            "goes with the verdict extend, and with no other");
+                            "is required with the verdict extend, and not allowed otherwise");
     struct buf compact = BUF_INIT;
     write_resolve(command, reading->object, &compact);
     command->payload = command_copy(command, compact.data, compact.size);

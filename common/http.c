@@ -348,11 +348,11 @@ static enum MHD_Result begin_request(struct http_server *server, struct MHD_Conn
     if (strcmp(method, "GET") != 0 && !(is_post && route != NULL))
         return refuse(connection, 405, "only GET\n");
     if (!is_post && size != 0)
-        return refuse(connection, 400, "no body here\n");
+        return refuse(connection, 400, "a request body is not allowed\n");
     if (route == NULL)
         return refuse(connection, 404, "no such page\n");
     if (size < 0 || size > HTTP_BODY_BYTES_MAX)
-        return refuse(connection, 413, "a small body of a length that is told, please\n");
+        return refuse(connection, 413, "the body must be small and have a Content-Length\n");
     struct http_request *request = memory_alloc(sizeof *request);
     *request = (struct http_request){.connection = connection, .slot = info->socket_context, .route = route, .reply = fresh_reply};
     request->reply.request = request;

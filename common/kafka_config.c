@@ -172,7 +172,7 @@ static bool conf_set(rd_kafka_conf_t *conf, const char *key, const char *value, 
     char ignored[512];
     if (rd_kafka_conf_set(conf, key, value, ignored, sizeof ignored) == RD_KAFKA_CONF_OK)
         return true;
-    return error_set(error, ERROR_FATAL, "kafka_value", "librdkafka does not take this value of %s", key);
+    return error_set(error, ERROR_FATAL, "kafka_value", "librdkafka rejects this value of %s", key);
 }
 
 bool kafka_name_check(const char *value, struct error *error) {
@@ -189,7 +189,7 @@ bool kafka_property_check(const char *key, const char *value, struct error *erro
     if (row->rule == PROPERTY_CODE)
         return error_set(error, ERROR_FATAL, "kafka_key_refused", "%s is refused: it runs code or weakens security", key);
     if (row->rule == PROPERTY_PROTOCOL)
-        return error_set(error, ERROR_FATAL, "kafka_key_protocol", "%s is refused: the protocol fixes it", key);
+        return error_set(error, ERROR_FATAL, "kafka_key_protocol", "%s is refused: Leasehold sets it itself", key);
 
     rd_kafka_conf_t *scratch = rd_kafka_conf_new();
     bool fits = conf_set(scratch, key, value, error);

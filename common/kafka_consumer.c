@@ -424,7 +424,7 @@ static bool consumer_on_revoked(struct kafka_consumer *consumer, rd_kafka_topic_
     }
     rd_kafka_error_t *failure = rd_kafka_incremental_unassign(consumer->client.handle, running);
     rd_kafka_topic_partition_list_destroy(running);
-    return failure ? kafka_error_take(error, failure, "cannot give partitions back") : true;
+    return failure ? kafka_error_take(error, failure, "cannot unassign partitions") : true;
 }
 
 static bool consumer_on_rebalance_error(rd_kafka_t *handle, rd_kafka_resp_err_t code, struct error *error) {

@@ -171,7 +171,7 @@ bool kafka_reader_find_time(struct kafka_reader *reader, struct kafka_partition 
         partitions[i].offset = list->elems[i].offset >= 0 ? list->elems[i].offset : KAFKA_OFFSET_END;
     }
     rd_kafka_topic_partition_list_destroy(list);
-    return code ? kafka_error_set(error, code, "cannot find the records of a time", NULL) : true;
+    return code ? kafka_error_set(error, code, "cannot look up offsets by timestamp", NULL) : true;
 }
 
 bool kafka_reader_watermarks(struct kafka_reader *reader, const char *topic, int32_t partition, int timeout_ms,
@@ -193,7 +193,7 @@ static void reader_name_cause(struct kafka_reader *reader, const char *topic, st
     /* A broker that expects TLS hangs up on who does not begin it, and librdkafka does not tell why. */
     bool is_mute = strcmp(cause.code, "kafka_brokers_down") == 0;
     error_set(error, error->kind, cause.code, "%s: %s%s", topic, cause.message,
-              is_mute ? "; if they run, is security.protocol right?" : "");
+              is_mute ? "; if they are running, check security.protocol" : "");
 }
 
 bool kafka_reader_partition_count(struct kafka_reader *reader, const char *topic, int timeout_ms, int32_t *ret_count,

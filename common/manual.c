@@ -129,6 +129,6 @@ void manual_program(struct buf *page, const char *summary, const char *usage, co
     manual_section(page, "OPTIONS");
     manual_text(page, "Every key can be given as a flag, in the environment or in a file (key = value lines), in that order of precedence.\n");
     manual_keys(page, schema);
-    manual_item(page, "--show-config", NULL, "show which settings it takes, and where each comes from", NULL);
-    manual_item(page, "--help, --version", NULL, "what they say", NULL);
+    manual_item(page, "--show-config", NULL, "show the effective settings and the source of each", NULL);
+    manual_item(page, "--help, --version", NULL, "show the help or the version", NULL);
 }

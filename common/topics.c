@@ -17,7 +17,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
-        .key = "subject (the lease; of a command over many items: their holder)",
+        .key = "subject (the lease; the holder for a multi-item command)",
         .contents = "commands of settlement runs: start, cover, begin, renew, advance, finish, fail, release, leave",
         .is_secret = true,
     },
@@ -27,7 +27,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
-        .key = "subject (the lease; of a claim: the worker; of a command over many items: their holder)",
+        .key = "subject (the lease; the worker for a claim; the holder for a multi-item command)",
         .contents = "commands of cleanup items: request, claim, renew, finish, fail, release",
         .is_secret = true,
     },
@@ -37,7 +37,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
-        .key = "subject (the lease; of a command over many items: their holder)",
+        .key = "subject (the lease; the holder for a multi-item command)",
         .contents = "commands of runs that write files: start, cover, begin, renew, finish, fail, release, leave",
         .is_secret = true,
     },
@@ -47,7 +47,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
-        .key = "subject (the lease; of a claim: the worker; of a command over many items: their holder)",
+        .key = "subject (the lease; the worker for a claim; the holder for a multi-item command)",
         .contents = "commands of deliveries: request, claim, renew, finish, fail, release",
         .is_secret = true,
     },
@@ -57,8 +57,8 @@ static const struct topic topics[TOPIC_COUNT] = {
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
-        .key = "subject (the lease; of a command over many items: their holder)",
-        .contents = "commands of changes of share ratios: start, cover, begin, renew, advance, finish, fail, release, leave",
+        .key = "subject (the lease; the holder for a multi-item command)",
+        .contents = "commands of share-ratio changes: start, cover, begin, renew, advance, finish, fail, release, leave",
         .is_secret = true,
     },
     [TOPIC_CONTRACT_EVENTS] = {
@@ -78,7 +78,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease)",
-        .contents = "what operators hold: start, renew, finish, release, leave; only operators should have write access",
+        .contents = "operator holds: start, renew, finish, release, leave; only operators should have write access",
         .is_secret = true,
     },
     [TOPIC_RENEWALS] = {
@@ -87,16 +87,16 @@ static const struct topic topics[TOPIC_COUNT] = {
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
-        .key = "subject (the lease; of a renewal of many: their holder)",
-        .contents = "renewals of any kind, apart from the rest so that no backlog kills a live run",
+        .key = "subject (the lease; the holder for a multi-item renewal)",
+        .contents = "renewals of all kinds, kept separate so that a backlog cannot expire a live lease",
         .is_secret = true,
     },
     [TOPIC_RESULTS] = {
         .name = "lease.results",
         .partitions = 12,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048576"}},
-        .key = "subject (the lease; of answers about a claim or many items: the worker)",
-        .contents = "one answer per command, and what happened to a lease since (granted out of the line, lapsed, dead)",
+        .key = "subject (the lease; the worker for a claim or a multi-item command)",
+        .contents = "one result per command, and later lease events (granted from the wait queue, lapsed, dead)",
     },
     [TOPIC_GRANTS] = {
         .name = "lease.grants",
@@ -110,15 +110,15 @@ static const struct topic topics[TOPIC_COUNT] = {
         .name = "lease.state",
         .partitions = 12,
         .configs = {{"cleanup.policy", "compact"}, {"min.compaction.lag.ms", "60000"}, {"max.message.bytes", "1048576"}},
-        .key = "<kind>/<lease>; ~mark/<topic>/<partition> for the relay's marks",
-        .contents = "what holds now: state, fence, fence floor and holder per lease, and the witness of the journal",
+        .key = "<kind>/<lease>; ~mark/<topic>/<partition> for the relay's checkpoints",
+        .contents = "current state, fence, fence floor and holder of each lease, and the published high-water mark",
     },
     [TOPIC_DEAD_LETTERS] = {
         .name = "lease.dead-letters",
         .partitions = 3,
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "2592000000"}, {"max.message.bytes", "1114124"}},
         .key = "the original's key",
-        .contents = "what cannot be identified, byte for byte, with the reason in lease_dlq_* headers",
+        .contents = "unidentifiable messages, byte for byte, with the reason in lease_dlq_* headers",
         .is_secret = true,
     },
 };
@@ -132,7 +132,7 @@ struct topic topic_of_kind(const char *name) {
     struct topic topic = topics[TOPIC_SETTLEMENT_EVENTS];
     topic.name = name;
     topic.key = "subject";
-    topic.contents = "commands of a kind that was added by rows";
+    topic.contents = "commands of a user-defined kind";
     return topic;
 }
 

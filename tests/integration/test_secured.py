@@ -182,7 +182,7 @@ WRONG = [
     (sasl, lambda s, b: {"brokers": f"127.0.0.1:{b.ports['SASL']}"}, "kafka_tls|kafka_connection", "certificate: (IP address|hostname) mismatch"),
     (tls, lambda s, b: {"brokers": f"localhost:{b.ports['EXPIRED']}"}, "kafka_tls|kafka_connection", "certificate: certificate has expired"),
     (tls, lambda s, b: {"kafka_ssl_key_location": None, "kafka_ssl_certificate_location": None}, "kafka_tls|kafka_connection", "bad certificate|alert number 116"),
-    (tls, lambda s, b: {"kafka_security_protocol": None}, "kafka_brokers_down", "is security.protocol right?"),
+    (tls, lambda s, b: {"kafka_security_protocol": None}, "kafka_brokers_down", "check security.protocol"),
 ]
 if KNOWS_SCRAM:      # an older one is refused with the right password, too: brokers/test_scram.py
     WRONG.append((scram, lambda s, b: {"kafka_sasl_password_file": s.secret("wrong-one")}, "kafka_not_authenticated", "Authentication failed"))
@@ -262,7 +262,7 @@ def test_postgresql_behind_tls(server, secured, kafka, build, folder):
             assert refused.get("/readyz")[0] != 200
             refused.kill()
 
-        is_refused({"sslrootcert": secured.stranger.certificate}, "certificate verify failed", "no authority in sslrootcert, or it is out of date")
+        is_refused({"sslrootcert": secured.stranger.certificate}, "certificate verify failed", "a CA in sslrootcert, or it has expired")
         is_refused({"host": "other"}, "does not match host name")
         is_refused({"sslmode": "disable", "sslrootcert": ""}, "no encryption")
         is_refused({"password": "wrong-one"}, "password authentication failed")
@@ -272,4 +272,4 @@ def test_postgresql_behind_tls(server, secured, kafka, build, folder):
             ["openssl", "s_client", "-starttls", "postgres", "-connect", f"127.0.0.1:{server.port}", "-CAfile", secured.authority.certificate],
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False, timeout=60).stdout.decode(errors="replace"),
                    60, "the server shows the expired certificate")
-        is_refused({}, "certificate verify failed", "no authority in sslrootcert, or it is out of date")
+        is_refused({}, "certificate verify failed", "a CA in sslrootcert, or it has expired")

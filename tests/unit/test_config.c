@@ -271,28 +271,28 @@ static void test_config__what_is_wrong_is_named_with_key_value_and_range(void **
         {NULL, NULL, "--lanes", "3s", "configuration", "lanes (--lanes): \"3s\" is not a whole number"},
         {NULL, NULL, "--lanes", " 3", "configuration", "lanes (--lanes): \" 3\" is not a whole number"},
         {NULL, NULL, "--lanes=", NULL, "configuration", "lanes (--lanes): \"\" is not a whole number"},
-        {NULL, NULL, "--lanes", NULL, "usage", "--lanes wants a value"},
+        {NULL, NULL, "--lanes", NULL, "usage", "--lanes needs a value"},
         {NULL, NULL, "--throwaway=yes", NULL, "configuration", "throwaway (--throwaway): \"yes\" is neither true nor false"},
-        {NULL, NULL, "--colour", "blue", "configuration", "colour (--colour): \"blue\" is none of red|green"},
+        {NULL, NULL, "--colour", "blue", "configuration", "colour (--colour): \"blue\" is not one of red|green"},
         {NULL, NULL, "--name", "hey!", "configuration", "name (--name): no shouting"},
         {NULL, NULL, "--name", "abcdefghijklmnopqrstu", "configuration",
-         "name (--name): 21 bytes long, allowed are 1 to 20"},
+         "name (--name): 21 bytes long, must be 1 to 20"},
         {NULL, NULL, "--name", "a\nb", "configuration", "name (--name): control character (a line break): the value must be one line"},
         {NULL, "LEASE_TOKEN_KEY=short", NULL, NULL, "configuration",
-         "token_key (LEASE_TOKEN_KEY): 5 bytes long, allowed are 8 to 100"},
+         "token_key (LEASE_TOKEN_KEY): 5 bytes long, must be 8 to 100"},
         {NULL, NULL, "--token-key", "canary-canary", "usage",
-         "--token-key would show to everybody on this machine: use --token-key-file or the environment"},
+         "--token-key would be visible to every local user: use --token-key-file or the environment"},
         {"[kafak]\na = b\n", NULL, NULL, NULL, "configuration", "lease.conf:2: unknown section [kafak], the only one is [kafka]"},
         {"config = x\n", NULL, NULL, NULL, "configuration", "lease.conf:1: a file cannot name another file"},
         {"name x\n", NULL, NULL, NULL, "configuration", "lease.conf:1: neither key = value nor [section] nor a comment"},
         {"name = a\n  lanes = 3\n", NULL, NULL, NULL, "configuration",
          "lease.conf:2: a line must not begin with a space (or a no-break space), it would continue the value above"},
         {"name = a ; b\n", NULL, NULL, NULL, "configuration",
-         "lease.conf:1: ';' behind a space would begin a comment: start a comment behind a value with '#'"},
+         "lease.conf:1: ';' after a space would begin a comment: use '#' for a comment after a value"},
         {"name = \x1b[2J\n", NULL, NULL, NULL, "configuration", "lease.conf:1: control character"},
         {NULL, NULL, "-X", "acks=1", "kafka_key_protocol", "-X acks: acks is the protocol's"},
-        {NULL, NULL, "-X", "a", "usage", "-X wants name=value"},
-        {NULL, NULL, "-X", NULL, "usage", "-X wants name=value"},
+        {NULL, NULL, "-X", "a", "usage", "-X needs name=value"},
+        {NULL, NULL, "-X", NULL, "usage", "-X needs name=value"},
         {NULL, NULL, "-Xa=1", "-Xa=2", "usage", "-X a: property a is given twice, first as -X a"},
         {"[kafka]\nacks = 1\n", NULL, "-X", "linger.ms=1", "kafka_key_protocol", "lease.conf:2: acks is the protocol's"},
     };
@@ -317,7 +317,7 @@ static void test_config__a_line_too_long_is_refused_but_a_comment_is_not(void **
     char line[400] = "\ndatabase = ";
     memset(line + strlen(line), 'x', 300);
     assert_refused(fixture, load(fixture, line, NO_ENVIRONMENT, NULL), "configuration",
-                   "lease.conf:2: the line is too long (the limit is 190 bytes); a long secret can stand in a file of its own (<key>_file)");
+                   "lease.conf:2: the line is too long (the limit is 190 bytes); put a long secret in its own file (<key>_file)");
 }
 
 static void test_config__a_value_at_the_line_limit_is_whole(void **state) {
@@ -476,9 +476,9 @@ static void test_config__a_secret_in_a_file_that_others_may_read_is_refused(void
     static const struct {
         const char *text, *message;
     } cases[] = {
-        {"token_key = canary-canary\n", "lease.conf:1: others may read this file: close it (chmod 600), or use token_key_file"},
+        {"token_key = canary-canary\n", "lease.conf:1: others may read this file: run chmod 600, or use token_key_file"},
         {"[kafka]\nsasl.password = canary\n",
-         "lease.conf:2: others may read this file: close it (chmod 600), or use sasl.password_file"},
+         "lease.conf:2: others may read this file: run chmod 600, or use sasl.password_file"},
     };
     for (size_t i = 0; i < 2; i++) {
         struct fixture *fixture = *state;

@@ -99,8 +99,8 @@ static void test_http__each_request_has_its_answer(void **state) {
         {"POST /hello HTTP/1.1\r\nContent-Length: 3\r\n" HOST "abc", 405, "only GET\n"},
         {"HEAD /hello HTTP/1.1\r\n" HOST, 405, ""},
         {"DELETE /hello HTTP/1.1\r\n" HOST, 405, "only GET\n"},
-        {"GET /hello HTTP/1.1\r\nContent-Length: 3\r\n" HOST "abc", 400, "no body here\n"},
-        {"GET /hello HTTP/1.1\r\nTransfer-Encoding: chunked\r\n" HOST "3\r\nabc\r\n0\r\n\r\n", 400, "no body here\n"},
+        {"GET /hello HTTP/1.1\r\nContent-Length: 3\r\n" HOST "abc", 400, "a request body is not allowed\n"},
+        {"GET /hello HTTP/1.1\r\nTransfer-Encoding: chunked\r\n" HOST "3\r\nabc\r\n0\r\n\r\n", 400, "a request body is not allowed\n"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         char answer[ANSWER_SIZE];
@@ -121,8 +121,8 @@ static void test_http__a_handler_sees_what_is_asked(void **state) {
         {"GET /back?nam=x HTTP/1.1\r\n" HOST, 200, "nobody none  stray\n"},
         {"POST /back HTTP/1.1\r\nContent-Length: 3\r\n" HOST "abc", 200, "nobody none abc plain\n"},
         {"POST /back HTTP/1.1\r\n" HOST, 200, "nobody none  plain\n"},
-        {"POST /back HTTP/1.1\r\nContent-Length: 8193\r\n" HOST "abc", 413, "a small body of a length that is told, please\n"},
-        {"POST /back HTTP/1.1\r\nTransfer-Encoding: chunked\r\n" HOST "3\r\nabc\r\n0\r\n\r\n", 413, "a small body of a length that is told, please\n"},
+        {"POST /back HTTP/1.1\r\nContent-Length: 8193\r\n" HOST "abc", 413, "the body must be small and have a Content-Length\n"},
+        {"POST /back HTTP/1.1\r\nTransfer-Encoding: chunked\r\n" HOST "3\r\nabc\r\n0\r\n\r\n", 413, "the body must be small and have a Content-Length\n"},
         {"PUT /back HTTP/1.1\r\nContent-Length: 3\r\n" HOST "abc", 405, "only GET\n"},
         {"GET /later HTTP/1.1\r\n" HOST, 200, "at last\n"},
     };

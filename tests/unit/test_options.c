@@ -137,7 +137,7 @@ static void test_options__short_and_equal_keys_are_refused(void **state) {
     struct fixture *fixture = *state;
     assert_false(load(fixture, OPTIONS_COORDINATOR,
                       ENVIRONMENT("LEASE_BROKERS=b", "LEASE_DATABASE=x", "LEASE_TOKEN_KEY=0123456789012345678901234567890"), NULL));
-    assert_string_equal(fixture->error.message, "token_key (LEASE_TOKEN_KEY): 31 bytes long, allowed are 32 to 4096");
+    assert_string_equal(fixture->error.message, "token_key (LEASE_TOKEN_KEY): 31 bytes long, must be 32 to 4096");
     assert_false(load(fixture, OPTIONS_COORDINATOR,
                       ENVIRONMENT(ENOUGH, "LEASE_TOKEN_KEY_PREVIOUS=canary-canary-canary-canary-canary"), NULL));
     assert_string_equal(fixture->error.message, "token_key and token_key_previous are the same");
