@@ -135,7 +135,7 @@ static enum store_result judge_refusals(const struct db_result *rows, const stru
     if (answer->lost_count > 0 || standing == 0)
         return STORE_LOST;
     if (standing != count) {
-        error_set(error, ERROR_FATAL, "invariant", "of %zu claims that were written together %zu stand", count, standing);
+        error_set(error, ERROR_FATAL, "invariant", "of %zu offset updates in one transaction, only %zu are stored", count, standing);
         return STORE_FATAL;
     }
     for (size_t i = 0; i < count; i++)
@@ -187,12 +187,12 @@ static bool read_answers(const struct db_result *rows, size_t wanted, struct sto
     answer->earliest_expiry_us = INT64_MAX;
     for (size_t row = 0; row < db_rows(rows); row++) {
         if (db_int4(rows, row, COLUMN_ORD) > 0 && (answered == wanted || !read_outcome(rows, row, &answer->outcomes[answered++])))
-            return error_set(error, ERROR_FATAL, "invariant", "apply gave an outcome that is none of ours");
+            return error_set(error, ERROR_FATAL, "invariant", "apply returned an unknown outcome");
         if (!db_is_null(rows, row, COLUMN_UNTIL) && db_timestamptz(rows, row, COLUMN_UNTIL) < answer->earliest_expiry_us)
             answer->earliest_expiry_us = db_timestamptz(rows, row, COLUMN_UNTIL);
     }
     if (answered != wanted)
-        return error_set(error, ERROR_FATAL, "invariant", "apply answered %zu of %zu commands", answered, wanted);
+        return error_set(error, ERROR_FATAL, "invariant", "apply returned results for %zu of %zu commands", answered, wanted);
     return true;
 }
 

@@ -25,15 +25,15 @@ enum { READY, ALIVE, BUILD, RESIDENT_BYTES, OPEN_FILES, CPU_TIME, START_TIME, RO
 
 static const struct metric_row rows[ROW_COUNT] = {
     [READY] = {.name = "lease_ready", .type = METRIC_GAUGE, .labels = {"condition"},
-               .help = "1 while this condition of readiness is met"},
-    [ALIVE] = {.name = "lease_alive", .type = METRIC_GAUGE, .help = "1 while every loop beats within its limit"},
+               .help = "1 while this readiness check passes"},
+    [ALIVE] = {.name = "lease_alive", .type = METRIC_GAUGE, .help = "1 while every internal loop reports a heartbeat in time"},
     [BUILD] = {.name = "lease_build_info", .type = METRIC_GAUGE, .labels = {"version"}, .help = "Always 1"},
     [RESIDENT_BYTES] = {.name = "process_resident_memory_bytes", .type = METRIC_GAUGE, .help = "Resident memory"},
     [OPEN_FILES] = {.name = "process_open_fds", .type = METRIC_GAUGE, .help = "Open file descriptors"},
     [CPU_TIME] = {.name = "process_cpu_seconds_total", .type = METRIC_COUNTER, .per_unit = US_PER_SECOND,
                   .help = "User and system time spent"},
     [START_TIME] = {.name = "process_start_time_seconds", .type = METRIC_GAUGE, .per_unit = US_PER_SECOND,
-                    .help = "When this process started, since 1970"},
+                    .help = "Process start time, in Unix seconds"},
 };
 
 struct condition {
@@ -189,7 +189,7 @@ static bool list_pulses(struct status *status, struct buf *out) {
         int64_t silent_us = now_us - atomic_load(&pulse->last_us);
         bool is_late = silent_us > pulse->limit_us;
         char state[64];
-        snprintf(state, sizeof state, is_late ? "silent for %lld ms" : "ok", (long long)(silent_us / 1000));
+        snprintf(state, sizeof state, is_late ? "no heartbeat for %lld ms" : "ok", (long long)(silent_us / 1000));
         append_line(out, pulse->name, state);
         is_alive &= !is_late;
     }

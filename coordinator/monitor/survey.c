@@ -40,23 +40,25 @@ enum survey_row {
 
 static const struct metric_row rows[ROWS] = {
     [UNPUBLISHED] = {.name = "lease_journal_unpublished_rows", .type = METRIC_GAUGE,
-                     .help = "Decisions that are not known to be on the topics yet, 100000 at most"},
-    [UNPUBLISHED_AGE] = {.name = "lease_journal_unpublished_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "Age of the oldest of them"},
-    [STARTS_WAITING] = {.name = "lease_starts_waiting", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Starts in line"},
+                     .help = "Decisions not yet known to be published, capped at 100000"},
+    [UNPUBLISHED_AGE] = {.name = "lease_journal_unpublished_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "Age of the oldest "
+                                                                                                                    "unpublished "
+                                                                                                                    "decision"},
+    [STARTS_WAITING] = {.name = "lease_starts_waiting", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Starts in the wait queue"},
     [STARTS_WAITING_AGE] = {.name = "lease_starts_waiting_seconds", .type = METRIC_GAUGE, .per_unit = MS,
-                            .help = "For how long the one that was asked for first has waited"},
+                            .help = "Age of the oldest queued start"},
     [EDITS_PARKED] = {.name = "lease_edits_parked", .type = METRIC_GAUGE, .help = "Edits that wait for the end of a lease"},
-    [EDITS_PARKED_AGE] = {.name = "lease_edits_parked_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "For how long the oldest of them has waited"},
-    [CASES] = {.name = "lease_cases", .type = METRIC_GAUGE, .labels = {"what"}, .help = "What waits for an operator (leasectl cases)"},
+    [EDITS_PARKED_AGE] = {.name = "lease_edits_parked_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "Age of the oldest parked edit"},
+    [CASES] = {.name = "lease_cases", .type = METRIC_GAUGE, .labels = {"what"}, .help = "Cases that need an operator (leasectl cases)"},
     [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds", .type = METRIC_GAUGE, .labels = {"kind"}, .per_unit = MS,
                              .help = "How long items have been ready while no worker claims or holds any of their kind"},
     [ITEMS_DIED] = {.name = "lease_items_died", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Items that used up their attempts within the last hour"},
     [LEASES] = {.name = "lease_leases", .type = METRIC_GAUGE, .labels = {"kind", "condition"}, .help = "Leases, by kind and condition"},
     [HORIZON_AGE] = {.name = "lease_database_horizon_seconds", .type = METRIC_GAUGE, .per_unit = MS,
-                     .help = "For how long the same old transaction has been seen to hold back vacuum; 0: none does"},
-    [HORIZON] = {.name = "lease_database_horizon_transactions", .type = METRIC_GAUGE, .help = "How many transactions ago it, or the oldest one, began"},
+                     .help = "Seconds that the same transaction has been seen holding back vacuum; 0 if none"},
+    [HORIZON] = {.name = "lease_database_horizon_transactions", .type = METRIC_GAUGE, .help = "Age of the vacuum horizon, in transactions"},
     [ASKED_AT] = {.name = "lease_survey_timestamp_seconds", .type = METRIC_GAUGE, .labels = {"part"}, .per_unit = US,
-                  .help = "When the database last answered, since 1970; 0: not yet. Parts: state (what waits), horizon (what holds back vacuum), leases (all of them)"},
+                  .help = "Unix time of the last successful metrics poll; 0 if none. Parts: state (queues), horizon (vacuum), leases (lease counts)"},
 };
 
 enum part_name { STATE, VACUUM, ALL_LEASES, PARTS };

@@ -279,7 +279,7 @@ static bool await_marks(struct publisher *publisher, int64_t deadline_us, struct
     while (publisher->marks_missing > 0) {
         kafka_producer_poll(publisher->producer, 50);
         if (!producer_is_good(publisher, error) || !check_role_if_stale(publisher, error) ||
-            !may_go_on(publisher, deadline_us, "the marks were not acknowledged", error))
+            !may_go_on(publisher, deadline_us, "the checkpoint records were not acknowledged", error))
             return false;
     }
     return true;
@@ -318,7 +318,8 @@ bool publisher_take_over(struct publisher *publisher, struct error *error) {
             return publisher_lost(error);
         if (readback->records > records) /* behind a restored database there may be days of them */
             deadline_us = clock_monotonic_us() + TAKE_OVER_MS * 1000LL;
-        if (!check_role_if_stale(publisher, error) || !may_go_on(publisher, deadline_us, "the output topics were not read up to the marks", error))
+        if (!check_role_if_stale(publisher, error) || !may_go_on(publisher, deadline_us, "the output topics were not read up to the "
+                                                                                         "checkpoint records", error))
             return false;
         if (readback->key_count > 0 && !restate_keys(publisher, error))
             return false;
@@ -337,7 +338,7 @@ static bool check_number(const struct publisher *publisher, const struct journal
     int64_t before = is_jump && row->previous_number != ROW_NULL ? row->previous_number : row->number - 1;
     if (before == publisher->read_upto)
         return true;
-    return error_set(error, ERROR_FATAL, "relay_journal_gap", "the journal goes on with %lld after %lld",
+    return error_set(error, ERROR_FATAL, "relay_journal_gap", "gap in the journal: %lld follows %lld",
                      (long long)row->number, (long long)publisher->read_upto);
 }
 
@@ -491,7 +492,7 @@ static bool check_queues(const struct publisher *publisher, struct error *error)
         if (queue->records == 0 || queue->since_us >= since_us)
             continue;
         struct kafka_partition place = outputs_partition(outputs, i, 0);
-        return error_set(error, ERROR_RETRY, "kafka_delivery_timeout", "%s[%d] has taken no record for %d ms", place.topic,
+        return error_set(error, ERROR_RETRY, "kafka_delivery_timeout", "%s[%d] has acknowledged no record for %d ms", place.topic,
                          place.partition, limit_ms);
     }
     return true;

@@ -142,7 +142,7 @@ static bool relay_exceed_epoch(struct relay *relay, int64_t seen, struct relay_p
     if (!relay_store_take(&relay->store, relay->options.owner, seen, &relay->outputs, &is_taken, progress, error))
         return false;
     if (!is_taken)
-        return error_set(error, ERROR_RETRY, "relay_role", "the role was lost");
+        return error_set(error, ERROR_RETRY, "relay_role", "relay leadership was lost");
     atomic_store(&relay->counts.epoch, relay->store.epoch);
     log_write(relay->options.log, LOG_WARNING, "the topics show epochs that the database has forgotten", "seen", LOG_N(seen),
               "epoch", LOG_N(relay->store.epoch), NULL);
@@ -245,7 +245,7 @@ bool relay_new(const struct relay_options *options, struct relay **ret_relay, st
         pthread_mutex_destroy(&relay->mutex);
         close(relay->wake_fd);
         free(relay);
-        return error_set(error, ERROR_RETRY, "system", "no thread for the relay");
+        return error_set(error, ERROR_RETRY, "system", "cannot start the relay thread");
     }
     pthread_setname_np(relay->thread, "relay");
     *ret_relay = relay;

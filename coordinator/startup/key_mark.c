@@ -20,7 +20,8 @@ bool key_mark_check(struct db *db, const struct token_keys *keys, struct error *
     bool is_good = db_query(db, NULL, sql, &params, &found, error);
     if (is_good && db_bool(found, 0, 0))
         is_good = error_set(error, ERROR_RETRY, "token_key_differs",
-                            "a coordinator is at work that has another token key, and one of us does not know the other's as token_key_previous");
+                            "token key differs from a running coordinator's: use the same token_key or, while rotating, give each "
+                            "coordinator the other's key as token_key_previous");
     db_result_free(found);
     db_params_release(&params);
     return is_good;

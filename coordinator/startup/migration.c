@@ -235,13 +235,13 @@ static const struct {
     [MIGRATION_APPLIED] = {"applied", "nothing to do"},
     [MIGRATION_PENDING] = {"pending", "will be applied"},
     [MIGRATION_AGAIN] = {"again", "its text changed since it was applied: will be applied again"},
-    [MIGRATION_GONE] = {"gone", "applied once; this version no longer has the file, and what it made is left as it is"},
-    [MIGRATION_CHANGED] = {"changed", "this file was applied with another text: put the old text back and write a new V file"},
-    [MIGRATION_MISSING] = {"missing", "the database has had a file that is not here: take the folder or program that has it"},
-    [MIGRATION_NEWER] = {"newer", "the database is newer than this program: take a leasectl of that version or later"},
+    [MIGRATION_GONE] = {"gone", "applied earlier; this version no longer has the file, and its objects are left unchanged"},
+    [MIGRATION_CHANGED] = {"changed", "this file changed after it was applied: restore it and write a new V file"},
+    [MIGRATION_MISSING] = {"missing", "an applied migration is missing here: use the folder or program that has it"},
+    [MIGRATION_NEWER] = {"newer", "the database is newer than this program: use a leasectl of that version or later"},
     [MIGRATION_OUT_OF_ORDER] = {"out-of-order", "a later version was applied already: give the file a higher version"},
-    [MIGRATION_FAILED] = {"failed", "Flyway noted that it failed: set right what it left and run Flyway's 'repair'"},
-    [MIGRATION_FOREIGN] = {"foreign", "a row that only Flyway understands: go on with Flyway on this database"},
+    [MIGRATION_FAILED] = {"failed", "Flyway recorded it as failed: undo its partial changes and run Flyway's 'repair'"},
+    [MIGRATION_FOREIGN] = {"foreign", "a row that only Flyway understands: keep using Flyway on this database"},
 };
 
 const char *migration_state_name(enum migration_state state) {

@@ -104,7 +104,7 @@ static void test_status__a_silent_loop_is_not_alive_until_it_beats_again(void **
     assert_string_equal(http_client_body(fixture->answer), "alive\nlane 0: ok\nrelay: ok\n");
     clock_manual_advance_ms(&fixture->manual, 1);
     assert_int_equal(get(fixture, "/livez"), 503);
-    assert_string_equal(http_client_body(fixture->answer), "not alive\nlane 0: silent for 5001 ms\nrelay: ok\n");
+    assert_string_equal(http_client_body(fixture->answer), "not alive\nlane 0: no heartbeat for 5001 ms\nrelay: ok\n");
     status_beat(lane);
     assert_int_equal(get(fixture, "/livez"), 200);
     clock_manual_advance_ms(&fixture->manual, 6000);
