@@ -121,7 +121,7 @@ static char *join(const char *first, const char *second, const char *third) {
 static bool check_names(const struct link *link, const char *name, struct error *error) {
     struct slice holder = {link->holder, strlen(link->holder)};
     if (!lease_kind_is_well_formed(link->kind, strlen(link->kind)))
-        return error_set(error, ERROR_FATAL, "options", "'%s' is no name of a kind", link->kind);
+        return error_set(error, ERROR_FATAL, "options", "invalid kind name: '%s'", link->kind);
     if (event_text_id(holder) != EVENT_REASON_NONE || *name == '\0' || strlen(name) > 150)
         return error_set(error, ERROR_FATAL, "options",
                          "the service name must be UTF-8 text of 1 to 150 bytes without control characters, not '%s'", name);
@@ -390,7 +390,7 @@ static bool find_topics(struct link *link, struct error *error) {
         !kafka_reader_partition_count(link->reader, link->grants, METADATA_MS, &grants, error))
         return false;
     if (results > PARTITIONS_MAX)
-        return error_set(error, ERROR_FATAL, "partitions", "%s has %d partitions, %d are followed at most", link->results,
+        return error_set(error, ERROR_FATAL, "partitions", "%s has %d partitions; the limit is %d", link->results,
                          results, PARTITIONS_MAX);
     link->results_partitions = results;
     link->grants_partitions = grants;

@@ -36,7 +36,7 @@ void lease_run_options_init_sized(struct lease_run_options *options, size_t size
 static bool is_within(const char *name, unsigned value, unsigned least, unsigned most, struct error *error) {
     if (value >= least && value <= most)
         return true;
-    return error_set(error, ERROR_FATAL, "options", "%s is %u, it can be %u to %u", name, value, least, most);
+    return error_set(error, ERROR_FATAL, "options", "%s is %u, must be %u to %u", name, value, least, most);
 }
 
 static bool check_size(size_t given, size_t least, struct error *error) {
@@ -96,9 +96,9 @@ static bool check_run_texts(const struct lease_run_options *run, struct error *e
     if (!run->lease || event_text_id((struct slice){run->lease, strlen(run->lease)}) != EVENT_REASON_NONE)
         return error_set(error, ERROR_REJECT, "options", "the run's name must be " EVENT_RULE_ID);
     if (run->next && run->resource_count > 0)
-        return error_set(error, ERROR_REJECT, "options", "resources are named or listed, not both");
+        return error_set(error, ERROR_REJECT, "options", "resources may be given as an array or by a callback, not both");
     if (run->table_count > LEASE_TABLES_MAX)
-        return error_set(error, ERROR_REJECT, "options", "%zu tables, %d are allowed", run->table_count, LEASE_TABLES_MAX);
+        return error_set(error, ERROR_REJECT, "options", "%zu tables; the limit is %d", run->table_count, LEASE_TABLES_MAX);
     for (size_t i = 0; i < run->table_count; i++)
         if (event_text_table((struct slice){run->tables[i], strlen(run->tables[i])}) != EVENT_REASON_NONE)
             return error_set(error, ERROR_REJECT, "options", "a table must be " EVENT_RULE_TABLE ", not '%s'", run->tables[i]);
@@ -106,7 +106,7 @@ static bool check_run_texts(const struct lease_run_options *run, struct error *e
         if (!options_check_resource(run->resources[i], error))
             return false;
     if (run->payload && !messages_is_payload(run->payload))
-        return error_set(error, ERROR_REJECT, "options", "the payload is no JSON object of at most %d bytes",
+        return error_set(error, ERROR_REJECT, "options", "the payload must be a JSON object of at most %d bytes",
                          LEASE_PAYLOAD_MAX);
     return true;
 }

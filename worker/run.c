@@ -52,9 +52,9 @@ static struct timespec moment_after(uint64_t wait_ms) {
 
 static bool can_ask(const struct lease_run *run, unsigned wait_ms, struct error *error) {
     if (wait_ms == 0 && !run->answered)
-        return error_set(error, ERROR_FATAL, "options", "wait_ms 0 needs a callback for the answer");
+        return error_set(error, ERROR_FATAL, "options", "wait_ms 0 needs a result callback");
     if ((run->ask.state != ASK_NONE && run->ask.state != ASK_LEFT) || run->is_covering)
-        return error_set(error, ERROR_RETRY, "busy_run", "%s is asked something already", run->lease);
+        return error_set(error, ERROR_RETRY, "busy_run", "%s already has a command in flight", run->lease);
     return true;
 }
 
@@ -135,7 +135,7 @@ static void run_release(struct lease_run *run) {
 static bool can_start(const struct lease_run *run, unsigned wait_ms, struct error *error) {
     if (wait_ms > 0 || (run->answered && !run->is_covering))
         return true;
-    return error_set(error, ERROR_FATAL, "options", "wait_ms 0 needs a callback for the answer, and a start that fits a message");
+    return error_set(error, ERROR_FATAL, "options", "wait_ms 0 needs a result callback, and a start that fits in one message");
 }
 
 static void write_start(struct buf *data, const struct lease_run *run, const struct lease_run_options *options) {
@@ -157,7 +157,7 @@ static enum lease_status start(struct lease_client *client, struct lease_run *ru
     if (!can_start(run, wait_ms, error))
         return LEASE_FAILED;
     if (client->run_count == client->runs_max) {
-        error_set(error, ERROR_RETRY, "runs_max", "%u runs are the most at a time", client->runs_max);
+        error_set(error, ERROR_RETRY, "runs_max", "the limit is %u concurrent runs", client->runs_max);
         return LEASE_FAILED;
     }
     client->run_count++;
@@ -227,7 +227,7 @@ enum lease_status lease_run_advance(struct lease_run *run, const char *step, uns
     struct error error = {0};
     if (step && event_text_step((struct slice){step, strlen(step)}) == EVENT_REASON_NONE)
         return ask_as_holder(run, LEASE_COMMAND_ADVANCE, &words, wait_ms, ret_error);
-    error_set(&error, ERROR_REJECT, "options", "this is no name of a step");
+    error_set(&error, ERROR_REJECT, "options", "invalid step name");
     return fail(ret_error, &error);
 }
 
@@ -236,7 +236,7 @@ enum lease_status lease_run_finish(struct lease_run *run, const char *result, un
     struct error error = {0};
     if (!result || messages_is_payload(result))
         return ask_as_holder(run, LEASE_COMMAND_FINISH, &words, wait_ms, ret_error);
-    error_set(&error, ERROR_REJECT, "options", "the result is no JSON object of at most %d bytes", LEASE_PAYLOAD_MAX);
+    error_set(&error, ERROR_REJECT, "options", "the result must be a JSON object of at most %d bytes", LEASE_PAYLOAD_MAX);
     return fail(ret_error, &error);
 }
 

@@ -197,7 +197,7 @@ def test_lease_worker__what_can_never_be_done_is_dead_at_once(live, files, new_w
             for record in read_topic(live.kafka.brokers, live.prefix, "lease.results", drop_repeats=True)
             if record.outcome == "failed"}
     assert said == {"f1": ("dead", "a file is a symbolic link", 1), "unheard-of": ("dead", "the file server has no such file", 1),
-                    "f2": ("dead", 'the payload\'s member "file" is no text', 1)}
+                    "f2": ("dead", 'the payload\'s field "file" is not a string', 1)}
     assert files.used("a1") == 10
 
 
@@ -209,7 +209,7 @@ def test_lease_worker__ends_where_no_volume_is_mounted(live, files, new_worker):
     worker = new_worker("cleanup", files, ttl_ms=LONG_TTL_MS).start()
     request(live, "cleanup", [("f1", None)])
     eventually(lambda: not worker.child.is_running(), 60, "it ends")
-    assert worker.child.returncode() == 78 and "there is nothing beneath the root: is it mounted?" in worker.log()
+    assert worker.child.returncode() == 78 and "the root directory is empty: is it mounted?" in worker.log()
     assert files.used("a1") == 1000 and live.database.value(ENDED, ("cleanup",)) == 0
 
 
@@ -266,7 +266,7 @@ def test_lease_worker__what_the_disk_never_takes_is_dead_in_the_end(live, files,
     request(live, "cleanup", [("f1", None)])
     all_ended(live, "cleanup", 1)
     assert live.database.query("SELECT state, attempt FROM lease.leases") == [("dead", 2)]
-    assert worker.stop() and "synchronise a directory" in worker.log()
+    assert worker.stop() and "fsync a directory" in worker.log()
 
 
 def test_lease_worker__delivers_each_message_once_and_leaves_final_states_alone(live, postgres, new_worker):

@@ -12,11 +12,11 @@ enum row { ITEMS, TURNED_AWAY, RENEWALS, IN_HAND, ASKED, RECONNECTED, BUILD, ROW
 
 static const struct metric_row rows[ROWS] = {
     [ITEMS] = {.name = "lease_worker_items_total", .type = METRIC_COUNTER, .labels = {"outcome"},
-               .help = "Items, by what became of them: finished, failed, released; lost (the lease ran out here), stale (there was a newer grant), unanswered"},
+               .help = "Items by outcome: finished, failed, released, lost (expired locally), stale (a newer grant exists), unanswered"},
     [TURNED_AWAY] = {.name = "lease_worker_effects_refused_total", .type = METRIC_COUNTER, .help = "Effects that a gate refused, because it had seen a higher fence"},
     [RENEWALS] = {.name = "lease_worker_renewals_total", .type = METRIC_COUNTER, .help = "Leases renewed"},
-    [IN_HAND] = {.name = "lease_worker_items_in_hand", .type = METRIC_GAUGE, .help = "Items here now"},
-    [ASKED] = {.name = "lease_worker_items_asked", .type = METRIC_GAUGE, .help = "Items asked for and not yet granted"},
+    [IN_HAND] = {.name = "lease_worker_items_in_hand", .type = METRIC_GAUGE, .help = "Items in flight"},
+    [ASKED] = {.name = "lease_worker_items_asked", .type = METRIC_GAUGE, .help = "Items claimed and not yet granted"},
     [RECONNECTED] = {.name = "lease_worker_reconnects_total", .type = METRIC_COUNTER, .help = "Reconnections to the brokers after a failure"},
     [BUILD] = {.name = "lease_worker_build_info", .type = METRIC_GAUGE, .labels = {"version"}, .help = "Always 1"},
 };

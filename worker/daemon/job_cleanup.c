@@ -118,7 +118,7 @@ static void work(struct daemon *daemon, struct lease_item *item) {
     else if (grant.file != NULL)
         clean_up(daemon, item, &grant);
     else
-        lease_item_fail(item, "the payload's member \"file\" is no text", false, -1);
+        lease_item_fail(item, "the payload's field \"file\" is not a string", false, -1);
     json_decref(payload);
 }
 

@@ -7,14 +7,14 @@
 
 static const char usage[] =
     "usage: lease-worker --kind cleanup|delivery [options]\n\n"
-    "Does items of one kind: claims them, keeps their leases alive, and says what became of them. Run as many as you like; one\n"
-    "that dies, sleeps or is cut off is replaced after ttl_ms, and turned away where its effects would land.\n\n"
+    "Claims and processes items of one kind, renews their leases and reports the outcomes. Run any number of workers. If one\n"
+    "crashes, pauses or is disconnected, its items are reassigned after ttl_ms and gates reject its stale writes.\n\n"
     "  lease-worker --kind cleanup --brokers kafka:9092 --file-root /srv/files --file-database 'host=db dbname=files'\n"
     "      removes the requested files beneath the root, and settles quota and lifecycle once\n"
     "  lease-worker --kind delivery --brokers kafka:9092 --delivery-url https://inbox.example/messages\n"
     "      posts each item's payload; the receiver gets Lease-Fence, Lease-Claim and Idempotency-Key as headers\n\n"
-    "SIGTERM drains: nothing more is claimed, what runs is finished. A second one ends it at once.\n"
-    "Exit status: 0 stopped, 64 usage, 69 what it needs is away, 78 configuration.\n\n";
+    "SIGTERM drains: the worker stops claiming and finishes the items in flight. A second one exits immediately.\n"
+    "Exit status: 0 stopped, 64 usage, 69 dependency unavailable, 78 configuration.\n\n";
 
 static int run_daemon(void *daemon) {
     return daemon_run(daemon);
@@ -33,6 +33,6 @@ static int run(const void *settings) {
 
 int main(int argc, char **argv) {
     struct settings settings = {0};
-    const struct program program = {.name = "lease-worker", .summary = "does items of one kind, under leases", .usage = usage, .rows = settings_rows, .row_count = settings_row_count, .check = settings_check, .run = run};
+    const struct program program = {.name = "lease-worker", .summary = "processes items of one kind under leases", .usage = usage, .rows = settings_rows, .row_count = settings_row_count, .check = settings_check, .run = run};
     return program_main(&program, &settings, argc, argv);
 }

@@ -20,7 +20,7 @@ static bool check_url(const char *value, struct error *error) {
 static bool check_header(const char *value, struct error *error) {
     for (; *value != '\0'; value++)
         if ((unsigned char)*value < ' ' || *value == 0x7f)
-            return error_set(error, ERROR_FATAL, "configuration", "the value of a header may hold no control characters");
+            return error_set(error, ERROR_FATAL, "configuration", "a header value must not contain control characters");
     return true;
 }
 
@@ -32,7 +32,7 @@ const struct config_row settings_rows[] = {
     {FIELD(kind), .type = CONFIG_CHOICE, .choices = kinds, .required = PROGRAM_US,
      .help = "what to do: cleanup removes files of the file server, delivery posts payloads to an HTTP endpoint"},
     PROGRAM_CONNECTION_ROWS(struct settings, "lease-worker"),
-    {FIELD(concurrency), NUMBER(1, 256, "4"), .help = "items that are worked on at a time"},
+    {FIELD(concurrency), NUMBER(1, 256, "4"), .help = "number of items processed in parallel"},
     {FIELD(credit), NUMBER(0, 10000, "0"), .help = "maximum number of items in flight or claimed; 0 means twice the concurrency"},
     {FIELD(ttl_ms), NUMBER(300, 3600000, "30000"),
      .help = "lease duration, renewed every third of it; a crashed worker's items wait this long. "
@@ -40,7 +40,7 @@ const struct config_row settings_rows[] = {
     {FIELD(patience_ms), NUMBER(0, 3600000, "60000"),
      .help = "wait for the database (then release the item) or the disk (then fail it); also the retry delay after a disk or permission error"},
     {FIELD(drain_ms), NUMBER(0, 600000, "20000"), .help = "time allowed at shutdown to finish items in flight"},
-    {FIELD(metrics), TEXT(1, 100), .check = http_address_check, .help = "where /metrics is served for Prometheus, address:port; nowhere if not set"},
+    {FIELD(metrics), TEXT(1, 100), .check = http_address_check, .help = "address:port for Prometheus /metrics; disabled if not set"},
     {FIELD(file_root), TEXT(1, 4096), .help = "cleanup: root of the physical names; keep a permanent file there, because an empty root counts as unmounted"},
     {FIELD(file_database), TEXT(1, 8192), .secrecy = CONFIG_SECRET,
      .help = "cleanup: PostgreSQL connection string of the file server's database, with sql/gate/ and sql/fileserver/ in it"},

@@ -50,9 +50,9 @@ bool delivery_check_url(const char *url, struct error *error) {
     curl_free(password);
     curl_url_cleanup(parsed);
     if (!is_url)
-        return error_set(error, ERROR_FATAL, "delivery_url", "this is no URL of http or https");
+        return error_set(error, ERROR_FATAL, "delivery_url", "not a valid http or https URL");
     if (has_user)
-        return error_set(error, ERROR_FATAL, "delivery_url", "a URL with a user in it would show in logs: use delivery_authorization_file");
+        return error_set(error, ERROR_FATAL, "delivery_url", "credentials in the URL would appear in logs: use delivery_authorization_file");
     return true;
 }
 

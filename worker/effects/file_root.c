@@ -81,7 +81,7 @@ static bool check_name(const char *name, struct error *error) {
     for (const char *part = name;; part++) {
         size_t size = strcspn(part, "/");
         if (!is_plain_part(part, size))
-            return error_set(error, ERROR_REJECT, "file_name", "a name of a file is no path beneath the root");
+            return error_set(error, ERROR_REJECT, "file_name", "the file name is not a path beneath the root");
         base = part;
         part += size;
         if (*part == '\0')
@@ -90,7 +90,7 @@ static bool check_name(const char *name, struct error *error) {
     if (strlen(name) > NAME_BYTES_MAX || strlen(base) > BASE_BYTES_MAX)
         return error_set(error, ERROR_REJECT, "file_name", "a physical name may have %d bytes, and its last part %d", NAME_BYTES_MAX, BASE_BYTES_MAX);
     if (carries_fence(base))
-        return error_set(error, ERROR_REJECT, "file_name", "a name of a file ends as if it carried a fence");
+        return error_set(error, ERROR_REJECT, "file_name", "the file name ends with a reserved fence suffix");
     return true;
 }
 
@@ -127,11 +127,11 @@ static bool look(const struct place *place, const char *base, bool *ret_is_there
     struct stat found;
     *ret_is_there = fstatat(place->directory, base, &found, AT_SYMLINK_NOFOLLOW) == 0;
     if (!*ret_is_there)
-        return errno == ENOENT || fail("look at a file", errno, error);
+        return errno == ENOENT || fail("stat a file", errno, error);
     if (S_ISLNK(found.st_mode))
         return error_set(error, ERROR_REJECT, "file_link", "a file is a symbolic link");
     if (!S_ISREG(found.st_mode))
-        return error_set(error, ERROR_REJECT, "file_not_regular", "a file is no regular file");
+        return error_set(error, ERROR_REJECT, "file_not_regular", "not a regular file");
     return true;
 }
 
@@ -207,13 +207,13 @@ static bool synchronise(const struct place *place, struct error *error) {
     if (fsync(place->directory) == 0)
         return true;
     return errno == EINVAL ? error_set(error, ERROR_FATAL, "file_system", "this file system cannot fsync a directory")
-                           : fail("synchronise a directory", errno, error);
+                           : fail("fsync a directory", errno, error);
 }
 
 /* As above, and the directory must be there. */
 static bool open_kept_place(const struct file_root *root, const char *name, struct place *ret_place, struct error *error) {
     return open_place(root, name, ret_place, error) &&
-           (ret_place->directory >= 0 || error_set(error, ERROR_REJECT, "file_denied", "the directory of a file is not there: is it mounted?"));
+           (ret_place->directory >= 0 || error_set(error, ERROR_REJECT, "file_denied", "the file's directory is missing: is it mounted?"));
 }
 
 static bool remove_base(const struct place *place, const char *base, struct error *error) {
@@ -221,7 +221,7 @@ static bool remove_base(const struct place *place, const char *base, struct erro
     if (!look(place, base, &is_there, error) || (!is_there && !look_for_any(place->directory, ".", &has_any, error)))
         return false;
     if (!has_any)
-        return error_set(error, ERROR_REJECT, "file_denied", "a name is not there, and its directory is empty: is it mounted?");
+        return error_set(error, ERROR_REJECT, "file_denied", "the file is missing and its directory is empty: is it mounted?");
     if (is_there && unlinkat(place->directory, base, 0) != 0 && errno != ENOENT)
         return fail("remove a file", errno, error);
     return synchronise(place, error);
@@ -264,12 +264,12 @@ bool file_root_check_missing(const struct file_root *root, const char *name, str
     if (!check_name(name, error) || !look_for_any(root->directory, ".", &has_any, error))
         return false;
     if (!has_any)
-        return error_set(error, ERROR_FATAL, "file_root_empty", "there is nothing beneath the root: is it mounted?");
+        return error_set(error, ERROR_FATAL, "file_root_empty", "the root directory is empty: is it mounted?");
     folder_of(name, folder);
     if (!look_for_any(root->directory, folder, &has_any, error))
         return false;
     return has_any || error_set(error, ERROR_REJECT, "file_denied",
-                                "a file is missing, and its directory is not there or empty: is it mounted?");
+                                "the file is missing and its directory is missing or empty: is it mounted?");
 }
 
 /* The one with which `entry` goes on where `base` ends; 0: it is another file's, or was never moved. */
