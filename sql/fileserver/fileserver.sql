@@ -51,11 +51,11 @@
 DO $$
 BEGIN
   IF to_regprocedure('lease_gate.admit(text, bigint, uuid, text)') IS NULL THEN
-    RAISE EXCEPTION 'the gate is not here' USING ERRCODE = '42883', HINT = 'Load gate.sql first.';
+    RAISE EXCEPTION 'the gate is not installed' USING ERRCODE = '42883', HINT = 'Load gate.sql first.';
   END IF;
   IF EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_roles r ON r.oid = n.nspowner
               WHERE n.nspname = 'fileserver' AND r.rolname <> current_user) THEN
-    RAISE EXCEPTION 'schema fileserver belongs to somebody else' USING ERRCODE = '42501', HINT = 'Load the file as the owner of the schema.';
+    RAISE EXCEPTION 'schema fileserver is owned by another role' USING ERRCODE = '42501', HINT = 'Load the file as the owner of the schema.';
   END IF;
 END $$;
 

@@ -60,11 +60,11 @@ BEGIN
   PERFORM lease.assert_server();
   SELECT * INTO v_kind FROM lease.kind k WHERE k.kind = p_kind AND k.mode = 'pool';
   IF NOT FOUND THEN
-    RAISE EXCEPTION '% is no kind with a pool', p_kind USING ERRCODE = '22023';
+    RAISE EXCEPTION '% is not a pool kind', p_kind USING ERRCODE = '22023';
   ELSIF NOT lease.is_name(p_actor) OR coalesce(p_reason, '') !~ '^[^[:cntrl:]]+$' OR length(p_reason) > 500 THEN
-    RAISE EXCEPTION 'who imports, and why, is written down: p_actor is a name as holders have, p_reason a line of text' USING ERRCODE = '22023';
+    RAISE EXCEPTION 'p_actor (a valid holder name) and p_reason (one line of text) are required; both are recorded' USING ERRCODE = '22023';
   ELSIF EXISTS (SELECT FROM jsonb_each_text(states) s WHERE s.value NOT IN ('held', 'ready', 'finished', 'dead')) THEN
-    RAISE EXCEPTION 'p_states leads to held, ready, finished or dead' USING ERRCODE = '22023';
+    RAISE EXCEPTION 'p_states must map to held, ready, finished or dead' USING ERRCODE = '22023';
   END IF;
 
   v_from := format('(SELECT t.%1$I AS id, t.%1$I::text COLLATE "C" AS lease, t.%2$I::text AS status, %3$s AS owner, %4$s AS until, %5$s AS since, %6$s AS attempt, '
@@ -103,8 +103,8 @@ BEGIN
                      'count(*) FILTER (WHERE NOT lease.is_name(r.lease)) FROM %s AS r', v_from)
         INTO v_status, v_unnameable USING states;
       IF v_status IS NOT NULL THEN
-        RAISE EXCEPTION '% has rows of status %, which p_states does not know', p_table, v_status USING ERRCODE = '22023',
-          HINT = 'p_states => ''{"' || v_status || '": "held|ready|finished|dead", ...}'' with all of the table''s words.';
+        RAISE EXCEPTION '% has rows of status %, which p_states does not map', p_table, v_status USING ERRCODE = '22023',
+          HINT = 'p_states => ''{"' || v_status || '": "held|ready|finished|dead", ...}'' with every status in the table.';
       END IF;
     END IF;
     EXECUTE v_fill USING states, v_kind.attempts_max, p_kind, p_limit, v_kind.covers, v_last, false;

@@ -17,7 +17,7 @@ CREATE OR REPLACE FUNCTION lease.act_on_letter(p_number bigint, p_acts int, p_st
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF NOT lease.is_name(p_actor) OR NOT lease.is_line(p_why) OR p_state IS NULL OR p_state NOT IN ('replayed', 'dropped') THEN
-    RAISE EXCEPTION 'a dead letter is replayed or dropped by somebody, for a reason' USING ERRCODE = 'invalid_parameter_value',
+    RAISE EXCEPTION 'an actor and a reason are required to replay or drop a dead letter' USING ERRCODE = 'invalid_parameter_value',
       HINT = 'SELECT lease.act_on_letter(4711, 0, ''dropped'', ''ann'', ''a test of the new producer'')';
   END IF;
   INSERT INTO lease.letter_act (number, turn, state, actor, why)

@@ -106,12 +106,12 @@ DECLARE
   v_head bigint;
 BEGIN
   IF NOT lease.is_line(p_actor) OR NOT lease.is_line(p_why) THEN
-    RAISE EXCEPTION 'a topic is accepted by somebody, for a reason' USING ERRCODE = 'invalid_parameter_value';
+    RAISE EXCEPTION 'an actor and a reason are required to accept a topic' USING ERRCODE = 'invalid_parameter_value';
   END IF;
   PERFORM lease.assert_server();
   PERFORM FROM lease.partition p WHERE p.topic = p_topic ORDER BY p.partition FOR NO KEY UPDATE;
   IF NOT FOUND THEN
-    RAISE EXCEPTION 'nothing was ever consumed of a topic "%"', p_topic USING ERRCODE = 'invalid_parameter_value', HINT = '"leasectl lag" lists the topics.';
+    RAISE EXCEPTION 'no offsets are stored for topic "%"', p_topic USING ERRCODE = 'invalid_parameter_value', HINT = '"leasectl lag" lists the topics.';
   END IF;
   IF EXISTS (SELECT FROM unnest(p_other, p_seen) u (partition, seen)
               WHERE u.seen IS DISTINCT FROM (SELECT max(c.next_offset) FROM lease.consumed c WHERE c.topic = p_topic AND c.partition = u.partition)) THEN

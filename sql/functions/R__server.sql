@@ -36,7 +36,7 @@ BEGIN
   PERFORM lease.commit_durably();
   IF NOT EXISTS (SELECT 1 FROM lease.identity i, lease.this_server s
                   WHERE i.system_identifier = s.system_identifier AND i.timeline = s.timeline) THEN
-    RAISE EXCEPTION 'this is not the server, or not the timeline, whose fences these tables hold'
+    RAISE EXCEPTION 'the server or timeline has changed since these fences were issued'
       USING ERRCODE = 'LE001', HINT = 'After a failover or a restore, fences must jump first: a coordinator does so when it connects, or "leasectl jump".';
   END IF;
 END
@@ -54,7 +54,7 @@ CREATE OR REPLACE VIEW lease.server_conditions (no, condition, seen, is_met, is_
     FROM current_setting('server_encoding') AS encoding
   UNION ALL
   -- 18.0 and 18.1 leave a row out of a join if its lock had to be waited for: a live lease would be unknown, and granted again (tests/versions).
-  SELECT 3, 'release', release, number NOT IN (180000, 180001), false, format('PostgreSQL %s loses rows that it has waited for', release), 'Update the server to 18.2 or later.'
+  SELECT 3, 'release', release, number NOT IN (180000, 180001), false, format('PostgreSQL %s can skip rows after a lock wait', release), 'Update the server to 18.2 or later.'
     FROM (SELECT current_setting('server_version'), current_setting('server_version_num')::int) AS s (release, number)
   UNION ALL
   SELECT 3 + no, name, current_setting(name), current_setting(name) <> 'off', true, name || ' is off: a crash may lose committed decisions',
@@ -108,7 +108,7 @@ BEGIN
      AND NOT EXISTS (SELECT FROM lease.flyway_schema_history h
                       WHERE h.version IS NULL AND h.type = 'SQL' AND h.description = f.description AND h.checksum = f.checksum AND h.success);
   IF v_files IS NOT NULL THEN
-    RAISE EXCEPTION 'functions and views are not those of this program: %', regexp_replace(v_files, '^(.{80}).+', '\1...')   -- leaves room for the hint
+    RAISE EXCEPTION 'functions and views do not match this program: %', regexp_replace(v_files, '^(.{80}).+', '\1...')   -- leaves room for the hint
       USING ERRCODE = 'LE006', HINT = 'Run "leasectl migrate".';
   END IF;
 
@@ -119,10 +119,11 @@ BEGIN
     FROM lease.identity i, lease.this_server s;
   jump_needed := NOT v_is_same;
   IF v_is_same AND (p_topic_number > journal_number OR p_topic_fence > fence_high) THEN
-    RAISE EXCEPTION 'the topics are ahead of this database: they know decision % and fence %, the database % and %',
+    RAISE EXCEPTION 'the topics are ahead of this database: they have decision % and fence %, the database % and %',
       p_topic_number, p_topic_fence, journal_number, fence_high
       USING ERRCODE = 'LE004',
-        HINT = 'The database was put back to an earlier state. If that is meant, raise its fences with "leasectl jump"; otherwise find the newer one.';
+        HINT = 'The database was restored to an earlier state. If that was intended, raise its fences with "leasectl jump"; otherwise '
+               'connect to the newer database.';
   END IF;
   RETURN NEXT;
 END
@@ -155,7 +156,7 @@ BEGIN
   v_fence := greatest(v_fence, p_topic_fence) + v_width;
   v_next := greatest(v_number, p_topic_number) + v_width;
   IF v_fence > 9007199254740991 - 4294967296 THEN
-    RAISE EXCEPTION 'no room for another jump: fences would leave the numbers that JSON keeps exact' USING ERRCODE = 'LE007';
+    RAISE EXCEPTION 'no room for another jump: fences would exceed JSON''s exact integer range' USING ERRCODE = 'LE007';
   END IF;
   PERFORM setval('lease.fence', v_fence);
   UPDATE lease.identity SET system_identifier = s.system_identifier, timeline = s.timeline, jumped_at = clock_timestamp();

@@ -102,7 +102,7 @@ BEGIN
   -- What stands in a schema of somebody else's may be a trap.
   IF EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_roles r ON r.oid = n.nspowner
               WHERE n.nspname = 'lease_gate' AND r.rolname <> current_user) THEN
-    RAISE EXCEPTION 'schema lease_gate belongs to somebody else' USING ERRCODE = '42501', HINT = 'Load the file as the owner of the schema.';
+    RAISE EXCEPTION 'schema lease_gate is owned by another role' USING ERRCODE = '42501', HINT = 'Load the file as the owner of the schema.';
   END IF;
   IF to_regprocedure('lease_gate.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_gate.version()' INTO v_loaded;
@@ -164,7 +164,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease_gate.refuse_argument(p_resource text, p_fence bigint, p_claim_id uuid, p_effect text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  RAISE EXCEPTION 'the gate cannot judge resource %, fence %, claim id %, effect %', coalesce(quote_literal(left(p_resource, 100)), 'null'),
+  RAISE EXCEPTION 'invalid gate arguments: resource %, fence %, claim id %, effect %', coalesce(quote_literal(left(p_resource, 100)), 'null'),
     coalesce(p_fence::text, 'null'), coalesce(p_claim_id::text, 'null'), coalesce(quote_literal(left(p_effect, 100)), 'none')
     USING ERRCODE = '22023', HINT = 'Names have 1 to 1300 bytes, fences are 1 to 2^53 - 1, and only the effect may be null.';
 END
@@ -183,7 +183,7 @@ BEGIN
     USING ERRCODE = 'LE101',
           DETAIL = json_build_object('resource', p_resource, 'fence', p_fence, 'claim_id', p_claim_id, 'highest', coalesce(v_row.fence, 0),
                                      'highest_claim_id', v_row.claim_id, 'min_fence', v_floor)::text,
-          HINT = 'The lease was granted to somebody else since, or has ended. Stop; this effect must not be done.';
+          HINT = 'The lease has ended or was granted to another holder. Stop; do not apply this effect.';
 END
 $$;
 
@@ -217,7 +217,7 @@ BEGIN
   END IF;
   -- The row may be a new one only because a purge has just taken the old one away: then the base was raised before.
   IF p_fence < (SELECT b.last_value FROM lease_gate.base b) OR lease_gate.is_expired(p_fence) THEN
-    RAISE EXCEPTION 'the gate was purged at this moment' USING ERRCODE = '40001';
+    RAISE EXCEPTION 'the gate was purged concurrently' USING ERRCODE = '40001';
   END IF;
 
   IF p_effect IS NOT NULL THEN
@@ -307,7 +307,7 @@ BEGIN
     FROM (SELECT judged.*, row_number() OVER (PARTITION BY judged.resource, judged.effect, judged.is_stale ORDER BY judged.ord) AS turn FROM judged) j
     LEFT JOIN done d ON d.resource = j.resource AND d.effect = j.effect;
   IF cardinality(v_verdict) <> v_count THEN   -- an old view has both the row that a purge took away and the new one
-    RAISE EXCEPTION 'the gate was purged at this moment' USING ERRCODE = '40001';
+    RAISE EXCEPTION 'the gate was purged concurrently' USING ERRCODE = '40001';
   END IF;
 
   -- Whom nobody was admitted to leaves no trace; a purge that took an old row away at this moment raised the base before.

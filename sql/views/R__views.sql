@@ -129,18 +129,18 @@ CREATE OR REPLACE VIEW lease.line AS
          (SELECT x.kind || '/' || x.lease FROM lease.waiter x WHERE x.ticket = w.behind) AS behind, retry_at, tries,
          w.resources || ARRAY(SELECT t || '/*' FROM unnest(w.tables) t) AS names, since
     FROM lease.waiter w WHERE open_until >= clock_timestamp();
-COMMENT ON VIEW lease.line IS 'Starts that wait, in the order in which they are served; held_by and behind: what was in the way at the last try.';
+COMMENT ON VIEW lease.line IS 'Queued starts in serving order; held_by and behind show what blocked the last attempt.';
 
 CREATE OR REPLACE VIEW lease.parked_edits AS
   SELECT no, type, id, editor, old, new, source, message_id, asked_at, expires_at, tries, retry_at,
          (SELECT l.kind || '/' || l.lease FROM lease.lease l WHERE l.fence = e.blocked_by) AS held_by
     FROM lease.parked_edit e;
-COMMENT ON VIEW lease.parked_edits IS 'Edits that wait for the end of a lease; those of a row are made in the order of no.';
+COMMENT ON VIEW lease.parked_edits IS 'Edits parked until a lease ends; those of one row are applied in order of the column no.';
 
 CREATE OR REPLACE VIEW lease.guard_exceptions AS
   SELECT no, type, ids, login, why, valid_until, granted_by, granted_at, ended_by, ended_at, ended_at IS NULL AND valid_until > clock_timestamp() AS is_valid
     FROM lease.guard_exception;
-COMMENT ON VIEW lease.guard_exceptions IS 'Who may, or might, edit guarded rows under live leases.';
+COMMENT ON VIEW lease.guard_exceptions IS 'Exceptions that allow, or allowed, edits of guarded rows under live leases.';
 
 GRANT SELECT ON lease.kinds, lease.outcomes, lease.transitions, lease.steps, lease.leases, lease.resources, lease.timeline, lease.open_cases, lease.cases, lease.dead_letters,
   lease.demands, lease.line, lease.parked_edits, lease.guard_exceptions, lease.partitions, lease.relay_status, lease.settings, lease.server_identity TO lease_coordinator, lease_reader;

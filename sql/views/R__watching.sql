@@ -35,7 +35,7 @@ CREATE OR REPLACE VIEW lease.watched_state AS
     FROM lease.kind k LEFT JOIN lease.stalls s ON s.problem = 'no_worker' AND s.subject = k.kind WHERE k.mode = 'pool'
   UNION ALL
   SELECT 'lease_items_died', k.kind, NULL, coalesce(n.value, 0) FROM lease.kind k LEFT JOIN died n USING (kind) WHERE k.mode = 'pool';
-COMMENT ON VIEW lease.watched_state IS 'What /metrics shows of what waits, and of what needs an operator: asked every few seconds.';
+COMMENT ON VIEW lease.watched_state IS 'Queue and case figures for /metrics, polled every few seconds.';
 
 -- Looks at every lease: asked so rarely that it takes a hundredth of one connection's time.
 CREATE OR REPLACE VIEW lease.watched_leases AS
@@ -46,7 +46,7 @@ CREATE OR REPLACE VIEW lease.watched_leases AS
     FROM lease.kind k
     JOIN (SELECT DISTINCT mode, condition FROM lease.transition WHERE condition <> 'absent' UNION SELECT mode, 'lapsed' FROM lease.kind WHERE mode <> 'edit') c USING (mode)
     LEFT JOIN counted n ON n.kind = k.kind AND n.condition = c.condition;
-COMMENT ON VIEW lease.watched_leases IS 'What /metrics shows of all leases: how many in which condition.';
+COMMENT ON VIEW lease.watched_leases IS 'Lease counts by condition, for /metrics.';
 
 -- The oldest transaction id that somebody may still want to see the past of: vacuum removes nothing that was deleted since. Whose it is and since when, only the
 -- server's owner may see; how long it has stood there, whoever looks twice can tell. Autovacuum's own (without a user) hold nothing back.
@@ -63,7 +63,7 @@ CREATE OR REPLACE VIEW lease.vacuum_horizon AS
    WHERE x.xid IS NOT NULL
    ORDER BY age(x.xid) DESC
    LIMIT 1;
-COMMENT ON VIEW lease.vacuum_horizon IS 'What holds back vacuum: the oldest transaction id that is still needed, and how many transactions ago that was.';
+COMMENT ON VIEW lease.vacuum_horizon IS 'The vacuum horizon: the oldest transaction id still needed, and its age in transactions.';
 
 GRANT SELECT ON lease.watched_state, lease.watched_leases, lease.vacuum_horizon TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -115,7 +115,7 @@ def test_functions_of_another_version_are_refused(place):
     change = "UPDATE lease.flyway_schema_history SET checksum = checksum {} 1 WHERE description IN ('apply', 'views')"
     place.database.query(change.format("+"))
     try:
-        is_refused(place.coordinator(), "LE006", "not those of this program: apply, views", "leasectl migrate")
+        is_refused(place.coordinator(), "LE006", "do not match this program: apply, views", "leasectl migrate")
     finally:
         place.database.query(change.format("-"))
 

@@ -401,6 +401,6 @@ def test_what_will_not_do_is_refused_whole(lane, options, code, words):
 @pytest.mark.parametrize("actor, reason", [("", "why"), (None, "why"), ("ann", None), ("ann", ""), ("Ann\tB", "why"), ("ann", "two\nlines")])
 def test_who_and_why_are_asked_for(lane, actor, reason):
     table(lane)
-    with pytest.raises(Exception, match="who imports") as refused:
+    with pytest.raises(Exception, match="p_actor .* are required") as refused:
         lane.query("SELECT lease.import_claims('old_cleanup', %s, %s)", (actor, reason))
     assert refused.value.pgcode == "22023"

@@ -87,7 +87,7 @@ def test_a_letter_is_read_byte_for_byte_by_operators_and_nobody_else(lane, opera
 @pytest.mark.parametrize("wrong", [{"actor": "Ann\tB"}, {"actor": None}, {"why": ""}, {"why": "two\nlines"}, {"state": "open"}, {"state": None}])
 def test_who_and_why_are_asked_for(lane, operator, wrong):
     number = letter(lane)
-    with pytest.raises(psycopg2.errors.InvalidParameterValue, match="by somebody, for a reason"):
+    with pytest.raises(psycopg2.errors.InvalidParameterValue, match="an actor and a reason are required"):
         act(operator, number, **wrong)
 
 

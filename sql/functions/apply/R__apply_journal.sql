@@ -114,7 +114,7 @@ BEGIN
     SELECT clock_back_max INTO v_back FROM lease.setting;
     IF v_at - clock_timestamp() > v_back THEN
       RAISE EXCEPTION 'the clock of the database is % behind its last decision', v_at - clock_timestamp()
-        USING ERRCODE = 'LE003', HINT = 'Set the server''s clock; leases are judged by it.';
+        USING ERRCODE = 'LE003', HINT = 'Correct the server''s clock; lease expiry depends on it.';
     END IF;
   END IF;
   SELECT max(upto_number) INTO v_upto FROM lease.journal_partition;
