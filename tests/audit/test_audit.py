@@ -142,7 +142,7 @@ def a_lease_of_another_holder(world, database):
 def a_lease_that_nobody_granted(world, database):
     database.query(f"INSERT INTO lease.lease (kind, lease, state, holder, claim_id, fence, since, lease_until, check_at, ttl_ms, attempt)"
                    f" VALUES ('settlement', 'ghost', 'held', 'mallory', %s, 9007199254740001, now(), {LATER}, now(), 1000, 1)", (world.claim(),))
-    return "I3", "settlement/ghost is mallory's in the table"
+    return "I3", "settlement/ghost is held by mallory in the table"
 
 
 def a_step_that_nobody_took(world, database):
@@ -165,7 +165,7 @@ def an_answer_that_says_something_else(world, database):
 def an_offset_behind_the_end_of_its_log(world, database):
     topic, partition = database.query("INSERT INTO lease.consumed SELECT topic, partition, max(next_offset) + 50, max(last_offset) + 50, 0, 0 FROM lease.consumed"
                                       " GROUP BY topic, partition ORDER BY topic, partition LIMIT 1 RETURNING topic, partition")[0]
-    return "I4", f"{topic[len(world.place.prefix):]}/{partition} would be consumed from"
+    return "I4", f"{topic[len(world.place.prefix):]}/{partition} would resume at"
 
 
 def results_in_another_order(world, database):
@@ -175,13 +175,13 @@ def results_in_another_order(world, database):
         world.produce("lease.results", "album/1", {"number": number, "outcome": "bounced", "kind": "contract", "lease": "album/1",
                                                    "command": {"source": "/s", "id": message}, "reason": "expired"}, number, "bounced")
     database.query("UPDATE lease.relay_progress SET published = %s", (second,))
-    return "I5", f"has number {first} behind a higher one"
+    return "I5", f"has number {first} for the first time after a higher one"
 
 
 def an_offset_that_goes_back(world, database):
     topic, partition, offset = database.query("SELECT origin_topic, origin_partition, origin_offset FROM lease.journal WHERE number = %s", (world.refused,))[0]
     database.query("DELETE FROM lease.consumed WHERE topic = %s AND partition = %s AND next_offset > %s", (topic, partition, offset))
-    return "I6", f"{topic[len(world.place.prefix):]}/{partition} would be consumed from"
+    return "I6", f"{topic[len(world.place.prefix):]}/{partition} would resume at"
 
 
 def an_edit_under_a_live_lease(world, database):
@@ -226,7 +226,7 @@ def an_ended_item_that_is_requested_again(world, database):
 
 def a_token_in_a_table(world, database):
     database.query("UPDATE lease.kind SET summary = %s WHERE kind = 'delivery'", (f"the key is {world.live['token']}!",))
-    return "I11", "a token stands in a row of lease.kinds"
+    return "I11", "a token appears in a row of lease.kinds"
 
 
 def an_effect_with_a_lower_fence(world, database):
@@ -400,7 +400,7 @@ def test_two_live_leases_over_one_resource_are_seen_when_nobody_knows_what_they_
                    " FROM lease.journal j WHERE l.lease = 'first' AND j.subject = 'first' AND j.is_grant")
     found = books.audit("--wait", "0", database=database)
     assert set(found.broken) == {"I2"}, found
-    assert "settlement/first lives and covers 2 resources" in found.broken["I2"], found.broken
+    assert "settlement/first is live and covers 2 resources" in found.broken["I2"], found.broken
 
 
 def test_a_repeat_that_is_none_is_told(world, books):

@@ -44,14 +44,14 @@ public final class Audit {
             audit.tell();
             return audit.report.isBroken() ? BROKEN : HOLDS;
         } catch (Options.Usage problem) {
-            System.err.println("lease-audit: " + problem.getMessage() + "\nlease-audit --help tells what there is");
+            System.err.println("lease-audit: " + problem.getMessage() + "\nsee lease-audit --help");
             return WRONG_USAGE;
         } catch (OutOfMemoryError problem) {
-            System.err.println("lease-audit: could not look: the memory is too small; give it more with --memory");
+            System.err.println("lease-audit: could not run: out of memory; raise --memory");
         } catch (Unusable problem) {
-            System.err.println("lease-audit: could not look: " + problem.getMessage());
+            System.err.println("lease-audit: could not run: " + problem.getMessage());
         } catch (Exception problem) {
-            System.err.println("lease-audit: could not look: " + problem);
+            System.err.println("lease-audit: could not run: " + problem);
             if (System.getenv("LEASE_AUDIT_TRACE") != null) {
                 problem.printStackTrace();
             }
@@ -104,7 +104,7 @@ public final class Audit {
             effects(database, books);
             texts(books);
             books.run(progress);
-            progress.say("looking again at the consumed offsets");
+            progress.say("rechecking the consumed offsets");
             journal.lookAgain();
         } finally {
             sweep(folder);
@@ -148,7 +148,7 @@ public final class Audit {
             }
             report.judged(Report.Invariant.I4);
             if (next > end) {
-                report.broken(Report.Invariant.I4, Fact.NONE, "%s would be consumed from offset %d on, and ends at %d: what is sent there next would have no answer", place,
+                report.broken(Report.Invariant.I4, Fact.NONE, "%s would resume at offset %d but ends at %d: the next messages would be skipped", place,
                         next, end);
             }
         });

@@ -30,7 +30,7 @@ final class Books {
 
     void run(Progress progress) throws IOException {
         for (Book book : List.of(places, messages, leases, fences, claims, resources, numbers, tokens)) {
-            progress.say("judging %,d facts by %s (%,d files)", book.facts.count(), book.getClass().getSimpleName(), book.facts.files());
+            progress.say("checking %,d facts by %s (%,d files)", book.facts.count(), book.getClass().getSimpleName(), book.facts.files());
             book.run();
         }
     }

@@ -38,7 +38,7 @@ final class Effects {
         if (!database.has("lease_gate.resource")) {
             throw new Unusable("there is no gate (lease_gate.resource) in " + database.where);
         }
-        progress.tell("looking at the gate in %s", database.where);
+        progress.tell("checking the gate in %s", database.where);
         long base = forgottenBelow(database);
         String[] resource = {null};
         long[] fence = {0};
@@ -50,10 +50,10 @@ final class Effects {
                     String its = row.getString(1), itsClaim = row.getString(4), gateClaim = row.getString(6);
                     long itsFence = row.getLong(3), highest = Database.number(row, 5), floor = Math.max(base, row.getLong(7));
                     if (highest == Fact.NONE ? itsFence >= floor : itsFence > highest) {
-                        broken("gate in %s: effect %s of %s was admitted with fence %d; the gate remembers %s", database.where, row.getString(2), its, itsFence,
-                                highest == Fact.NONE ? "nobody there, and refuses below " + floor + " only" : "fence " + highest + " as its highest");
+                        broken("gate in %s: effect %s of %s was admitted with fence %d; the gate has %s", database.where, row.getString(2), its, itsFence,
+                                highest == Fact.NONE ? "no entry, and refuses fences below " + floor + " only" : "fence " + highest + " as its highest");
                     } else if (itsFence == highest && !itsClaim.equals(gateClaim)) {
-                        broken("gate in %s: effect %s of %s was admitted with fence %d of claim %s; the gate remembers that fence of claim %s", database.where,
+                        broken("gate in %s: effect %s of %s was admitted with fence %d of claim %s; the gate has that fence for claim %s", database.where,
                                 row.getString(2), its, itsFence, itsClaim, gateClaim);
                     } else if (its.equals(resource[0]) && itsFence == fence[0] && !itsClaim.equals(claim[0])) {
                         broken("gate in %s: effects of %s were admitted with fence %d of two claims, %s and %s", database.where, its, itsFence, claim[0], itsClaim);
@@ -92,7 +92,7 @@ final class Effects {
                 return;
             }
             if (itsFence < fence || itsFence == fence && !itsClaim.equals(claim)) {
-                broken("%s: row %d of the lifecycle, %s, has fence %d (claim %s) behind fence %d (claim %s)", file, number, event, itsFence, itsClaim, fence, claim);
+                broken("%s: row %d of the lifecycle, %s, has fence %d (claim %s) after fence %d (claim %s)", file, number, event, itsFence, itsClaim, fence, claim);
             }
             if (itsFence >= fence) {
                 fence = itsFence;
@@ -105,7 +105,7 @@ final class Effects {
         if (!database.has("fileserver.lifecycle")) {
             throw new Unusable("there is no file server (fileserver.lifecycle) in " + database.where);
         }
-        progress.tell("looking at the file server in %s", database.where);
+        progress.tell("checking the file server in %s", database.where);
         long base = forgottenBelow(database);
         Life life = new Life();
         database.each("SELECT l.file, l.event, l.fence, l.claim_id::text, l.bytes_change, l.number, f.state, f.bytes, f.settled_by, nullif(g.fence, 0), g.claim_id::text,"
@@ -121,14 +121,14 @@ final class Effects {
                     }
                 });
         database.each("SELECT f.file, f.state FROM fileserver.file f WHERE NOT EXISTS (SELECT FROM fileserver.lifecycle l WHERE l.file = f.file)",
-                row -> broken("%s is %s, and nothing is known of its life", row.getString(1), row.getString(2)));
+                row -> broken("%s is %s but has no lifecycle rows", row.getString(1), row.getString(2)));
         database.each("SELECT a.account, a.used_bytes, coalesce(s.stored, 0), coalesce(s.happened, 0) FROM fileserver.account a LEFT JOIN ("
                 + "SELECT f.account, sum(f.bytes) FILTER (WHERE f.state <> 'deleted') AS stored, sum(l.bytes) AS happened FROM fileserver.file f"
                 + " LEFT JOIN (SELECT file, sum(bytes_change) AS bytes FROM fileserver.lifecycle GROUP BY file) l USING (file) GROUP BY f.account) s USING (account)"
                 + " ORDER BY a.account", row -> {
                     judged();
                     if (row.getLong(2) != row.getLong(3) || row.getLong(2) != row.getLong(4)) {
-                        broken("account %s uses %d bytes; its files have %d, and by their lives they have %d", row.getString(1), row.getLong(2), row.getLong(3),
+                        broken("account %s uses %d bytes; its files have %d, and their lifecycle rows total %d", row.getString(1), row.getLong(2), row.getLong(3),
                                 row.getLong(4));
                     }
                 });
@@ -143,10 +143,10 @@ final class Effects {
         if (state == null || ("deleted".equals(state) ? life.settled != 1 : life.settled != 0)) {
             broken("%s is %s, and was settled %d times", life.file, state == null ? "in no table" : state, life.settled);
         } else if (life.bytes != ("deleted".equals(state) ? 0 : row.getLong(8))) {
-            broken("%s is %s and has %d bytes; by its life it counts for %d", life.file, state, row.getLong(8), life.bytes);
+            broken("%s is %s and has %d bytes; its lifecycle rows total %d", life.file, state, row.getLong(8), life.bytes);
         }
         if (life.fence > 0 && (gate == Fact.NONE ? life.fence >= floor : gate < life.fence || gate == life.fence && !life.claim.equals(row.getString(11)))) {
-            broken("%s: fence %d (claim %s) was let in, and the gate remembers %s", life.file, life.fence, life.claim,
+            broken("%s: fence %d (claim %s) was admitted, but the gate has %s", life.file, life.fence, life.claim,
                     gate == Fact.NONE ? "nobody" : "fence " + gate + " (claim " + row.getString(11) + ") as its highest");
         }
     }
@@ -157,7 +157,7 @@ final class Effects {
      */
     void disk(Database database, Database leases, Path root, java.util.Set<String> kinds) throws Exception {
         if (!Files.isDirectory(root)) {
-            throw new Unusable(root + " is no folder");
+            throw new Unusable(root + " is not a directory");
         }
         long[] seen = {0};
         try (PreparedStatement name = database.connection.prepareStatement("SELECT n.file, f.state, f.settled_by FROM fileserver.physical_name n JOIN fileserver.file f USING (file)"

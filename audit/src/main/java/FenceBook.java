@@ -214,7 +214,7 @@ final class FenceBook extends Book {
     private void mustLive(long number, long at, String what) {
         if (endedAt < number) {
             report.judged(Report.Invariant.I2);
-            report.broken(Report.Invariant.I2, number, "%s at number %d, under fence %d, which was over since number %d (%s)", what, number, fence, endedAt, ending);
+            report.broken(Report.Invariant.I2, number, "%s at number %d, under fence %d, which had ended at number %d (%s)", what, number, fence, endedAt, ending);
         } else if (isKnown()) {
             report.judged(Report.Invariant.I2);
             if (at >= until) {
@@ -238,7 +238,7 @@ final class FenceBook extends Book {
         }
         report.judged(Report.Invariant.I2);
         if (stamps < due) {
-            report.broken(Report.Invariant.I2, Fact.NONE, "%s lives and covers %d resources, and its fence %d stands on %d: the others can be taken, or are", itsLease, due,
+            report.broken(Report.Invariant.I2, Fact.NONE, "%s is live and covers %d resources, but its fence %d is on %d: the others are unprotected", itsLease, due,
                     fence, stamps);
         }
     }

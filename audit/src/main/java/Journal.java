@@ -140,7 +140,7 @@ final class Journal {
             report.judged(Report.Invariant.I6);
             long next = cut.consumed.getOrDefault(one.getKey(), 0L);
             if (one.getValue().offset >= next) {
-                report.broken(Report.Invariant.I6, one.getValue().number, "%s would be consumed from offset %d on, and offset %d was decided at number %d", one.getKey(),
+                report.broken(Report.Invariant.I6, one.getValue().number, "%s would resume at offset %d, but offset %d was decided at number %d", one.getKey(),
                         next, one.getValue().offset, one.getValue().number);
             }
         }
@@ -244,7 +244,7 @@ final class Journal {
         Row newest = origins.get(place);
         report.judged(Report.Invariant.I6);
         if (newest != null && row.offset < newest.offset) {
-            report.broken(Report.Invariant.I6, row.number, "%s: offset %d was decided at number %d, behind offset %d at number %d", place, row.offset, row.number,
+            report.broken(Report.Invariant.I6, row.number, "%s: offset %d was decided at number %d, after offset %d at number %d", place, row.offset, row.number,
                     newest.offset, newest.number);
         } else {
             origins.put(place, row);

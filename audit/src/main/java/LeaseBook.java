@@ -240,7 +240,8 @@ final class LeaseBook extends Book {
         rises(row);
         report.judged(Report.Invariant.I8);
         if (isUnfenced) {
-            report.broken(Report.Invariant.I8, row.number, "%s was granted at number %d to %s; it was in progress under no grant, and nobody had resolved it",
+            report.broken(Report.Invariant.I8, row.number, "%s was granted at number %d to %s; it was in progress without a grant, and "
+                                                           + "no operator had resolved it",
                     name(), row.number, row.holder);
         }
         report.judged(Report.Invariant.I2);
@@ -302,7 +303,7 @@ final class LeaseBook extends Book {
         if (row.until == Fact.NONE) {
             report.broken(Report.Invariant.I8, row.number, "%s has no expiry, and %s at number %d", name(), row.is("dead") ? "died" : "lapsed", row.number);
         } else if (row.claimId == null && cut.isWhole && row.until != given) {
-            report.broken(Report.Invariant.I8, row.number, "%s %s at number %d by the expiry %s, which nobody gave it", name(),
+            report.broken(Report.Invariant.I8, row.number, "%s %s at number %d by the expiry %s, which was never set", name(),
                     row.is("dead") ? "died" : "lapsed", row.number, time(row.until));
         }
         isLive = isUnfenced = false;
@@ -338,9 +339,9 @@ final class LeaseBook extends Book {
         }
         report.judged(Report.Invariant.I3);
         if (!last.state.equals(state)) {
-            report.broken(Report.Invariant.I3, last.number, "%s is %s since number %d, and %s in the table: by nobody's command", name(), last.state, last.number, state);
+            report.broken(Report.Invariant.I3, last.number, "%s is %s since number %d, and %s in the table: no command explains this", name(), last.state, last.number, state);
         } else if (!Objects.equals(step, now.step)) {
-            report.broken(Report.Invariant.I3, last.number, "%s is at %s by the journal, and at %s in the table: by nobody's command", name(), nameOf(step), nameOf(now.step));
+            report.broken(Report.Invariant.I3, last.number, "%s is at %s by the journal, and at %s in the table: no command explains this", name(), nameOf(step), nameOf(now.step));
         } else if (isLive && grant != null) {
             compareTable(now);
         }
@@ -354,7 +355,7 @@ final class LeaseBook extends Book {
     private void withoutJournal(Now now) {
         if ("held".equals(now.state) && now.claimId != null && cut.reachesBackTo(now.since)) {
             report.judged(Report.Invariant.I3);
-            report.broken(Report.Invariant.I3, Fact.NONE, "%s is %s's in the table since %s (fence %d), and no row of the journal tells of it", name(), now.holder,
+            report.broken(Report.Invariant.I3, Fact.NONE, "%s is held by %s in the table since %s (fence %d), but has no journal row", name(), now.holder,
                     time(now.since), now.fence);
         }
     }
@@ -366,7 +367,7 @@ final class LeaseBook extends Book {
         } else if (!isUnseen && grant.number > unseenUpto && cut.published == cut.head) {
             report.judged(Report.Invariant.I2);
             if (now.until != until) {
-                report.broken(Report.Invariant.I2, grant.number, "%s (fence %d, number %d): its holder was told that it lives until %s; in the table it is %s",
+                report.broken(Report.Invariant.I2, grant.number, "%s (fence %d, number %d): its holder was told that it expires at %s; in the table it is %s",
                         name(), grant.fence, grant.number, time(until), time(now.until));
             }
         }
@@ -379,7 +380,7 @@ final class LeaseBook extends Book {
         }
         if (last != null && !isInTable && !Row.FINAL_STATES.contains(last.state)) {
             report.judged(Report.Invariant.I3);
-            report.broken(Report.Invariant.I3, last.number, "%s is %s since number %d, and in no table any more", name(), last.state, last.number);
+            report.broken(Report.Invariant.I3, last.number, "%s is %s since number %d, but is missing from the tables", name(), last.state, last.number);
         }
         inState();
     }

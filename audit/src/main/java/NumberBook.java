@@ -150,11 +150,12 @@ final class NumberBook extends Book {
         for (Found one : found) {
             report.judged(Report.Invariant.I5);
             if (!topic.equals("lease.dead-letters") && !isInPlace(one)) {
-                report.broken(Report.Invariant.I5, number, "number %d of %s stands in partition %d, and its key's is %d", number, topic, one.partition,
+                report.broken(Report.Invariant.I5, number, "number %d of %s is in partition %d, but its key maps to %d", number, topic, one.partition,
                         partitionOfKey(cut.partitions.get(topic)));
             }
             if (one.isLate && !wasThereBefore(one)) {
-                report.broken(Report.Invariant.I5, number, "%s/%d@%d has number %d behind a higher one, and it was not there before: its readers lose it", topic,
+                report.broken(Report.Invariant.I5, number, "%s/%d@%d has number %d for the first time after a higher one: consumers "
+                                                           + "drop it as a duplicate", topic,
                         one.partition, one.offset, number);
             }
         }

@@ -11,78 +11,79 @@ final class Options {
     static final String HELP = """
             usage: lease-audit [options]
 
-            Reads what went into Leasehold and what came out, and says of each invariant I1-I11 whether it holds, or the first counterexample by
-            journal number. It only reads; it may run beside coordinators that work. It shares no code with them: its Kafka client is Kafka's own,
-            its driver is pgjdbc.
+            Checks Leasehold's inputs, journal and outputs against the invariants I1-I11, and reports the first counterexample to each by
+            journal number. It is read-only and can run alongside coordinators. It shares no code with them: it uses Kafka's Java client
+            and pgjdbc.
 
               lease-audit --brokers kafka:9092 --database 'host=db dbname=lease user=auditor password=...'
-              lease-audit --file-server 'host=files dbname=files user=auditor' --root /srv/files -o json > books.json
+              lease-audit --file-server 'host=files dbname=files user=auditor' --root /srv/files -o json > audit.json
 
-            exit codes: 0 no invariant is broken, 1 one is, 2 it could not look (and says why on standard error), 64 wrong usage
+            exit codes: 0 no invariant is broken, 1 one is, 2 the audit could not run (see standard error), 64 wrong usage
 
-            WHERE TO LOOK
+            SOURCES
               --brokers LIST            host:port[,host:port...]                                    (LEASE_BROKERS)
               --database CONNINFO       the coordinator's database; key=value pairs or postgresql://   (LEASE_DATABASE)
-              --topic-prefix TEXT       what stands before every topic's name                        (LEASE_TOPIC_PREFIX)
+              --topic-prefix TEXT       prefix of every topic name                                   (LEASE_TOPIC_PREFIX)
               -X NAME=VALUE             a property of Kafka's Java client, for example security.protocol=SSL; may be repeated
               --kafka-config FILE       a file of such properties
-              --gate CONNINFO           a database with the SQL gate (lease_gate); may be repeated. The coordinator's own is looked at if it has one
+              --gate CONNINFO           a database with the SQL gate (lease_gate); may be repeated. The coordinator's own is checked if it has one
               --file-server CONNINFO    a database with the file server's tables (fileserver), and its gate
               --root DIR                the file server's disk; with --file-server
               --token-key-file FILE     the coordinators' token key; may be repeated (current, previous)  (LEASE_TOKEN_KEY_FILE, LEASE_TOKEN_KEY)
-              --text FILE               a log, a page of metrics: a text that must hold no token; may be repeated
-              --schema NAME             one more schema of the database whose readable tables must hold no token; may be repeated
+              --text FILE               a log or other text file to search for leaked tokens; may be repeated
+              --schema NAME             another schema whose readable tables are searched for leaked tokens; may be repeated
 
-            HOW
-              --memory SIZE             what it may take: 512m, 2g; default 512m, at least 128m. It refuses to begin with less left on the machine
-              --temp DIR                where it sorts what does not fit; about 2 KB for each message while it runs (default: /tmp)
-              --wait SECONDS            how long to wait for a relay that does not get on; default 10. Outputs are then judged up to where it is
-              -o table|json             for people, or for programs
+            OPTIONS
+              --memory SIZE             memory limit, such as 2g; default 512m, at least 128m. The audit does not start if less is available
+              --temp DIR                directory for temporary sort files, about 2 KB per message (default: /tmp)
+              --wait SECONDS            how long to wait for a stalled relay; default 10. Outputs are then checked up to its position
+              -o table|json             output format
               --quiet                   no progress on standard error
               --help, --version
 
-            THE CUT. One snapshot of the database fixes the journal's head H, the consumed offsets and what the tables say. Inputs are judged up
-            to these offsets. Then it waits until the relay has published H, fixes the ends of the output topics, and judges them up to P: H, or
-            as far as the relay came. What happens meanwhile is behind the cut. What retention took away is not judged, and counted as left out:
-            inputs, rows of the journal, records and tokens that are there no more; likewise answers to messages of a topic that was made anew
-            since. An invariant of which nothing could be judged is `not judged`. Times are the coordinator's database's own.
+            THE CUT. One database snapshot fixes the journal head H, the consumed offsets and the table contents. Inputs are checked up to those
+            offsets. The audit then waits for the relay to publish H, notes the end offsets of the output topics, and checks them up to H or the
+            relay's position. Later activity is ignored. Inputs, journal rows, records and tokens that retention has removed are counted as left
+            out, as are results for messages of a topic that has since been recreated. An invariant with nothing to check is `not judged`. Times
+            come from the coordinator's database.
 
-            WHAT IS JUDGED
-              I1   fences rise along the grants of a lease, and of every resource that messages, waiting starts and items name; a fence belongs to one
-                   claim and a claim to one fence, in the journal and on lease.grants, also in a history that a failover left behind
-              I2   a grant of a lease or a resource follows the end of the one before it in the journal; renewals, steps and covers come while the
-                   grant lives, by what its holder was told; no lapse comes before that expiry; the table says what the journal says, of leases and
-                   of stamps on resources that are no rows of guarded tables; there a live lease has as many as it says that it covers, whether or not
-                   anybody still knows which. (Database times between two rows of the journal are nobody's to see.)
-              I3   every command of a holder that changed something named the last grant's holder, fence, claim and token (which lease.grants
-                   tells, or the key makes), also for each of many items; a late finish came before anybody else got a resource; a lease in the table
-                   is its last grant's, at its last step, and made and changed by rows of the journal only
-              I4   each consumed message has one answer or dead letter, which names it; a dead letter is the message byte for byte; an answer over
-                   many tells of each item; no input is consumed beyond its end. The journal is gapless but for jumps. lease.results, lease.grants and
-                   lease.dead-letters have each row of it once, and nothing else; lease.state has the newest for each lease; records, and repeats of
-                   them, say what their rows say. A message's source and id have one effect within lease.settings.dedup_window, as it is now: after
-                   that was raised, trust such a finding only if its first number was decided since. (A restore's lost history is known by its jump,
-                   and left alone.)
-              I5   in every partition of lease.results (and of grants and dead letters) numbers rise but for repeats of what stood there before; a key's
-                   records are in its partition, by the number of partitions that the topic may have had then: it only grows
-              I6   along the journal the offsets of an input partition do not fall; the database's next offset is above every one decided; it is not lower
-                   when the audit ends
+            INVARIANTS
+              I1   fences rise across the grants of a lease, and of every resource named by messages, queued starts and items. Fences and claims
+                   match one to one, in the journal and on lease.grants, including history lost in a failover
+              I2   a lease or resource is granted only after its previous grant has ended in the journal. Renewals, steps and covers precede the
+                   expiry reported to the holder, and no lease expires before it. The tables match the journal for leases and for the fences of
+                   unguarded resources; there a live lease holds as many resources as it reports, even if their names are no longer known.
+                   (Database times between journal rows cannot be checked.)
+              I3   every holder command that changed state, including each entry of a multi-item command, named the last grant's holder, fence,
+                   claim and token (read from lease.grants or derived from the key). A late finish preceded any other grant of its resources. A
+                   stored lease matches its last grant and step, and every change to it has a journal row
+              I4   each consumed message has one result or dead letter that names it. A dead letter is the message byte for byte, and a multi-item
+                   result covers each item. No consumed offset exceeds its partition's end. The journal has no gaps except jumps. lease.results,
+                   lease.grants and lease.dead-letters have each of their journal rows once and nothing else; lease.state has the newest for each
+                   lease. Records and their duplicates match their rows. A source and id have one effect within the current
+                   lease.settings.dedup_window: if that was raised, trust a finding only if its first number was decided afterward. (History lost
+                   in a restore is identified by its jump and skipped.)
+              I5   in each partition of lease.results, grants and dead letters, numbers rise except for duplicates. Each record is in its key's
+                   partition, allowing for partitions added since
+              I6   an input partition's offsets never decrease along the journal. The stored next offset is above every decided one, and is no
+                   lower when the audit ends
               I7   every edit of a guarded row that the guard recorded (lease.admitted_edits, and what finished runs were told) was made while its lease
                    did not live, or under an operator's exception; but for edits at times that the clock, set back, went through twice. (An edit that no
                    guard saw leaves nothing to read: lease.guard_findings tells where a guard is not whole.)
-              I8   nothing that was in progress without an expiry lapsed, or was granted, before an operator resolved it; an expiry of work under no
-                   grant was given by an operator or the table it came from
-              I9   no effect that a gate remembers is above the gate's highest fence, nor of two claims; along a file's life fences do not fall; a file
-                   is settled once, and accounts use what their files have. On the disk: a moved file's fence had begun on it, and nothing is left of
-                   a file that was settled and whose item was finished by its worker. (Of other gates in programs nothing can be read.)
-              I10  no row of the journal changes a lease behind its end, unless its name came back after lease.kinds.keep_final, as it is now: after
-                   that was raised, trust such a finding only if the lease ended since. The table agrees
-              I11  no token that lease.grants tells, or the key makes of a claim in the journal, stands as 64 digits in lease.results, lease.state, a text
-                   column of the journal's view, a readable table of the schemas lease, lease_gate and fileserver, pg_stat_activity, or a --text
+              I8   work in progress without an expiry neither expired nor was granted before an operator resolved it. Any expiry of work without a
+                   grant came from an operator or the imported table
+              I9   no effect recorded by a gate is above its highest fence or belongs to two claims. Fences never decrease in a file's lifecycle,
+                   a file is settled once, and account usage equals the file sizes. On disk, a file was moved only under a fence that began its
+                   cleanup, and a settled file whose worker finished the item is gone. (In-process gates cannot be checked.)
+              I10  no journal row changes an ended lease, except to retry it, begin a new generation, or reuse its name after the current
+                   lease.kinds.keep_final: if that was raised, trust a finding only if the lease ended afterward. The table matches the journal
+              I11  no token, read from lease.grants or derived from the key and a journal claim, appears as 64 digits in lease.results,
+                   lease.state, a text column of the journal view, a readable table in the schemas lease, lease_gate and fileserver,
+                   pg_stat_activity, or a --text file
 
-            RIGHTS. Database: a login with the role lease_reader. Brokers: READ and DESCRIBE on the inputs, lease.results, lease.grants, lease.state
+            ACCESS. Database: a login with the role lease_reader. Brokers: READ and DESCRIBE on the inputs, lease.results, lease.grants, lease.state
             and lease.dead-letters; no group. Gate and file server: SELECT on their tables (the roles lease_gate_user, fileserver_user). The inputs,
-            lease.grants and dead letters hold tokens: so does --temp while it runs, in files of its owner's only.
+            lease.grants and dead letters contain tokens, as do the temporary files, which only their owner can read.
             """;
 
     String brokers = System.getenv("LEASE_BROKERS");
@@ -117,10 +118,10 @@ final class Options {
             throw new Unusable(problem.toString());
         }
         if (options.brokers == null || options.database == null) {
-            throw new Usage("--brokers and --database say where to look");
+            throw new Usage("--brokers and --database are required");
         }
         if (options.root != null && options.fileServer == null) {
-            throw new Usage("--root goes with --file-server");
+            throw new Usage("--root needs --file-server");
         }
         options.kafka.putIfAbsent("bootstrap.servers", options.brokers);
         return options;
@@ -140,7 +141,7 @@ final class Options {
             }
             if (value == null) {
                 if (++i == words.length) {
-                    throw new Usage(word + " needs a value, or is no option");
+                    throw new Usage(word + " needs a value, or is an unknown option");
                 }
                 value = words[i];
             }

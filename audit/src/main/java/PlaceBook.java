@@ -168,7 +168,7 @@ final class PlaceBook extends Book {
             if (cut.isWhole || oldest != null && offset > oldest) {
                 report.judged(Report.Invariant.I4);
                 report.broken(Report.Invariant.I4, rows.isEmpty() ? Fact.NONE : rows.get(0).number,
-                        "%s was consumed (up to %d) and has no answer", here(), cut.consumed.get(place));
+                        "%s was consumed (up to %d) and has no result", here(), cut.consumed.get(place));
             } else {
                 report.leftOut(Report.Invariant.I4, "messages older than what the journal still has");
             }
@@ -348,7 +348,7 @@ final class PlaceBook extends Book {
             isSame = items.items.get(i).lease().equals(message.items.get(i).lease());
         }
         if (!isSame) {
-            report.broken(Report.Invariant.I4, answer.number, "number %d tells of other items than %s names", answer.number, here());
+            report.broken(Report.Invariant.I4, answer.number, "number %d lists different items than %s", answer.number, here());
             return;
         }
         Map<String, String> ended = new HashMap<>();
@@ -373,7 +373,7 @@ final class PlaceBook extends Book {
                 }
             }
         }
-        ended.forEach((lease, event) -> report.broken(Report.Invariant.I4, answer.number, "%s was %s by %s, and its answer, number %d, does not say so",
+        ended.forEach((lease, event) -> report.broken(Report.Invariant.I4, answer.number, "%s was %s by %s, but its result, number %d, does not say so",
                 lease, event, here(), answer.number));
     }
 }

@@ -11,16 +11,16 @@ final class Report {
 
     enum Invariant {
         I1("fences of successive grants of a resource rise, and no two claims share one"),
-        I2("at most one live lease covers a resource; what lapsed is never live again"),
-        I3("nobody but the last grant's holder, with its fence, claim id and token, changes anything"),
-        I4("every consumed message has exactly one answer or dead letter, and one effect at most"),
-        I5("records of a key stand in lease.results in the order in which they were decided"),
+        I2("at most one live lease covers a resource; an expired lease is never live again"),
+        I3("only the last grant's holder, with its fence, claim id and token, changes a lease"),
+        I4("every consumed message has exactly one result or dead letter, and at most one effect"),
+        I5("records of a key appear in lease.results in decision order"),
         I6("consumed offsets never go back"),
         I7("guarded columns of a row under a live lease do not change"),
         I8("work without an expiry is never taken automatically"),
         I9("no effect passes a gate below a fence that it admitted; quota is settled once"),
         I10("a final state is never left"),
-        I11("no token stands in lease.results, lease.state, a table or a given text");
+        I11("no token appears in lease.results, lease.state, a table or a given text");
 
         final String meaning;
 

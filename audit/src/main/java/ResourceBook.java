@@ -77,7 +77,8 @@ final class ResourceBook extends Book {
         }
         report.judged(Report.Invariant.I2);
         if (stamp != fence) {
-            report.broken(Report.Invariant.I2, number, "%s is covered by fence %d (%s, number %d), and its stamp is %s: another start could take it",
+            report.broken(Report.Invariant.I2, number, "%s is covered by fence %d (%s, number %d), but its row fence is %s: another "
+                                                       + "start could take it",
                     resource, fence, lease, number, stamp == Fact.NONE ? "gone" : "fence " + stamp);
         }
     }

@@ -57,7 +57,7 @@ final class TokenBook extends Book {
             isKnown = true;
         } else if (isKnown) {
             long number = in.number();
-            report.broken(Report.Invariant.I11, number == Fact.LAST ? Fact.NONE : number, "a token stands in %s", in.text());
+            report.broken(Report.Invariant.I11, number == Fact.LAST ? Fact.NONE : number, "a token appears in %s", in.text());
         }
     }
 

@@ -122,7 +122,7 @@ final class Topics implements AutoCloseable {
             }
             heardAt = isSilent ? heardAt : System.currentTimeMillis();
             if (System.currentTimeMillis() - heardAt > SILENCE_MS) {
-                throw new Unusable("the brokers have said nothing for " + SILENCE_MS / 1000 + " s; " + open + " are not read to their ends");
+                throw new Unusable("the brokers have not responded for " + SILENCE_MS / 1000 + " s; " + open + " were not read to the end");
             }
             progress.tell("%,d of %,d records of the %s", records - before, total, what);
         }
