@@ -226,7 +226,7 @@ def stay_up(options):
 {exports}
 
   {ctl} send --help              how to send a command
-  {ctl} tail results --follow    what comes out
+  {ctl} tail results --follow    follow the results
   {ctl} ls                       the leases
   psql "$LEASE_DATABASE" -c 'TABLE lease.timeline'
   curl http://127.0.0.1:{coordinator.port}/readyz   (also /metrics, /livez)
@@ -240,7 +240,7 @@ def stay_up(options):
                 tell("stopping")
                 coordinator.stop()
                 return 0
-            tell(f"dev: the coordinator ended by itself with {code}; the end of its log:\n{coordinator.child.log_tail()}")
+            tell(f"dev: the coordinator exited unexpectedly with status {code}; the end of its log:\n{coordinator.child.log_tail()}")
             system.keep_logs()
             return 70
 
@@ -266,14 +266,14 @@ def parse(words):
     parser.add_argument("--broker", help="use this broker")
     parser.add_argument("--database", help="use this server (conninfo of a superuser)")
     parser.add_argument("--build", default="build", help="the folder with the binaries")
-    parser.add_argument("--bench", action="store_true", help="the broker runs as it would in earnest")
+    parser.add_argument("--bench", action="store_true", help="run the broker with benchmark settings")
     parser.add_argument("--parts", default="database,broker", type=lambda text: [part for part in text.split(",") if part])
     commands = parser.add_subparsers(dest="action", required=True)
     run = commands.add_parser("run")
     run.add_argument("command", nargs="+")
     run.set_defaults(handler=run_on_system)
     up = commands.add_parser("up")
-    up.add_argument("--env", type=os.path.abspath, help="write how to reach the system into this file once it is ready")
+    up.add_argument("--env", type=os.path.abspath, help="write the connection settings to this file once the system is ready")
     up.set_defaults(handler=stay_up)
     commands.add_parser("demo").set_defaults(handler=show_demo)
     return parser.parse_args(words)
@@ -290,7 +290,7 @@ def main(words):
         tell(f"dev: {error}")
     finally:
         for left in end_descendants():
-            tell(f"dev: was still running, ended: {left}")
+            tell(f"dev: stopped leftover processes: {left}")
     return code
 
 
