@@ -139,14 +139,14 @@ def request(place, count, name="item", kind="delivery"):
     events.flush()
 
 
-def our_seconds(bench, count, items, kind="delivery", program=None):
+def our_seconds(bench, count, items, kind="delivery"):
     place = bench.place()
     try:
         place.coordinator().start()
         request(place, items, kind=kind)
         place.wait_idle(120)
         place.database.query("VACUUM ANALYZE lease.lease")
-        return run(lambda: Process(our_words(bench, place, CREDIT // count, kind, program)), count,
+        return run(lambda: Process(our_words(bench, place, CREDIT // count, kind)), count,
                    lambda processes: sum(process.finished for process in processes) >= items)
     finally:
         place.close()
@@ -207,14 +207,34 @@ def latency_ms(bench, rounds):
         place.close()
 
 
+def warm_rate(bench, program=None):
+    """Items a second of one process, after as many untimed items: a JVM spends its first seconds compiling."""
+    items, place, warm = bench.sizes.items, bench.place(), []
+
+    def is_done(processes):
+        if (finished := processes[0].finished) <= items:
+            warm.clear()
+        warm.append((finished, time.monotonic()))
+        return finished >= 2 * items
+
+    try:
+        place.coordinator().start()
+        request(place, 2 * items)
+        place.wait_idle(LIMIT_S)
+        place.database.query("VACUUM ANALYZE lease.lease")
+        run(lambda: Process(our_words(bench, place, CREDIT, program=program)), 1, is_done)
+        (first, since), *_, (last, until) = warm
+        return (last - first) / (until - since)
+    finally:
+        place.close()
+
+
 def clients(bench):
-    """One process of each, including its connection and, for Java, its warm-up."""
-    items = bench.sizes.items
     programs = {"java": [*JAVA, "-cp", classpath(pathlib.Path(HERE, "IdleWorker.java")), "IdleWorker"],
                 "python": ["env", f"PYTHONPATH={ROOT}/clients/python/src", sys.executable, "-B", f"{HERE}/idle_worker.py"]}
-    in_c = items / our_seconds(bench, 1, items)
+    in_c = warm_rate(bench)
     for language, program in programs.items():
-        rate = items / our_seconds(bench, 1, items, program=program)
+        rate = warm_rate(bench, program)
         yield f"{language}_vs_c", rate / in_c, f"{rate:,.0f}/s against {in_c:,.0f}/s"
 
 
