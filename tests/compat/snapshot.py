@@ -6,7 +6,7 @@ COLUMNS = """
 SELECT format('%%I.%%I', table_schema, table_name), string_agg(quote_ident(column_name), ', ' ORDER BY ordinal_position)
 FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name)
 WHERE table_schema = ANY (%s) AND table_type = %s AND table_name <> 'flyway_schema_history'
-  AND (table_name, column_name) <> ('setting', 'schema_version')
+  AND (table_name, column_name) NOT IN (('setting', 'schema_version'), ('command', 'meaning'), ('outcome', 'meaning'))
   AND (table_schema, table_name) <> ('lease', 'decision')   -- only a cache of the rule tables
 GROUP BY 1
 """
