@@ -593,7 +593,6 @@ static const struct data_row data_rows[] = {
      EVENT_REASON_NONE, NULL},
     {"holder with a space", "settlement.start", HELD_BY("\"a b\""), EVENT_REASON_NONE, NULL},
     {"holder empty", "settlement.start", HELD_BY("\"\""), EVENT_EMPTY, "holder"},
-     "resources[0]"},
     {"resource without a type", "settlement.start", RESOURCE("\"album\""), EVENT_NOT_ALLOWED_CHARACTERS,
      "resources[0]"},
     {"resource without an id", "settlement.start", RESOURCE("\"album/1\",\"album/\""),
