@@ -24,6 +24,7 @@ struct resource {
     int64_t finished;     /* the highest fence that records told as finished */
     int64_t effect_done;  /* under `fence` */
     bool is_admitted;     /* somebody was, under `fence` */
+    bool is_bundled;      /* last admitted as an item of a bundle: no record will tell of its end */
     size_t name_size;
     char name[];
 };
@@ -109,7 +110,7 @@ static int64_t refuses_below(const struct resource *resource) {
 /* The last grant that is known of is over: its end is a floor above it, or it was finished. (That is no floor above it: effects of
  * before the finish may still be under way.) */
 static bool has_ended(const struct resource *resource) {
-    return resource->floor > resource->fence || (resource->fence > 0 && resource->finished >= resource->fence);
+    return resource->is_bundled || resource->floor > resource->fence || (resource->fence > 0 && resource->finished >= resource->fence);
 }
 
 static int compare_for_forgetting(const void *left_item, const void *right_item) {
@@ -272,6 +273,7 @@ static void take_state(struct gate *gate, const struct state_record *state, bool
     if (resource == NULL)
         resource = add_resource(gate, buf_text(&gate->name), gate->name.size, floor_of_new(gate, state, is_in_order));
     raise_to(&resource->floor, state->min_fence);
+    resource->is_bundled = false;
     raise_to(&resource->published, state->fence);
     if (state->is_finished)
         raise_to(&resource->finished, state->fence);
@@ -392,7 +394,11 @@ enum gate_verdict gate_admit(struct gate *gate, const struct gate_request *reque
 
 enum gate_verdict gate_admit_bundled(struct gate *gate, const char *bundle, size_t bundle_size, const struct gate_request *request) {
     const struct gate_request whole = {.resource = bundle, .resource_size = bundle_size, .fence = request->fence, .claim_id = request->claim_id};
-    return gate_admit(gate, judge(gate, &whole) == GATE_ADMIT ? request : &whole);
+    enum gate_verdict verdict = gate_admit(gate, judge(gate, &whole) == GATE_ADMIT ? request : &whole);
+    struct resource *item = verdict == GATE_ADMIT ? find_resource(gate, request->resource, request->resource_size) : NULL;
+    if (item != NULL)
+        item->is_bundled = true;
+    return verdict;
 }
 
 void gate_done(struct gate *gate, const struct gate_request *request) {

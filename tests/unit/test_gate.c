@@ -593,6 +593,30 @@ static void test_gate__forgets_what_is_finished_before_what_is_held(void **state
     gate_free(gate);
 }
 
+static enum gate_verdict ask_bundled(struct gate *gate, int bundle, int item) {
+    char key[40], name[40];
+    snprintf(key, sizeof key, "cleanup/~bundle/%d", bundle);
+    snprintf(name, sizeof name, "cleanup/%d-%d", bundle, item);
+    return gate_admit_bundled(gate, key, strlen(key), &(struct gate_request){name, strlen(name), bundle, claim_of(bundle), 0});
+}
+
+static void test_gate__admits_live_bundles_at_its_bound_and_refuses_an_expired_one(void **state) {
+    (void)state;
+    struct gate *gate = ready_gate(100);
+    char name[40];
+    for (int bundle = 1; bundle <= 50; bundle++) {
+        snprintf(name, sizeof name, "~bundle/%d", bundle);
+        feed(gate, name, 2 * bundle, bundle, bundle, bundle);
+        snprintf(name, sizeof name, "~bundle/%d", bundle + 1);
+        feed(gate, name, 2 * bundle + 1, 0, 0, bundle + 1);
+        for (int item = 0; item < 10; item++)
+            assert_int_equal(ask_bundled(gate, bundle, item), GATE_ADMIT);
+    }
+    feed(gate, "~bundle/50", 200, 50, 50, 51);
+    assert_int_equal(ask_bundled(gate, 50, 11), GATE_STALE);
+    gate_free(gate);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_gate__forgets_what_is_finished_before_what_is_held),
@@ -606,6 +630,7 @@ int main(void) {
         cmocka_unit_test(test_gate__lets_live_leases_in_that_it_hears_of_after_it_forgot_others),
         cmocka_unit_test(test_gate__remembers_whom_it_admitted_before_any_record_said_so),
         cmocka_unit_test(test_gate__refuses_another_claim_under_a_fence_that_it_admitted_and_forgot),
+        cmocka_unit_test(test_gate__admits_live_bundles_at_its_bound_and_refuses_an_expired_one),
         cmocka_unit_test(test_gate__agrees_with_the_whole_history),
         cmocka_unit_test(test_gate__never_admits_more_than_the_whole_history_when_it_forgets),
     };
