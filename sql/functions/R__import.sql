@@ -92,9 +92,6 @@ BEGIN
        AND $7 = ($1 ->> r.status = 'held' AND (SELECT l.state = 'held' FROM lease.resource x JOIN lease.lease l ON l.fence = x.fence
                                                 WHERE x.resource = $5 || '/' || r.lease) IS TRUE)
      LIMIT $4 $q$, v_from, v_id_type);
-  IF v_kind.bundle_max IS NOT NULL THEN
-    PERFORM lease.lock_bundles();
-  END IF;
   -- Only the first call and the last ones read the whole table. The others continue after the previous call's last id.
   DELETE FROM lease.import_progress p WHERE p.source = v_source AND p.kind = p_kind RETURNING p.last_id, p.unnameable INTO v_last, v_unnameable;
   LOOP
@@ -120,6 +117,10 @@ BEGIN
     EXECUTE v_fill USING states, v_kind.attempts_max, p_kind, p_limit - v_count, v_kind.covers, v_last, true;
   END IF;
   CREATE INDEX ON pg_temp.lease_import (lease);
+  IF v_kind.bundle_max IS NOT NULL THEN
+    PERFORM lease.lock_bundles();
+    DELETE FROM pg_temp.lease_import i USING lease.bundled_item b WHERE b.kind = p_kind AND b.lease = i.lease;
+  END IF;
   UPDATE pg_temp.lease_import i SET resource = v_kind.covers || '/' || i.lease, attempt = greatest(i.attempt, 1) WHERE i.state = 'held';
 
   -- Resources that somebody live covers keep their rows out; who lapsed over one of the others is overtaken.

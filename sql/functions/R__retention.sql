@@ -14,6 +14,8 @@ BEGIN
             WHERE (SELECT min(l.ended_at) FROM lease.lease l WHERE l.kind = x.kind AND l.ended_at IS NOT NULL) < p_at - x.keep_final
             ORDER BY x.bundle_max NULLS LAST LOOP
     IF k.bundle_max IS NOT NULL THEN   -- before any lease
+      -- Lanes would wait for it while holding the deduplication slot, which could then not be switched.
+      CONTINUE WHEN (SELECT s.dedup_switched_at < p_at - s.dedup_window / 2 FROM lease.setting s);
       PERFORM lease.lock_bundles();
     END IF;
     WITH due AS (
@@ -97,10 +99,11 @@ BEGIN
   PERFORM pg_advisory_xact_lock(1279611205, 1);
   v_live := ARRAY(
     SELECT l.fence
-      FROM (SELECT x.fence, x.state, x.ended_at FROM lease.lease x WHERE x.fence = ANY (r.live_fences)
+      FROM (SELECT x.fence, x.state, x.ended_at, x.overtaken FROM lease.lease x WHERE x.fence = ANY (r.live_fences)
             UNION ALL
-            SELECT x.fence, x.state, x.ended_at FROM lease.lease x WHERE x.fence >= r.fence_floor AND x.fence < v_floor) l
-     WHERE (l.state = 'held' OR l.state = 'finished' AND l.ended_at > v_cut) IS TRUE ORDER BY 1 LIMIT live_max + 1);
+            SELECT x.fence, x.state, x.ended_at, x.overtaken FROM lease.lease x WHERE x.fence >= r.fence_floor AND x.fence < v_floor) l
+     WHERE (l.state = 'held' OR l.state = 'finished' AND l.ended_at > v_cut AND NOT l.overtaken) IS TRUE
+     ORDER BY 1 LIMIT live_max + 1);
   v_floor := coalesce(v_live[live_max + 1], v_floor);
   IF (v_floor, v_live[:live_max]) = (r.fence_floor, r.live_fences) THEN
     RETURN;

@@ -120,6 +120,7 @@ COMMENT ON TABLE lease.import_progress IS 'Where the next call of lease.import_c
 
 CREATE TABLE lease.purged_generation (kind text COLLATE "C" PRIMARY KEY, generation int NOT NULL);
 COMMENT ON TABLE lease.purged_generation IS 'The highest generation among the purged leases of each kind.';
+INSERT INTO lease.purged_generation SELECT k.kind, 1 FROM lease.kind k WHERE EXISTS (SELECT FROM lease.journal);
 
 CREATE TABLE lease.purged_name (
   kind  text COLLATE "C",

@@ -10,7 +10,7 @@ import random
 import psycopg2
 import pytest
 
-from rules import Meanwhile, claim, command, request, waits_for_a_lock
+from rules import Meanwhile, claim, command, request, resolve, waits_for_a_lock
 
 KIND = "delivery"
 STATES = """SELECT lease, state, attempt FROM lease.leases WHERE items IS NULL
@@ -136,6 +136,19 @@ def test_an_item_that_kills_workers__ends_dead_alone(lane):
     assert len(ended) == 1000 and {name: state for name, state in ended.items() if state[0] != "finished"} == {
         "437": ("dead", 3)
     }
+
+
+def test_resolve__cannot_finish_a_bundle(lane):
+    opt_in(lane)
+    lane.decide(bulk("ab"))
+    assert lane.outcomes(resolve(KIND, lane.value("SELECT lease FROM lease.lease"), "done")) == "malformed"
+
+
+def test_reap__splits_a_bounded_number_of_items_at_once(lane):
+    opt_in(lane, 1000)
+    lane.decide(bulk([str(i) for i in range(11000)]), at=0)
+    take(lane, 11)
+    assert [lane.reap(at=100)[0] for _ in range(2)] == [10, 1]
 
 
 def test_two_lanes__make_one_item_of_one_name(new_lane):

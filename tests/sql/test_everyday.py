@@ -51,6 +51,11 @@ def test_min_hold__refuses_a_second_host_until_it_has_passed(lane):
     assert lane.outcomes(start("cron", again=True, min_hold_ms=60000), at=60) == "granted"
 
 
+def test_min_hold__outlasts_a_crashed_run(lane):
+    lane.grant_of(start("cron", ttl=1000), at=0)
+    assert lane.outcomes(start("cron", again=True, min_hold_ms=60000), at=59) == "held"
+
+
 def test_queue__serves_several_waiters_for_one_name_in_order(lane):
     grant = lane.grant_of(start("cron"), at=0)
     for holder in ("b", "a", "c"):

@@ -5,7 +5,7 @@ import psycopg2
 import pytest
 
 import gate
-from rules import Meanwhile, claim, command, over, request, start, waits_for_a_lock
+from rules import Meanwhile, claim, command, over, request, resolve, start, waits_for_a_lock
 
 FORGET_AT_ONCE = "UPDATE lease.kind SET keep_final = '0'; UPDATE lease.setting SET fence_keep = '0'"
 HOUR = 3600000
@@ -28,6 +28,16 @@ def test_floor__spares_live_holders_and_recent_finishes(lane):
     assert housekeep(lane) == (released.fence + 1, [held.fence, recent.fence])
     lane.decide(held.fails())
     assert housekeep(lane) == (released.fence + 1, [recent.fence])
+
+
+def test_floor__does_not_spare_an_overtaken_run_that_an_operator_finished(lane):
+    old = lane.grant_of(start("old", resources=["r/1"]))
+    lane.let_lapse("old")
+    lane.decide(lane.grant_of(start("new", resources=["r/1"])).says("release"))
+    assert lane.outcomes(resolve("settlement", "old", "done", fence=old.fence)) == "finished"
+    housekeep(lane)
+    lane.query("UPDATE lease.fence_sample SET at = at - interval '31 days'")
+    assert housekeep(lane) == (old.fence + 2, [])
 
 
 def test_floor__waits_at_the_first_holder_that_it_cannot_list(lane):

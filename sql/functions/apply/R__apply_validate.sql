@@ -44,7 +44,7 @@ BEGIN
     IF c.names IS NOT NULL THEN
       batch.has_bulk := true;
     ELSIF c.command IN ('start', 'request') AND NOT lease.is_new_name(c.subject, k.bundle_max IS NOT NULL)
-          OR c.command IN ('cancel', 'retry') AND k.bundle_max IS NOT NULL AND lease.is_bundle(c.subject) THEN
+          OR (c.command IN ('cancel', 'retry') OR c.verdict = 'done') AND k.bundle_max IS NOT NULL AND lease.is_bundle(c.subject) THEN
       inputs[i] := lease.refuse_name(c);
       CONTINUE;
     ELSIF c.command = 'claim' AND k.bundle_max IS NOT NULL AND c.bundles IS NOT TRUE THEN

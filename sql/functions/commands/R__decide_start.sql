@@ -21,7 +21,8 @@ BEGIN
   IF t.refusal IS NULL AND k.is_paused THEN
     t.refusal := 'busy';
     t.reason := 'paused';
-  ELSIF t.refusal IS NULL AND l.ended_at IS NOT NULL AND l.since + c.min_hold_ms * interval '1 ms' > p_batch.at THEN
+  ELSIF t.refusal IS NULL AND (l.ended_at IS NOT NULL OR l.claim_id IS NOT NULL)   -- ended, or expired
+        AND l.since + c.min_hold_ms * interval '1 ms' > p_batch.at THEN
     t.refusal := 'held';
     t.reason := 'min_hold';
     t.blocker := lease.held_by(l, NULL, p_batch.at)
