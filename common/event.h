@@ -81,7 +81,7 @@ enum event_verdict event_reason_verdict(enum event_reason reason);
 /* A kind as SQL's table has it; `name` is borrowed. */
 struct event_kind {
     const char *name;
-    enum lease_mode mode;
+    _Atomic enum lease_mode mode; /* a kind can be deleted and added again while others decode */
 };
 
 /* Bounds, checked before anything is parsed. */

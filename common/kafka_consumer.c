@@ -172,12 +172,10 @@ static bool consumer_client_init(struct kafka_consumer *consumer, const struct k
                              consumer_set_callbacks, NULL, error);
 }
 
-static bool consumer_subscribe(struct kafka_consumer *consumer, const struct kafka_consumer_options *options,
-                               struct error *error) {
-    rd_kafka_topic_partition_list_t *list =
-        memory_or_exit(rd_kafka_topic_partition_list_new((int)options->topic_count));
-    for (size_t i = 0; i < options->topic_count; i++)
-        rd_kafka_topic_partition_list_add(list, options->topics[i], RD_KAFKA_PARTITION_UA);
+bool kafka_consumer_subscribe(struct kafka_consumer *consumer, const char *const *topics, size_t count, struct error *error) {
+    rd_kafka_topic_partition_list_t *list = memory_or_exit(rd_kafka_topic_partition_list_new((int)count));
+    for (size_t i = 0; i < count; i++)
+        rd_kafka_topic_partition_list_add(list, topics[i], RD_KAFKA_PARTITION_UA);
     rd_kafka_resp_err_t code = rd_kafka_subscribe(consumer->client.handle, list);
     rd_kafka_topic_partition_list_destroy(list);
     return code ? kafka_error_set(error, code, "cannot join the group", NULL) : true;
@@ -199,7 +197,7 @@ bool kafka_consumer_new(const struct kafka_consumer_options *options, struct kaf
     rd_kafka_poll_set_consumer(consumer->client.handle);
     consumer->group_queue = rd_kafka_queue_get_consumer(consumer->client.handle);
     rd_kafka_queue_io_event_enable(consumer->group_queue, consumer->event_fd, &one, sizeof one);
-    if (!consumer_subscribe(consumer, options, error))
+    if (!kafka_consumer_subscribe(consumer, options->topics, options->topic_count, error))
         goto failed;
     *ret_consumer = consumer;
     return true;

@@ -49,6 +49,9 @@ struct kafka_consumer_options {
 bool kafka_consumer_new(const struct kafka_consumer_options *options, struct kafka_consumer **ret_consumer,
                         struct error *error) MUST_USE;
 
+/* Replaces the list of topics. Partitions that stay assigned are read without interruption. */
+bool kafka_consumer_subscribe(struct kafka_consumer *consumer, const char *const *topics, size_t count, struct error *error) MUST_USE;
+
 /* Leaves the group (KAFKA_REVOKED is called first), waiting wait_ms at most; twice that if it was only just joining. Free
  * without close leaves it to time out. */
 void kafka_consumer_close(struct kafka_consumer *consumer, int wait_ms);

@@ -109,7 +109,7 @@ int coordinator_run(struct coordinator *coordinator) {
               options->brokers, "group", coordinator->group, NULL);
     bool is_started = coordinator_look_around(coordinator, &error);
     if (is_started) {
-        coordinator->counts = counts_new(coordinator->kinds, coordinator->kind_count);
+        coordinator->counts = counts_new(&coordinator->kinds);
         coordinator->status = status_new(counts_metrics(coordinator->counts), &coordinator->clock);
         is_started = coordinator_start_parts(coordinator, &error);
     }
@@ -142,6 +142,7 @@ struct coordinator *coordinator_new(const struct options *options) {
     struct coordinator *coordinator = memory_alloc(sizeof *coordinator);
     struct buf group = BUF_INIT;
     coordinator->options = options;
+    kinds_init(&coordinator->kinds);
     log_init(&coordinator->log, STDERR_FILENO, (enum log_format)options->log_format, (enum log_level)options->log_level);
     coordinator->clock = clock_system();
     notify_init(&coordinator->notify, getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), &coordinator->clock, &coordinator->log);
@@ -186,9 +187,7 @@ void coordinator_free(struct coordinator *coordinator) {
     token_keys_free(coordinator->decoder.keys);
     for (size_t i = 0; i < coordinator->topic_count; i++)
         free((void *)(uintptr_t)coordinator->topics[i].name);
-    free(coordinator->topics);
-    for (size_t i = 0; i < coordinator->kind_count; i++)
-        free((void *)(uintptr_t)coordinator->kinds[i].name);
+    kinds_release(&coordinator->kinds);
     free(coordinator->lanes);
     free(coordinator->lane_pointers);
     free(coordinator->group);

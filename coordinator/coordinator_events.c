@@ -203,7 +203,7 @@ static void on_joined(void *context, bool is_member) {
     if (is_member)
         status_meet(coordinator->status, STATUS_KAFKA);
     else
-        status_miss(coordinator->status, STATUS_KAFKA, "not a member of the group");
+        status_miss(coordinator->status, STATUS_KAFKA, "not a member of the consumer group");
 }
 
 static void on_kafka_error(void *context, const struct error *error) {
@@ -230,7 +230,7 @@ static void on_partitions(void *context, size_t assigned, size_t halted, const s
     if (one_halted == NULL)
         status_meet(coordinator->status, STATUS_INTAKE);
     else
-        status_miss(coordinator->status, STATUS_INTAKE, "%zu partitions halted, one of them %s[%d]: %s: %s", halted,
+        status_miss(coordinator->status, STATUS_INTAKE, "%zu partitions halted, including %s[%d]: %s: %s", halted,
                     one_halted->topic, one_halted->number, one_halted->halt.code, one_halted->halt.message);
 }
 

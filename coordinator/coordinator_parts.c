@@ -19,7 +19,10 @@ enum {
 
 static void decode(void *context, const struct message *message, struct command *ret_command) {
     struct decoder *decoder = context;
-    if (event_decode(message, &decoder->limits, ret_command))
+    struct event_limits limits = event_limits_default();
+    limits.kinds = decoder->kinds->list;
+    limits.kind_count = atomic_load(&decoder->kinds->count);
+    if (event_decode(message, &limits, ret_command))
         command_check_token(ret_command, decoder->keys);
 }
 
@@ -128,7 +131,8 @@ static void start_intake(struct coordinator *coordinator) {
         .database = given->database,
         .application_name = "lease-coordinator intake",
         .topics = coordinator->topics,
-        .topic_count = coordinator->topic_count,
+        .topic_count = &coordinator->topic_count,
+        .kinds = &coordinator->kinds,
         .lanes = coordinator->lane_pointers,
         .lane_count = coordinator->lane_count,
         .decode = decode,
@@ -164,8 +168,9 @@ static void start_heartbeat(struct coordinator *coordinator) {
         .database = coordinator->options->database,
         .kafka = &coordinator->kafka,
         .topic_prefix = coordinator->options->topic_prefix,
-        .kinds = coordinator->kinds,
-        .kind_count = coordinator->kind_count,
+        .kinds = &coordinator->kinds,
+        .kinds_read = coordinator_list_new_topics,
+        .context = coordinator,
         .status = coordinator->status,
         .counts = coordinator->counts,
         .log = &coordinator->log,

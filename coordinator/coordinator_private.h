@@ -26,8 +26,10 @@
 
 enum { NAME_SIZE = 64 };
 
+enum kind_input { INPUT_UNCHECKED, INPUT_UNREADABLE, INPUT_LISTED };
+
 struct decoder {
-    struct event_limits limits;
+    const struct kinds *kinds;
     struct token_keys *keys;
 };
 
@@ -46,11 +48,11 @@ struct coordinator {
     char *group;
     char application[NAME_SIZE + 64];
 
-    struct event_kind kinds[NEEDS_KINDS_MAX];
-    size_t kind_count;
+    struct kinds kinds;
+    enum kind_input inputs[NEEDS_KINDS_MAX]; /* of each kind; the heartbeat thread's once it runs */
     struct decoder decoder;
-    struct intake_topic *topics;
-    size_t topic_count;
+    struct intake_topic topics[INTAKE_TOPICS_MAX];
+    _Atomic size_t topic_count;
 
     struct counts *counts;
     struct status *status;
@@ -80,6 +82,8 @@ void coordinator_fail(struct coordinator *coordinator, const char *what, const s
 
 /* coordinator_start.c: looks whether everything is there, waiting a bounded time. */
 bool coordinator_look_around(struct coordinator *coordinator, struct error *error) MUST_USE;
+/* Gives the intake the topics of kinds added since the start, once they are readable. In the heartbeat thread. */
+void coordinator_list_new_topics(void *context);
 
 /* coordinator_parts.c */
 bool coordinator_start_parts(struct coordinator *coordinator, struct error *error) MUST_USE;

@@ -28,30 +28,53 @@ static bool look_at_servers(struct coordinator *coordinator, struct error *error
     };
     const struct needs_client client = client_of(coordinator);
     struct db *db = NULL;
+    size_t kind_count = 0;
     bool is_good = db_connect(&options, &db, error) && needs_outputs(&client, error) &&
                    admission_admit(coordinator->admission, db, 0, error) && key_mark_check(db, coordinator->decoder.keys, error) &&
-                   needs_read_kinds(db, coordinator->kinds, &coordinator->kind_count, error);
+                   needs_read_kinds(db, coordinator->kinds.list, &kind_count, error);
+    atomic_store(&coordinator->kinds.count, kind_count);
     db_free(db);
     return is_good;
 }
 
+static void list_topic(struct coordinator *coordinator, struct intake_topic topic) {
+    coordinator->topics[atomic_load(&coordinator->topic_count)] = topic;
+    atomic_fetch_add(&coordinator->topic_count, 1);
+}
+
+static void list_topic_of_kind(struct coordinator *coordinator, size_t kind) {
+    const char *name = needs_input_of(coordinator->options->topic_prefix, coordinator->kinds.list[kind].name);
+    list_topic(coordinator, (struct intake_topic){name, 1, (size_t)coordinator->options->lanes});
+    coordinator->inputs[kind] = INPUT_LISTED;
+}
+
 /* <kind>.events of every kind on the lanes, then the renewals on a lane of their own, the first. */
 static void list_topics(struct coordinator *coordinator) {
-    coordinator->topic_count = coordinator->kind_count + 1;
-    coordinator->topics = memory_alloc_array(coordinator->topic_count, sizeof *coordinator->topics);
-    for (size_t i = 0; i < coordinator->topic_count; i++) {
-        struct intake_topic *topic = &coordinator->topics[i];
-        if (i < coordinator->kind_count) {
-            topic->name = needs_input_of(coordinator->options->topic_prefix, coordinator->kinds[i].name);
-            topic->lane_first = 1;
-            topic->lane_count = (size_t)coordinator->options->lanes;
-        } else {
-            struct buf name = BUF_INIT;
-            topic_full_name(&name, coordinator->options->topic_prefix, TOPIC_RENEWALS);
-            topic->name = buf_take(&name, NULL);
-            topic->lane_first = 0;
-            topic->lane_count = 1;
+    struct buf name = BUF_INIT;
+    for (size_t i = 0; i < atomic_load(&coordinator->kinds.count); i++)
+        list_topic_of_kind(coordinator, i);
+    topic_full_name(&name, coordinator->options->topic_prefix, TOPIC_RENEWALS);
+    list_topic(coordinator, (struct intake_topic){buf_take(&name, NULL), 0, 1});
+}
+
+/* Subscribing to a missing or forbidden topic would disturb the consumer of all other topics. */
+void coordinator_list_new_topics(void *context) {
+    struct coordinator *coordinator = context;
+    const struct needs_client client = client_of(coordinator);
+    for (size_t i = 0; i < atomic_load(&coordinator->kinds.count) && !atomic_load(&coordinator->is_stopping); i++) {
+        if (coordinator->inputs[i] == INPUT_LISTED)
+            continue;
+        struct error error;
+        const char *kind = coordinator->kinds.list[i].name;
+        char *topic = needs_input_of(client.topic_prefix, kind);
+        if (needs_inputs(&client, (const char *const[]){topic}, 1, &error)) {
+            list_topic_of_kind(coordinator, i);
+            log_write(&coordinator->log, LOG_INFO, "kind added", "kind", kind, NULL);
+        } else if (coordinator->inputs[i] == INPUT_UNCHECKED) {
+            coordinator->inputs[i] = INPUT_UNREADABLE;
+            log_error(&coordinator->log, LOG_WARNING, "kind waits for its topic", &error, "kind", kind, NULL);
         }
+        free(topic);
     }
 }
 
@@ -94,8 +117,6 @@ bool coordinator_look_around(struct coordinator *coordinator, struct error *erro
     list_topics(coordinator);
     if (!try_until_there(coordinator, "topics", look_at_topics, error))
         return false;
-    coordinator->decoder.limits = event_limits_default();
-    coordinator->decoder.limits.kinds = coordinator->kinds;
-    coordinator->decoder.limits.kind_count = coordinator->kind_count;
+    coordinator->decoder.kinds = &coordinator->kinds;
     return true;
 }

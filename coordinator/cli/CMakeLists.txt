@@ -2,6 +2,6 @@
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 
 add_executable(leasectl ${sources})
-target_link_libraries(leasectl PRIVATE lease_report lease_compose lease_coordinator_core m) # witness, options, migration
+target_link_libraries(leasectl PRIVATE lease_report lease_compose lease_coordinator_core lease_worker_core m) # witness, options, migration
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME tools)
 install(TARGETS leasectl)

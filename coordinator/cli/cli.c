@@ -162,6 +162,18 @@ void cli_note(struct cli *cli, const char *format, ...) {
     fflush(cli->err);
 }
 
+void cli_print_rows(struct cli *cli, const struct output_column *columns, const struct db_result *rows) {
+    struct output output;
+    const char *values[OUTPUT_COLUMNS_MAX];
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, db_columns(rows));
+    for (size_t row = 0; row < db_rows(rows); row++) {
+        for (size_t column = 0; column < db_columns(rows); column++)
+            values[column] = db_is_null(rows, row, column) ? NULL : db_text(rows, row, column, NULL);
+        output_row(&output, values);
+    }
+    output_end(&output);
+}
+
 /* ---- settings ---- */
 
 bool cli_load_coordinator(const struct cli *cli, struct options *ret_options, struct error *error) {

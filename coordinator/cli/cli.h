@@ -23,6 +23,7 @@ enum cli_exit {
     CLI_UNAVAILABLE = 69,
     CLI_SOFTWARE = 70,
     CLI_TEMPORARY = 75,
+    CLI_LEASE_LOST = 76, /* leasectl run only */
     CLI_PERMISSION = 77,
     CLI_CONFIGURATION = 78,
 };
@@ -38,6 +39,7 @@ struct cli_command {
     const char *examples; /* "$ command" lines, each followed by what it does */
     const struct argument_option *options;
     size_t words_least, words_most;
+    bool runs_program;    /* requires "-- COMMAND...", which becomes cli->program */
     bool judges_settings; /* runs although the settings are wrong: cli->settings_error says how, and cli->options is empty then */
     enum cli_exit (*run)(struct cli *cli);
 };
@@ -52,6 +54,7 @@ struct cli {
     struct options options; /* the coordinator's own table, less what only it needs */
     struct error settings_error; /* kind NONE: they are right */
     char **flags;                /* the settings that stood on the line, behind argv[0]; NULL-terminated */
+    char *const *program;        /* the arguments after "--"; NULL-terminated */
     FILE *out, *err;
     enum output_format format;
     bool has_relative_times; /* in tables: "12 s ago" */
@@ -72,6 +75,9 @@ const char *cli_advice(const struct error *error); /* what to do about it; NULL:
 
 /* A line for the person at the terminal; nothing that a program would want. */
 void cli_note(struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Prints the result of db_query_text in the chosen format; `columns` has an entry for each of its columns. */
+void cli_print_rows(struct cli *cli, const struct output_column *columns, const struct db_result *rows);
 
 /* What lease-coordinator would take here: from the settings on this line, the environment and the file. Release the options. */
 bool cli_load_coordinator(const struct cli *cli, struct options *ret_options, struct error *error) MUST_USE;

@@ -29,18 +29,6 @@ struct statement {
     enum cli_exit exit_if_rows;
 };
 
-static void print_rows(struct cli *cli, const struct output_column *columns, const struct db_result *rows) {
-    struct output output;
-    const char *values[OUTPUT_COLUMNS_MAX];
-    output_begin(&output, cli->out, cli->format, cli->colored, columns, db_columns(rows));
-    for (size_t row = 0; row < db_rows(rows); row++) {
-        for (size_t column = 0; column < db_columns(rows); column++)
-            values[column] = db_is_null(rows, row, column) ? NULL : db_text(rows, row, column, NULL);
-        output_row(&output, values);
-    }
-    output_end(&output);
-}
-
 static enum cli_exit fail(struct cli *cli, const struct error *error) {
     static const char *const bad_name_codes[] = {"42P01", "3F000", "42601", "42602", "0A000"};
     for (size_t i = 0; i < sizeof bad_name_codes / sizeof *bad_name_codes; i++)
@@ -78,7 +66,7 @@ static enum cli_exit execute(struct cli *cli, struct statement statement) {
     bool has_rows = db_rows(rows) > 0;
     const char *note = has_rows ? statement.note_if_rows : statement.note_if_empty;
     if (statement.columns != NULL)
-        print_rows(cli, statement.columns, rows);
+        cli_print_rows(cli, statement.columns, rows);
     if (note != NULL)
         cli_note(cli, "%s", note);
     db_result_free(rows);

@@ -5,18 +5,19 @@
 #include "common/lease.h"
 #include "common/topics.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/kind_topic.h"
 #include "coordinator/cli/topic_seen.h"
 
 #include <string.h>
 
-/* One request to the broker. REPLICAS_MAX: Kafka's own field has 16 bits. TOPICS_MAX: the table's, and that of --kind. */
-enum { REQUEST_MS = 5000, CREATE_MS = 30000, SERVED_RETRY_MS = 20, REPLICAS_MAX = 32767, TOPICS_MAX = TOPIC_COUNT + 1 };
+/* One request to the broker. TOPICS_MAX: the table's, and that of --kind. */
+enum { REQUEST_MS = 5000, CREATE_MS = 30000, SERVED_RETRY_MS = 20, TOPICS_MAX = TOPIC_COUNT + 1 };
 
 static const struct argument_option options[] = {
     {"apply", 0, NULL, "the same as 'topics apply'"},
-    {"kind", 0, "KIND", "also <kind>.events of a kind that is only rows in lease.kind"},
-    {"replicas", 0, "N", "copies of each topic that is created (default: the broker's own default)"},
-    {"wait", 'w', "SECONDS", "wait so long for the broker to answer"},
+    {"kind", 0, "KIND", "include the topic of a kind that you added"},
+    {"replicas", 0, "N", "replication factor of new topics (default: the broker's own default)"},
+    {"wait", 'w', "SECONDS", "how long to wait for the broker"},
     {0},
 };
 
@@ -96,7 +97,7 @@ static bool await_partition(struct kafka_reader *reader, const char *topic, int3
     while (!kafka_reader_watermarks(reader, topic, partition, REQUEST_MS, &low, &high, error)) {
         bool may_pass = error->kind == ERROR_RETRY || strcmp(error->code, "kafka_unknown_topic") == 0;
         if (!may_pass || clock_monotonic_us() >= until_us)
-            return error_prefix(error, "%s/%d was created and does not answer yet", topic, partition);
+            return error_prefix(error, "%s/%d was created but is not available yet", topic, partition);
         cli_pause_ms(SERVED_RETRY_MS);
     }
     return true;
@@ -187,21 +188,23 @@ static enum cli_exit conclude(struct topics *topics) {
     if (missing > 0)
         cli_note(topics->cli, "%zu of %zu topics are missing; 'leasectl topics apply' creates them", missing, topics->count);
     if (differing > 0)
-        cli_note(topics->cli, "%zu of %zu topics differ; nothing that exists is changed here: use Kafka's own kafka-configs, and "
-                              "note that a topic's number of partitions is fixed once it is in use", differing, topics->count);
+        cli_note(topics->cli, "%zu of %zu topics differ, and leasectl does not alter existing topics: change settings with kafka-configs. "
+                              "After adding partitions to an input topic, run 'leasectl accept'", differing, topics->count);
     /* A setting that somebody chose is no failure of applying; a missing topic is. */
     return missing > 0 || (differing > 0 && !topics->applies) ? CLI_NO : CLI_YES;
 }
 
-static enum cli_exit run_with(struct topics *topics) {
-    struct cli *cli = topics->cli;
+static bool plan_or_apply(struct topics *topics, struct error *error) {
     struct kafka_settings settings;
-    struct error error;
     int64_t until_us = clock_monotonic_us() + topics->wait_ms * 1000;
-    if (!cli_get_kafka(cli, &settings, &error) || !kafka_admin_new(&settings, &topics->admin, &error) ||
-        !look_within(topics, topics->wait_ms, &error) ||
-        (topics->applies && !create_missing(topics, until_us, &error)))
-        return cli_fail_with(cli, &error);
+    return cli_get_kafka(topics->cli, &settings, error) && kafka_admin_new(&settings, &topics->admin, error) &&
+           look_within(topics, topics->wait_ms, error) && (!topics->applies || create_missing(topics, until_us, error));
+}
+
+static enum cli_exit run_with(struct topics *topics) {
+    struct error error;
+    if (!plan_or_apply(topics, &error))
+        return cli_fail_with(topics->cli, &error);
     show(topics);
     return conclude(topics);
 }
@@ -214,7 +217,7 @@ static void add_topic(struct topics *topics, const struct topic *topic) {
 static bool add_kind(struct topics *topics, const char *kind, struct error *error) {
     enum topic_id id;
     if (!lease_kind_is_well_formed(kind, strlen(kind)))
-        return error_set(error, ERROR_REJECT, "usage", "--kind: '%.40s' is no name of a kind", kind);
+        return error_set(error, ERROR_REJECT, "usage", "invalid --kind '%.40s': use " KIND_NAME_RULE, kind);
     buf_appendf(&topics->kind_name, "%s.events", kind);
     if (topic_find("", buf_text(&topics->kind_name), &id))
         return true;
@@ -235,16 +238,29 @@ static bool read_arguments(struct topics *topics, struct error *error) {
            (kind == NULL || add_kind(topics, kind, error));
 }
 
+static void release(struct topics *topics) {
+    for (size_t i = 0; i < topics->count; i++)
+        topic_seen_release(&topics->seen[i]);
+    buf_release(&topics->kind_name);
+    kafka_admin_free(topics->admin);
+}
+
+bool kind_topic_create(struct cli *cli, const char *kind, int64_t replicas, struct error *error) {
+    struct topics topics = {.cli = cli, .applies = true, .replicas = replicas, .wait_ms = REQUEST_MS};
+    bool is_ok = add_kind(&topics, kind, error) && plan_or_apply(&topics, error);
+    if (is_ok && count_state(&topics, TOPIC_DIFFERS) > 0)
+        cli_note(cli, "topic %s has other settings: %s", buf_text(&topics.seen[0].name), buf_text(&topics.seen[0].differences));
+    release(&topics);
+    return is_ok;
+}
+
 static enum cli_exit run(struct cli *cli) {
     struct topics topics = {.cli = cli};
     struct error error;
     for (unsigned id = 0; id < TOPIC_COUNT; id++)
         add_topic(&topics, topic_get((enum topic_id)id));
     enum cli_exit code = read_arguments(&topics, &error) ? run_with(&topics) : cli_fail_usage(cli, &error);
-    for (size_t i = 0; i < topics.count; i++)
-        topic_seen_release(&topics.seen[i]);
-    buf_release(&topics.kind_name);
-    kafka_admin_free(topics.admin);
+    release(&topics);
     return code;
 }
 
@@ -261,11 +277,11 @@ const struct cli_command command_topics = {
         "topic is missing or, with plan, a setting differs.\n",
     .examples =
         "$ leasectl topics plan --brokers kafka:9092\n"
-        "  what is there, missing, different\n"
+        "  lists existing, missing and differing topics\n"
         "$ leasectl topics apply --replicas 3 --wait 60\n"
-        "  waits for the broker, then creates what is missing with three copies\n"
+        "  waits for the broker, then creates what is missing with three replicas\n"
         "$ leasectl topics apply --kind price-list\n"
-        "  creates price-list.events too, for a kind that was added as rows\n",
+        "  creates price-list.events too, for a kind that was added in SQL\n",
     .options = options,
     .words_most = 1,
     .run = run,

@@ -10,6 +10,7 @@ const struct cli_command *const cli_commands[] = {
     &command_dlq_ls,
     &command_dlq_show, &command_dlq_replay, &command_dlq_drop,
     &command_guard_add, &command_guard_ls, &command_guard_check, &command_guard_convert, &command_guard_remove,
+    &command_run, &command_work, &command_kind_add, &command_kind_ls, &command_kind_set,
     &command_accept, &command_restore, &command_jump,
     &command_doctor, &command_config_show, &command_completion, NULL,
 };

@@ -140,6 +140,15 @@ static bool check_arguments(struct cli *cli, struct error *error) {
 
 static enum cli_exit run_command(struct cli *cli, int count, char *const *words) {
     struct error error;
+    if (cli->command->runs_program) {
+        int own = 0;
+        while (own < count && strcmp(words[own], "--") != 0)
+            own++;
+        if (own + 1 >= count)
+            return cli_fail(cli, CLI_USAGE, NULL, "missing '-- COMMAND': leasectl %s %s", cli->command->name, cli->command->usage);
+        cli->program = words + own + 1;
+        count = own;
+    }
     if (!arguments_parse(&cli->arguments, count, words, cli->command->options, cli_common_options, &error))
         return cli_fail_usage(cli, &error);
     if (!check_arguments(cli, &error))

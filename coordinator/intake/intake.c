@@ -130,6 +130,36 @@ void intake_take_anew(struct intake *intake, struct partition *partition, int64_
     intake_retake_later(intake, partition, wait_ms);
 }
 
+/* Learns every kind that existed when the record was written. One query serves the partition's whole backlog. If it fails,
+ * the partition is read again later. */
+static bool learn_kinds(struct intake *intake, struct partition *partition, int64_t offset) {
+    struct error error;
+    int64_t end;
+    if (offset < partition->kinds_known_until)
+        return true;
+    if (!kafka_consumer_known_end(intake->consumer, partition->topic, partition->number, &end))
+        end = offset + 1;
+    if (!intake_open_db(intake, &error) || !kinds_refresh(intake->options.kinds, intake->db, intake->options.log, &error)) {
+        intake->options.events.retries(intake->options.events.context, &error);
+        intake_take_anew(intake, partition, ERROR_RETAKE_MS);
+        return false;
+    }
+    partition->kinds_known_until = end;
+    return true;
+}
+
+/* Another coordinator may already grant leases of a new kind, whose renewals must not become dead letters here. */
+static bool decode(struct intake *intake, struct partition *partition, const struct message *message, struct command *ret_command) {
+    intake->options.decode(intake->options.decode_context, message, ret_command);
+    if (ret_command->reason != EVENT_UNKNOWN_TYPE || message->offset < partition->kinds_known_until)
+        return true;
+    command_release(ret_command);
+    if (!learn_kinds(intake, partition, message->offset))
+        return false;
+    intake->options.decode(intake->options.decode_context, message, ret_command);
+    return true;
+}
+
 static void hand_over(struct intake *intake, const struct message *message) {
     struct partition *partition = intake_find_partition(intake, message->topic, message->partition);
     if (partition == NULL || partition->state != PARTITION_RUNNING || !partition_is_current(partition, partition->taken))
@@ -148,8 +178,8 @@ static void hand_over(struct intake *intake, const struct message *message) {
     tally->bytes += message->key_size + message->value_size;
     struct command command;
     bool is_cautious = message->offset < partition->cautious_until;
-    if (!is_cautious)
-        intake->options.decode(intake->options.decode_context, message, &command);
+    if (is_cautious ? !learn_kinds(intake, partition, message->offset) : !decode(intake, partition, message, &command))
+        return;
     if (partition->known.offset < 0)
         partition->known = (struct partition_record){message->offset, message->timestamp_ms, partition_checksum(message)};
     bool has_room = lane_put(partition->lane, partition, message, is_cautious ? NULL : &command);
@@ -235,7 +265,7 @@ static bool read_some(struct intake *intake, int timeout_ms, struct error *error
 /* ---- the loop ---- */
 
 static void tell_tallies(struct intake *intake) {
-    for (size_t i = 0; i < intake->options.topic_count; i++) {
+    for (size_t i = 0; i < intake->topic_count; i++) {
         struct intake_tally *tally = &intake->tallies[i];
         if (tally->messages > 0)
             intake->options.events.read(intake->options.events.context, i, tally->messages, tally->bytes);
@@ -297,7 +327,7 @@ static bool turn(struct intake *intake, struct error *error) {
     retake_all_if_due(intake);
     intake_compare(intake);
     intake_store_end(intake);
-    if (!intake_take_pending(intake, error))
+    if (!intake_subscribe_to_new(intake, error) || !intake_take_pending(intake, error))
         return false;
     resume_lanes(intake);
     if (intake_now_ms() >= intake->publish_at_ms) {
@@ -379,7 +409,7 @@ static void *intake_main(void *argument) {
 struct intake *intake_new(const struct intake_options *options) {
     struct intake *intake = memory_alloc(sizeof *intake);
     intake->options = *options;
-    intake->tallies = memory_alloc_array(options->topic_count, sizeof *intake->tallies);
+    intake->tallies = memory_alloc_array(INTAKE_TOPICS_MAX, sizeof *intake->tallies);
     atomic_init(&intake->is_stopping, false);
     atomic_init(&intake->is_retake_due, false);
     atomic_init(&intake->drain_ms, 0);

@@ -15,12 +15,15 @@
 #include "common/kafka_config.h"
 #include "common/log.h"
 #include "coordinator/apply/lane.h"
+#include "coordinator/intake/kinds.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 struct intake;
+
+enum { INTAKE_TOPICS_MAX = NEEDS_KINDS_MAX + 1 }; /* one for each kind, and lease.renewals */
 
 /* An input topic. The lane of a partition is lane_first + (something even) % lane_count. */
 struct intake_topic {
@@ -51,7 +54,8 @@ struct intake_options {
     const char *database;
     const char *application_name;
     const struct intake_topic *topics;
-    size_t topic_count;
+    const _Atomic size_t *topic_count; /* rises when another thread has appended a topic */
+    struct kinds *kinds;               /* the ones that `decode` accepts */
     struct lane **lanes;
     size_t lane_count;
     void (*decode)(void *context, const struct message *message, struct command *ret_command);

@@ -14,7 +14,7 @@ enum {
 };
 
 size_t intake_topic_index(const struct intake *intake, const char *topic) {
-    for (size_t i = 0; i < intake->options.topic_count; i++)
+    for (size_t i = 0; i < intake->topic_count; i++)
         if (strcmp(intake->options.topics[i].name, topic) == 0)
             return i;
     return SIZE_MAX;
@@ -55,7 +55,7 @@ void intake_publish_offsets(struct intake *intake) {
 }
 
 void intake_tell_lag(struct intake *intake) {
-    struct partition_lag *lags = memory_alloc_array(intake->options.topic_count, sizeof *lags);
+    struct partition_lag *lags = memory_alloc_array(intake->topic_count, sizeof *lags);
     int64_t now_ms = clock_wall_us() / 1000;
     for (size_t i = 0; i < intake->partition_count; i++) {
         struct partition *partition = intake->partitions[i];
@@ -69,7 +69,7 @@ void intake_tell_lag(struct intake *intake) {
         sum->records += lag.records;
         sum->age_ms = lag.age_ms > sum->age_ms ? lag.age_ms : sum->age_ms;
     }
-    for (size_t i = 0; i < intake->options.topic_count; i++)
+    for (size_t i = 0; i < intake->topic_count; i++)
         intake->options.events.lag(intake->options.events.context, i, lags[i].records, lags[i].age_ms);
     free(lags);
 }
@@ -141,22 +141,34 @@ static void on_rebalance(void *context, enum kafka_rebalance what, const struct 
         on_taken_away(intake, what, places, count);
 }
 
+static void list_topics(struct intake *intake, const char *ret_names[static INTAKE_TOPICS_MAX]) {
+    intake->topic_count = atomic_load(intake->options.topic_count);
+    for (size_t i = 0; i < intake->topic_count; i++)
+        ret_names[i] = intake->options.topics[i].name;
+}
+
+bool intake_subscribe_to_new(struct intake *intake, struct error *error) {
+    const char *names[INTAKE_TOPICS_MAX];
+    if (intake->topic_count == atomic_load(intake->options.topic_count))
+        return true;
+    list_topics(intake, names);
+    return kafka_consumer_subscribe(intake->consumer, names, intake->topic_count, error);
+}
+
 bool intake_join(struct intake *intake, struct error *error) {
-    const char **names = memory_alloc_array(intake->options.topic_count, sizeof *names);
-    for (size_t i = 0; i < intake->options.topic_count; i++)
-        names[i] = intake->options.topics[i].name;
+    const char *names[INTAKE_TOPICS_MAX];
+    list_topics(intake, names);
     const struct kafka_consumer_options options = {
         .settings = intake->options.kafka,
         .group = intake->options.group,
         .topics = names,
-        .topic_count = intake->options.topic_count,
+        .topic_count = intake->topic_count,
         .session_timeout_ms = intake->options.session_timeout_ms,
         .rebalance = on_rebalance,
         .context = intake,
     };
     struct kafka_consumer *consumer = NULL;
     bool has_joined = kafka_consumer_new(&options, &consumer, error);
-    free(names);
     pthread_mutex_lock(&intake->consumer_mutex);
     intake->consumer = consumer;
     pthread_mutex_unlock(&intake->consumer_mutex);

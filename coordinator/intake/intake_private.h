@@ -25,6 +25,7 @@ struct intake {
     int64_t db_lost_at_ms;
     struct partition **partitions;
     size_t partition_count, partition_capacity;
+    size_t topic_count;           /* of options.topics, how many are subscribed to */
     struct intake_tally *tallies; /* one per topic */
     bool has_changed;             /* which partitions are ours or halted */
     bool is_kafka_failing;
@@ -55,6 +56,7 @@ void intake_tell_partitions(struct intake *intake);
 
 /* intake_group.c: membership. */
 bool intake_join(struct intake *intake, struct error *error) MUST_USE;
+bool intake_subscribe_to_new(struct intake *intake, struct error *error) MUST_USE;
 void intake_leave(struct intake *intake);
 void intake_publish_offsets(struct intake *intake);
 void intake_tell_lag(struct intake *intake);

@@ -171,6 +171,7 @@ static bool take_one(struct intake *intake, struct partition *partition, struct 
         return skip_for_answer(intake, partition, error);
     partition->handed = evidence.next_offset;
     partition->reached = PARTITION_NEVER;
+    partition->kinds_known_until = 0;
     struct error why = {0};
     size_t at = round->count;
     if (!partition_judge_place(&evidence, &round->starts[at], &round->compares[at], &why)) {
@@ -252,7 +253,7 @@ static bool read_records(struct intake *intake, struct round *round, struct erro
                 is_good = skip_for_answer(intake, round->partitions[at], error);
         }
         if (is_good && seen < wanted && intake_now_ms() > deadline_ms)
-            is_good = error_set(error, ERROR_RETRY, "kafka_timeout", "records to compare did not arrive");
+            is_good = error_set(error, ERROR_RETRY, "kafka_timeout", "timed out reading the last consumed records to verify the log");
     }
     free(is_seen);
     struct error ignored;

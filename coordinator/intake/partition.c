@@ -116,7 +116,7 @@ bool partition_judge_place(const struct partition_evidence *evidence, int64_t *r
                            struct error *error) {
     if (evidence->partitions_known > 0 && evidence->partitions_known != evidence->partitions_now)
         return error_set(error, ERROR_FATAL, "partition_count_changed",
-                         "the topic has %" PRId32 " partitions, it had %" PRId32
+                         "the topic has %" PRId32 " partitions but had %" PRId32
                          " when it was first consumed: keys may have moved",
                          evidence->partitions_now, evidence->partitions_known);
     *ret_compare = false;
@@ -126,11 +126,11 @@ bool partition_judge_place(const struct partition_evidence *evidence, int64_t *r
     }
     if (evidence->next_offset < evidence->low)
         return error_set(error, ERROR_FATAL, "offset_before_log",
-                         "the next offset is %" PRId64 ", the log begins at %" PRId64 ": records are gone unread",
+                         "the next offset is %" PRId64 ", but the log begins at %" PRId64 ": records were deleted before they were consumed",
                          evidence->next_offset, evidence->low);
     if (evidence->next_offset > evidence->high)
         return error_set(error, ERROR_FATAL, "offset_beyond_log",
-                         "the next offset is %" PRId64 ", the log ends at %" PRId64
+                         "the next offset is %" PRId64 ", but the log ends at %" PRId64
                          ": it was truncated or the topic recreated",
                          evidence->next_offset, evidence->high);
     *ret_start = evidence->next_offset;
@@ -154,7 +154,7 @@ enum partition_answer partition_judge_answer(const struct error *error) {
 bool partition_judge_record(const struct partition_evidence *evidence, struct error *error) {
     if (!evidence->has_record || evidence->record_offset != evidence->last_offset)
         return error_set(error, ERROR_FATAL, "topic_recreated",
-                         "no record stands at offset %" PRId64 ", where the last one consumed was", evidence->last_offset);
+                         "the last consumed record is missing from offset %" PRId64, evidence->last_offset);
     if (evidence->record_timestamp != evidence->last_timestamp || evidence->record_checksum != evidence->last_checksum)
         return error_set(error, ERROR_FATAL, "topic_recreated",
                          "the record at offset %" PRId64 " is not the one that was consumed there", evidence->last_offset);

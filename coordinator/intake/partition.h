@@ -52,6 +52,7 @@ struct partition {
     bool is_compared;              /* just now */
     int32_t read_from;      /* the broker that gave us the last record; < 0: none has */
     int32_t compared_at;    /* the broker whose record was compared at the taking; < 0: none */
+    int64_t kinds_known_until; /* records below this offset were written before the kinds were last read */
     int64_t cautious_until; /* messages below this offset are handed over undecoded, to be tried with caution */
     int64_t published;      /* what the group was told */
     bool is_paused;

@@ -3,6 +3,7 @@
 
 #include "common/buf.h"
 #include "common/clock.h"
+#include "coordinator/intake/kinds.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -69,12 +70,11 @@ const struct metric_row counts_rows[COUNT_ROWS] = {
 
 struct counts {
     struct metrics *metrics;
-    const struct event_kind *kinds;
-    size_t kind_count;
+    const struct kinds *kinds;
 };
 
-static const char *kind_name(const struct counts *counts, size_t kind) {
-    return kind < counts->kind_count ? counts->kinds[kind].name : "other";
+static const char *kind_name(const struct counts *counts, size_t kind_count, size_t kind) {
+    return kind < kind_count ? counts->kinds->list[kind].name : "other";
 }
 
 /* They are seen as 0 before the first: an increase from nothing to 1 would be none to Prometheus. */
@@ -87,11 +87,10 @@ static void show_refusals(struct counts *counts) {
             metrics_get(counts->metrics, COUNT_REFUSALS, (const char *const[]){lease_outcome_name((enum lease_outcome)i), ""});
 }
 
-struct counts *counts_new(const struct event_kind *kinds, size_t kind_count) {
+struct counts *counts_new(const struct kinds *kinds) {
     struct counts *counts = memory_alloc(sizeof *counts);
     counts->metrics = metrics_new(counts_rows, COUNT_ROWS);
     counts->kinds = kinds;
-    counts->kind_count = kind_count;
     show_refusals(counts);
     return counts;
 }
@@ -127,9 +126,9 @@ void counts_set_of(struct counts *counts, enum counts_row row, const char *label
     metric_set(metrics_get(counts->metrics, row, (const char *const[]){label}), value);
 }
 
-static size_t kind_index(const struct counts *counts, const char *kind) {
+static size_t kind_index(const struct counts *counts, size_t kind_count, const char *kind) {
     size_t at = 0;
-    while (at < counts->kind_count && (kind == NULL || strcmp(counts->kinds[at].name, kind) != 0))
+    while (at < kind_count && (kind == NULL || strcmp(counts->kinds->list[at].name, kind) != 0))
         at++;
     return at;
 }
@@ -137,7 +136,7 @@ static size_t kind_index(const struct counts *counts, const char *kind) {
 /* One transaction's answers. Tallied first: one addition per series and transaction, not per message. */
 struct tally {
     int64_t *answers; /* [kind][outcome] */
-    size_t cells;
+    size_t kind_count, cells;
     int64_t refusals[LEASE_OUTCOME_COUNT]; /* for no reason that was seen here */
     int64_t reasons[EVENT_REASON_COUNT];   /* of dead letters and of malformed commands */
 };
@@ -150,7 +149,7 @@ static size_t tally_commit(const struct counts *counts, struct tally *tally, con
             continue;
         int outcome = commit->answer->outcomes[answered++];
         if (outcome != STORE_DEAD_LETTER)
-            tally->answers[kind_index(counts, entry->command.kind) * LEASE_OUTCOME_COUNT + (size_t)outcome]++;
+            tally->answers[kind_index(counts, tally->kind_count, entry->command.kind) * LEASE_OUTCOME_COUNT + (size_t)outcome]++;
         if (outcome == STORE_DEAD_LETTER || outcome == LEASE_OUTCOME_MALFORMED)
             tally->reasons[entry->command.reason]++;
         else if (lease_outcome_is_refusal((enum lease_outcome)outcome))
@@ -176,13 +175,14 @@ static void add_reasons(struct counts *counts, const struct tally *tally) {
 }
 
 void counts_commit(struct counts *counts, const char *lane, const struct lane_commit *commit) {
-    struct tally tally = {.cells = (counts->kind_count + 1) * LEASE_OUTCOME_COUNT};
+    size_t kind_count = atomic_load(&counts->kinds->count);
+    struct tally tally = {.kind_count = kind_count, .cells = (kind_count + 1) * LEASE_OUTCOME_COUNT};
     tally.answers = memory_alloc_array(tally.cells, sizeof *tally.answers);
     size_t answered = tally_commit(counts, &tally, commit);
     for (size_t cell = 0; cell < tally.cells; cell++)
         if (tally.answers[cell] > 0)
             metric_add(metrics_get(counts->metrics, COUNT_ANSWERS,
-                                   (const char *const[]){kind_name(counts, cell / LEASE_OUTCOME_COUNT),
+                                   (const char *const[]){kind_name(counts, kind_count, cell / LEASE_OUTCOME_COUNT),
                                                          lease_outcome_name((enum lease_outcome)(cell % LEASE_OUTCOME_COUNT))}),
                        tally.answers[cell]);
     for (int i = 0; i < LEASE_OUTCOME_COUNT; i++)

@@ -49,9 +49,10 @@ enum counts_row {
 extern const struct metric_row counts_rows[COUNT_ROWS];
 
 struct counts;
+struct kinds;
 
 /* Kinds are borrowed. They are the values of the label `kind`; others count as "other". */
-struct counts *counts_new(const struct event_kind *kinds, size_t kind_count);
+struct counts *counts_new(const struct kinds *kinds);
 void counts_free(struct counts *counts); /* NULL allowed */
 struct metrics *counts_metrics(struct counts *counts);
 

@@ -77,14 +77,17 @@ static bool beat(struct heartbeat *heartbeat, struct error *error) {
     struct leaderless found = {0};
     if (heartbeat->admin == NULL && !kafka_admin_new(options->kafka, &heartbeat->admin, error))
         return false;
-    bool is_ok = leaders_find_missing(heartbeat->admin, options->topic_prefix, options->kinds, options->kind_count,
-                                      &found, error);
+    bool is_ok = leaders_find_missing(heartbeat->admin, options->topic_prefix, options->kinds->list,
+                                      atomic_load(&options->kinds->count), &found, error);
     if (is_ok) {
         show(heartbeat, &found);
         is_ok = open_database(heartbeat, error) && report(heartbeat->db, &found, error);
     }
     leaders_release(&found);
-    return is_ok;
+    if (!is_ok || !kinds_refresh(options->kinds, heartbeat->db, options->log, error))
+        return false;
+    options->kinds_read(options->context);
+    return true;
 }
 
 static void *heartbeat_main(void *argument) {

@@ -5,9 +5,9 @@
 #ifndef LEASE_HEARTBEAT_H
 #define LEASE_HEARTBEAT_H
 
-#include "common/event.h"
 #include "common/kafka_config.h"
 #include "common/log.h"
+#include "coordinator/intake/kinds.h"
 #include "coordinator/monitor/counts.h"
 #include "coordinator/monitor/status.h"
 
@@ -18,8 +18,9 @@ struct heartbeat_options {
     const char *database;
     const struct kafka_settings *kafka;
     const char *topic_prefix;
-    const struct event_kind *kinds;
-    size_t kind_count;
+    struct kinds *kinds;               /* refreshed with each beat */
+    void (*kinds_read)(void *context); /* called after that, in the heartbeat thread */
+    void *context;
     struct status *status;
     struct counts *counts;
     struct log *log;

@@ -26,15 +26,17 @@ bool needs_read_kinds(struct db *db, struct event_kind *ret_kinds, size_t *ret_c
         struct event_kind *kind = &ret_kinds[*ret_count];
         size_t size;
         const char *mode = db_text(rows, row, 1, &size);
-        if (!lease_mode_parse(mode, size, &kind->mode))
+        enum lease_mode parsed;
+        if (!lease_mode_parse(mode, size, &parsed))
             continue; /* a mode of a newer schema: its commands are unknown_type here */
+        kind->mode = parsed;
         kind->name = memory_copy_text(db_text(rows, row, 0, NULL));
         ++*ret_count;
     }
     db_result_free(rows);
     return count <= NEEDS_KINDS_MAX ||
            error_set(error, ERROR_FATAL, "too_many_kinds",
-                     "lease.kind has %zu kinds, and a coordinator consumes the topics of %d at most: take out those that nobody uses", count, NEEDS_KINDS_MAX);
+                     "lease.kind has %zu kinds, but the limit is %d: delete unused kinds", count, NEEDS_KINDS_MAX);
 }
 
 char *needs_input_of(const char *topic_prefix, const char *kind) {
@@ -77,7 +79,7 @@ bool needs_inputs(const struct needs_client *client, const char *const *topics, 
         if (!is_good && strcmp(error->code, "kafka_not_authorized") == 0)
             is_good = true; /* named below, with all others */
         else if (!is_good && strcmp(error->code, "kafka_unknown_topic") == 0)
-            error_set(error, ERROR_FATAL, "topic_missing", "there is no topic %s: run \"leasectl topics apply\"", topics[i]);
+            error_set(error, ERROR_FATAL, "topic_missing", "topic %s does not exist: run \"leasectl topics apply\", with --kind KIND for a kind that you added", topics[i]);
     }
     kafka_reader_free(reader);
     return is_good && may_read(client, topics, count, error);

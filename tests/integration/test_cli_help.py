@@ -9,6 +9,7 @@ from leasectl import CONFIGURATION, NO, UNAVAILABLE, USAGE, YES, Leasectl
 
 COMMANDS = ["migrate", "topics", "send", "tail", "ls", "who", "can-edit", "stuck", "top", "lag", "stats", "show", "timeline", "line", "edits", "cases", "resolve", "release", "extend", "hold", "leave",
             "dlq ls", "dlq show", "dlq replay", "dlq drop", "guard add", "guard ls", "guard check", "guard convert", "guard remove",
+            "run", "work", "kind add", "kind ls", "kind set",
             "accept", "restore", "jump", "doctor", "config show", "completion"]
 NOWHERE = {"LEASE_DATABASE": "host=127.0.0.1 port=1 user=nobody connect_timeout=2", "LEASE_BROKERS": "127.0.0.1:1"}
 

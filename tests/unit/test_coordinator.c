@@ -74,7 +74,7 @@ static void test_coordinator__the_database_works_when_all_say_so_who_found_that_
     error_set(&full, ERROR_RETRY, "53100", "could not extend file: No space left on device");
     log_init(&coordinator.log, STDERR_FILENO, LOG_FORMAT_LOGFMT, LOG_ERROR);
     coordinator.clock = clock_system();
-    coordinator.counts = counts_new(NULL, 0);
+    coordinator.counts = counts_new(&coordinator.kinds);
     coordinator.status = status_new(NULL, &coordinator.clock);
     coordinator.reaper_pulse = status_add_pulse(coordinator.status, "reaper", 1000);
     start_idle_lanes(&coordinator, lanes, 2);

@@ -1,0 +1,229 @@
+/* leasectl run: one command under one lease. Every invocation is a generation of its own. */
+#include "common/clock.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/holder.h"
+#include "coordinator/cli/script.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define DEFAULT_KIND "maintenance"
+
+enum { WAIT_DEFAULT_MS = 30000 };
+
+static const struct argument_option options[] = {
+    {"resource", 0, "TYPE/ID", "also cover this resource; repeatable"},
+    {"min-hold", 0, "DURATION", "do not run until this long after the previous run began"},
+    {"line", 0, "DURATION", "queue for up to this long instead of exiting with status 75"},
+    HOLDER_TTL_OPTION,
+    {"wait", 'w', "SECONDS", "how long to wait for each result from a coordinator (default 30)"},
+    {0},
+};
+
+struct job {
+    struct cli *cli;
+    const char *label; /* the name as given */
+    const char *resources[ARGUMENTS_OPTIONS_MAX];
+    unsigned wait_ms;
+    struct holder holder;
+    struct lease_run_options start;
+    struct lease_client *client;
+    struct lease_run *run;
+    struct lease_error failure;
+};
+
+static bool is(const char *text, const char *expected) {
+    return text != NULL && strcmp(text, expected) == 0;
+}
+
+static bool read_options(struct job *job, const char *name, struct error *error) {
+    const struct arguments *arguments = &job->cli->arguments;
+    int64_t wait_ms = WAIT_DEFAULT_MS, line_ms = 0, min_hold_ms = 0;
+    if (!arguments_duration_ms(arguments, "wait", &wait_ms, error) ||
+        !arguments_duration_ms(arguments, "line", &line_ms, error) ||
+        !arguments_duration_ms(arguments, "min-hold", &min_hold_ms, error))
+        return false;
+    if (wait_ms == 0 || wait_ms > CLI_WAIT_MS_MAX)
+        return error_set(error, ERROR_REJECT, "usage", "--wait must be from 1ms to 1d");
+    if (line_ms > LEASE_WAIT_MS_MAX)
+        return error_set(error, ERROR_REJECT, "usage", "--line must not exceed 1d");
+    if (min_hold_ms > LEASE_DELAY_MS_MAX)
+        return error_set(error, ERROR_REJECT, "usage", "--min-hold must not exceed %dd",
+                         (int)(LEASE_DELAY_MS_MAX / 86400000));
+    job->wait_ms = (unsigned)wait_ms;
+    lease_run_options_init(&job->start);
+    job->start.lease = name;
+    job->start.payload = "{\"reason\":\"leasectl run\"}"; /* not the command, which may contain secrets */
+    job->start.again = true;
+    job->start.min_hold_ms = (uint64_t)min_hold_ms;
+    job->start.line_ms = (unsigned)line_ms;
+    job->start.resources = job->resources;
+    for (size_t i = 0; i < arguments->given_count; i++)
+        if (is(arguments->given[i].option->name, "resource"))
+            job->resources[job->start.resource_count++] = arguments->given[i].value;
+    return true;
+}
+
+/* ---- taking the lease ---- */
+
+/* No other holder is doing the job then, so giving up would skip it. */
+static bool is_transient(const struct lease_answer *answer) {
+    return is(answer->outcome, "lapsed") || (is(answer->outcome, "busy") && !is(answer->reason, "paused"));
+}
+
+static enum lease_status start(struct job *job) {
+    int64_t until_us = clock_monotonic_us() + (int64_t)job->wait_ms * 1000;
+    for (;;) {
+        lease_run_free(job->run);
+        enum lease_status status = lease_run_start(job->client, &job->start, job->wait_ms, &job->run, &job->failure);
+        if (status != LEASE_REFUSED || !is_transient(lease_run_answer(job->run)) || clock_monotonic_us() >= until_us)
+            return status;
+        cli_pause_ms(CLI_RETRY_MS);
+    }
+}
+
+/* A crashed run leaves its generation open. Continuing it would make a gate skip this run's effects as duplicates. */
+static enum lease_status start_generation(struct job *job) {
+    enum lease_status status = start(job);
+    while (status == LEASE_ACCEPTED && lease_run_grant(job->run)->attempt > 1) {
+        cli_note(job->cli, "%s: the previous run did not end; recording it as failed", job->label);
+        status = lease_run_fail(job->run, "the previous holder lost the lease", false, job->wait_ms, &job->failure);
+        job->start.min_hold_ms = 0; /* it would count from the grant just ended */
+        if (status == LEASE_ACCEPTED)
+            status = start(job);
+    }
+    return status;
+}
+
+static enum cli_exit explain_refusal(const struct job *job) {
+    const struct lease_answer *answer = lease_run_answer(job->run);
+    const struct lease_blocker *blocker = &answer->held_by;
+    const char *const details[][2] = {
+        {"reason", answer->reason}, {"field", answer->field},    {"resource", blocker->resource},
+        {"lease", blocker->lease},  {"holder", blocker->holder}, {"until", blocker->until},
+    };
+    const char *advice = NULL;
+    if (is(answer->reason, "wrong_kind"))
+        advice = "name a kind of mode run, or use 'leasectl work' for a pool";
+    else if (is(answer->reason, "ttl_above_maximum"))
+        advice = "lower --ttl to the maximum that 'leasectl kind ls' shows";
+    else if (is(answer->outcome, "unknown"))
+        advice = "check that each --resource names a row of a guarded table";
+    struct buf text = BUF_INIT;
+    for (size_t i = 0; i < sizeof details / sizeof *details; i++)
+        if (details[i][1] != NULL)
+            buf_appendf(&text, ", %s %s", details[i][0], details[i][1]);
+    bool is_invalid = is(answer->outcome, "malformed") || is(answer->outcome, "unknown");
+    enum cli_exit code = cli_fail(job->cli, is_invalid ? CLI_DATA : CLI_TEMPORARY, advice, "%s was not run: %s%s",
+                                  job->label, answer->outcome, buf_text(&text));
+    buf_release(&text);
+    return code;
+}
+
+/* ---- running and reporting ---- */
+
+static int64_t keep_alive(void *run) {
+    return lease_run_progress(run) ? lease_run_remaining_ms(run) : 0;
+}
+
+static const char *last_outcome(const struct job *job) {
+    const struct lease_answer *answer = lease_run_answer(job->run);
+    return answer != NULL ? answer->outcome : "no result in time";
+}
+
+/* Without retry, so that the generation ends. */
+static void record_failure(struct job *job, const char *reason) {
+    if (lease_run_fail(job->run, reason, false, job->wait_ms, &job->failure) != LEASE_ACCEPTED)
+        cli_note(job->cli, "%s: the failure was not confirmed (%s)", job->label, last_outcome(job));
+}
+
+static enum cli_exit finish(struct job *job) {
+    if (lease_run_finish(job->run, NULL, job->wait_ms, &job->failure) != LEASE_ACCEPTED) {
+        cli_note(job->cli, "%s: the command succeeded, but the finish was not confirmed (%s)", job->label,
+                 last_outcome(job));
+        record_failure(job, "the command succeeded, but the finish was not accepted");
+        return CLI_LEASE_LOST;
+    }
+    if (is(lease_run_answer(job->run)->basis, "changed"))
+        return cli_fail(job->cli, CLI_DATA, "check the command's output against the view lease.admitted_edits",
+                        "%s finished, but its basis changed: covered rows were edited during the run", job->label);
+    return CLI_YES;
+}
+
+/* Every path sends a finish or a fail. Freeing the run would only release it, as if the command had never run. */
+static enum cli_exit execute(struct job *job) {
+    const struct script script = {
+        .arguments = job->cli->program,
+        .grant = lease_run_grant(job->run),
+        .name = job->start.lease,
+        .grace_ms = job->holder.grace_ms,
+        .keep_alive = keep_alive,
+        .lease = job->run,
+    };
+    script_forward_signals();
+    struct script_result result = script_run(&script);
+    if (result.end != SCRIPT_EXITED)
+        cli_note(job->cli, "%s: %s", job->label, result.reason);
+    else if (result.status == 0)
+        return finish(job);
+    record_failure(job, result.reason);
+    return result.end == SCRIPT_LOST ? CLI_LEASE_LOST : (enum cli_exit)result.status;
+}
+
+static enum cli_exit run_job(struct job *job, const char *kind, const char *name) {
+    struct lease_client_options client;
+    struct error error;
+    lease_client_options_init(&client);
+    if (!read_options(job, name, &error) || !holder_init(&job->holder, job->cli, kind, &client.connection, &error))
+        return cli_fail_with(job->cli, &error);
+    client.kind = kind;
+    client.name = job->holder.name;
+    client.ttl_ms = job->holder.ttl_ms;
+    client.margin_ms = job->holder.margin_ms;
+    switch (lease_client_new(&client, &job->client, &job->failure) ? start_generation(job) : LEASE_FAILED) {
+    case LEASE_ACCEPTED:
+        return execute(job);
+    case LEASE_REFUSED:
+        return explain_refusal(job);
+    case LEASE_FAILED:
+        return holder_fail(&job->holder, &job->failure);
+    default:
+        return cli_fail(job->cli, CLI_UNAVAILABLE, "check the coordinators with 'leasectl stuck', or raise --wait",
+                        "%s was not run: no result within %u ms", job->label, job->wait_ms);
+    }
+}
+
+static enum cli_exit run(struct cli *cli) {
+    struct job job = {.cli = cli, .label = cli->arguments.words[0]};
+    const char *slash = strchr(job.label, '/');
+    char *kind =
+        slash != NULL ? memory_copy_bytes(job.label, (size_t)(slash - job.label)) : memory_copy_text(DEFAULT_KIND);
+    enum cli_exit code = run_job(&job, kind, slash != NULL ? slash + 1 : job.label);
+    lease_run_free(job.run);
+    lease_client_free(job.client);
+    holder_release(&job.holder);
+    free(kind);
+    return code;
+}
+
+const struct cli_command command_run = {
+    .name = "run",
+    .usage = "[KIND/]NAME [--resource TYPE/ID]... [OPTIONS] -- COMMAND...",
+    .summary = "run a command under a lease, on one host at a time",
+    .help = "Takes the lease, renews it while the command runs, and finishes or fails it by the exit status. The\n"
+            "default kind is " DEFAULT_KIND ". The command gets LEASEHOLD_FENCE, LEASEHOLD_CLAIM_ID and\n"
+            "LEASEHOLD_GENERATION. If the lease cannot be renewed, its process group is killed before the expiry.\n"
+            "\n"
+            "Exits with the command's status, or: 75 not run, because the lease is held or the kind is paused;\n"
+            "69 not run, because no coordinator answered; 76 the lease was lost or the finish was not confirmed;\n"
+            "65 the start was invalid, or covered rows were edited during the run.\n",
+    .examples = "$ leasectl run nightly-report --min-hold 10m -- ./report.sh\n"
+                "  in the crontab of several hosts, runs on one of them\n"
+                "$ leasectl run settlement/june --resource album-contract/42 --line 5m -- ./settle.sh\n"
+                "  queues for the contract for up to five minutes\n",
+    .options = options,
+    .words_least = 1,
+    .words_most = 1,
+    .runs_program = true,
+    .run = run,
+};

@@ -1,0 +1,222 @@
+# ctest: LABEL lifecycle,sanitize TIMEOUT 600 TAKES 35
+"""leasectl run and leasectl work, with real shell commands."""
+
+import os
+import pty
+import signal
+import subprocess
+
+import pytest
+
+from fixtures import folder_of
+from leasectl import DATA, TEMPORARY, UNAVAILABLE, USAGE, YES, Leasectl, small_topics
+from place import Place
+from processes import is_gone
+from stage import Stage
+from waiting import eventually
+
+LOST = 76
+STUBBORN = "trap '' TERM; sleep 300 & echo $PPID $$ $!; wait"
+GENERATION = ("--", "printenv", "LEASEHOLD_GENERATION")
+
+
+@pytest.fixture(scope="module")
+def stage(request, postgres, kafka, build):
+    place = Place(postgres, kafka, build, folder_of(request, build))
+    try:
+        place.ctl("migrate")
+        small_topics(place, 1)
+        place.make_topics(["single.events", "bundled.events"], 1)
+        place.ctl("kind", "add", "single", "--mode", "pool", "--attempts", 1)
+        place.ctl("kind", "add", "bundled", "--mode", "pool", "--attempts", 1, "--bundle", 10)
+        yield Stage(place, lanes=1)
+    finally:
+        place.close()
+
+
+@pytest.fixture
+def ctl(stage):
+    return Leasectl.of(stage.place)
+
+
+@pytest.fixture
+def start(ctl):
+    started = []
+
+    def start_one(*words):
+        started.append(ctl.start(*words))
+        return started[-1]
+
+    yield start_one
+    for process in started:
+        process.kill()
+        process.communicate(timeout=30)
+
+
+def lease(stage, name, columns="state"):
+    rows = stage.place.database.query(f"SELECT {columns} FROM lease.leases WHERE lease = %s", [name])
+    return tuple(rows[0]) if rows else None
+
+
+def events(stage, name, event):
+    sql = "SELECT reason FROM lease.timeline WHERE subject = %s AND event = %s ORDER BY number"
+    return [row[0] for row in stage.place.database.query(sql, [name, event])]
+
+
+def test_run__each_night_is_a_generation_whatever_became_of_the_last(stage, ctl):
+    assert ctl("run", "night", *GENERATION).check(YES).out == "1\n"
+    ctl("run", "night", "--", "sh", "-c", "exit 3").check(3)
+    ctl("run", "night", "--", "sh", "-c", "kill -9 $$").check(137)
+    assert "cannot run" in ctl("run", "night", "--", "/nonexistent").check(127).err
+    assert ctl("run", "maintenance/night", *GENERATION).check(YES).out == "5\n"
+    assert events(stage, "night", "failed")[:2] == ["exit status 3", "killed by signal 9"]
+    early = ctl("run", "night", "--min-hold", "1h", *GENERATION).check(TEMPORARY)
+    assert "min_hold" in early.err and early.out == ""
+
+
+def test_run__passes_arguments_and_stdin_unchanged(ctl):
+    words = ["--help", "--brokers", "--", "a $b", *map(str, range(300))]
+    done = ctl("run", "words", "--", "sh", "-c", 'cat; printf "%s\n" "$@"', "sh", *words, given=b"input\n")
+    assert done.check(YES).lines == ["input", *words]
+
+
+def test_run__nests_and_adds_only_the_documented_variables(stage, ctl):
+    done = ctl("run", "outer", "--", ctl.program, "run", "settlement/정산/1", "--", "env", "-0").check(YES)
+    fence, claim_id = lease(stage, "정산/1", "fence, claim_id")
+    added = set(done.out.split("\0")[:-1]) - {f"{name}={value}" for name, value in ctl.environment.items()}
+    expected = f"KIND=settlement NAME=정산/1 FENCE={fence} CLAIM_ID={claim_id} GENERATION=1 ATTEMPT=1 BUNDLE="
+    assert added == {f"LEASEHOLD_{entry}" for entry in expected.split()}
+    assert done.err == ""
+
+
+def test_run__excludes_or_queues_others_and_forwards_signals(stage, ctl, start):
+    first = start(
+        "run", "busy", "--resource", "disk/1", "--", "sh", "-c", "trap 'exit 9' TERM; echo; while :; do sleep .1; done"
+    )
+    first.stdout.readline()
+    assert ctl("run", "busy", *GENERATION).check(TEMPORARY).out == ""
+    assert "disk/1" in ctl("run", "other", "--resource", "disk/1", *GENERATION).check(TEMPORARY).err
+    second = start("run", "busy", "--line", "2m", *GENERATION)
+    eventually(lambda: events(stage, "busy", "waiting"))
+    first.terminate()
+    assert (first.wait(60), second.wait(60), second.stdout.read()) == (9, 0, b"2\n")
+
+
+@pytest.mark.parametrize("fault", ["killed", "paused", "watchdog-killed", "cancelled"])
+def test_run__ends_the_whole_group_and_runs_the_next_night(stage, ctl, start, fault):
+    process = start("run", fault, "--ttl", "3s", "--", "sh", "-c", STUBBORN)
+    watchdog, shell, child = map(int, process.stdout.readline().split())
+    if fault == "cancelled":
+        assert stage.ask("maintenance", "cancel", fault, {})["outcome"] == "cancelled"
+    elif fault == "watchdog-killed":
+        os.kill(watchdog, signal.SIGKILL)
+    else:
+        process.send_signal(signal.SIGKILL if fault == "killed" else signal.SIGSTOP)
+    assert ctl("run", fault, "--line", "1m", *GENERATION).check(YES).out == "2\n"
+    if fault == "cancelled":  # the holder learns of it only by renewing
+        process.wait(60)
+    assert is_gone(shell) and is_gone(child)
+    process.send_signal(signal.SIGCONT)
+    assert process.wait(60) == (-signal.SIGKILL if fault == "killed" else LOST)
+
+
+def test_run__renews_and_leaves_no_process_behind(ctl):
+    done = ctl("run", "long", "--ttl", "3s", "--", "sh", "-c", "sleep 300 & echo $!; sleep 3.1").check(YES)
+    assert is_gone(int(done.out))
+
+
+def test_run__a_command_that_exits_0_after_the_loss_has_not_finished(stage, start):
+    process = start("run", "polite", "--ttl", "3s", "--", "sh", "-c", "trap 'exit 0' TERM; echo $$; sleep 300")
+    shell = int(process.stdout.readline())
+    process.send_signal(signal.SIGSTOP)
+    eventually(lambda: is_gone(shell))
+    process.send_signal(signal.SIGCONT)
+    assert process.wait(60) == LOST
+    assert events(stage, "polite", "finished") == []
+
+
+def test_run__lends_the_terminal_to_the_command(ctl):
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b"one\ntwo\n")
+    words = ["setsid", "-cw", "sh", "-c", '"$0" run terminal -- head -n1 && head -n1', ctl.program]
+    done = subprocess.run(words, stdin=terminal, env=ctl.environment, capture_output=True, timeout=60, check=False)
+    os.close(keyboard)
+    os.close(terminal)
+    assert done.stdout == b"one\ntwo\n", done
+
+
+def test_run__reports_a_changed_basis(stage, ctl, start):
+    query = stage.place.database.query
+    query("CREATE TABLE public.price (id int PRIMARY KEY, amount int); INSERT INTO public.price VALUES (1, 1)")
+    ctl("guard", "add", "price", "--type", "price", "--columns", "amount").check(YES)
+    process = start(
+        "run",
+        "basis",
+        "--resource",
+        "price/1",
+        "--",
+        "sh",
+        "-c",
+        "trap 'exit 0' USR1; echo; while :; do sleep .1; done",
+    )
+    process.stdout.readline()
+    query("SELECT lease.allow_exception('price', session_user::text, ARRAY['1'], 'typo', now() + interval '1 hour')")
+    query("UPDATE public.price SET amount = 2")
+    process.send_signal(signal.SIGUSR1)
+    assert process.wait(60) == DATA
+    assert b"basis changed" in process.stderr.read()
+
+
+def test_run__does_not_run_in_a_paused_kind(stage, ctl):
+    stage.place.database.query("UPDATE lease.kind SET is_paused = true WHERE kind = 'file-write'")
+    done = ctl("run", "file-write/a", *GENERATION).check(TEMPORARY)
+    assert "paused" in done.err and done.out == ""
+
+
+def test_run__does_not_run_without_a_result(stage, ctl):
+    stage.place.make_topics(["unread.events"], 1)
+    assert ctl("run", "unread/a", "--wait", "300ms", *GENERATION).check(UNAVAILABLE).out == ""
+
+
+@pytest.mark.parametrize(
+    ("line", "code", "text"),
+    [
+        ("run a true", USAGE, "missing '-- COMMAND'"),
+        ("run a --ttl 5ms -- true", USAGE, "1s to 1d"),
+        ("run a --resource b -- true", USAGE, "<type>/<id>"),
+        ("run settlement/a --ttl 2h -- true", DATA, "lower --ttl"),
+        ("run single/a -- true", DATA, "leasectl work"),
+        ("run share-ratio/a -- true", LOST, "out_of_step"),
+        ("work typo -- true", USAGE, "unknown kind 'typo'"),
+        ("work settlement -- true", DATA, "is a pool"),
+    ],
+)
+def test_mistakes_are_explained(ctl, line, code, text):
+    assert text in ctl(*line.split()).check(code).err
+
+
+@pytest.mark.parametrize("kind", ["single", "bundled"])
+def test_work__finishes_or_fails_each_item(stage, start, kind):
+    items = [{"lease": "$(a b)", "payload": {"n": 1}}, {"lease": f"bad-{kind}"}, {"lease": "plain"}]
+    stage.ask(kind, "request", "batch", {"items": items})
+    script = """case $LEASEHOLD_NAME in bad*) seq 2000 >&2; echo 'access denied' >&2; exit 4;; esac
+                echo "$LEASEHOLD_NAME $(tr -d ' ')" """
+    worker = start("work", kind, "--concurrency", 2, "--", "sh", "-c", script)
+    unfinished = "SELECT lease, state FROM lease.leases WHERE kind = %s AND state <> 'finished'"
+    eventually(lambda: stage.place.database.query(unfinished, [kind]) == [(f"bad-{kind}", "dead")])
+    worker.terminate()
+    out, err = worker.communicate(timeout=60)
+    assert (worker.returncode, sorted(out.decode().splitlines())) == (0, ['$(a b) {"n":1}', "plain {}"])
+    assert b"access denied" in err
+    [reason] = events(stage, f"bad-{kind}", "failed")
+    assert reason.startswith("exit status 4: ") and reason.endswith("2000 access denied")
+
+
+def test_work__a_mistyped_command_or_a_shutdown_uses_no_attempt(stage, ctl, start):
+    stage.ask("delivery", "request", "kept", {})
+    ctl("work", "delivery", "--", "/nonexistent").check(127)
+    worker = start("work", "delivery", "--", "sh", "-c", "echo $LEASEHOLD_ATTEMPT; exec sleep 300")
+    assert worker.stdout.readline() == b"1\n"
+    worker.terminate()
+    assert worker.wait(60) == 0
+    assert lease(stage, "kept", "state, attempt") == ("ready", 0)
