@@ -76,8 +76,8 @@ static bool refuse_unknown(const struct arguments *arguments, const char *text, 
     name[size] = '\0';
     const char *nearest = arguments_nearest(name, names, count);
     if (nearest != NULL)
-        return error_set(error, ERROR_REJECT, "unknown_option", "there is no option --%s; did you mean --%s?", name, nearest);
-    return error_set(error, ERROR_REJECT, "unknown_option", "there is no option --%s", name);
+        return error_set(error, ERROR_REJECT, "unknown_option", "unknown option --%s; did you mean --%s?", name, nearest);
+    return error_set(error, ERROR_REJECT, "unknown_option", "unknown option --%s", name);
 }
 
 static bool add_given(struct arguments *arguments, const struct argument_option *option, const char *value,
@@ -100,7 +100,7 @@ static bool parse_long(struct arguments *arguments, const char *text, const char
     if (option->value == NULL || equals != NULL || value_is_optional(option))
         return add_given(arguments, option, equals ? equals + 1 : NULL, error);
     if (next == NULL)
-        return error_set(error, ERROR_REJECT, "value_missing", "--%s wants a value: --%s %s", option->name, option->name,
+        return error_set(error, ERROR_REJECT, "value_missing", "--%s needs a value: --%s %s", option->name, option->name,
                          option->value);
     *ret_used = 2;
     return add_given(arguments, option, next, error);
@@ -110,16 +110,16 @@ static bool parse_short(struct arguments *arguments, const char *text, const cha
                         struct error *error) {
     const struct argument_option *option = find_short(arguments, text[0]);
     if (option == NULL)
-        return error_set(error, ERROR_REJECT, "unknown_option", "there is no option -%c", text[0]);
+        return error_set(error, ERROR_REJECT, "unknown_option", "unknown option -%c", text[0]);
     if (option->value == NULL) {
         if (text[1] != '\0')
-            return error_set(error, ERROR_REJECT, "no_value", "-%c takes no value, and letters are not joined", text[0]);
+            return error_set(error, ERROR_REJECT, "no_value", "-%c takes no value, and short options cannot be combined", text[0]);
         return add_given(arguments, option, NULL, error);
     }
     if (text[1] != '\0')
         return add_given(arguments, option, text + 1, error);
     if (next == NULL)
-        return error_set(error, ERROR_REJECT, "value_missing", "-%c wants a value: -%c %s", text[0], text[0],
+        return error_set(error, ERROR_REJECT, "value_missing", "-%c needs a value: -%c %s", text[0], text[0],
                          option->value);
     *ret_used = 2;
     return add_given(arguments, option, next, error);
@@ -127,7 +127,7 @@ static bool parse_short(struct arguments *arguments, const char *text, const cha
 
 static bool add_word(struct arguments *arguments, const char *word, struct error *error) {
     if (arguments->word_count == ARGUMENTS_WORDS_MAX)
-        return error_set(error, ERROR_REJECT, "too_many", "more than %d words", ARGUMENTS_WORDS_MAX);
+        return error_set(error, ERROR_REJECT, "too_many", "more than %d arguments", ARGUMENTS_WORDS_MAX);
     arguments->words[arguments->word_count++] = word;
     return true;
 }
@@ -191,7 +191,7 @@ bool arguments_action(const struct arguments *arguments, const char *const *acti
         *ret_action = actions[i];
     }
     if (word != NULL && known == 0)
-        return error_set(error, ERROR_REJECT, "usage", "'%s' is nothing that can be done here", word);
+        return error_set(error, ERROR_REJECT, "usage", "unknown action '%s'", word);
     if (*ret_action == NULL)
         *ret_action = otherwise;
     return true;
@@ -204,7 +204,7 @@ bool arguments_number(const struct arguments *arguments, const char *name, int64
     if (text == NULL)
         return true;
     if (!text_parse_number(text, &number) || number < least || number > most)
-        return error_set(error, ERROR_REJECT, "usage", "--%s wants a number from %lld to %lld, not '%s'", name,
+        return error_set(error, ERROR_REJECT, "usage", "--%s must be a number from %lld to %lld, not '%s'", name,
                          (long long)least, (long long)most, text);
     *ret_number = number;
     return true;
@@ -215,7 +215,7 @@ bool arguments_duration_ms(const struct arguments *arguments, const char *name, 
     if (text == NULL || text_parse_duration_ms(text, ret_ms))
         return true;
     return error_set(error, ERROR_REJECT, "usage",
-                     "--%s wants a duration such as 500ms, 30s, 5m, 2h or a number of seconds, not '%s'", name, text);
+                     "--%s must be a duration such as 500ms, 30s, 5m, 2h or a number of seconds, not '%s'", name, text);
 }
 
 static size_t option_width(const struct argument_option *option, struct buf *ret_left) {

@@ -16,14 +16,14 @@ extern char **environ;
 const struct argument_option cli_common_options[] = {
     {"output", 'o', "FORMAT", "table, wide (all columns), json (an array or object), jsonl (an object per line) or tsv"},
     {"time", 0, "FORM", "in tables: iso (2026-10-01T12:00:00.000000Z), or relative (12 s ago)"},
-    {"help", 'h', NULL, "show this"},
+    {"help", 'h', NULL, "show this help"},
     {0},
 };
 
 const char cli_conventions[] =
     "stdout carries data only, messages go to stderr. Exit codes: 0 yes or done, 1 no (refused, not found, differs),\n"
     "64 usage, 65 data, 69 server unavailable, 70 internal, 75 try again, 77 permission, 78 configuration.\n"
-    "NO_COLOR, or an output that is no terminal, makes it plain.\n";
+    "Color is off if NO_COLOR is set or the output is not a terminal.\n";
 
 /* ---- what an error means to whoever typed the command ---- */
 
@@ -35,28 +35,28 @@ static const struct {
 } meanings[] = {
     {"usage", CLI_USAGE, NULL},
     {"unknown_option", CLI_USAGE, NULL},
-    {"configuration", CLI_CONFIGURATION, "'leasectl --help' lists the settings and where they may stand"},
+    {"configuration", CLI_CONFIGURATION, "'leasectl --help' lists the settings and how to set them"},
     {"secret_file", CLI_CONFIGURATION, NULL},
-    {"no_brokers", CLI_CONFIGURATION, "name them with --brokers HOST:PORT or LEASE_BROKERS"},
+    {"no_brokers", CLI_CONFIGURATION, "set --brokers HOST:PORT or LEASE_BROKERS"},
     {"db_conninfo", CLI_CONFIGURATION, "give --database or LEASE_DATABASE a conninfo such as 'host=db dbname=leasehold user=me'"},
     {"db_transaction_pooling", CLI_CONFIGURATION, "set --database or LEASE_DATABASE to the direct or session-mode endpoint"},
     {"db_lost", CLI_UNAVAILABLE,
-     "is PostgreSQL running where --database or LEASE_DATABASE says? --wait SECONDS waits for it where a command has it"},
+     "check that PostgreSQL is running at --database or LEASE_DATABASE; some commands can wait for it with --wait SECONDS"},
     {"db_login", CLI_PERMISSION, "check user and password in --database, PGPASSWORD or the pass file"},
-    {"db_deadline", CLI_UNAVAILABLE, "the server did not answer in time; try again, or look at what it is doing"},
+    {"db_deadline", CLI_UNAVAILABLE, "the server timed out; try again, or check pg_stat_activity"},
     {"db_commit_in_doubt", CLI_TEMPORARY, "the commit's outcome is unknown: check, then run the command again"},
-    {"08", CLI_UNAVAILABLE, "is PostgreSQL running where --database or LEASE_DATABASE says?"},
+    {"08", CLI_UNAVAILABLE, "check that PostgreSQL is running at --database or LEASE_DATABASE"},
     {"57P03", CLI_UNAVAILABLE, "the server is starting or stopping; try again, or give --wait SECONDS"},
     {"3D000", CLI_CONFIGURATION, "create the database, or name another one in --database"},
     {"28", CLI_PERMISSION, "check user and password in --database, PGPASSWORD or the pass file"},
-    {"42501", CLI_PERMISSION, "this role may not do that: lease_reader may read, lease_operator act on dead letters, lease_coordinator jump, the owner migrate"},
+    {"42501", CLI_PERMISSION, "reading needs lease_reader, dead letters need lease_operator, jump needs lease_coordinator, and migrate needs the owner"},
     {"3F000", CLI_CONFIGURATION, "this database has no Leasehold schema, or an older one: run 'leasectl migrate'"},
     {"42P01", CLI_CONFIGURATION, "this database has no Leasehold schema, or an older one: run 'leasectl migrate'"},
     {"42703", CLI_CONFIGURATION, "this database has another version's schema: run 'leasectl migrate plan'"},
     {"42883", CLI_CONFIGURATION, "this database has another version's schema: run 'leasectl migrate plan'"},
     {"55P03", CLI_TEMPORARY, "another session has locked it; try again"},
-    {"migration_failed", CLI_DATA, "nothing of this file was kept, the files before it were: correct it and run this again"},
-    {"LE004", CLI_CONFIGURATION, "find the newer database; if this older one is meant, lift its fences with 'leasectl jump'"},
+    {"migration_failed", CLI_DATA, "this file was rolled back, and earlier files stay applied: fix it and run the command again"},
+    {"LE004", CLI_CONFIGURATION, "find the newer database; to use this older one, raise its fences with 'leasectl jump'"},
     {"LE006", CLI_CONFIGURATION, "run 'leasectl migrate', or use the programs of that version"},
     {"LE", CLI_CONFIGURATION, NULL},
     {"kafka_not_authorized", CLI_PERMISSION, "grant this principal the missing ACL, for example with kafka-acls"},
@@ -66,13 +66,13 @@ static const struct {
     {"kafka_client", CLI_UNAVAILABLE, "check the Kafka client settings and the files that they name"},
     {"kafka_topic_settings", CLI_UNAVAILABLE, "the broker rejects these settings: try --replicas, or create the topics with your provider's tools"},
     {"unknown_kind", CLI_USAGE, NULL},
-    {"kafka_unknown_topic", CLI_CONFIGURATION, "each kind has its topic: 'leasectl topics' shows which there are and which are missing, 'leasectl topics apply' creates those"},
+    {"kafka_unknown_topic", CLI_CONFIGURATION, "each kind needs a topic: 'leasectl topics' shows which are missing, 'leasectl topics apply' creates them"},
     {"witness_topic_missing", CLI_CONFIGURATION, "'leasectl topics' shows which topics are missing, 'leasectl topics apply' creates them"},
-    {"topic_missing", CLI_CONFIGURATION, "'leasectl topics apply' creates it; for a kind that is only rows, with --kind KIND"},
+    {"topic_missing", CLI_CONFIGURATION, "'leasectl topics apply' creates it; add --kind KIND for a custom kind"},
     {"kafka_key", CLI_CONFIGURATION, NULL},
     {"kafka_value", CLI_CONFIGURATION, NULL},
-    {"kafka_too_large", CLI_DATA, "a message may have 262144 bytes"},
-    {"kafka", CLI_UNAVAILABLE, "is Kafka running where --brokers or LEASE_BROKERS says, and does security.protocol match that listener? --wait SECONDS waits for it where a command has it"},
+    {"kafka_too_large", CLI_DATA, "a message is limited to 262144 bytes"},
+    {"kafka", CLI_UNAVAILABLE, "check that Kafka is running at --brokers or LEASE_BROKERS and that security.protocol matches the listener; some commands can wait for it with --wait SECONDS"},
 };
 
 static size_t find_meaning(const struct error *error) {
@@ -99,7 +99,7 @@ enum cli_exit cli_exit_of(const struct error *error) {
 const char *cli_advice(const struct error *error) {
     size_t meaning = find_meaning(error);
     const char *next = meaning < sizeof meanings / sizeof meanings[0] ? meanings[meaning].next : NULL;
-    return next == NULL && error->kind == ERROR_RETRY ? "it may pass by itself: try again" : next;
+    return next == NULL && error->kind == ERROR_RETRY ? "this may be temporary: try again" : next;
 }
 
 /* ---- saying it ---- */
@@ -144,7 +144,7 @@ enum cli_exit cli_fail_with(struct cli *cli, const struct error *error) {
 
 enum cli_exit cli_fail_usage(struct cli *cli, const struct error *error) {
     char next[128];
-    snprintf(next, sizeof next, "'leasectl %s --help' shows how it is used", cli->command ? cli->command->name : "");
+    snprintf(next, sizeof next, "see 'leasectl %s --help'", cli->command ? cli->command->name : "");
     print_failure(cli, error->message, cli->command ? next : "'leasectl --help' lists the commands");
     return CLI_USAGE;
 }
@@ -230,7 +230,7 @@ bool cli_get_kafka(struct cli *cli, struct kafka_settings *ret_settings, struct 
     *ret_settings = (struct kafka_settings){.brokers = cli->options.brokers, .client_id = "leasectl",
                                             .properties = cli->options.kafka, .property_count = cli->options.kafka_count};
     if (ret_settings->brokers == NULL)
-        return error_set(error, ERROR_FATAL, "no_brokers", "no Kafka brokers are named");
+        return error_set(error, ERROR_FATAL, "no_brokers", "no Kafka brokers are configured");
     return true;
 }
 

@@ -21,8 +21,8 @@ enum { OVERLAP_MS = 24 * 3600 * 1000 };
 enum { PARTITION, PARTITIONS, NEXT_OFFSET, LAST_OFFSET, LAST_TIMESTAMP, LAST_CHECKSUM };
 
 static const struct argument_option options[] = {
-    WORD_WHO("why; goes into the journal, with the name"),
-    {"plan", 0, NULL, "show what is there and where reading would go on, change nothing"},
+    WORD_WHO("the reason; recorded in the journal with the actor"),
+    {"plan", 0, NULL, "show the offsets and where reading would resume; change nothing"},
     {0},
 };
 
@@ -150,7 +150,7 @@ static bool look_at_records(struct accept *accept, struct error *error) {
         if (read == KAFKA_READ_ERROR || read == KAFKA_READ_PARTITION_ERROR)
             is_ok = error->kind == ERROR_RETRY;
         if (is_ok && left > 0 && clock_monotonic_us() > until_us)
-            is_ok = error_set(error, ERROR_RETRY, "kafka_timeout", "records to compare did not arrive");
+            is_ok = error_set(error, ERROR_RETRY, "kafka_timeout", "timed out reading the records to compare");
     }
     return is_ok;
 }
@@ -251,11 +251,11 @@ static enum cli_exit run(struct cli *cli) {
     if (!is_ok)
         code = cli_fail_with(cli, &error);
     else if (accept.count == 0)
-        code = cli_fail(cli, CLI_NO, "'leasectl lag' lists them", "%s is no topic that coordinators have read", accept.topic);
+        code = cli_fail(cli, CLI_NO, "'leasectl lag' lists them", "no coordinator has read topic %s", accept.topic);
     else if (is_done)
-        cli_note(cli, "accepted; coordinators look at it again within ten seconds");
+        cli_note(cli, "accepted; coordinators resume within ten seconds");
     else if (!only_looks)
-        code = cli_fail(cli, CLI_NO, "look again, with --plan", "nothing was changed: consumption stands elsewhere by now");
+        code = cli_fail(cli, CLI_NO, "check again with --plan", "nothing was changed: the stored offsets have moved");
     accept_release(&accept);
     return code;
 }
@@ -279,7 +279,7 @@ const struct cli_command command_accept = {
         "The journal records the actor and the reason. Needs the role lease_coordinator.\n",
     .examples =
         "$ leasectl accept settlement.events --plan\n"
-        "  what is there, and what would become of it\n"
+        "  previews the change\n"
         "$ leasectl accept settlement.events --actor kim --reason 'deleted by mistake, its producers send again'\n"
         "  coordinators read it from its beginning\n",
     .options = options,

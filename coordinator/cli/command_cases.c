@@ -24,7 +24,7 @@ static const struct argument_option options[] = {
     {"kind", 'k', "KIND", "only this kind"},
     {"root", 0, "DIRECTORY", "check whether each cleanup's file exists; the workers' file_root"},
     {"file-database", 0, "CONNINFO", "the workers' file_database, if it is not this database; also LEASE_FILE_DATABASE"},
-    {"limit", 'n', "N", "at most so many (100)"},
+    {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
@@ -88,7 +88,7 @@ static const char *look_at_file(int root, const char *path) {
     struct stat status;
     path += strspn(path, "/");
     if (*path == '\0' || !stays_beneath(path))
-        return "not looked at";
+        return "not checked";
     if (fstatat(root, path, &status, AT_SYMLINK_NOFOLLOW) == 0)
         return "there";
     return errno == ENOENT || errno == ENOTDIR ? look_for_missing(root, path) : strerror(errno);
@@ -208,7 +208,7 @@ static bool read_topics(struct cases *cases, struct watch *watch, struct error *
             break;
         case WATCH_NOTHING: break;
         }
-    return error_set(error, ERROR_RETRY, "kafka_timeout", "%d s were not enough; 'leasectl tail results' with --lease has no time limit", READ_MS / 1000);
+    return error_set(error, ERROR_RETRY, "kafka_timeout", "timed out after %d s; 'leasectl tail results' with --lease has no time limit", READ_MS / 1000);
 }
 
 /* `each` with every line kept, oldest first. */
@@ -238,7 +238,7 @@ static void ask_topics(struct cases *cases) {
     for (size_t i = 0; i < 2; i++)
         cases->told[i].topic = topics[i];
     if (!find_begin(cases, &begin_ms, &error) || !watch_open(cases->cli, topics, 2, begin_ms, &watch, &error) || !read_topics(cases, watch, &error))
-        cli_note(cases->cli, "the topics were not read to their ends: %s", error.message);
+        cli_note(cases->cli, "could not read the topics to the end: %s", error.message);
     watch_free(watch);
 }
 
@@ -266,7 +266,7 @@ static enum cli_exit show_one(struct cases *cases, const struct listing *listing
     if (!listing_show(cases->cli, listing, (const char *const[]){cases->kind, cases->id}, &is_found, &error))
         return cli_fail_with(cases->cli, &error);
     if (!is_found)
-        return cli_fail(cases->cli, CLI_NO, "'leasectl show' tells what it is", "%s/%s is no case", cases->kind, cases->id);
+        return cli_fail(cases->cli, CLI_NO, "'leasectl show' gives its state", "%s/%s is not a case", cases->kind, cases->id);
     if (output_is_table(cases->cli->format)) {
         fflush(cases->cli->out);
         ask_topics(cases);
@@ -278,7 +278,7 @@ static enum cli_exit show_one(struct cases *cases, const struct listing *listing
 static enum cli_exit run_with(struct cases *cases) {
     const struct arguments *arguments = &cases->cli->arguments;
     const struct listing_fill filling = {fill, cases};
-    const struct listing listing = {&report_cases, "nothing waits for an operator", &filling};
+    const struct listing listing = {&report_cases, "no open cases", &filling};
     const char *root = arguments_text(arguments, "root");
     struct error error;
     if (root != NULL && (cases->root = open(root, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
@@ -325,11 +325,11 @@ const struct cli_command command_cases = {
         "To close a case, run 'leasectl resolve' with the fence shown here.\n",
     .examples =
         "$ leasectl cases\n"
-        "  what waits for an operator\n"
+        "  lists the open cases\n"
         "$ leasectl cases cleanup/file-17 --root /srv/files\n"
-        "  all that is known about one, and whether its file is there\n"
+        "  shows the evidence for one case and checks its file\n"
         "$ leasectl cases --kind cleanup -o jsonl\n"
-        "  the cleanups, for a program\n",
+        "  lists cleanup cases as JSON\n",
     .options = options,
     .words_most = 1,
     .run = run,

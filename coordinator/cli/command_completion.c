@@ -56,7 +56,7 @@ static enum cli_exit run(struct cli *cli) {
             fputs(scripts[i].script, cli->out);
             return CLI_YES;
         }
-    error_set(&error, ERROR_REJECT, "usage", "there is a completion for bash, zsh and fish, not for '%s'", cli->arguments.words[0]);
+    error_set(&error, ERROR_REJECT, "usage", "completion is available for bash, zsh and fish, not for '%s'", cli->arguments.words[0]);
     return cli_fail_usage(cli, &error);
 }
 
@@ -69,9 +69,9 @@ const struct cli_command command_completion = {
         "It gets them from leasectl, so it keeps working after an upgrade.\n",
     .examples =
         "$ leasectl completion bash > /etc/bash_completion.d/leasectl\n"
-        "  for everybody on this machine\n"
+        "  installs it for all users\n"
         "$ leasectl completion fish > ~/.config/fish/completions/leasectl.fish\n"
-        "  for yourself; in ~/.bashrc or ~/.zshrc (after compinit): source <(leasectl completion bash), or zsh\n",
+        "  installs it for you; in ~/.bashrc or ~/.zshrc (after compinit), use: source <(leasectl completion bash), or zsh\n",
     .words_least = 1,
     .words_most = 1,
     .judges_settings = true, /* a shell that starts must not fail over them */

@@ -4,8 +4,8 @@
 #include <string.h>
 
 static const struct argument_option options[] = {
-    {"origin", 0, NULL, "also where each comes from: a flag, a variable, a line of a file, or the default"},
-    {"program", 'p', "leasectl|lease-coordinator", "whose settings (leasectl)"},
+    {"origin", 0, NULL, "also show each source: flag, variable, file and line, or default"},
+    {"program", 'p', "leasectl|lease-coordinator", "the program whose settings to show (leasectl)"},
     {0},
 };
 
@@ -41,7 +41,7 @@ static enum cli_exit run(struct cli *cli) {
         return CLI_YES;
     }
     if (strcmp(program, "lease-coordinator") != 0) {
-        error_set(&error, ERROR_REJECT, "usage", "--program wants leasectl or lease-coordinator; '%s --show-config' may tell more", program);
+        error_set(&error, ERROR_REJECT, "usage", "--program must be leasectl or lease-coordinator; try '%s --show-config'", program);
         return cli_fail_usage(cli, &error);
     }
     if (!cli_load_coordinator(cli, &settings, &error))
@@ -62,9 +62,9 @@ const struct cli_command command_config_show = {
         "--show-config option.\n",
     .examples =
         "$ leasectl config show --origin\n"
-        "  why does it connect to that server?\n"
+        "  shows where each setting comes from\n"
         "$ leasectl config show --program lease-coordinator --config /etc/leasehold/coordinator.conf -o json\n"
-        "  what the coordinator would make of this file\n",
+        "  shows the coordinator's settings with this file\n",
     .options = options,
     .run = run,
 };

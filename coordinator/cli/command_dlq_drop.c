@@ -5,7 +5,7 @@
 
 static const struct argument_option options[] = {
     LETTERS_ACT_OPTIONS,
-    WORD_WHO("why it may be forgotten"),
+    WORD_WHO("why they are dropped"),
     {0},
 };
 
@@ -23,9 +23,9 @@ const struct cli_command command_dlq_drop = {
         "still send them. Needs the role lease_operator.\n",
     .examples =
         "$ leasectl dlq drop 4711 4712 --actor ann --reason 'a test of the new producer'\n"
-        "  two of them\n"
+        "  drops two dead letters\n"
         "$ leasectl dlq drop --code invalid_json --since 2h --dry-run\n"
-        "  which ones that would be\n",
+        "  lists the dead letters that would be dropped\n",
     .options = options,
     .words_most = ARGUMENTS_WORDS_MAX,
     .run = run,

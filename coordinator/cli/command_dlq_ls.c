@@ -8,12 +8,12 @@ static const struct argument_option options[] = {
     {"topic", 't', "TOPIC", "only from this topic"},
     {"state", 's', "STATE", "only those that are open, replayed or dropped"},
     LETTERS_TIMES,
-    {"limit", 'n', "N", "the last so many (100)"},
+    {"limit", 'n', "N", "show the last N rows (100)"},
     {0},
 };
 
 static enum cli_exit run(struct cli *cli) {
-    const struct listing listing = {&report_dead_letters, "there is no such dead letter", NULL};
+    const struct listing listing = {&report_dead_letters, "no matching dead letters", NULL};
     const char *parameters[LETTERS_PARAMETERS];
     struct buf numbers = BUF_INIT;
     struct error error;
@@ -38,7 +38,7 @@ const struct cli_command command_dlq_ls = {
         "$ leasectl dlq ls --state open --since 1d\n"
         "  open dead letters since yesterday\n"
         "$ leasectl dlq ls --code invalid_json -o jsonl\n"
-        "  those whose JSON was broken, a line each\n",
+        "  dead letters with invalid JSON, one per line\n",
     .options = options,
     .run = run,
 };

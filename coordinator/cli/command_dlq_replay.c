@@ -18,8 +18,8 @@ enum { IS_WHOLE = 3 };
 
 static const struct argument_option options[] = {
     LETTERS_ACT_OPTIONS,
-    {"rate", 0, "N", "at most so many in a second (100)"},
-    WORD_WHO("why they will be understood now"),
+    {"rate", 0, "N", "maximum messages per second (100)"},
+    WORD_WHO("why they are replayed"),
     {0},
 };
 
@@ -110,7 +110,7 @@ static bool read_letter(struct replay *replay, struct db *db, const char *number
     db_param_text(&params, number);
     bool is_ok = db_query(db, NULL, embedded_query("letter"), &params, &replay->letter, error);
     db_params_release(&params);
-    return is_ok && (db_rows(replay->letter) == 1 || error_set(error, ERROR_REJECT, "gone", "%s is not in the journal any more", number));
+    return is_ok && (db_rows(replay->letter) == 1 || error_set(error, ERROR_REJECT, "gone", "%s is no longer in the journal", number));
 }
 
 /* ---- one letter ---- */
@@ -122,7 +122,7 @@ static bool prepare(void *context, struct db *db, const char *const *letter, boo
         return false;
     *ret_fits = db_bool(replay->letter, 0, IS_WHOLE);
     if (!*ret_fits) {
-        cli_note(replay->cli, "%s was too large to be kept whole, and is not sent: its original is %s/%s@%s", letter[LETTER_NUMBER],
+        cli_note(replay->cli, "%s was truncated and cannot be replayed; the original is at %s/%s@%s", letter[LETTER_NUMBER],
                  letter[LETTER_TOPIC], letter[LETTER_PARTITION], letter[LETTER_OFFSET]);
         return true;
     }
@@ -136,7 +136,7 @@ static bool prepare(void *context, struct db *db, const char *const *letter, boo
 static bool perform(void *context, struct error *error) {
     struct replay *replay = context;
     replay->is_delivered = false;
-    error_set(&replay->failure, ERROR_RETRY, "kafka_timeout", "the broker did not take it in time");
+    error_set(&replay->failure, ERROR_RETRY, "kafka_timeout", "the broker did not acknowledge it in time");
     if (!kafka_producer_send(replay->producer, &replay->record, DELIVERY_MS, error) ||
         !kafka_producer_flush(replay->producer, DELIVERY_MS, error))
         return false;
@@ -175,11 +175,11 @@ const struct cli_command command_dlq_replay = {
         "the reason. Needs the role lease_operator and write access to the topics.\n",
     .examples =
         "$ leasectl dlq replay --code unknown_type --topic settlement.events --since 2h --dry-run\n"
-        "  which ones that would be\n"
+        "  lists the dead letters that would be dropped\n"
         "$ leasectl dlq replay --code unknown_type --since 2h --rate 10 --actor ann --reason 'the kind is there now'\n"
-        "  ten in a second\n"
+        "  replays ten per second\n"
         "$ leasectl dlq replay 4711 --actor ann --reason 'the coordinator is newer now'\n"
-        "  that one\n",
+        "  replays one dead letter\n",
     .options = options,
     .words_most = ARGUMENTS_WORDS_MAX,
     .run = run,

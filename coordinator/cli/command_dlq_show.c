@@ -8,7 +8,7 @@
 #include <string.h>
 
 static const struct argument_option options[] = {
-    {"raw", 0, NULL, "only the value, as it came, for a file or another program"},
+    {"raw", 0, NULL, "print only the raw value"},
     {0},
 };
 
@@ -120,7 +120,7 @@ static enum cli_exit print(struct cli *cli, const struct show *show) {
         print_text(cli, show, values);
     else
         print_json(cli, show, values);
-    cli_note(cli, "a holder's token may be in it: keep it as secret as lease.grants");
+    cli_note(cli, "it may contain a holder's token: keep it as secret as lease.grants");
     return CLI_YES;
 }
 
@@ -129,12 +129,12 @@ static enum cli_exit run(struct cli *cli) {
     struct error error;
     int64_t number;
     if (!text_parse_number(cli->arguments.words[0], &number)) {
-        error_set(&error, ERROR_REJECT, "usage", "a dead letter is named by its number, as 'leasectl dlq ls' shows it, not '%s'",
+        error_set(&error, ERROR_REJECT, "usage", "invalid dead letter number '%s'; 'leasectl dlq ls' shows the numbers",
                   cli->arguments.words[0]);
         return cli_fail_usage(cli, &error);
     }
     if (cli->format == OUTPUT_TSV) {
-        error_set(&error, ERROR_REJECT, "usage", "a letter has headers, not columns alone: use -o json");
+        error_set(&error, ERROR_REJECT, "usage", "a dead letter cannot be shown as TSV: use -o json");
         return cli_fail_usage(cli, &error);
     }
     enum cli_exit code = ask(cli, &show, &error) ? print(cli, &show) : cli_fail_with(cli, &error);
@@ -157,7 +157,7 @@ const struct cli_command command_dlq_show = {
         "$ leasectl dlq show 4711\n"
         "  the message and why it was refused\n"
         "$ leasectl dlq show 4711 --raw > letter.bin\n"
-        "  its value, in a file\n",
+        "  saves its value to a file\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

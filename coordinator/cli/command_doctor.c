@@ -52,7 +52,7 @@ static void look_at_settings(struct doctor *doctor) {
     }
     doctor->has |= DOCTOR_COORDINATOR;
     const char *file = doctor->coordinator.config_file;
-    doctor_say(doctor, DOCTOR_OK, "configuration", NULL, "complete%s%s, secrets are closed to others", file ? ", with " : "", file ? file : "");
+    doctor_say(doctor, DOCTOR_OK, "configuration", NULL, "complete%s%s, secret files are private", file ? ", with " : "", file ? file : "");
 }
 
 static size_t count_characters(const char *text) {
@@ -75,9 +75,9 @@ static void look_at_key(struct doctor *doctor) {
     }
     token_keys_free(keys);
     bool is_random = count_characters(key) >= KEY_CHARACTERS_LEAST;
-    doctor_say(doctor, is_random ? DOCTOR_OK : DOCTOR_WARNING, "token key", "whoever guesses it can act for every holder: openssl rand -hex 32",
-               is_random ? "%zu bytes%s" : "%zu bytes%s, of too few different characters to be random", strlen(key),
-               previous ? ", and the previous one is still taken" : "");
+    doctor_say(doctor, is_random ? DOCTOR_OK : DOCTOR_WARNING, "token key", "a guessed key can impersonate every holder; generate one with: openssl rand -hex 32",
+               is_random ? "%zu bytes%s" : "%zu bytes%s, with too few distinct characters to be random", strlen(key),
+               previous ? ", and the previous key is still accepted" : "");
 }
 
 /* ---- all of it, in the order in which a coordinator would meet it ---- */
@@ -127,7 +127,7 @@ static enum cli_exit run(struct cli *cli) {
     look_at_all(&doctor, &left_out);
     output_end(&doctor.output);
     if (left_out.size > 0)
-        cli_note(cli, "not looked at, since what they need is missing: %s", buf_text(&left_out));
+        cli_note(cli, "skipped because an earlier check failed: %s", buf_text(&left_out));
     cli_note(cli, "a coordinator could %s here; problems: %zu, warnings: %zu", doctor.counts[DOCTOR_PROBLEM] > 0 ? "not work" : "start",
              doctor.counts[DOCTOR_PROBLEM], doctor.counts[DOCTOR_WARNING]);
     buf_release(&left_out);
@@ -149,9 +149,9 @@ const struct cli_command command_doctor = {
         "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n",
     .examples =
         "$ leasectl doctor\n"
-        "  before the first start, after an upgrade, and when something is odd\n"
+        "  run it before the first start, after an upgrade, and when troubleshooting\n"
         "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"
-        "  the same for a program: an array of state, check, seen and advice\n",
+        "  prints a JSON array of state, check, seen and advice\n",
     .judges_settings = true,
     .run = run,
 };

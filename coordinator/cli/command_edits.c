@@ -3,12 +3,12 @@
 #include "coordinator/cli/listing.h"
 
 static const struct argument_option options[] = {
-    {"limit", 'n', "N", "at most so many (100)"},
+    {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
 static enum cli_exit run(struct cli *cli) {
-    const struct listing listing = {&report_edits, "no edit is parked", NULL};
+    const struct listing listing = {&report_edits, "no parked edits", NULL};
     const struct arguments *arguments = &cli->arguments;
     const char *const words[] = {arguments->word_count > 0 ? arguments->words[0] : NULL};
     char type[LISTING_NAME_SIZE];
@@ -30,11 +30,11 @@ const struct cli_command command_edits = {
         "here.\n",
     .examples =
         "$ leasectl edits\n"
-        "  what is parked\n"
+        "  lists all parked edits\n"
         "$ leasectl edits album-contract/42 -o json\n"
-        "  of one row, for a program\n"
+        "  lists one row's edits as JSON\n"
         "$ leasectl send contract.cancel album-contract/42 editor=ann edit=ID --wait\n"
-        "  takes that message's edit back\n",
+        "  cancels that message's edit\n",
     .options = options,
     .words_most = 1,
     .run = run,

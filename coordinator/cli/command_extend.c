@@ -3,9 +3,9 @@
 #include "coordinator/cli/word.h"
 
 static const struct argument_option options[] = {
-    {"for", 0, "DURATION", "from now on, at least so long; up to the kind's longest ttl; required"},
+    {"for", 0, "DURATION", "minimum remaining time, up to the kind's maximum TTL; required"},
     {"fence", 0, "N", "the lease's fence as 'leasectl ls' showed it; required"},
-    WORD_WHO("why he needs longer"),
+    WORD_WHO("why the lease is extended"),
     WORD_WAIT,
     {0},
 };
@@ -16,7 +16,7 @@ static enum cli_exit run(struct cli *cli) {
     if (!word_read_ttl(&cli->arguments, "for", &word.ttl_ms, &error) || !word_read_fence(&cli->arguments, &word.fence, &error))
         return cli_fail_usage(cli, &error);
     if (word.ttl_ms == 0) {
-        error_set(&error, ERROR_REJECT, "usage", "for how long? --for 30m");
+        error_set(&error, ERROR_REJECT, "usage", "--for is required, such as --for 30m");
         return cli_fail_usage(cli, &error);
     }
     return word_send(cli, &word);

@@ -9,9 +9,9 @@
 #include <string.h>
 
 static const struct argument_option options[] = {
-    {"for", 0, "DURATION", "how long; up to a day; required"},
+    {"for", 0, "DURATION", "length of the hold, up to a day; required"},
     {"line", 0, "DURATION", "if a resource is held, wait this long in the queue, ahead of later starts"},
-    WORD_WHO("what for"),
+    WORD_WHO("why the resources are held"),
     WORD_WAIT,
     {0},
 };
@@ -35,9 +35,9 @@ static bool set_numbers(struct document *data, const struct arguments *arguments
     if (!word_read_ttl(arguments, "for", &ttl_ms, error) || !word_read_ttl(arguments, "line", &line_ms, error))
         return false;
     if (ttl_ms == 0)
-        return error_set(error, ERROR_REJECT, "usage", "for how long? --for 2h");
+        return error_set(error, ERROR_REJECT, "usage", "--for is required, such as --for 2h");
     return (document_set_number(data, "ttl_ms", ttl_ms) && (line_ms == 0 || document_set_number(data, "wait_ms", line_ms))) ||
-           error_set(error, ERROR_REJECT, "usage", "--for is no number");
+           error_set(error, ERROR_REJECT, "usage", "--for is not a number");
 }
 
 static bool compose_start(struct compose *compose, const struct arguments *arguments, struct error *error) {
@@ -65,7 +65,7 @@ static void note_unknown_type(struct cli *cli, struct db *db, const char *resour
     if (report_ask(db, &report_who, &resource, 1, &rows, &error) && rows.count > 0) {
         report_read(&rows, 0, values);
         if (strcmp(values[STATE], "no_such_type") == 0)
-            cli_note(cli, "%s: nothing of this type was ever named, so this keeps nobody off who spells it otherwise; %s", resource, values[REASON]);
+            cli_note(cli, "%s: no lease has used this resource type, so check its spelling; %s", resource, values[REASON]);
     }
     report_release(&rows);
 }
@@ -116,11 +116,11 @@ const struct cli_command command_hold = {
         "maintenance.events.\n",
     .examples =
         "$ leasectl hold file/17 file/18 --for 2h --actor ann --reason 'their disk is replaced'\n"
-        "  blocks writes and cleanups until then\n"
+        "  blocks writes and cleanups for two hours\n"
         "$ leasectl hold album-contract/42 --for 15m --line 1h --actor ann --reason 'moving it to another payee'\n"
-        "  waits for the settlement that reads it, lets no other one start, and has it for 15 minutes then\n"
+        "  waits for the current settlement, ahead of later ones, then holds the contract for 15 minutes\n"
         "$ leasectl release maintenance/file/17 --fence 4712 --actor ann --reason 'the disk is replaced'\n"
-        "  ends it\n",
+        "  ends the hold\n",
     .options = options,
     .words_least = 1,
     .words_most = ARGUMENTS_WORDS_MAX,

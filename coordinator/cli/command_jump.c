@@ -11,8 +11,8 @@
 enum { WITNESS_MS = 10000 };
 
 static const struct argument_option options[] = {
-    WORD_WHO("why; goes into the journal, with the name"),
-    {"plan", 0, NULL, "show what topics and database say, change nothing"},
+    WORD_WHO("the reason; recorded in the journal with the actor"),
+    {"plan", 0, NULL, "compare the topics with the database; change nothing"},
     {0},
 };
 
@@ -21,8 +21,8 @@ static const struct output_column columns[] = {
     {"topics_fence", "topics: highest fence", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"journal_number", "database: last journal number", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"fence_high", "database: highest fence in use", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
-    {"known_server", "database: last jumped or made on server/timeline", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"server", "database: now on server/timeline", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"known_server", "database: recorded server/timeline", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"server", "database: current server/timeline", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"jumped", "jumped", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
     {"fence_floor", "new fences start above", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
 };
@@ -40,9 +40,9 @@ static bool read_topics(struct jump *jump, struct error *error) {
     if (!cli_get_kafka(jump->cli, &settings, error) ||
         !witness_read(&settings, cli_topic_prefix(jump->cli), cli_group(jump->cli), WITNESS_MS, &jump->topics_number,
                       &jump->topics_fence, &is_empty, error))
-        return error_prefix(error, "reading the witness");
+        return error_prefix(error, "reading the published high-water mark");
     if (is_empty)
-        cli_note(jump->cli, "the output topics are empty: they witness nothing");
+        cli_note(jump->cli, "the output topics are empty, so the highest published fence is unknown");
     return true;
 }
 
@@ -90,8 +90,8 @@ static enum cli_exit run(struct cli *cli) {
         show(&jump);
     enum cli_exit code = is_ok ? CLI_YES : cli_fail_with(cli, &error);
     if (is_ok && !only_looks)
-        cli_note(cli, cell(jump.result, 0) ? "jumped; coordinators that refused to work will go on"
-                                           : "no jump was needed: the server is the one the journal knows, and the topics are not ahead");
+        cli_note(cli, cell(jump.result, 0) ? "jumped; coordinators can now resume"
+                                           : "no jump was needed: the server is unchanged, and the topics are not ahead");
     db_result_free(jump.state);
     db_result_free(jump.result);
     db_free(jump.db);
@@ -114,9 +114,9 @@ const struct cli_command command_jump = {
         "commands sent since the backup are decided again.\n",
     .examples =
         "$ leasectl jump --plan\n"
-        "  what topics and database say\n"
+        "  compares the topics with the database\n"
         "$ leasectl jump --actor kim --reason 'restored the dump of 02:00 after the disk failed'\n"
-        "  jumps, if it is needed\n",
+        "  raises the fences if needed\n",
     .options = options,
     .run = run,
 };

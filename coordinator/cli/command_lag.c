@@ -4,7 +4,7 @@
 #include "coordinator/report/report.h"
 
 static const struct argument_option options[] = {
-    {"partitions", 'p', NULL, "each partition by itself, with its offsets"},
+    {"partitions", 'p', NULL, "show each partition with its offsets"},
     {0},
 };
 
@@ -56,7 +56,7 @@ const struct cli_command command_lag = {
         "$ leasectl lag\n"
         "  a line for each topic\n"
         "$ leasectl lag --partitions -o jsonl | jq -c 'select(.behind != 0)'\n"
-        "  the partitions in which something waits, or may, and whose they are\n",
+        "  lists partitions with nonzero or unknown lag, and their owners\n",
     .options = options,
     .run = run,
 };

@@ -3,7 +3,7 @@
 #include "coordinator/cli/word.h"
 
 static const struct argument_option options[] = {
-    {"holder", 0, "NAME", "for whom it waits, as 'leasectl line' shows it; required"},
+    {"holder", 0, "NAME", "the queued holder, as 'leasectl line' shows it; required"},
     WORD_WAIT,
     {0},
 };
@@ -12,7 +12,7 @@ static bool add_holder(struct compose *compose, const struct arguments *argument
     (void)context;
     const char *holder = arguments_text(arguments, "holder");
     if (!holder)
-        return error_set(error, ERROR_REJECT, "usage", "whose start? --holder NAME, as 'leasectl line' shows it");
+        return error_set(error, ERROR_REJECT, "usage", "--holder NAME is required; 'leasectl line' shows the queued holders");
     return document_set_text(compose->data, "holder", holder) || error_set(error, ERROR_REJECT, "usage", "--holder is not UTF-8");
 }
 
@@ -34,9 +34,9 @@ const struct cli_command command_leave = {
         "refused. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl line\n"
-        "  who waits, and for what\n"
+        "  lists the queued starts\n"
         "$ leasectl leave settlement/2026-11 --holder run-b\n"
-        "  it waits no more\n",
+        "  removes one from the queue\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

@@ -4,13 +4,13 @@
 
 static const struct argument_option options[] = {
     {"kind", 'k', "KIND", "only starts of this kind"},
-    {"resource", 'r', "TYPE/ID", "only starts that want this resource"},
-    {"limit", 'n', "N", "at most so many (100)"},
+    {"resource", 'r', "TYPE/ID", "only starts that need this resource"},
+    {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
 static enum cli_exit run(struct cli *cli) {
-    const struct listing listing = {&report_line, "nobody waits in line", NULL};
+    const struct listing listing = {&report_line, "no starts are queued", NULL};
     const struct arguments *arguments = &cli->arguments;
     return listing_run(cli, &listing,
                        (const char *const[]){arguments_text(arguments, "kind"), arguments_text(arguments, "resource")});
@@ -26,9 +26,9 @@ const struct cli_command command_line = {
         "'leasectl leave' removes it immediately.\n",
     .examples =
         "$ leasectl line\n"
-        "  who waits\n"
+        "  lists the queued starts\n"
         "$ leasectl line --resource album-contract/42\n"
-        "  who waits for one contract\n",
+        "  lists the starts queued for one contract\n",
     .options = options,
     .run = run,
 };

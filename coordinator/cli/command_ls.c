@@ -4,16 +4,16 @@
 
 static const struct argument_option options[] = {
     {"kind", 'k', "KIND", "only this kind"},
-    {"state", 's', "STATE", "only this stored state: free, ready, held, finished, failed, dead"},
-    {"condition", 'c', "CONDITION", "only this condition: the state, and covering, lapsed, unfenced as of now"},
-    {"holder", 0, "NAME", "only what this one has, or had last"},
-    {"expiring", 'e', "DURATION", "only what lapses within this time; soonest first"},
-    {"limit", 'n', "N", "at most so many (100)"},
+    {"state", 's', "STATE", "only this stored state: free, ready, held, finished, failed, dead, cancelled"},
+    {"condition", 'c', "CONDITION", "only this current condition: a state, or covering, lapsed or unfenced"},
+    {"holder", 0, "NAME", "only leases with this current or last holder"},
+    {"expiring", 'e', "DURATION", "only leases that expire within this time, soonest first"},
+    {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
 static enum cli_exit run(struct cli *cli) {
-    const struct listing listing = {&report_leases, "no lease is like that", NULL};
+    const struct listing listing = {&report_leases, "no matching leases", NULL};
     const struct arguments *arguments = &cli->arguments;
     struct error error;
     int64_t expiring_ms = 0;
@@ -37,11 +37,11 @@ const struct cli_command command_ls = {
         "needs an operator. Remaining time is measured by the database clock.\n",
     .examples =
         "$ leasectl ls --expiring 30s\n"
-        "  what lapses within half a minute, soonest first\n"
+        "  lists leases that expire within 30 seconds, soonest first\n"
         "$ leasectl ls --kind settlement --condition held -o json\n"
-        "  the settlements that run now, for a program\n"
+        "  lists running settlements as JSON\n"
         "$ leasectl ls --holder run-a\n"
-        "  what run-a has, or had last\n",
+        "  lists leases that run-a holds or held last\n",
     .options = options,
     .run = run,
 };

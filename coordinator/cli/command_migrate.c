@@ -18,8 +18,8 @@ enum { ROLLING_TRIES = 20, ROLLING_PAUSE_MS = 1500 };
 static const struct argument_option options[] = {
     {"plan", 0, NULL, "the same as 'migrate plan'"},
     {"validate", 0, NULL, "the same as 'migrate validate'"},
-    {"sql-dir", 0, "DIR", "take the files from here instead of those inside the program"},
-    {"wait", 'w', "SECONDS", "wait so long for the server to accept connections"},
+    {"sql-dir", 0, "DIR", "use the files in this directory instead of the built-in ones"},
+    {"wait", 'w', "SECONDS", "how long to wait for the server to accept connections"},
     {"beside-coordinators", 0, NULL, "also apply files that need coordinators stopped; running ones may fail"},
     {0},
 };
@@ -144,7 +144,7 @@ static enum cli_exit look_for_coordinators(struct migrate *migrate) {
     if (db_bool(found, 0, 0) && breaking != NULL && !arguments_has(&migrate->cli->arguments, "beside-coordinators"))
         code = cli_fail(migrate->cli, CLI_TEMPORARY,
                         "stop all coordinators and try again; --beside-coordinators skips this check, and they may then fail",
-                        "nothing was applied: %s is not a rolling migration, and coordinators are at work in this database%s", breaking->script,
+                        "nothing was applied: %s is not a rolling migration, and coordinators are running on this database%s", breaking->script,
                         db_text(found, 0, 1, NULL));
     db_result_free(found);
     return code;
@@ -162,10 +162,10 @@ static bool take_lock(struct migrate *migrate, struct error *error) {
         if (is_taken)
             return true;
         if (clock_monotonic_us() > until)
-            return error_set(error, ERROR_RETRY, "locked", "another migration of this database has been at work for %d s",
+            return error_set(error, ERROR_RETRY, "locked", "another migration of this database has been running for %d s",
                              LOCK_WAIT_MS / 1000);
         if (!has_said)
-            cli_note(migrate->cli, "another migration of this database is at work; waiting for it");
+            cli_note(migrate->cli, "another migration of this database is running; waiting for it");
         has_said = true;
         cli_pause_ms(CLI_RETRY_MS);
     }
@@ -216,7 +216,7 @@ static bool run_file(struct db *db, const struct migration *file, struct error *
         return place_error(db, file, error);
     if (!db_in_transaction(db) || !read_transaction(db, &after, error) || before != after)
         return error_set(error, ERROR_REJECT, "migration_failed",
-                         "%s ends the transaction that it runs in: take BEGIN, COMMIT and ROLLBACK out of it", file->script);
+                         "%s ends the transaction that it runs in: remove BEGIN, COMMIT and ROLLBACK", file->script);
     return true;
 }
 
@@ -383,9 +383,9 @@ const struct cli_command command_migrate = {
         "$ leasectl migrate --database 'host=db dbname=leasehold user=postgres' --wait 30\n"
         "  waits for the server, then applies what is missing\n"
         "$ leasectl migrate plan\n"
-        "  shows every file and what would become of it\n"
+        "  shows the status of every file\n"
         "$ leasectl migrate validate\n"
-        "  for scripts: exit code 0 if the database is just as this program wants it, else 1\n",
+        "  exits with status 0 if the schema matches this version, otherwise 1\n",
     .options = options,
     .words_most = 1,
     .run = run,

@@ -4,7 +4,7 @@
 
 static const struct argument_option options[] = {
     {"fence", 0, "N", "the lease's fence as 'leasectl ls' showed it; required"},
-    WORD_WHO("why he shall not have it any more"),
+    WORD_WHO("why the lease is revoked"),
     WORD_WAIT,
     {0},
 };
@@ -33,9 +33,9 @@ const struct cli_command command_release = {
         "write access to the kind's topic.\n",
     .examples =
         "$ leasectl release settlement/2026-10 --fence 4711 --actor ann --reason 'run-a hangs in its third hour; its process is stopped'\n"
-        "  it can be started again\n"
+        "  revokes the lease, so that the run can be started again\n"
         "$ leasectl release maintenance/album/7 --fence 4712 --actor ann --reason 'the disk is replaced'\n"
-        "  ends a hold before its time\n",
+        "  ends a hold early\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

@@ -3,12 +3,12 @@
 #include "coordinator/cli/word.h"
 
 static const struct argument_option options[] = {
-    {"done", 0, NULL, "it is done: it ends well, for good"},
-    {"not-done", 0, NULL, "it is not: it is free, or waits to be claimed, at once"},
+    {"done", 0, NULL, "the work was done: finish the lease permanently"},
+    {"not-done", 0, NULL, "the work was not done: make it available again now"},
     {"extend", 0, "DURATION", "give the holder this much time; then the lease expires"},
     {"fence", 0, "N", "the fence that 'leasectl cases' showed"},
-    {"unfenced", 0, NULL, "it showed none"},
-    WORD_WHO("how it is known"),
+    {"unfenced", 0, NULL, "the case has no fence"},
+    WORD_WHO("the evidence for the decision"),
     WORD_WAIT,
     {0},
 };
@@ -23,13 +23,13 @@ static const char *read_verdict(const struct arguments *arguments, struct error 
     for (size_t i = 0; i < VERDICTS; i++)
         if (arguments_has(arguments, verdicts[i].option)) {
             if (verdict != NULL) {
-                error_set(error, ERROR_REJECT, "usage", "one of --done, --not-done and --extend, not two");
+                error_set(error, ERROR_REJECT, "usage", "give only one of --done, --not-done and --extend");
                 return NULL;
             }
             verdict = verdicts[i].verdict;
         }
     if (verdict == NULL)
-        error_set(error, ERROR_REJECT, "usage", "what became of it? --done, --not-done or --extend DURATION");
+        error_set(error, ERROR_REJECT, "usage", "one of --done, --not-done or --extend DURATION is required");
     return verdict;
 }
 
@@ -37,7 +37,7 @@ static bool read_fence(const struct arguments *arguments, int64_t *ret_fence, st
     *ret_fence = WORD_UNFENCED;
     if (arguments_has(arguments, "fence") == arguments_has(arguments, "unfenced"))
         return error_set(error, ERROR_REJECT, "usage",
-                         "which lease did you see? --fence N or --unfenced, as 'leasectl cases' shows it");
+                         "give either --fence N or --unfenced, as 'leasectl cases' shows it");
     return arguments_has(arguments, "unfenced") || word_read_fence(arguments, ret_fence, error);
 }
 
@@ -63,11 +63,11 @@ const struct cli_command command_resolve = {
         "code 1 if refused. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl resolve cleanup/file-17 --done --fence 4711 --actor ann --reason 'gone from the disk, quota settled by hand'\n"
-        "  it is finished\n"
+        "  marks the item finished\n"
         "$ leasectl resolve cleanup/file-18 --not-done --unfenced --actor ann --reason 'host-3 was switched off before'\n"
-        "  the next claim gets it\n"
+        "  returns the item to the pool\n"
         "$ leasectl resolve cleanup/file-19 --extend 30m --fence 4712 --actor ann --reason 'host-4 is still at it'\n"
-        "  host-4 has half an hour; then it is tried again\n",
+        "  gives host-4 half an hour before the item is retried\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

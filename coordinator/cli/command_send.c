@@ -22,14 +22,14 @@
 enum { DELIVERY_MS = 15000, WAIT_MS = 10000, POLL_MS = 200, ANNOUNCE_MS = 5000, GRANT_BYTES_MAX = 4 * 1024 * 1024, RECORD_BYTES_MAX = 1024 * 1024 };
 
 static const struct argument_option options[] = {
-    {"data", 'd', "JSON", "the data to begin with, an object; the words are put on top"},
+    {"data", 'd', "JSON", "initial data as a JSON object; NAME=TEXT arguments override its fields"},
     {"grant", 'g', "FILE", "take holder, fence, claim_id and token from this grant ('-': stdin)"},
-    {"wait", 'w', "[SECONDS]", "wait for the answer (10 s) and print it; exit code 1 if it is a refusal"},
+    {"wait", 'w', "[SECONDS]", "wait for the result (10 s) and print it; exit code 1 if refused"},
     {"grant-to", 0, "FILE", "with --wait: wait for the grant too and write it here, for --grant (mode 0600)"},
     {"id", 0, "ID", "the CloudEvents id; the same source and id again is a duplicate (default: a new one)"},
     {"subject", 0, "NAME", "the subject, if it would read as an option or a field: -x, year=2026"},
     {"source", 0, "SOURCE", "the CloudEvents source (default: /leasectl)"},
-    {"traceparent", 0, "TEXT", "W3C trace context, travels along"},
+    {"traceparent", 0, "TEXT", "W3C trace context to propagate"},
     {"binary", 0, NULL, "CloudEvents in binary mode: attributes in headers"},
     {"structured", 0, NULL, "CloudEvents in structured mode: one JSON object (default)"},
     {0},
@@ -91,7 +91,7 @@ static bool read_grant(struct send *send, const char *path, struct error *error)
     if (!is_ok)
         return error_prefix(error, "--grant");
     if (!document_is_object(send->grant))
-        return error_set(error, ERROR_REJECT, "not_a_grant", "--grant: %s holds no grant", path);
+        return error_set(error, ERROR_REJECT, "not_a_grant", "--grant: %s contains no grant", path);
     return true;
 }
 
@@ -109,7 +109,7 @@ static bool read_words(struct send *send, struct error *error) {
     buf_append_text(&send->topic, cli_topic_prefix(send->cli));
     if (!compose_topic(send->compose.type, &send->topic))
         return error_set(error, ERROR_REJECT, "usage",
-                         "'%s' is no type: KIND.COMMAND, such as settlement.start, cleanup.claim, settlement.renew",
+                         "invalid type '%s': use KIND.COMMAND, such as settlement.start, cleanup.claim, settlement.renew",
                          send->compose.type);
     send->compose.subject = arguments_text(arguments, "subject");
     if (send->compose.subject == NULL && arguments->word_count > 1 && !is_member(arguments->words[1]))
@@ -117,7 +117,7 @@ static bool read_words(struct send *send, struct error *error) {
     if (send->grant != NULL && !compose_add_grant(&send->compose, send->grant, error))
         return false;
     if (send->compose.subject == NULL)
-        return error_set(error, ERROR_REJECT, "usage", "which lease (or, for a claim, which worker)? leasectl send %s %s",
+        return error_set(error, ERROR_REJECT, "usage", "missing subject (the lease, or the worker for a claim): leasectl send %s %s",
                          send->compose.type, "SUBJECT …");
     for (; next < arguments->word_count; next++)
         if (!compose_add(&send->compose, arguments->words[next], error))
@@ -215,7 +215,7 @@ static bool open_watch(struct send *send, struct error *error) {
     if (!watch_open(send->cli, topics, count, WATCH_END, &send->watch, error))
         return false;
     int64_t until_ms = clock_monotonic_us() / 1000 + DELIVERY_MS;
-    error_set(error, ERROR_RETRY, "kafka_timeout", "the topics' ends were not reached");
+    error_set(error, ERROR_RETRY, "kafka_timeout", "timed out seeking to the end of the topics");
     while (clock_monotonic_us() / 1000 < until_ms)
         switch (watch_next(send->watch, POLL_MS, &record, error)) {
         case WATCH_CAUGHT_UP: return true;
@@ -266,7 +266,7 @@ static void join_line(struct send *send, const struct watch_record *record) {
     int64_t left_ms = 0;
     document_number(record->value, "remaining_ms", &left_ms);
     text_format_duration_ms(left_ms, &left);
-    cli_note(send->cli, "somebody has it: in line for %s at most; 'leasectl line' shows who is in the way", buf_text(&left));
+    cli_note(send->cli, "queued for up to %s; 'leasectl line' shows the blocking lease", buf_text(&left));
     buf_release(&left);
     sigaction(SIGINT, &action, NULL);
     sigaction(SIGTERM, &action, NULL);
@@ -306,7 +306,7 @@ static void take_dead_letter(struct send *send, const struct watch_record *recor
     if (!is_from(send, record->value, "topic", "partition", "offset"))
         return;
     show_record(send, record);
-    cli_note(send->cli, "the message became a dead letter: it could not be identified; 'leasectl dlq ls' has it");
+    cli_note(send->cli, "the message could not be identified and became a dead letter; see 'leasectl dlq ls'");
     send->is_answered = true;
     send->code = CLI_NO;
 }
@@ -322,7 +322,7 @@ static enum cli_exit write_grant(struct send *send, const struct document *grant
     is_written = close(file) == 0 && is_written;
     token_wipe(text.data, text.size);
     buf_release(&text);
-    return is_written ? CLI_YES : cli_fail(send->cli, CLI_DATA, NULL, "%s was not written whole", send->grant_file);
+    return is_written ? CLI_YES : cli_fail(send->cli, CLI_DATA, NULL, "could not write all of %s", send->grant_file);
 }
 
 static enum cli_exit take_grant(struct send *send, const struct watch_record *record) {
@@ -340,14 +340,14 @@ static bool wants_more(const struct send *send) {
 
 static enum cli_exit leave_unanswered(struct send *send) {
     struct buf next = BUF_INIT;
-    buf_append_text(&next, "is a coordinator running? ");
+    buf_append_text(&next, "check that a coordinator is running; ");
     if (send->is_composed) { /* of a fence that was seen, or under the same name: a second one finds the first */
-        buf_append_text(&next, "the same line again is safe. To see whether it was decided: leasectl timeline ");
+        buf_append_text(&next, "repeating the command is safe. To see whether it was decided: leasectl timeline ");
         text_append_shell_lease(&next, send->compose.type, send->compose.subject);
     } else {
         buf_append_text(&next, "sending it again with the same --source and --id is safe");
     }
-    cli_fail(send->cli, CLI_TEMPORARY, buf_text(&next), "no answer came within %lld ms; the command is %s/%d@%lld, id %s", (long long)send->wait_ms,
+    cli_fail(send->cli, CLI_TEMPORARY, buf_text(&next), "no result within %lld ms; the command is %s/%d@%lld, id %s", (long long)send->wait_ms,
              buf_text(&send->topic), send->partition, (long long)send->offset, send->compose.id);
     buf_release(&next);
     return CLI_TEMPORARY;
@@ -360,20 +360,20 @@ static enum cli_exit leave_line(struct send *send) {
         text_append_shell_lease(&next, send->compose.type, send->compose.subject);
         buf_append_text(&next, " --holder ");
         text_append_shell_word(&next, document_text(send->compose.data, "holder"));
-        cli_fail(send->cli, CLI_TEMPORARY, buf_text(&next), "the place in line remains: it may still be granted, and nobody will tell you");
+        cli_fail(send->cli, CLI_TEMPORARY, buf_text(&next), "the start is still queued and may be granted without notice");
         buf_release(&next);
         return CLI_TEMPORARY;
     }
-    return cli_fail(send->cli, CLI_TEMPORARY, "'leasectl who RESOURCE' tells who has it; ask again, with a longer --line",
-                    "the time in line is over, and nothing was granted");
+    return cli_fail(send->cli, CLI_TEMPORARY, "'leasectl who RESOURCE' shows the holder; try again with a longer --line",
+                    "the wait timed out, and nothing was granted");
 }
 
 /* Done, but not what was asked for: whoever goes by the exit code should know. */
 static void note_what_is_open(const struct send *send) {
     if (send->outcome == LEASE_OUTCOME_WAITING && !send->is_granted)
-        cli_note(send->cli, "nothing is granted yet: the grant comes later, if it comes in time");
+        cli_note(send->cli, "nothing is granted yet: a grant may follow before the wait times out");
     if (send->outcome == LEASE_OUTCOME_PARKED)
-        cli_note(send->cli, "the edit is not made yet: 'leasectl edits' tells what it waits for");
+        cli_note(send->cli, "the edit is parked: 'leasectl edits' shows the blocking lease");
 }
 
 static enum cli_exit wait_answer(struct send *send) {
@@ -399,8 +399,8 @@ static enum cli_exit wait_answer(struct send *send) {
     if (!send->is_answered)
         return send->is_in_line ? leave_line(send) : leave_unanswered(send);
     if (wants_more(send))
-        return cli_fail(send->cli, CLI_TEMPORARY, "'leasectl tail grants --holder NAME -o json' shows it when it has come",
-                        "it was answered, but no grant came within %lld ms", (long long)send->wait_ms);
+        return cli_fail(send->cli, CLI_TEMPORARY, "'leasectl tail grants --holder NAME -o json' shows the grant when it arrives",
+                        "the command was accepted, but no grant came within %lld ms", (long long)send->wait_ms);
     note_what_is_open(send);
     return send->code;
 }
@@ -408,7 +408,7 @@ static enum cli_exit wait_answer(struct send *send) {
 static enum cli_exit send_and_wait(struct send *send) {
     struct error error;
     if (send->wait_ms > 0 && send->cli->format == OUTPUT_TSV) {
-        error_set(&error, ERROR_REJECT, "usage", "an answer has members of its own, not columns: use -o jsonl");
+        error_set(&error, ERROR_REJECT, "usage", "a result cannot be shown as TSV: use -o jsonl");
         return cli_fail_usage(send->cli, &error);
     }
     compose_finish(&send->compose);
@@ -430,7 +430,7 @@ enum cli_exit send_composed(struct cli *cli, const struct compose *compose, int6
     buf_append_text(&send.topic, cli_topic_prefix(cli));
     enum cli_exit code = compose_topic(compose->type, &send.topic)
                              ? send_and_wait(&send)
-                             : cli_fail(cli, CLI_USAGE, NULL, "'%s' is no type of a command", compose->type);
+                             : cli_fail(cli, CLI_USAGE, NULL, "invalid command type '%s'", compose->type);
     watch_free(send.watch);
     compose_release(&send.compose);
     buf_release(&send.topic);
@@ -470,16 +470,16 @@ const struct cli_command command_send = {
         "SUBJECT) gives 0; -o json shows each item's outcome.\n",
     .examples =
         "$ leasectl send settlement.start 2026-10 holder=run-a ttl_ms=2000 resources:='[\"contract/a1\"]' --wait --grant-to g.json\n"
-        "  starts a settlement, shows the answer, keeps the grant\n"
+        "  starts a settlement, prints the result and saves the grant\n"
         "$ leasectl send settlement.renew --grant g.json --wait\n"
         "  renews it\n"
         "$ leasectl send settlement.finish --grant g.json result:='{\"total\":\"70\"}' --wait=5\n"
         "  finishes it; exit code 1 and `stale` if there is a newer grant\n"
         "$ leasectl send cleanup.request file-17-again payload:='{\"file\":\"file-17\"}'\n"
         "$ leasectl send cleanup.claim worker-1 credit_total=1 refresh=1 wait_ms=5000 --wait --grant-to g.json\n"
-        "  puts an item into the pool; asks for one\n"
+        "  requests an item, then claims one\n"
         "$ leasectl tail grants --holder run-a -o json | leasectl send settlement.release --grant -\n"
-        "  gives back what run-a was granted last\n",
+        "  releases run-a's latest grant\n",
     .options = options,
     .words_least = 1,
     .words_most = ARGUMENTS_WORDS_MAX,

@@ -14,8 +14,8 @@ static enum cli_exit run(struct cli *cli) {
     if (!listing_show(cli, &listing, (const char *const[]){kind, id}, &is_found, &error))
         return cli_fail_with(cli, &error);
     if (!is_found)
-        return cli_fail(cli, CLI_NO, "'leasectl ls' lists those there are; final ones are purged after a while, "
-                                     "'leasectl timeline' may still know them", "there is no lease %s", name);
+        return cli_fail(cli, CLI_NO, "'leasectl ls' lists leases; ended ones are eventually purged, but "
+                                     "'leasectl timeline' may still have their history", "there is no lease %s", name);
     return CLI_YES;
 }
 
@@ -28,9 +28,9 @@ const struct cli_command command_show = {
         "For its history, use 'leasectl timeline'. Exit code 1 if there is no such lease.\n",
     .examples =
         "$ leasectl show settlement/2026-10\n"
-        "  who runs the October settlement, and how long its lease still lasts\n"
+        "  shows the October settlement's holder and remaining time\n"
         "$ leasectl show cleanup/file-17 -o json | jq .fence\n"
-        "  its fence, for a script\n",
+        "  prints only the fence\n",
     .words_least = 1,
     .words_most = 1,
     .run = run,

@@ -10,10 +10,10 @@
 #include <string.h>
 
 static const struct argument_option options[] = {
-    {"since", 0, "DURATION", "so far back (1h)"},
-    {"every", 0, "DURATION", "in steps of this length (a sixtieth of --since)"},
+    {"since", 0, "DURATION", "length of the period (1h)"},
+    {"every", 0, "DURATION", "length of each step (a sixtieth of --since)"},
     {"kind", 'k', "KIND", "only this kind"},
-    {"limit", 'n', "N", "at most so many lines (100)"},
+    {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
@@ -72,7 +72,7 @@ static void explain_plot(struct cli *cli, int64_t every_ms) {
 static enum cli_exit run(struct cli *cli) {
     struct plot plot = {.is_utf8 = terminal_is_utf8()};
     const struct listing_fill fill = {draw, &plot};
-    const struct listing listing = {&report_stats, "nothing was decided in that time", &fill};
+    const struct listing listing = {&report_stats, "no decisions in that period", &fill};
     const char *parameters[] = {NULL, NULL, arguments_text(&cli->arguments, "kind")};
     struct error error;
     char since[NUMBER_SIZE], every[NUMBER_SIZE];
@@ -96,11 +96,11 @@ const struct cli_command command_stats = {
         "number of entries in the period, not on the journal's size.\n",
     .examples =
         "$ leasectl stats\n"
-        "  the last hour, a mark a minute\n"
+        "  the last hour, by the minute\n"
         "$ leasectl stats --since 1d --every 1h --kind settlement\n"
         "  the settlements of a day, by the hour\n"
         "$ leasectl stats --since 10m -o json | jq '.[] | select(.event == \"stale\") | .count'\n"
-        "  how many came back too late\n",
+        "  counts stale commands\n",
     .options = options,
     .run = run,
 };

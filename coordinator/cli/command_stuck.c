@@ -3,7 +3,7 @@
 #include "coordinator/cli/listing.h"
 
 static const struct argument_option options[] = {
-    {"limit", 'n', "N", "at most so many lines (100)"},
+    {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
@@ -39,9 +39,9 @@ const struct cli_command command_stuck = {
         "ROLLBACK in psql.\n",
     .examples =
         "$ leasectl stuck\n"
-        "  what is wrong now\n"
+        "  lists current problems\n"
         "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
-        "  how many of each, for a program\n",
+        "  counts the entries by problem\n",
     .options = options,
     .run = run,
 };

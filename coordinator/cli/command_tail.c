@@ -16,9 +16,9 @@ enum { SILENCE_MS = 30000, POLL_MS = 200 };
 
 static const struct argument_option options[] = {
     {"from", 0, "WHERE", "beginning, end, or a journal number (default: beginning; with --follow: end)"},
-    {"follow", 'f', NULL, "go on with what comes"},
-    {"count", 'n', "N", "stop after so many"},
-    {"wait", 'w', "SECONDS", "with --follow: at most so long; exit code 1 if --count was not reached"},
+    {"follow", 'f', NULL, "keep reading new records"},
+    {"count", 'n', "N", "stop after this many records"},
+    {"wait", 'w', "SECONDS", "with --follow: time limit; exit code 1 if --count was not reached"},
     {"kind", 'k', "KIND", "only this kind"},
     {"lease", 'l', "LEASE", "only this lease: ID, or KIND/ID"},
     {"holder", 0, "NAME", "only this holder"},
@@ -69,7 +69,7 @@ static bool read_from(struct tail *tail, struct error *error) {
         return true;
     if (text_parse_number(from, &tail->least_number) && tail->least_number >= 0)
         return true;
-    return error_set(error, ERROR_REJECT, "usage", "--from wants beginning, end or a journal number, not '%s'", from);
+    return error_set(error, ERROR_REJECT, "usage", "--from must be beginning, end or a journal number, not '%s'", from);
 }
 
 static bool read_topic(struct tail *tail, struct error *error) {
@@ -79,7 +79,7 @@ static bool read_topic(struct tail *tail, struct error *error) {
             tail->topic = sources[i].topic;
             return true;
         }
-    return error_set(error, ERROR_REJECT, "usage", "there is no '%s' to tail: results, grants, state or dead-letters", name);
+    return error_set(error, ERROR_REJECT, "usage", "cannot tail '%s': use results, grants, state or dead-letters", name);
 }
 
 /* Answers, and what happens without a command. Whoever follows for a word that never comes would wait for ever. */
@@ -102,13 +102,13 @@ static bool read_arguments(struct tail *tail, struct error *error) {
     if (tail->outcome != NULL && tail->topic != TOPIC_RESULTS)
         return error_set(error, ERROR_REJECT, "usage", "only results have an --outcome");
     if (tail->outcome != NULL && !is_outcome(tail->outcome))
-        return error_set(error, ERROR_REJECT, "usage", "no result has the outcome '%s'; docs/events.md lists them", tail->outcome);
+        return error_set(error, ERROR_REJECT, "usage", "unknown outcome '%s'; docs/events.md lists the outcomes", tail->outcome);
     if ((tail->kind || tail->lease || tail->holder) && tail->topic == TOPIC_DEAD_LETTERS)
         return error_set(error, ERROR_REJECT, "usage", "a dead letter has no kind, lease or holder: it could not be identified");
     if (tail->cli->format == OUTPUT_TSV)
-        return error_set(error, ERROR_REJECT, "usage", "records have members of their own, not columns: use -o jsonl");
+        return error_set(error, ERROR_REJECT, "usage", "records cannot be shown as TSV: use -o jsonl");
     if (tail->wait_ms > 0 && !tail->follows)
-        return error_set(error, ERROR_REJECT, "usage", "--wait belongs to --follow");
+        return error_set(error, ERROR_REJECT, "usage", "--wait needs --follow");
     if (tail->follows && tail->count == 0 && tail->wait_ms == 0 && tail->cli->format == OUTPUT_JSON)
         return error_set(error, ERROR_REJECT, "usage", "a JSON array cannot be streamed: use -o jsonl with --follow");
     return true;
@@ -174,7 +174,7 @@ static void keep(struct tail *tail, int64_t number, struct buf *line) {
         (struct pending){number, tail->pending_count, memory_copy_bytes(buf_text(line), line->size)};
     tail->pending_count++;
     if (tail->pending_bytes > PENDING_BYTES_MAX || tail->pending_count == PENDING_RECORDS_MAX) {
-        cli_note(tail->cli, "more than fits into memory: shown in parts, each in order");
+        cli_note(tail->cli, "too many records to sort in memory: they are shown in separately sorted parts");
         show_pending(tail);
     }
 }
@@ -209,7 +209,7 @@ static enum cli_exit read_on(struct tail *tail) {
         if (!tail->is_live && now_ms - heard_ms > SILENCE_MS)
             return error.kind != ERROR_NONE
                        ? cli_fail_with(tail->cli, &error)
-                       : cli_fail(tail->cli, CLI_UNAVAILABLE, "is Kafka running where --brokers says?", "nothing was heard for %d s",
+                       : cli_fail(tail->cli, CLI_UNAVAILABLE, "check that Kafka is running at --brokers", "no response from Kafka for %d s",
                                   SILENCE_MS / 1000);
         switch (watch_next(tail->watch, POLL_MS, &record, &error)) {
         case WATCH_RECORD:
@@ -245,9 +245,9 @@ static enum cli_exit run(struct cli *cli) {
     if (!output_is_table(cli->format))
         output_end(&tail.output);
     if (code == CLI_NO)
-        cli_note(cli, "%lld of %lld came in time", (long long)tail.shown, (long long)tail.count);
+        cli_note(cli, "timed out after %lld of %lld records", (long long)tail.shown, (long long)tail.count);
     else if (code == CLI_YES && tail.shown == 0 && !tail.follows)
-        cli_note(cli, "nothing like that is on the topic");
+        cli_note(cli, "no matching records");
     free(tail.pending);
     watch_free(tail.watch);
     return code;
@@ -270,11 +270,11 @@ const struct cli_command command_tail = {
         "$ leasectl tail results --follow\n"
         "  every decision, live\n"
         "$ leasectl tail results --lease settlement/2026-10\n"
-        "  the answers about one lease so far\n"
+        "  the results of one lease so far\n"
         "$ leasectl tail grants --holder run-a -o jsonl | tail -1 > grant.json\n"
         "  run-a's last grant with its token, for 'leasectl send --grant grant.json'\n"
         "$ leasectl tail results --follow --outcome lapsed --count 1 --wait 60\n"
-        "  waits up to a minute for a lapse\n"
+        "  waits up to a minute for a lease to expire\n"
         "$ leasectl tail dead-letters -o jsonl --from 100000\n"
         "  dead letters from that journal number on\n",
     .options = options,

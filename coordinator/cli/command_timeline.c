@@ -3,12 +3,12 @@
 #include "coordinator/cli/listing.h"
 
 static const struct argument_option options[] = {
-    {"limit", 'n', "N", "the last so many (100)"},
+    {"limit", 'n', "N", "show the last N rows (100)"},
     {0},
 };
 
 static enum cli_exit run(struct cli *cli) {
-    const struct listing listing = {&report_timeline, "the journal says nothing about it", NULL};
+    const struct listing listing = {&report_timeline, "no journal entries for this lease", NULL};
     const char *id = NULL;
     char kind[LISTING_NAME_SIZE];
     struct error error;
@@ -28,9 +28,9 @@ const struct cli_command command_timeline = {
         "than the journal's retention period are deleted.\n",
     .examples =
         "$ leasectl timeline settlement/2026-10\n"
-        "  the whole story of a settlement\n"
+        "  the full history of a settlement\n"
         "$ leasectl timeline cleanup/file-17 --limit 5 -o jsonl\n"
-        "  the last five events, a line each\n",
+        "  the last five events, one per line\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

@@ -73,7 +73,7 @@ static bool print_kinds(struct top *top, FILE *file, struct error *error) {
         int64_t now_us = clock_monotonic_us();
         top->count_again_us = now_us + COUNT_SHARE * (now_us - begun_us);
     }
-    print_title(top, file, top->kinds.count > 0 ? "leases" : "there are no leases");
+    print_title(top, file, top->kinds.count > 0 ? "leases" : "no leases");
     print_rows(top, file, &top->kinds);
     return true;
 }
@@ -86,7 +86,7 @@ static bool print_lag(struct top *top, FILE *file, struct error *error) {
     bool is_ok = lag_read(top->db, top->reader, cli_topic_prefix(top->cli), &lag, error);
     if (is_ok) {
         lag_sum_topics(&lag);
-        print_title(top, file, top->reader ? "what waits in topics and journal" : "what waits in the journal (no brokers are named)");
+        print_title(top, file, top->reader ? "topic and journal lag" : "journal lag (no brokers are configured)");
         begin(top, file, &report_lag, &output);
         for (size_t i = 0; i < lag.count; i++) {
             lag_describe(&lag.places[i], &texts, values);
@@ -110,9 +110,9 @@ static bool ensure_db(struct top *top, struct error *error) {
 
 static bool print_frame(struct top *top, FILE *file, struct error *error) {
     char now[CLOCK_TEXT_SIZE];
-    fprintf(file, "leasectl top  %.19sZ%s\n", clock_format(clock_wall_us(), now), top->columns > 0 ? "  q ends" : "");
+    fprintf(file, "leasectl top  %.19sZ%s\n", clock_format(clock_wall_us(), now), top->columns > 0 ? "  q quits" : "");
     return ensure_db(top, error) &&
-           print_report(top, file, "what is stuck ('leasectl stuck' tells more)", "nothing is stuck", &report_stuck, NULL, STUCK_ROWS, error) &&
+           print_report(top, file, "problems (details: 'leasectl stuck')", "nothing is stuck", &report_stuck, NULL, STUCK_ROWS, error) &&
            print_kinds(top, file, error) &&
            print_report(top, file, "decisions of the last 10 s", "no decisions in the last 10 s", &report_stats,
                         (const char *const[]){RATE_MS, RATE_MS, NULL}, STATS_ROWS, error) &&
@@ -168,7 +168,7 @@ static enum cli_exit run(struct cli *cli) {
     struct error error;
     int64_t every_ms = EVERY_MS;
     if (cli->format != OUTPUT_TABLE)
-        return cli_fail(cli, CLI_USAGE, "'leasectl stuck', 'lag' and 'stats' say the same with -o json; see their --help", "this is for people to look at");
+        return cli_fail(cli, CLI_USAGE, "use 'leasectl stuck', 'lag' or 'stats' with -o json; see their --help", "top supports only table output");
     if (!arguments_duration_ms(&cli->arguments, "every", &every_ms, &error))
         return cli_fail_usage(cli, &error);
     every_ms = every_ms < EVERY_MS_LEAST ? EVERY_MS_LEAST : every_ms > EVERY_MS_MOST ? EVERY_MS_MOST : every_ms;
@@ -192,11 +192,11 @@ const struct cli_command command_top = {
         "unresponsive. If the output is not a terminal, it prints once.\n",
     .examples =
         "$ leasectl top\n"
-        "  watches the whole\n"
+        "  refreshes every two seconds\n"
         "$ leasectl top --every 10s\n"
-        "  with less to do for the database\n"
+        "  puts less load on the database\n"
         "$ leasectl top > now.txt\n"
-        "  keeps one picture\n",
+        "  saves one snapshot\n",
     .options = options,
     .run = run,
 };

@@ -33,7 +33,7 @@ static enum cli_exit ask(struct cli *cli, struct answer *answer) {
     struct error error;
     bool is_found = false;
     if (!listing_split_lease(name, type, &id, &error)) {
-        error_set(&error, ERROR_REJECT, "usage", "a resource is named TYPE/ID, such as contract/42, not '%s'", name);
+        error_set(&error, ERROR_REJECT, "usage", "invalid resource '%s': use TYPE/ID, such as contract/42", name);
         return cli_fail_usage(cli, &error);
     }
     if (!listing_show(cli, &listing, &name, &is_found, &error))
@@ -76,7 +76,7 @@ const struct cli_command command_who = {
         "$ leasectl who contract/42\n"
         "  which settlement uses contract 42\n"
         "$ leasectl who file/17 -o json | jq -r .holder\n"
-        "  the name of who has it, for a script\n",
+        "  prints only the holder\n",
     .words_least = 1,
     .words_most = 1,
     .run = run_who,

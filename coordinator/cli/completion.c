@@ -61,7 +61,7 @@ static void suggest_conditions(struct completion *completion) {
     suggest_states(completion);
     suggest(completion, "covering", "held; its resources are still being covered");
     suggest(completion, "lapsed", "held, and past its expiry");
-    suggest(completion, "unfenced", "in progress under no grant");
+    suggest(completion, "unfenced", "in progress without a grant");
 }
 
 static void suggest_outcomes(struct completion *completion) {

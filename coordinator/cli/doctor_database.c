@@ -55,9 +55,9 @@ void doctor_look_at_clock(struct doctor *doctor) {
     int64_t apart_us = there_us > after_us ? there_us - after_us : there_us < before_us ? before_us - there_us : 0;
     db_result_free(rows);
     if (apart_us <= CLOCKS_APART_US)
-        doctor_say(doctor, DOCTOR_OK, "clock", NULL, "the same as here, to a second");
+        doctor_say(doctor, DOCTOR_OK, "clock", NULL, "within a second of this machine");
     else
-        doctor_say(doctor, DOCTOR_WARNING, "clock", "leases are judged by the database's clock: let both follow one time server",
+        doctor_say(doctor, DOCTOR_WARNING, "clock", "leases expire by the database's clock: synchronize both clocks",
                    "the database is %lld s %s this machine", (long long)(apart_us / 1000000), there_us > after_us ? "ahead of" : "behind");
 }
 
@@ -109,7 +109,7 @@ void doctor_look_at_history(struct doctor *doctor) {
         judge_history(doctor, &set, &history);
     } else if (strcmp(error.code, "42501") == 0) { /* a coordinator's login owns nothing, and need not read it */
         doctor->has |= DOCTOR_SCHEMA;
-        doctor_say(doctor, DOCTOR_OK, "migrations", NULL, "their history is not for this login to read; functions are compared below");
+        doctor_say(doctor, DOCTOR_OK, "migrations", NULL, "this login cannot read the migration history; functions are compared below");
     } else {
         doctor_say_error(doctor, "migrations", &error);
     }

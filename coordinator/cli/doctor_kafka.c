@@ -47,7 +47,7 @@ static const char *trouble_with_copies(const struct topic_seen *seen) {
     if (seen->replicas < 2)
         return "one replica only: a lost disk loses published decisions";
     if (seen->insync_least < 2)
-        return "min.insync.replicas 1: what one broker has counts as written, and may be lost with it";
+        return "min.insync.replicas 1: losing one broker can lose acknowledged records";
     if (seen->insync_least >= seen->replicas)
         return "min.insync.replicas equal to the replica count: one unavailable broker stops all writes";
     return NULL;
@@ -62,7 +62,7 @@ static void say_copies(struct doctor *doctor, const struct topic_seen *seen) {
         count += trouble != NULL;
     }
     if (worst == NULL || doctor_is_throwaway(doctor))
-        doctor_say(doctor, DOCTOR_OK, "copies", NULL, worst == NULL ? "no single broker can lose or stop anything" : "losing everything is fine here (throwaway)");
+        doctor_say(doctor, DOCTOR_OK, "copies", NULL, worst == NULL ? "the topics tolerate the loss of one broker" : "data loss is allowed (throwaway)");
     else
         doctor_say(doctor, DOCTOR_WARNING, "copies", "three replicas and min.insync.replicas=2 are usual: kafka-reassign-partitions and kafka-configs change them",
                    "%zu topics, the first with %s", count, worst);
@@ -85,7 +85,7 @@ static void say_topics(struct doctor *doctor, const struct topic_seen *seen) {
     } else {
         doctor->has |= DOCTOR_TOPICS;
         if (differing == 0)
-            doctor_say(doctor, DOCTOR_OK, "topics", NULL, "all %d are there and as they should be", TOPIC_COUNT);
+            doctor_say(doctor, DOCTOR_OK, "topics", NULL, "all %d exist with the expected settings", TOPIC_COUNT);
         say_copies(doctor, seen);
     }
     buf_release(&missing);
@@ -139,7 +139,7 @@ void doctor_look_at_outputs(struct doctor *doctor) {
     const struct needs_client client = client_of(doctor);
     struct error error;
     if (needs_outputs(&client, &error))
-        doctor_say(doctor, DOCTOR_OK, "outputs", NULL, "may be read and written");
+        doctor_say(doctor, DOCTOR_OK, "outputs", NULL, "readable and writable");
     else
         doctor_say_error(doctor, "outputs", &error);
 }
@@ -170,7 +170,7 @@ void doctor_look_at_inputs(struct doctor *doctor) {
     struct error error;
     size_t count = 0;
     if (may_read_inputs(doctor, &count, &error))
-        doctor_say(doctor, DOCTOR_OK, "inputs", NULL, "all %zu may be read", count);
+        doctor_say(doctor, DOCTOR_OK, "inputs", NULL, "all %zu are readable", count);
     else
         doctor_say_error(doctor, "inputs", &error);
 }
@@ -181,9 +181,9 @@ void doctor_look_at_group(struct doctor *doctor) {
     if (!kafka_admin_member_count(doctor->admin, doctor->group, REQUEST_MS, &members, &error))
         doctor_say_error(doctor, "group", &error);
     else if (members == 0)
-        doctor_say(doctor, DOCTOR_OK, "group", NULL, "nobody is in %s: no coordinator is at work", doctor->group);
+        doctor_say(doctor, DOCTOR_OK, "group", NULL, "group %s is empty: no coordinator is running", doctor->group);
     else
-        doctor_say(doctor, DOCTOR_OK, "group", NULL, "%s has %d members at work", doctor->group, members);
+        doctor_say(doctor, DOCTOR_OK, "group", NULL, "%s has %d active members", doctor->group, members);
 }
 
 /* ---- the database against what the topics know ---- */
@@ -191,10 +191,10 @@ void doctor_look_at_group(struct doctor *doctor) {
 static void judge(struct doctor *doctor, const struct admission_verdict *verdict) {
     if (verdict->is_jump_needed)
         doctor_say(doctor, DOCTOR_WARNING, "witness",
-                   "right after a failover or a restore: the first coordinator lifts fences above all that was given out. Otherwise look which server this is",
+                   "after a failover or restore, the first coordinator raises the fences above all published ones. Otherwise check that this is the right server",
                    "server %s on timeline %d is not the one that these tables were written on", verdict->system_identifier, verdict->timeline);
     else
-        doctor_say(doctor, DOCTOR_OK, "witness", NULL, "the topics know decision %lld and fence %lld, the database %lld and %lld", (long long)verdict->topic_number,
+        doctor_say(doctor, DOCTOR_OK, "witness", NULL, "the topics have decision %lld and fence %lld, the database %lld and %lld", (long long)verdict->topic_number,
                    (long long)verdict->topic_fence, (long long)verdict->journal_number, (long long)verdict->fence_high);
 }
 

@@ -27,7 +27,7 @@ static bool read_moment(const struct arguments *arguments, const char *name, con
     const char *text = arguments_text(arguments, name);
     *ret_text = text;
     return text == NULL || text_parse_duration_ms(text, &value) || rfc3339_parse(text, strlen(text), &value) == RFC3339_OK ||
-           error_set(error, ERROR_REJECT, "usage", "--%s wants how long ago, such as 2h, or a time such as 2026-10-01T08:00:00Z, not '%s'",
+           error_set(error, ERROR_REJECT, "usage", "--%s must be an age such as 2h or a time such as 2026-10-01T08:00:00Z, not '%s'",
                      name, text);
 }
 
@@ -35,7 +35,7 @@ static bool append_numbers(const struct arguments *arguments, struct buf *number
     for (size_t i = 0; i < arguments->word_count; i++) {
         int64_t number;
         if (!text_parse_number(arguments->words[i], &number))
-            return error_set(error, ERROR_REJECT, "usage", "a dead letter is named by its number, as 'leasectl dlq ls' shows it, not '%s'",
+            return error_set(error, ERROR_REJECT, "usage", "invalid dead letter number '%s'; 'leasectl dlq ls' shows the numbers",
                              arguments->words[i]);
         buf_appendf(numbers, "%s%lld", i == 0 ? "" : ",", (long long)number);
     }
@@ -65,7 +65,7 @@ static bool is_chosen(const char *const *parameters) {
 static bool check_reason(const char *reason, struct error *error) {
     for (enum event_reason code = EVENT_REASON_NONE + 1; reason != NULL && code < EVENT_REASON_COUNT; code++)
         if (event_reason_verdict(code) == EVENT_DEAD_LETTER && strcmp(reason, event_reason_name(code)) == 0)
-            return error_set(error, ERROR_REJECT, "usage", "'%s' is what was wrong with letters: --code %s chooses those. --reason says why you do this", reason, reason);
+            return error_set(error, ERROR_REJECT, "usage", "'%s' is a dead letter code: filter with --code %s, and use --reason to explain your action", reason, reason);
     return true;
 }
 
@@ -78,13 +78,13 @@ static bool choose(struct letters *letters, struct buf *numbers, struct error *e
         (!arguments_has(arguments, "dry-run") && !word_read_who(arguments, &letters->actor, &letters->why, error)))
         return false;
     if (!is_chosen(parameters))
-        return error_set(error, ERROR_REJECT, "usage", "which ones? their numbers, or --code, --topic, --since, --until");
+        return error_set(error, ERROR_REJECT, "usage", "select dead letters by number, or with --code, --topic, --since or --until");
     parameters[LETTERS_STATE] = arguments_has(arguments, "again") ? NULL : "open";
     if (!cli_connect(letters->cli, 0, CLI_QUERY_MS, &letters->db, error) ||
         !report_ask(letters->db, &report_dead_letters, parameters, limit, &letters->rows, error))
         return false;
     return !letters->rows.is_cut ||
-           error_set(error, ERROR_REJECT, "too_many", "more than %lld match, and nothing was done: choose fewer, or say --limit",
+           error_set(error, ERROR_REJECT, "too_many", "more than %lld match, and nothing was done: narrow the filter or raise --limit",
                      (long long)limit);
 }
 
@@ -116,7 +116,7 @@ static bool act_on(struct letters *letters, const char *const *letter, bool *ret
     if (!db_begin(letters->db, error) || !claim(letters, letter, &is_ours, error))
         return false;
     if (!is_ours) {
-        cli_note(letters->cli, "%s: somebody else was faster; 'leasectl dlq ls' says who", letter[LETTER_NUMBER]);
+        cli_note(letters->cli, "%s: another operator handled it first; see 'leasectl dlq ls'", letter[LETTER_NUMBER]);
         return db_rollback(letters->db, error);
     }
     if (act->perform != NULL && !act->perform(act->context, error))
@@ -161,7 +161,7 @@ static enum cli_exit conclude(const struct letters *letters) {
     size_t named = letters->cli->arguments.word_count;
     bool is_dry = arguments_has(&letters->cli->arguments, "dry-run");
     if (named > letters->rows.count)
-        cli_note(letters->cli, "%zu of %zu are not there, or not open any more; 'leasectl dlq ls' says why", named - letters->rows.count, named);
+        cli_note(letters->cli, "%zu of %zu are missing or no longer open; see 'leasectl dlq ls'", named - letters->rows.count, named);
     cli_note(letters->cli, "%zu %s%s", letters->done, is_dry ? "would be " : "", letters->act->state);
     return letters->done < (named > letters->rows.count ? named : letters->rows.count) ? CLI_NO : CLI_YES;
 }
@@ -179,7 +179,7 @@ enum cli_exit letters_run(struct cli *cli, const struct letters_act *act) {
         bool is_ok = act_on_all(&letters, &output, &error);
         output_end(&output);
         if (!is_ok)
-            cli_note(cli, "%zu %s before this:", letters.done, act->state);
+            cli_note(cli, "%zu %s before this error:", letters.done, act->state);
         code = is_ok ? conclude(&letters) : cli_fail_with(cli, &error);
     }
     report_release(&letters.rows);

@@ -15,22 +15,22 @@ enum {
 enum { LETTERS_REASON, LETTERS_TOPIC, LETTERS_STATE, LETTERS_SINCE, LETTERS_UNTIL, LETTERS_NUMBERS, LETTERS_PARAMETERS };
 
 #define LETTERS_TIMES                                                                                                  \
-    {"since", 0, "WHEN", "only from then on: 2h ago, or a time such as 2026-10-01T08:00:00Z"},                         \
-        {"until", 0, "WHEN", "only before then"}
+    {"since", 0, "WHEN", "only since this age or time, such as 2h or 2026-10-01T08:00:00Z"},                         \
+        {"until", 0, "WHEN", "only before this age or time"}
 
 /* Reads --code, --topic, --since and --until, and the words as numbers into `numbers`. The rest is the caller's. */
 bool letters_read_filters(const struct arguments *arguments, struct buf *numbers, const char *ret_parameters[static LETTERS_PARAMETERS],
                           struct error *error) MUST_USE;
 
 /* What was wrong with a letter is its code wherever letters are chosen: --reason is an operator's, who says why he acts. */
-#define LETTERS_CODE {"code", 0, "CODE", "only those with this code of what was wrong, such as invalid_json"}
+#define LETTERS_CODE {"code", 0, "CODE", "only this reason code, such as invalid_json"}
 
 /* What 'dlq replay' and 'dlq drop' have in common: which letters, and who says so. */
 #define LETTERS_ACT_OPTIONS                                                                                            \
     LETTERS_CODE, {"topic", 't', "TOPIC", "only from this topic"},                                                     \
-        LETTERS_TIMES, {"again", 0, NULL, "also those that somebody replayed or dropped before"},                      \
-        {"limit", 'n', "N", "at most so many (100); if more match, nothing is done"},                                  \
-        {"dry-run", 0, NULL, "show them, and do nothing"}
+        LETTERS_TIMES, {"again", 0, NULL, "include dead letters that were already replayed or dropped"},                      \
+        {"limit", 'n', "N", "do nothing if more than this many match (100)"},                                  \
+        {"dry-run", 0, NULL, "list the matches; change nothing"}
 
 struct letters_act {
     const char *state; /* what the letters are from then on */

@@ -108,7 +108,7 @@ bool listing_split_lease(const char *text, char ret_kind[static LISTING_NAME_SIZ
     const char *slash = strchr(text, '/');
     size_t size = slash ? (size_t)(slash - text) : 0;
     if (slash == NULL || size == 0 || slash[1] == '\0' || size >= LISTING_NAME_SIZE)
-        return error_set(error, ERROR_REJECT, "usage", "a lease is named KIND/ID, such as settlement/2026-10, not '%s'", text);
+        return error_set(error, ERROR_REJECT, "usage", "invalid lease '%s': use KIND/ID, such as settlement/2026-10", text);
     memcpy(ret_kind, text, size);
     ret_kind[size] = '\0';
     *ret_id = slash + 1;

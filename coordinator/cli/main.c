@@ -22,8 +22,8 @@ static void print_overview(FILE *file) {
     for (size_t i = 0; cli_commands[i] != NULL; i++)
         fprintf(file, "  %-13s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     fputs("\n"
-          "'leasectl COMMAND --help' teaches each of them, with examples; --version says which one this is, 'config show'\n"
-          "which settings it takes. 'leasectl doctor' tells whether a coordinator could start here.\n"
+          "'leasectl COMMAND --help' describes a command, with examples. --version prints the version.\n"
+          "'leasectl config show' prints the effective settings, and 'leasectl doctor' checks them.\n"
           "\n"
           "Settings, for every command:\n",
           file);
@@ -66,7 +66,7 @@ static bool print_second_words(const char *word, FILE *file) {
         fprintf(file, "  %-13s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
     }
     if (found > 0)
-        fprintf(file, "\n'leasectl %s COMMAND --help' teaches each of them, with examples.\n", word);
+        fprintf(file, "\n'leasectl %s COMMAND --help' describes a command, with examples.\n", word);
     return found > 0;
 }
 
@@ -103,12 +103,12 @@ static enum cli_exit refuse_unknown(struct cli *cli, const char *word) {
         names[count++] = cli_commands[i]->name;
         if (is_first_word(cli_commands[i], word)) {
             char next[64];
-            snprintf(next, sizeof next, "'leasectl %s --help' lists what there is", word);
+            snprintf(next, sizeof next, "'leasectl %s --help' lists the subcommands", word);
             return cli_fail(cli, CLI_USAGE, next, "did you mean 'leasectl %s'?", cli_commands[i]->name);
         }
     }
     const char *nearest = arguments_nearest(word, names, count);
-    return cli_fail(cli, CLI_USAGE, "'leasectl --help' lists the commands", "there is no command '%s'%s%s%s", word,
+    return cli_fail(cli, CLI_USAGE, "'leasectl --help' lists the commands", "unknown command '%s'%s%s%s", word,
                     nearest ? "; did you mean '" : "", nearest ? nearest : "", nearest ? "'?" : "");
 }
 
@@ -125,15 +125,15 @@ static bool check_arguments(struct cli *cli, struct error *error) {
     size_t words = cli->arguments.word_count;
     const char *time = arguments_text(&cli->arguments, "time");
     if (format != NULL && !output_format_parse(format, &cli->format))
-        return error_set(error, ERROR_REJECT, "usage", "--output wants " OUTPUT_FORMATS ", not '%s'", format);
+        return error_set(error, ERROR_REJECT, "usage", "--output must be " OUTPUT_FORMATS ", not '%s'", format);
     cli->has_relative_times = time != NULL && strcmp(time, "relative") == 0;
     if (time != NULL && !cli->has_relative_times && strcmp(time, "iso") != 0)
-        return error_set(error, ERROR_REJECT, "usage", "--time wants iso or relative, not '%s'", time);
+        return error_set(error, ERROR_REJECT, "usage", "--time must be iso or relative, not '%s'", time);
     if (words < cli->command->words_least)
-        return error_set(error, ERROR_REJECT, "usage", "something is missing: leasectl %s %s", cli->command->name,
+        return error_set(error, ERROR_REJECT, "usage", "missing argument: leasectl %s %s", cli->command->name,
                          cli->command->usage);
     if (words > cli->command->words_most)
-        return error_set(error, ERROR_REJECT, "usage", "'%s' is too much: leasectl %s %s",
+        return error_set(error, ERROR_REJECT, "usage", "unexpected argument '%s': leasectl %s %s",
                          cli->arguments.words[cli->command->words_most], cli->command->name, cli->command->usage);
     return true;
 }
@@ -200,7 +200,7 @@ static enum cli_exit dispatch(struct cli *cli, int count, char *const *words) {
     if (strcmp(words[0], "--show-config") == 0)
         return show_settings(cli);
     if (is_option(words[0]))
-        return cli_fail(cli, CLI_USAGE, "'leasectl --help' lists the commands", "the command comes first, then '%s'", words[0]);
+        return cli_fail(cli, CLI_USAGE, "'leasectl --help' lists the commands", "put the command before '%s'", words[0]);
     cli->command = find_command(count, words, &used);
     if (cli->command == NULL)
         return refuse_unknown(cli, words[0]);

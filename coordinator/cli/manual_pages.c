@@ -31,7 +31,7 @@ static void write_overview(struct buf *page) {
     manual_section(page, "COMMANDS");
     for (size_t i = 0; cli_commands[i] != NULL; i++)
         manual_item(page, cli_commands[i]->name, NULL, cli_commands[i]->summary, NULL);
-    manual_text(page, "\nEach has a page of its own: man leasectl-ls, and an example or more.\n");
+    manual_text(page, "\nEach command has its own page with examples, such as leasectl-ls(1).\n");
     manual_section(page, "OPTIONS");
     add_options(page, cli_common_options);
     manual_keys(page, options_schema(OPTIONS_LEASECTL));

@@ -45,7 +45,7 @@ bool topic_look(struct kafka_admin *admin, struct topic_seen *seen, struct error
     if (!kafka_admin_partition_count(admin, name, REQUEST_MS, &seen->partitions, &seen->replicas, error))
         return false;
     if (seen->partitions == 0 && seen->state == TOPIC_CREATED)
-        return error_set(error, ERROR_RETRY, "kafka_unknown_topic", "%s was created, and a broker has not heard of it yet", name);
+        return error_set(error, ERROR_RETRY, "kafka_unknown_topic", "%s was created, but is not yet visible on every broker", name);
     if (seen->partitions == 0) {
         seen->state = TOPIC_MISSING;
         return true;

@@ -337,7 +337,7 @@ static void describe_result(const struct document *value, bool colored, struct b
     append_floor(buf, value);
     append_text(buf, "  step ", document_text(value, "step"));
     append_number(buf, "  count ", value, "count");
-    append_duration(buf, "  lapses in ", value, "remaining_ms");
+    append_duration(buf, "  expires in ", value, "remaining_ms");
     append_blocker(buf, value);
     append_number(buf, "  basis changed, edits ", value, "edits");
     append_unguarded(buf, value);
@@ -384,7 +384,7 @@ void watch_describe(const struct watch_record *record, bool colored, struct buf 
     buf_appendf(buf, "#%lld  ", (long long)record->number);
     append_time(buf, record->time);
     if (document_has(record->value, "unreadable")) {
-        buf_append_text(buf, "not a record of ours; -o json shows it");
+        buf_append_text(buf, "not a Leasehold record; -o json shows it");
         return;
     }
     switch (record->topic) {

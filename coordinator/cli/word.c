@@ -12,7 +12,7 @@ bool word_read_who(const struct arguments *arguments, const char **ret_actor, co
     *ret_actor = arguments_text(arguments, "actor");
     *ret_reason = arguments_text(arguments, "reason");
     return (*ret_actor != NULL && *ret_reason != NULL && **ret_actor != '\0' && **ret_reason != '\0') ||
-           error_set(error, ERROR_REJECT, "usage", "who says so, and how is it known? --actor NAME --reason TEXT; both are kept");
+           error_set(error, ERROR_REJECT, "usage", "--actor and --reason are required; both are recorded in the journal");
 }
 
 bool word_read_wait(const struct arguments *arguments, int64_t *ret_ms, struct error *error) {
@@ -23,7 +23,7 @@ bool word_read_wait(const struct arguments *arguments, int64_t *ret_ms, struct e
 bool word_read_fence(const struct arguments *arguments, int64_t *ret_fence, struct error *error) {
     *ret_fence = 0;
     return arguments_number(arguments, "fence", 1, LEASE_FENCE_MAX, ret_fence, error) &&
-           (*ret_fence > 0 || error_set(error, ERROR_REJECT, "usage", "which lease did you see? --fence N, as 'leasectl ls' shows it"));
+           (*ret_fence > 0 || error_set(error, ERROR_REJECT, "usage", "--fence N is required; 'leasectl ls' shows the fence"));
 }
 
 bool word_read_ttl(const struct arguments *arguments, const char *name, int64_t *ret_ms, struct error *error) {
@@ -32,7 +32,7 @@ bool word_read_ttl(const struct arguments *arguments, const char *name, int64_t 
         return true;
     return arguments_duration_ms(arguments, name, ret_ms, error) &&
            ((*ret_ms >= 1 && *ret_ms <= LEASE_TTL_MS_MAX) ||
-            error_set(error, ERROR_REJECT, "usage", "--%s wants up to a day, such as 30m", name));
+            error_set(error, ERROR_REJECT, "usage", "--%s must be from 1 ms to a day, such as 30m", name));
 }
 
 static bool set_text(struct document *data, const char *name, const char *text, struct error *error) {
@@ -40,7 +40,7 @@ static bool set_text(struct document *data, const char *name, const char *text, 
 }
 
 static bool set_number(struct document *data, const char *name, int64_t number, struct error *error) {
-    return document_set_number(data, name, number) || error_set(error, ERROR_REJECT, "usage", "%s is no number", name);
+    return document_set_number(data, name, number) || error_set(error, ERROR_REJECT, "usage", "%s is not a number", name);
 }
 
 static bool compose_word(struct compose *compose, const struct arguments *arguments, const void *context, struct error *error) {

@@ -13,8 +13,8 @@
 
 /* Rows of a command's table of options; `how` says what the reason is to tell. */
 #define WORD_WHO(how)                                                                                                  \
-    {"actor", 0, "NAME", "who says so; required"}, {"reason", 0, "TEXT", how "; required"}
-#define WORD_WAIT {"wait", 'w', "SECONDS", "wait so long for the answer (10)"}
+    {"actor", 0, "NAME", "the operator's name; required"}, {"reason", 0, "TEXT", how "; required"}
+#define WORD_WAIT {"wait", 'w', "SECONDS", "how long to wait for a result (10)"}
 
 /* Borrowed from the arguments; a usage error unless both are given. */
 bool word_read_who(const struct arguments *arguments, const char **ret_actor, const char **ret_reason, struct error *error) MUST_USE;

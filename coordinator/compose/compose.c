@@ -42,7 +42,7 @@ bool compose_begin(struct compose *compose, const char *json, struct error *erro
     if (!document_parse(json, strlen(json), &compose->data, error))
         return error_prefix(error, "--data");
     if (!document_is_object(compose->data))
-        return error_set(error, ERROR_REJECT, "usage", "--data wants a JSON object");
+        return error_set(error, ERROR_REJECT, "usage", "--data must be a JSON object");
     return true;
 }
 
@@ -78,7 +78,7 @@ bool compose_add_grant(struct compose *compose, const struct document *grant, st
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
         if (!document_copy(compose->data, members[i], grant, members[i]))
             return error_set(error, ERROR_REJECT, "not_a_grant",
-                             "the grant has no %s: take one as 'leasectl tail grants -o json' prints it", members[i]);
+                             "the grant has no %s: use the output of 'leasectl tail grants -o json'", members[i]);
     if (compose->subject == NULL)
         compose->subject = document_text(grant, "lease");
     if (compose->subject == NULL)

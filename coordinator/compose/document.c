@@ -115,7 +115,7 @@ bool document_set_json(struct document *document, const char *name, const char *
         return error_prefix(error, "%s", name);
     bool is_ok = json_object_set(document->value, name, value->value) == 0;
     document_free(value);
-    return is_ok || error_set(error, ERROR_REJECT, "invalid_json", "the name of a member is not UTF-8");
+    return is_ok || error_set(error, ERROR_REJECT, "invalid_json", "a field name is not UTF-8");
 }
 
 bool document_copy(struct document *document, const char *name, const struct document *from, const char *path) {

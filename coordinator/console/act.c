@@ -49,12 +49,12 @@ static bool may_act(const struct console *console, struct http_reply *reply) {
     static const char bearer[] = "Bearer ";
     const char *given = http_request_header(reply->request, "Authorization");
     if (console->options.token == NULL) {
-        api_fail(reply, 403, "read_only", "this console only shows: it was given no token");
+        api_fail(reply, 403, "read_only", "this console is read-only: no console token is configured");
         return false;
     }
     if (given != NULL && strncasecmp(given, bearer, strlen(bearer)) == 0 && token_is_same(given + strlen(bearer), console->options.token))
         return true;
-    api_fail(reply, 401, "token", "that is not the console's token");
+    api_fail(reply, 401, "token", "missing or wrong console token");
     reply->headers = challenge;
     return false;
 }
@@ -65,7 +65,7 @@ static bool is_known(struct console *console, struct http_reply *reply, const ch
     struct report_rows rows;
     struct error error;
     if (kind == NULL || lease == NULL || event_text_id((struct slice){lease, strlen(lease)}) != EVENT_REASON_NONE) {
-        api_fail(reply, 400, "lease", "which lease? ?kind=KIND&lease=ID");
+        api_fail(reply, 400, "lease", "missing or invalid lease: use ?kind=KIND&lease=ID");
         return false;
     }
     bool is_asked = console_ask(console, &report_lease, REPORT_WHOLE, (const char *const[]){kind, lease}, 1, &rows, &error);
@@ -81,7 +81,7 @@ static bool is_known(struct console *console, struct http_reply *reply, const ch
 static bool compose_word(struct compose *compose, const struct http_request *request, struct error *error) {
     const struct buf *body = http_request_body(request);
     if (memchr(buf_text(body), '\0', body->size) != NULL || !compose_begin(compose, buf_text(body), error))
-        return error_set(error, ERROR_REJECT, "invalid_json", "the body is no JSON object");
+        return error_set(error, ERROR_REJECT, "invalid_json", "the body is not a JSON object");
     compose_finish(compose);
     return true;
 }
@@ -121,7 +121,7 @@ static void begin(struct console *console, struct http_reply *reply) {
     if (!may_act(console, reply) || !is_known(console, reply, kind, lease))
         return;
     if (console->acts == CONSOLE_ACTS_MAX) {
-        api_fail(reply, 503, "too_many", "others are acting right now: try again in a moment");
+        api_fail(reply, 503, "too_many", "too many actions are in progress: try again in a moment");
         return;
     }
     struct act *act = memory_alloc(sizeof *act);
@@ -148,13 +148,13 @@ static const struct {
     {LEASE_OUTCOME_STALE, 409, "The lease's fence has changed. Reload the page."},
     {LEASE_OUTCOME_FINAL, 409, "The lease has already ended."},
     {LEASE_OUTCOME_HELD, 409, "The lease is live. Use leasectl release to revoke it."},
-    {LEASE_OUTCOME_OUT_OF_STEP, 409, "That does not fit the lease as it is now: only what somebody has can be extended, and only a grant can be released."},
-    {LEASE_OUTCOME_MALFORMED, 400, "The command was not understood; the answer says which part of it."},
+    {LEASE_OUTCOME_OUT_OF_STEP, 409, "The lease's state does not allow this. Only held work can be extended, only a grant released, only ended work retried, and unfenced work cannot be cancelled."},
+    {LEASE_OUTCOME_MALFORMED, 400, "The command is invalid."},
 };
 
 static void answer_outcome(struct http_reply *reply, const struct report_rows *rows, const char *event, const char *const *values) {
     enum lease_outcome outcome;
-    const char *message = "It is refused.";
+    const char *message = "The command was refused.";
     bool is_refused = lease_outcome_parse(event, strlen(event), &outcome) && lease_outcome_is_refusal(outcome);
     reply->content_type = "application/json";
     reply->status = is_refused ? 409 : 200;
@@ -205,7 +205,7 @@ static void go_on(struct act *act, struct http_reply *reply) {
         reply->next = HTTP_DONE;
     } else if (now_us >= act->until_us) {
         reply->next = HTTP_DONE;
-        api_fail(reply, 504, "no_answer", "No answer came in time. It may still come: the lease's timeline will tell.");
+        api_fail(reply, 504, "no_answer", "Timed out waiting for the result. The command may still be applied: check the timeline.");
     }
 }
 

@@ -68,12 +68,12 @@ static bool read_question(const struct report *report, struct http_reply *reply,
     names[count] = "limit";
     *ret_limit = REPORT_ROWS;
     if (http_request_stray_argument(reply->request, names) != NULL) {
-        snprintf(message, sizeof message, "%s has no such parameter; /api/v1/openapi.json tells which it has", report->name);
+        snprintf(message, sizeof message, "unknown parameter for %s; see /api/v1/openapi.json", report->name);
         api_fail(reply, 400, "unknown_parameter", message);
         return false;
     }
     if (limit != NULL && (!text_parse_number(limit, ret_limit) || *ret_limit < 1 || *ret_limit > CONSOLE_ROWS_MAX)) {
-        snprintf(message, sizeof message, "limit is a number from 1 to %d", CONSOLE_ROWS_MAX);
+        snprintf(message, sizeof message, "limit must be a number from 1 to %d", CONSOLE_ROWS_MAX);
         api_fail(reply, 400, "limit", message);
         return false;
     }
@@ -161,7 +161,7 @@ static void describe_report(const struct report *report, struct buf *buf) {
     buf_json_string(buf, report->summary, strlen(report->summary));
     buf_append_byte(buf, ',');
     describe_parameters(report, buf);
-    buf_append_text(buf, ",\"responses\":{\"200\":{\"description\":\"The rows; what is not there is left out of each\",\"headers\":"
+    buf_append_text(buf, ",\"responses\":{\"200\":{\"description\":\"The rows; fields without a value are omitted\",\"headers\":"
                          "{\"Leasehold-More\":{\"$ref\":\"#/components/headers/more\"}},\"content\":{\"application/json\":"
                          "{\"schema\":{\"type\":\"array\",\"items\":");
     describe_columns(report, buf);

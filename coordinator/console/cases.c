@@ -14,7 +14,7 @@ static void append_attribute(struct buf *page, const char *name, const char *val
 
 /* Nobody has what has lapsed: it cannot be extended. */
 static void append_command(struct buf *page, const char *id, const char *fence, bool is_lapsed) {
-    buf_append_text(page, "<details><summary>By command</summary><code>leasectl resolve ");
+    buf_append_text(page, "<details><summary>Command line</summary><code>leasectl resolve ");
     html_append(page, id);
     if (fence != NULL)
         buf_appendf(page, " --fence %s", fence);

@@ -156,7 +156,7 @@ static void handle(void *context, struct http_reply *reply) {
     if (is_called_rightly(route->console, reply->request))
         route->answer(route->console, route->about, reply);
     else
-        api_fail(reply, 421, "wrong_host", "this console is called by its address, localhost, or a name in console_names");
+        api_fail(reply, 421, "wrong_host", "the Host header must be an IP address, localhost, or a name in console_names");
 }
 
 void console_add_route(struct console *console, const char *prefix, const char *name, console_answer_fn *answer, const void *about) {

@@ -103,7 +103,7 @@ static void draw_strip(const struct history *history, struct buf *page) {
     bool is_held = moments[count - 1].owner != NOBODY;
     int64_t upto_us = is_held ? clock_wall_us() : moments[count - 1].at_us;
     double scale = upto_us > from_us ? STRIP_WIDTH / (double)(upto_us - from_us) : 0;
-    buf_appendf(page, "<svg class=\"strip\" viewBox=\"0 0 %d %d\" preserveAspectRatio=\"none\" role=\"img\" aria-label=\"Who had it, true to time; the table says the same\">", STRIP_WIDTH, STRIP_HEIGHT);
+    buf_appendf(page, "<svg class=\"strip\" viewBox=\"0 0 %d %d\" preserveAspectRatio=\"none\" role=\"img\" aria-label=\"Holders over time; the table has the same data\">", STRIP_WIDTH, STRIP_HEIGHT);
     for (size_t i = 0; i < count;) {
         size_t next = i + 1;
         while (next < count && moments[next].owner == moments[i].owner)
@@ -126,7 +126,7 @@ static void draw_holders(const struct history *history, struct buf *page) {
         html_append(page, history->holders[i]);
         buf_append_text(page, i == LANES - 1 ? " and others</li>" : "</li>");
     }
-    buf_append_text(page, "</ul><p class=\"quiet\">● takes it ○ goes on ■ ends it ◌ falls silent ✕ is refused</p>");
+    buf_append_text(page, "</ul><p class=\"quiet\">● granted ○ continued ■ ended ◌ expired ✕ refused</p>");
 }
 
 static void draw_lanes(const struct history *history, const struct moment *moment, int owner_before, struct buf *page) {

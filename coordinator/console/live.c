@@ -136,7 +136,7 @@ static bool read_place(struct console *console, struct http_reply *reply, struct
         if (is_number)
             snprintf(listener->after, sizeof listener->after, "%lld", (long long)number);
         else
-            api_fail(reply, 400, "after", "a number of the journal, please");
+            api_fail(reply, 400, "after", "expected a journal number");
         return is_number;
     }
     bool is_told = console_ask(console, &console_latest, REPORT_WHOLE, (const char *const[]){NULL}, 1, &rows, &error);
@@ -152,7 +152,7 @@ static void begin(struct console *console, struct http_reply *reply) {
     int64_t now_us = clock_monotonic_us();
     struct listener place = {.console = console, .end_us = now_us + (int64_t)LIFE_MS * 1000, .beat_us = now_us + BEAT_MS * 1000};
     if (console->listeners == CONSOLE_LISTENERS_MAX) {
-        api_fail(reply, 503, "too_many", "too many listen already");
+        api_fail(reply, 503, "too_many", "too many live connections");
         return;
     }
     if (!read_place(console, reply, &place))

@@ -40,38 +40,38 @@ struct page {
 };
 
 static const struct page pages[] = {
-    {"/", "Now", PAGE_IN_MENU | PAGE_PROGRESS, NULL,
+    {"/", "Overview", PAGE_IN_MENU | PAGE_PROGRESS, NULL,
      {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, "/stuck"},
-      {&report_kinds, "Leases", "There is no kind of work.", rows_draw_table, MANY, "/leases"},
-      {&report_dead_letters, "Dead letters", "No message became a dead letter.", rows_draw_table, SOME, "/dead-letters"},
-      {&report_line, "In line", "No starts are queued.", rows_draw_table, SOME, "/waiting"}}},
+      {&report_kinds, "Leases", "No leases.", rows_draw_table, MANY, "/leases"},
+      {&report_dead_letters, "Dead letters", "No dead letters.", rows_draw_table, SOME, "/dead-letters"},
+      {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, SOME, "/waiting"}}},
     {"/leases", "Leases", PAGE_IN_MENU | PAGE_FILTERED,
-     "<a href=\"/leases\">All</a> <a href=\"/leases?condition=held\">Held</a> <a href=\"/leases?expiring_ms=60000\">Lapse within a minute</a> "
+     "<a href=\"/leases\">All</a> <a href=\"/leases?condition=held\">Held</a> <a href=\"/leases?expiring_ms=60000\">Expiring within a minute</a> "
      "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=dead\">Dead</a>",
-     {{&report_leases, NULL, "No lease is like that.", rows_draw_table, MANY, NULL}}},
+     {{&report_leases, NULL, "No matching leases.", rows_draw_table, MANY, NULL}}},
     {"/lease", "Lease", PAGE_OF_ONE, NULL,
      {{&report_lease, NULL, "There is no such lease.", rows_draw_upright, 1, NULL},
-      {&report_timeline, "Who had it", "The journal says nothing about it any more.", history_draw, MANY, NULL}}},
+      {&report_timeline, "Timeline", "No journal entries.", history_draw, MANY, NULL}}},
     {"/stuck", "Stuck", PAGE_IN_MENU | PAGE_RESOLVES, NULL,
      {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, NULL},
-      {&report_cases, "For an operator", "Nothing waits for an operator.", cases_draw, MANY, NULL}}},
+      {&report_cases, "Cases", "No open cases.", cases_draw, MANY, NULL}}},
     {"/resource", "Resource", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ASKS, NULL,
-     {{&report_who, "Who has it", "No lease has covered it.", rows_draw_upright, 1, NULL},
-      {&report_line, "In line for it", "No starts are queued.", rows_draw_table, MANY, NULL}}},
+     {{&report_who, "Holder", "No lease has covered it.", rows_draw_upright, 1, NULL},
+      {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, MANY, NULL}}},
     {"/waiting", "Waiting", PAGE_IN_MENU, NULL,
-     {{&report_line, "Starts in line", "No starts are queued.", rows_draw_table, MANY, NULL},
-      {&report_edits, "Edits until a lease ends", "No edit is parked.", rows_draw_table, MANY, NULL}}},
+     {{&report_line, "Queued starts", "No starts are queued.", rows_draw_table, MANY, NULL},
+      {&report_edits, "Parked edits", "No parked edits.", rows_draw_table, MANY, NULL}}},
     {"/dead-letters", "Dead letters", PAGE_IN_MENU | PAGE_FILTERED, NULL,
-     {{&report_dead_letters, NULL, "No message became a dead letter.", rows_draw_table, MANY, NULL}}},
+     {{&report_dead_letters, NULL, "No dead letters.", rows_draw_table, MANY, NULL}}},
     {"/live", "Live", PAGE_IN_MENU | PAGE_LIVE, NULL,
-     {{&console_latest, NULL, "Nothing was decided yet.", rows_draw_table, MANY, NULL}}},
+     {{&console_latest, NULL, "No decisions yet.", rows_draw_table, MANY, NULL}}},
 };
 enum { PAGES = sizeof pages / sizeof pages[0] };
 
 /* ---- around the contents ---- */
 
 static void append_menu(const struct page *here, struct buf *page) {
-    buf_append_text(page, "<header><a class=\"skip\" href=\"#main\">To the contents</a><strong>Leasehold</strong><nav aria-label=\"Pages\">");
+    buf_append_text(page, "<header><a class=\"skip\" href=\"#main\">Skip to content</a><strong>Leasehold</strong><nav aria-label=\"Pages\">");
     for (size_t i = 0; i < PAGES; i++)
         if (pages[i].is & PAGE_IN_MENU)
             buf_appendf(page, "<a href=\"%s\"%s>%s</a>", pages[i].path, &pages[i] == here ? " aria-current=\"page\"" : "", pages[i].name);
@@ -149,7 +149,7 @@ static void append_next(const struct page *here, const struct report_rows *rows,
         html_append_in_url(page, value);
         buf_append_text(page, is_after ? "" : "&amp;");
     }
-    buf_append_text(page, "\">The next ones</a></p>");
+    buf_append_text(page, "\">Next page</a></p>");
 }
 
 /* What is sorted by time has no key to go on from: it moves. */
@@ -171,7 +171,7 @@ static void append_age(const struct console *console, struct buf *page) {
         return;
     buf_append_text(page, "<p class=\"quiet\">Counted ");
     text_format_remaining_ms(-age_ms, page);
-    buf_append_text(page, ": it takes long.</p>");
+    buf_append_text(page, "; large counts are cached.</p>");
 }
 
 static void append_rows(const struct console *console, const struct page *here, const struct section *section, const struct report_rows *rows,
@@ -186,7 +186,7 @@ static void append_rows(const struct console *console, const struct page *here, 
     if (rows->is_cut && can_go_on(section->report, parameters))
         append_next(here, rows, parameters, page);
     else if (rows->is_cut && section->more != NULL)
-        buf_appendf(page, "<p><a href=\"%s\">All of them</a></p>", section->more);
+        buf_appendf(page, "<p><a href=\"%s\">Show all</a></p>", section->more);
     else if (rows->is_cut)
         buf_appendf(page, "<p class=\"quiet\">Only the %s %zu are shown.</p>", section->report->is_tail ? "last" : "first", rows->count);
 }
@@ -207,7 +207,7 @@ static void append_section(struct console *console, const struct page *here, con
             reply->status = 404;
     } else {
         reply->status = console_status_of(&error);
-        buf_append_text(page, error.kind == ERROR_REJECT ? "<p class=\"fault\">" : "<p class=\"fault\">This cannot be told now: ");
+        buf_append_text(page, error.kind == ERROR_REJECT ? "<p class=\"fault\">" : "<p class=\"fault\">Could not load this section: ");
         html_append(page, error.message);
         buf_append_text(page, "</p>");
     }

@@ -48,13 +48,13 @@ static const struct {
 } types[REPORT_TYPES] = {
     [REPORT_TEXT] = {is_text, "text in UTF-8", NULL},
     [REPORT_MS] = {is_ms, "a number of milliseconds, ten years at most", NULL},
-    [REPORT_NUMBER] = {is_number, "a number of the journal", NULL},
-    [REPORT_NUMBERS] = {is_list_of_numbers, "numbers of the journal with commas between", NULL},
-    [REPORT_MOMENT] = {is_moment, "how long ago, such as 2h, or a time such as 2026-10-01T08:00:00Z", NULL},
+    [REPORT_NUMBER] = {is_number, "a journal number", NULL},
+    [REPORT_NUMBERS] = {is_list_of_numbers, "comma-separated journal numbers", NULL},
+    [REPORT_MOMENT] = {is_moment, "an age such as 2h or a time such as 2026-10-01T08:00:00Z", NULL},
     [REPORT_KIND] = {is_text, "a kind of lease", NULL},
-    [REPORT_STATE] = {is_text, "a stored state", "free, ready, held, finished, failed, dead"},
-    [REPORT_CONDITION] = {is_text, "a condition", "free, ready, covering, held, lapsed, unfenced, finished, failed, dead"},
-    [REPORT_LETTER_STATE] = {is_text, "what became of it", "open, replayed, dropped"},
+    [REPORT_STATE] = {is_text, "a stored state", "free, ready, held, finished, failed, dead, cancelled"},
+    [REPORT_CONDITION] = {is_text, "a condition", "free, ready, covering, held, lapsed, unfenced, finished, failed, dead, cancelled"},
+    [REPORT_LETTER_STATE] = {is_text, "a dead letter state", "open, replayed, dropped"},
 };
 
 const char *report_type_form(enum report_type type) {
@@ -88,10 +88,10 @@ bool report_check(const struct report *report, const char *const *parameters, st
     for (size_t i = 0; i < REPORT_PARAMETERS_MAX; i++) {
         const struct report_parameter *parameter = &report->parameters[i];
         if (texts[i] != NULL && !types[parameter->type].is_good(texts[i]))
-            return error_set(error, ERROR_REJECT, parameter->name, "%s wants %s", parameter->name, types[parameter->type].form);
+            return error_set(error, ERROR_REJECT, parameter->name, "%s must be %s", parameter->name, types[parameter->type].form);
         const char *words = types[parameter->type].words;
         if (texts[i] != NULL && words != NULL && !is_among(words, texts[i]))
-            return error_set(error, ERROR_REJECT, parameter->name, "there is no %s '%s'; there are: %s", parameter->name, texts[i], words);
+            return error_set(error, ERROR_REJECT, parameter->name, "unknown %s '%s'; use one of: %s", parameter->name, texts[i], words);
     }
     return report->check == NULL || report->check(texts, error);
 }
@@ -149,7 +149,7 @@ static bool check_kind(struct db *db, const char *kind, struct error *error) {
     bool is_ok = db_query(db, NULL, embedded_query("other_kinds"), &params, &others, error);
     db_params_release(&params);
     if (is_ok && db_rows(others) > 0)
-        is_ok = error_set(error, ERROR_REJECT, "unknown_kind", "there is no kind '%s'; there are: %s", kind, db_text(others, 0, 0, NULL));
+        is_ok = error_set(error, ERROR_REJECT, "unknown_kind", "unknown kind '%s'; use one of: %s", kind, db_text(others, 0, 0, NULL));
     db_result_free(others);
     return is_ok;
 }
@@ -190,7 +190,7 @@ bool report_ask_in(struct db *db, const struct report *report, enum report_exten
     if (!is_ok)
         return false;
     if (db_columns(ret_rows->result) != report->column_count)
-        return error_set(error, ERROR_FATAL, "db_usage", "%s.sql returns another number of columns", report->name);
+        return error_set(error, ERROR_FATAL, "db_usage", "%s.sql returns the wrong number of columns", report->name);
     choose_rows(ret_rows, extent, limit);
     return ret_rows->count > 0 || check_kinds(db, report, texts, error);
 }

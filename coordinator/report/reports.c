@@ -14,7 +14,7 @@ static const struct output_column leases_columns[] = {
     {"holder", "HOLDER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"fence", "FENCE", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"claim_id", "CLAIM", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
-    {"remaining_ms", "LAPSES", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
+    {"remaining_ms", "EXPIRES", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
     {"lease_until", "EXPIRY", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"since", "SINCE", OUTPUT_TIME, OUTPUT_ONLY_JSON},
     {"attempt", "ATTEMPT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
@@ -27,7 +27,7 @@ static const struct output_column leases_columns[] = {
 
 const struct report report_leases = {
     .name = "leases",
-    .summary = "leases, with what is left of them",
+    .summary = "leases and their remaining time",
     COLUMNS(leases_columns),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "state", .type = REPORT_STATE}, {.name = "condition", .type = REPORT_CONDITION}, {.name = "holder"}, {.name = "expiring_ms", .type = REPORT_MS}, {.name = "after"}},
 };
@@ -43,20 +43,20 @@ static const struct output_column lease_columns[] = {
     {"fence", "fence", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"since", "since", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"lease_until", "expiry", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"remaining_ms", "lapses", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
+    {"remaining_ms", "expires", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
     {"attempt", "attempt", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"step", "step", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"ready_at", "ready", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"overtaken", "overtaken", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
     {"ended_at", "ended", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"resources_covered", "covers", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
-    {"some_resources", "among them", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"some_resources", "resources", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"resources", "resources", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_lease = {
     .name = "lease",
-    .summary = "everything about one lease",
+    .summary = "the current state of one lease",
     COLUMNS(lease_columns),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
 };
@@ -89,7 +89,7 @@ static const struct output_column timeline_columns[] = {
 
 const struct report report_timeline = {
     .name = "timeline",
-    .summary = "what the journal says about one lease",
+    .summary = "the journal entries of one lease",
     COLUMNS(timeline_columns),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
     .is_tail = true,
@@ -113,7 +113,7 @@ static const struct output_column line_columns[] = {
 
 const struct report report_line = {
     .name = "line",
-    .summary = "starts that wait in line",
+    .summary = "queued starts",
     COLUMNS(line_columns),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "resource"}},
 };
@@ -154,7 +154,7 @@ static const struct output_column cases_columns[] = {
     {"claim_id", "CLAIM", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"renewed_at", "RENEWED", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"lease_until", "EXPIRY", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"remaining_ms", "LAPSES", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
+    {"remaining_ms", "EXPIRES", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
     {"attempt", "ATTEMPT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"step", "STEP", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"last", "LAST", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
@@ -173,7 +173,7 @@ static const struct output_column cases_columns[] = {
 
 const struct report report_cases = {
     .name = "cases",
-    .summary = "what only people can decide",
+    .summary = "leases that need an operator's decision",
     COLUMNS(cases_columns),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
 };
@@ -196,7 +196,7 @@ static const struct output_column dead_letters_columns[] = {
 
 const struct report report_dead_letters = {
     .name = "dead_letters",
-    .summary = "messages that could not be identified, and what became of them",
+    .summary = "messages that could not be identified, and their status",
     COLUMNS(dead_letters_columns),
     .parameters = {{.name = "reason"}, {.name = "topic"}, {.name = "state", .type = REPORT_LETTER_STATE}, {.name = "since", .type = REPORT_MOMENT}, {.name = "until", .type = REPORT_MOMENT}, {.name = "numbers", .type = REPORT_NUMBERS}},
     .is_tail = true,
@@ -207,7 +207,7 @@ static const struct output_column who_columns[] = {
     {"state", "state", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"reason", "reason", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"named", "is a", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"table", "of table", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"table", "table", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"id", "lease", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"kind", "kind", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"lease", "lease", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
@@ -217,14 +217,14 @@ static const struct output_column who_columns[] = {
     {"claim_id", "claim id", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"since", "since", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"lease_until", "until", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"remaining_ms", "lapses", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
-    {"in_line", "starts that wait for it", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
-    {"parked", "edits that wait for it", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"remaining_ms", "expires", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
+    {"in_line", "queued starts", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"parked", "parked edits", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_who = {
     .name = "who",
-    .summary = "who has a resource",
+    .summary = "the lease that covers a resource",
     COLUMNS(who_columns),
     .parameters = {{.name = "resource"}},
 };
@@ -241,7 +241,7 @@ static const struct output_column can_edit_columns[] = {
     {"holder", "holder", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"fence", "fence", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"lease_until", "until", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"remaining_ms", "lapses", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
+    {"remaining_ms", "expires", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
     {"guarded", "guarded columns", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"columns", "guarded columns", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"advice", "what to do", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
@@ -250,7 +250,7 @@ static const struct output_column can_edit_columns[] = {
 const struct report report_can_edit = {
     .name = "can_edit",
     .is_personal = true,
-    .summary = "whether a resource may be changed now, and what is in the way",
+    .summary = "whether a resource can be edited now, and what blocks it",
     COLUMNS(can_edit_columns),
     .parameters = {{.name = "resource"}},
 };
@@ -266,7 +266,7 @@ static const struct output_column stuck_columns[] = {
 
 const struct report report_stuck = {
     .name = "stuck",
-    .summary = "what keeps work from going on, worst first",
+    .summary = "problems that block work, worst first",
     COLUMNS(stuck_columns),
 };
 
@@ -283,7 +283,7 @@ static const struct output_column lag_columns[] = {
 
 const struct report report_lag = {
     .name = "lag",
-    .summary = "how far the coordinators are behind their topics, and the topics behind the journal",
+    .summary = "consumer lag and publishing lag",
     COLUMNS(lag_columns),
     .is_made = true,
 };
@@ -307,13 +307,13 @@ static bool check_steps(const char *const *parameters, struct error *error) {
     if (parameters[EVERY] == NULL)
         every_ms = since_ms; /* the query makes sixty of it at most */
     return (is_told && since_ms >= 1 && every_ms >= 1 && (since_ms - 1) / every_ms < STEPS_MAX) ||
-           error_set(error, ERROR_REJECT, "steps", "the time and the length of its steps want between 1 and %d steps", STEPS_MAX);
+           error_set(error, ERROR_REJECT, "steps", "the period must have between 1 and %d steps", STEPS_MAX);
 }
 
 const struct report report_stats = {
     .name = "stats",
     .check = check_steps,
-    .summary = "decisions in a time, by kind and outcome",
+    .summary = "decisions in a period, by kind and outcome",
     COLUMNS(stats_columns),
     .parameters = {{.name = "since_ms", .type = REPORT_MS, .initial = "3600000"}, {.name = "every_ms", .type = REPORT_MS}, {.name = "kind", .type = REPORT_KIND}},
 };
@@ -334,7 +334,7 @@ static const struct output_column kinds_columns[] = {
 const struct report report_kinds = {
     .name = "kinds",
     .looks_at_everything = true,
-    .summary = "how many leases of each kind are in which condition",
+    .summary = "lease counts by kind and condition",
     COLUMNS(kinds_columns),
 };
 

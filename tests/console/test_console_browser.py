@@ -78,7 +78,7 @@ def test_the_live_page_comes_back_after_it_was_sent_away(browser, console):
         while not listeners or listeners[-1].answer.status == 200:
             listeners.append(Listener(console, after=0))
         browser.open(console.url("/live"))
-        browser.wait_text("#pulse", "cut off")
+        browser.wait_text("#pulse", "disconnected")
     finally:
         for listener in listeners:
             listener.close()
@@ -89,7 +89,7 @@ def test_a_page_outlives_what_is_no_page(browser, console):
     """A proxy's own answer, while the coordinator is started anew."""
     browser.open(console.url("/stuck"))
     browser.run("window.ask = fetch; window.fetch = async () => new Response('<h1>502 Bad Gateway</h1>', {status: 502})")
-    browser.wait_text("#pulse", "does not answer")
+    browser.wait_text("#pulse", "is unavailable")
     assert browser.all("main article")
     browser.run("window.fetch = window.ask")
     eventually(lambda: browser.text("#pulse") == "", 60)
@@ -99,7 +99,7 @@ def test_pages_can_be_walked_by_keyboard(browser, console):
     browser.look()
     browser.open(console.url("/"))
     focused = "return document.activeElement.textContent"
-    for wanted in ("To the contents", "Now", "Leases"):
+    for wanted in ("Skip to content", "Overview", "Leases"):
         browser.driver.switch_to.active_element.send_keys(Keys.TAB)
         assert browser.run(focused) == wanted
     browser.driver.switch_to.active_element.send_keys(Keys.ENTER)
@@ -125,9 +125,9 @@ def say(browser, verdict, token=TOKEN):
 def confirm(browser):
     """Not too hastily: a second press that comes at once counts for nothing."""
     def is_taken():
-        if "This counts only while" in browser.text("#resolve-said"):
+        if "This applies only if" in browser.text("#resolve-said"):
             browser.find("dialog [type=submit]").click()
-        return "This counts only while" not in browser.text("#resolve-said")
+        return "This applies only if" not in browser.text("#resolve-said")
 
     eventually(is_taken, 60, every=1)
 
@@ -136,11 +136,11 @@ def test_a_case_is_resolved_after_its_consequence_was_confirmed(browser, console
     open_case(browser, console, "f6")
     browser.shoot("dialog")
     say(browser, "done")
-    browser.wait_text("#resolve-said", "cleanup/f6 ends for good")
+    browser.wait_text("#resolve-said", "cleanup/f6 will be marked finished")
     assert console.rows("cases", lease="f6"), "nothing was sent before it was confirmed"
     browser.shoot("dialog-confirm")
     confirm(browser)
-    browser.wait_text("#resolve-said", "It is finished.")
+    browser.wait_text("#resolve-said", "Result: finished.")
     browser.find("#resolve-back").click()
     assert not console.rows("cases", lease="f6")
     eventually(lambda: not browser.all("[data-lease=f6]"), 60, "the page lets go of the case")
@@ -150,7 +150,7 @@ def test_an_answer_belongs_to_its_own_case(browser, console):
     open_case(browser, console, "f9")
     browser.run("window.fetch = (...words) => new Promise(done => { window.answer = () => done(new Response('{\"answer\": {\"event\": \"finished\"}}')); })")
     say(browser, "extend")
-    browser.wait_text("#resolve-said", "alone for 30 minutes")
+    browser.wait_text("#resolve-said", "held for 30 minutes")
     confirm(browser)
     browser.wait_text("#resolve-said", "Sent")
     browser.find("#resolve-back").click()
@@ -165,13 +165,13 @@ def test_two_presses_at_once_send_nothing(browser, console):
     browser.run("window.sent = 0; window.fetch = () => { window.sent++; return new Promise(() => {}); }")
     say(browser, "done")
     browser.run("document.forms[0].requestSubmit()")
-    assert "This counts only while" in browser.text("#resolve-said") and browser.run("return window.sent") == 0
+    assert "This applies only if" in browser.text("#resolve-said") and browser.run("return window.sent") == 0
 
 
 def test_a_page_says_that_it_stands_still(browser, console):
     open_case(browser, console, "f11")
     browser.find("#resolve-back").click()
-    browser.wait_text("#pulse", "stands still")
+    browser.wait_text("#pulse", "refresh paused")
 
 
 def test_what_is_refused_is_told_with_the_field(browser, console):
@@ -192,7 +192,7 @@ def test_a_run_that_lapsed_cannot_be_extended(browser, console, stage):
     browser.press_enter_on("button[data-lease=silent]")
     assert browser.find("[name=verdict][value=done]").is_displayed() and not browser.find("[name=verdict][value=extend]").is_displayed()
     answer = console.resolve("silent", kind="settlement", fence=fence, verdict="extend", ttl_ms=60000)
-    assert answer.status == 409 and answer.json["error"] == "out_of_step" and "only what somebody has can be extended" in answer.json["message"]
+    assert answer.status == 409 and answer.json["error"] == "out_of_step" and "Only held work can be extended" in answer.json["message"]
 
 
 def test_who_was_slower_is_told(browser, console):
@@ -209,7 +209,7 @@ def test_another_token_resolves_nothing(browser, console):
     open_case(browser, console, "f8")
     say(browser, "done", "some other token")
     confirm(browser)
-    browser.wait_text("#resolve-said", "not the console's token")
+    browser.wait_text("#resolve-said", "wrong console token")
     assert console.rows("cases", lease="f8")
 
 

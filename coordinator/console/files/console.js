@@ -5,7 +5,7 @@ const FRESH_MS = 5000;   // pages that follow the clock
 const PAUSE_MS = 1000;   // between two renewals of the live page
 const AGAIN_MS = 5000;   // until a source that was given up is asked for anew
 const SETTLE_MS = 600;   // longer than a key is held before it repeats
-const STILL = 'stands still while you use it';
+const STILL = 'refresh paused while in use';
 
 const $ = id => document.getElementById(id);
 const pause = ms => new Promise(done => setTimeout(done, ms));
@@ -53,7 +53,7 @@ async function renew() {
     }
     say(STILL);
   } catch {
-    say('the coordinator does not answer');
+    say('the coordinator is unavailable');
   }
   isOwed = true;
 }
@@ -74,9 +74,9 @@ function follow() {
   source.onmessage = hear;
   source.addEventListener('gap', hear);
   source.addEventListener('back', hear);
-  source.addEventListener('away', () => miss('the database does not answer'));
+  source.addEventListener('away', () => miss('the database is unavailable'));
   source.onerror = () => {
-    miss('cut off, trying again');
+    miss('disconnected, retrying');
     if (source.readyState === EventSource.CLOSED)   // an answer that was no stream: the browser does not come back by itself
       setTimeout(follow, AGAIN_MS);
   };
@@ -85,9 +85,9 @@ function follow() {
 // ---- an operator's word ----
 
 const consequence = {
-  done: name => `${name} ends for good. Nobody gets it again.`,
-  not_done: name => `${name} is free at once, and whoever asks next gets it.`,
-  extend: (name, minutes) => `${name} is left alone for ${minutes} minutes, then it lapses.`,
+  done: name => `${name} will be marked finished. This cannot be undone.`,
+  not_done: name => `${name} will be available to the next worker immediately.`,
+  extend: (name, minutes) => `${name} will stay held for ${minutes} minutes, then expire.`,
 };
 
 let subject = null;      // the case that the dialog is about: kind, lease, fence, what; another object each time it opens, null while it is closed
@@ -102,7 +102,7 @@ function show(next, text = '', isDone = false) {
   $('resolve-said').classList.toggle('done', isDone);
   submit.hidden = next === 'told';
   submit.disabled = next === 'sent';
-  submit.textContent = next === 'word' ? 'Go on' : 'Yes, say so';
+  submit.textContent = next === 'word' ? 'Continue' : 'Confirm';
   if (next !== 'word')
     $('resolve-said').focus();   // from where no key presses anything
   $('resolve-back').textContent = {word: 'Cancel', confirm: 'Back', sent: 'Close', told: 'Close'}[next];
@@ -143,7 +143,7 @@ function explain(told) {
 async function send(form) {
   const about = subject, token = form.token.value, body = JSON.stringify(wordOf(form));
   const tell = (...words) => { if (subject === about) show('told', ...words); };
-  show('sent', 'Sent. Waiting for the answer…');
+  show('sent', 'Sent. Waiting for the result…');
   try {
     const answer = await fetch('/api/v1/resolve?' + new URLSearchParams({kind: about.kind, lease: about.lease}),
       {method: 'POST', headers: {Authorization: 'Bearer ' + token}, body});
@@ -152,9 +152,9 @@ async function send(form) {
       sessionStorage.removeItem('token');
     else
       sessionStorage.setItem('token', token);
-    tell(answer.ok ? `It is ${told.answer.event}.` : explain(told), answer.ok);
+    tell(answer.ok ? `Result: ${told.answer.event}.` : explain(told), answer.ok);
   } catch {
-    tell('The coordinator does not answer. Look at the timeline before you try again.');
+    tell('The coordinator is unavailable. Check the timeline before you try again.');
   }
 }
 
@@ -167,7 +167,7 @@ function submit(event) {
     send(form);
   else if (step === 'word')
     show('confirm', `${consequence[form.verdict.value]($('resolve-title').textContent, minutesOf(form))} `
-      + `This counts only while its fence is ${subject.fence || 'none'}, as you saw it; ${form.actor.value}'s word and the reason are kept.`);
+      + `This applies only if its fence is still ${subject.fence || 'none'}. The journal records ${form.actor.value} and the reason.`);
 }
 
 function back() {

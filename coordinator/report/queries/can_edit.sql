@@ -3,10 +3,10 @@ SELECT $1::text,
        CASE w.can WHEN true THEN 'yes' WHEN false THEN 'no' ELSE 'not known' END,
        CASE w.can WHEN true THEN 'true' WHEN false THEN 'false' END,
        w.state,
-       CASE WHEN w.state = 'unknown' AND w.reason = 'locked' THEN w.table_name || ' is locked by somebody'
-            WHEN w.state = 'unknown' THEN w.table_name || ' cannot be asked: error ' || w.reason
+       CASE WHEN w.state = 'unknown' AND w.reason = 'locked' THEN w.table_name || ' is locked by another session'
+            WHEN w.state = 'unknown' THEN w.table_name || ' cannot be read: error ' || w.reason
             WHEN w.state = 'absent' THEN w.table_name || ' has no such row'
-            WHEN w.state = 'no_such_type' THEN concat_ws('; ', 'nothing is of the type ' || split_part($1, '/', 1), w.reason)
+            WHEN w.state = 'no_such_type' THEN concat_ws('; ', 'unknown resource type ' || split_part($1, '/', 1), w.reason)
             WHEN w.state = 'taken' AND w.can THEN 'an operator made an exception for ' || session_user
             WHEN w.state = 'taken' THEN w.kind || ' ' || w.lease || ' is using it'
             WHEN w.named IS NULL THEN 'no lease ever covered it, and no table is guarded as ' || split_part($1, '/', 1)
@@ -24,7 +24,7 @@ SELECT $1::text,
             WHEN w.state = 'unknown' THEN 'SELECT * FROM lease.guard_findings'
             WHEN w.can IS DISTINCT FROM false THEN NULL
             WHEN w.lease_until IS NULL THEN format('an operator has to resolve it: leasectl cases %s', lease.shell_word(w.kind || '/' || w.lease))
-            WHEN w.edit_kind IS NOT NULL THEN format('ask for it, and it is made when the lease ends: leasectl send %1$s.edit %2$s editor=%3$s old:=%4$s new:=%4$s park_ms=3600000',
+            WHEN w.edit_kind IS NOT NULL THEN format('park the edit until the lease ends: leasectl send %1$s.edit %2$s editor=%3$s old:=%4$s new:=%4$s park_ms=3600000',
                                                      w.edit_kind, lease.shell_word($1), lease.shell_word(session_user::text), lease.shell_word(jsonb_build_object(w.columns[1], '...')::text))
             ELSE format('try again when the lease has ended: leasectl show %s', lease.shell_word(w.kind || '/' || w.lease)) END
   FROM (SELECT q.*, CASE q.state WHEN 'free' THEN true WHEN 'taken' THEN coalesce(q.is_excepted, false) END AS can FROM lease.who($1::text) AS q) AS w

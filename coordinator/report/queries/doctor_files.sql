@@ -27,12 +27,12 @@ WITH piece AS (            -- bodies stand between two $$: every second piece
                             WHERE n.nspname = 'lease' AND 'lease.' || c.relname = g.name AND NOT has_table_privilege(c.oid, 'SELECT')) END
 )
 SELECT 'functions', CASE WHEN d.missing IS NOT NULL THEN 'problem' WHEN d.changed IS NOT NULL THEN 'warning' ELSE 'ok' END,
-       CASE WHEN d.missing IS NULL AND d.changed IS NULL THEN format('%s, as this program has them', d.functions)
-            ELSE concat_ws('; ', 'missing: ' || d.missing, 'other than in this program: ' || d.changed) END,
-       'run ''leasectl migrate''; what was altered by hand is put back by its file: psql -1 -f FILE, from sql/functions/'
+       CASE WHEN d.missing IS NULL AND d.changed IS NULL THEN format('%s, matching this version', d.functions)
+            ELSE concat_ws('; ', 'missing: ' || d.missing, 'different from this version: ' || d.changed) END,
+       'run ''leasectl migrate''; restore a manually altered function with psql -1 -f FILE, from sql/functions/'
   FROM difference d
 UNION ALL
 SELECT 'rights', CASE WHEN r.names IS NULL THEN 'ok' ELSE 'problem' END,
-       CASE WHEN r.names IS NULL THEN 'all that a coordinator calls and reads' ELSE format('%s may not use %s', current_user, r.names) END,
+       CASE WHEN r.names IS NULL THEN 'all privileges that a coordinator needs' ELSE format('%s may not use %s', current_user, r.names) END,
        format('GRANT lease_coordinator TO %I', current_user)
   FROM refused r

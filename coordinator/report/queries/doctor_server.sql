@@ -21,21 +21,21 @@ WITH session AS (
 SELECT 'version', CASE WHEN current_setting('server_version_num')::int >= 140000 THEN 'ok' ELSE 'problem' END,
        'PostgreSQL ' || current_setting('server_version'), 'Leasehold needs PostgreSQL 14 or later'
 UNION ALL
-SELECT 'connections', CASE WHEN r.free >= $2::int THEN 'ok' ELSE 'problem' END, format('%s of %s are free, a coordinator takes %s', r.free, r.most, $2::int),
-       'raise max_connections, or end what holds them'
+SELECT 'connections', CASE WHEN r.free >= $2::int THEN 'ok' ELSE 'problem' END, format('%s of %s are free, a coordinator needs %s', r.free, r.most, $2::int),
+       'raise max_connections, or close other connections'
   FROM room r
 UNION ALL
-SELECT 'login', CASE WHEN u.too_much = '' THEN 'ok' ELSE 'warning' END, current_user || CASE WHEN u.too_much = '' THEN '' ELSE ' has more rights than a coordinator needs: ' || u.too_much END,
-       'give the coordinator a login of its own that is a member of lease_coordinator and of nothing else'
+SELECT 'login', CASE WHEN u.too_much = '' THEN 'ok' ELSE 'warning' END, current_user || CASE WHEN u.too_much = '' THEN '' ELSE ' has more privileges than a coordinator needs: ' || u.too_much END,
+       'give the coordinator its own login that is a member of lease_coordinator only'
   FROM (SELECT concat_ws(', ', CASE WHEN r.rolsuper THEN 'SUPERUSER' END, CASE WHEN r.rolcreaterole THEN 'CREATEROLE' END, CASE WHEN r.rolcreatedb THEN 'CREATEDB' END,
                          CASE WHEN r.rolreplication THEN 'REPLICATION' END, CASE WHEN r.rolbypassrls THEN 'BYPASSRLS' END) AS too_much
           FROM pg_catalog.pg_roles r WHERE r.rolname = current_user) u
 UNION ALL
 SELECT 'old transactions', CASE WHEN o.who IS NULL THEN 'ok' ELSE 'warning' END,
        CASE WHEN o.who IS NOT NULL THEN format('%s has had one open for %s', o.who, date_trunc('second', clock_timestamp() - o.since))
-            WHEN s.hidden > 0 THEN format('none to be seen; %s sessions are hidden from this login (pg_read_all_stats shows them)', s.hidden)
+            WHEN s.hidden > 0 THEN format('none visible; %s sessions are hidden from this login (pg_read_all_stats shows them)', s.hidden)
             ELSE 'none' END,
-       format('vacuum cannot clean up behind it: let it end, or %s', o.remedy)
+       format('it blocks vacuum: wait for it to end, or %s', o.remedy)
   FROM session s LEFT JOIN old o ON true
 UNION ALL
 SELECT 'standby', CASE WHEN s.names = '' AND NOT $1::boolean THEN 'warning' WHEN s.names <> '' AND s.synchronous = 0 AND s.hidden = 0 THEN 'problem' ELSE 'ok' END,
@@ -43,5 +43,5 @@ SELECT 'standby', CASE WHEN s.names = '' AND NOT $1::boolean THEN 'warning' WHEN
             WHEN s.hidden > 0 THEN format('%s attached; which are synchronous is hidden from this login (pg_read_all_stats shows it)', s.there)
             ELSE format('%s attached, %s synchronous', s.there, s.synchronous) END,
        CASE WHEN s.names = '' THEN 'a failover would lose the last decisions: set synchronous_standby_names'
-            ELSE format('every commit waits for one of %s: bring it back, or take it out of synchronous_standby_names', s.names) END
+            ELSE format('every commit waits for one of %s: restart it, or remove it from synchronous_standby_names', s.names) END
   FROM standby s

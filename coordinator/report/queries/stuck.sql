@@ -10,7 +10,7 @@ SELECT q.problem,
 
     -- Nobody hears of what is decided.
     (SELECT 1 AS rank, 'unpublished' AS problem, 'journal' AS subject, oldest_unpublished_at AS since,
-            'decisions are not published, so no items are granted; the relay was last run by ' || coalesce(owner, 'nobody') AS detail, 'leasectl lag' AS command, NULL AS list
+            'decisions are not published, so no items are granted; last relay leader: ' || coalesce(owner, 'none') AS detail, 'leasectl lag' AS command, NULL AS list
        FROM lease.relay_status WHERE oldest_unpublished_at < statement_timestamp() - interval '10 seconds')
     UNION ALL
     (SELECT 0, problem, subject, since,
@@ -23,7 +23,7 @@ SELECT q.problem,
        FROM lease.stalls WHERE problem = 'no_worker' AND since < statement_timestamp() - interval '1 minute' ORDER BY since LIMIT 6)
     UNION ALL
     -- No reaper is at work, or it does not come after.
-    (SELECT 2, 'not_reaped', kind || '/' || lease, lease_until, format('%s let it lapse, and no coordinator has turned it over: does one run?', holder), 'leasectl lag',
+    (SELECT 2, 'not_reaped', kind || '/' || lease, lease_until, format('the lease of %s expired but has not been reaped: check that a coordinator is running', holder), 'leasectl lag',
             'leasectl ls --condition lapsed'
        FROM lease.leases
       WHERE state = 'held' AND check_at <= statement_timestamp() - interval '10 seconds' AND lease_until <= statement_timestamp() - interval '10 seconds'
@@ -34,61 +34,61 @@ SELECT q.problem,
        FROM lease.stopping_findings())
     UNION ALL
     -- Vacuum keeps every row version that one of these might still see, and all that is updated often grows slow.
-    (SELECT 4, 'old_transaction', 'pid ' || pid, xact_start, format('%s of %s has been %s: vacuum waits for it', coalesce(nullif(application_name, ''), backend_type), usename, state),
+    (SELECT 4, 'old_transaction', 'pid ' || pid, xact_start, format('%s of %s has been %s, which blocks vacuum', coalesce(nullif(application_name, ''), backend_type), usename, state),
             format('SELECT pg_terminate_backend(%s)', pid), 'SELECT * FROM pg_stat_activity ORDER BY xact_start'
        FROM pg_catalog.pg_stat_activity
       WHERE datname = current_database() AND (backend_xmin IS NOT NULL OR backend_xid IS NOT NULL) AND backend_type <> 'autovacuum worker'
         AND xact_start < statement_timestamp() - interval '5 minutes'
       ORDER BY xact_start LIMIT 6)
     UNION ALL
-    (SELECT 5, 'standby', 'pid ' || pid, NULL, format('a standby (%s) runs a query that is %s transactions old: vacuum waits for it', application_name, age(backend_xmin)),
+    (SELECT 5, 'standby', 'pid ' || pid, NULL, format('a standby (%s) runs a query that is %s transactions old, which blocks vacuum', application_name, age(backend_xmin)),
             'SELECT * FROM pg_stat_activity ORDER BY xact_start -- on that standby', 'SELECT * FROM pg_stat_replication'
        FROM pg_catalog.pg_stat_activity WHERE backend_type = 'walsender' AND age(backend_xmin) > 1000000 ORDER BY age(backend_xmin) DESC LIMIT 6)
     UNION ALL
-    (SELECT 6, 'prepared_transaction', gid, prepared, format('%s prepared it and never ended it: vacuum waits for it, and so does who wants its locks', owner),
+    (SELECT 6, 'prepared_transaction', gid, prepared, format('prepared by %s and never ended: it blocks vacuum and keeps its locks', owner),
             format('ROLLBACK PREPARED %L', gid), 'SELECT * FROM pg_prepared_xacts'
        FROM pg_catalog.pg_prepared_xacts WHERE database = current_database() AND prepared < statement_timestamp() - interval '5 minutes' ORDER BY prepared LIMIT 6)
     UNION ALL
-    (SELECT 7, 'replication_slot', slot_name::text, NULL, 'nobody reads it: for its reader, dead rows and the write-ahead log are kept until the disk is full',
+    (SELECT 7, 'replication_slot', slot_name::text, NULL, 'the slot is inactive: it retains dead rows and write-ahead log until the disk is full',
             format('SELECT pg_drop_replication_slot(%L) -- if its reader is gone for good', slot_name), 'SELECT * FROM pg_replication_slots'
        FROM pg_catalog.pg_replication_slots WHERE NOT active AND NOT temporary ORDER BY slot_name LIMIT 6)
     UNION ALL
     -- Operators' cases; a run that has just lapsed may be gone on with.
     (SELECT 8, 'case', kind || '/' || lease, CASE what WHEN 'lapsed' THEN lease_until ELSE claimed_at END,
-            CASE what WHEN 'lapsed' THEN format('%s fell silent, and nobody has gone on with the run: start it again, or say what became of it', holder)
-                      ELSE format('in progress by %s since before fencing: only a person knows what became of it', holder) END,
+            CASE what WHEN 'lapsed' THEN format('%s stopped renewing, and the run was not restarted: start it again or resolve it', holder)
+                      ELSE format('claimed by %s before fencing: an operator must resolve it', holder) END,
             'leasectl cases ' || lease.shell_word(kind || '/' || lease), 'leasectl cases'
        FROM lease.open_cases
       WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND coalesce(lease_until, claimed_at) < statement_timestamp() - interval '1 minute'
       ORDER BY 4 LIMIT 6)
     UNION ALL
-    (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s waits to start it: %s', holder, coalesce(held_by || ' is in the way', behind || ' comes first', 'somebody has a row locked')),
+    (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', 'another session has locked a row')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'
        FROM lease.line WHERE since < statement_timestamp() - interval '5 minutes' ORDER BY since LIMIT 6)
     UNION ALL
     -- More than half of their time has passed, and a quarter of an hour is left.
-    (SELECT 10, 'parked_edit', type || '/' || id, asked_at, format('the edit of %s is dropped at %s, unless %s before', editor,
-                                                                  to_char(expires_at AT TIME ZONE 'UTC', 'HH24:MI:SS"Z"'), coalesce(held_by || ' ends', 'the row is let go')),
+    (SELECT 10, 'parked_edit', type || '/' || id, asked_at, format('the edit by %s expires at %s unless %s first', editor,
+                                                                  to_char(expires_at AT TIME ZONE 'UTC', 'HH24:MI:SS"Z"'), coalesce(held_by || ' ends', 'the row is unlocked')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl edits'), 'leasectl edits'
        FROM lease.parked_edits
       WHERE expires_at < statement_timestamp() + interval '15 minutes' AND expires_at - statement_timestamp() < statement_timestamp() - asked_at
       ORDER BY expires_at LIMIT 6)
     UNION ALL
     -- Those that nobody dealt with, of the last day; of more than a thousand, the newest.
-    (SELECT 11, 'dead_letters', origin_topic, min(at), format('%s that nobody could read (%s), the last at %s', CASE count(*) WHEN 1 THEN 'a message' ELSE count(*) || ' messages' END, reason,
+    (SELECT 11, 'dead_letters', origin_topic, min(at), format('%s could not be identified (%s), the last at %s', CASE count(*) WHEN 1 THEN 'a message' ELSE count(*) || ' messages' END, reason,
                                                              to_char(max(at) AT TIME ZONE 'UTC', 'HH24:MI:SS"Z"')),
             'leasectl dlq ls --code ' || reason, 'leasectl dlq ls'
        FROM (SELECT * FROM lease.dead_letters ORDER BY number DESC LIMIT 1000) AS last
       WHERE state = 'open' AND at > statement_timestamp() - interval '1 day' GROUP BY origin_topic, reason ORDER BY min(at) LIMIT 6)
     UNION ALL
-    (SELECT 12, 'dead', kind, min(ended_at), format('%s whose attempts are spent, the last one is %s/%s', CASE count(*) WHEN 1 THEN 'an item' ELSE count(*) || ' items' END, kind,
+    (SELECT 12, 'dead', kind, min(ended_at), format('%s died, most recently %s/%s; ''leasectl show'' gives the errors', CASE count(*) WHEN 1 THEN 'an item' ELSE count(*) || ' items' END, kind,
                                                    (array_agg(lease ORDER BY ended_at DESC))[1]),
             format('leasectl ls --state dead --kind %s', kind), 'leasectl ls --state dead'
        FROM (SELECT * FROM lease.leases WHERE state = 'dead' ORDER BY ended_at DESC LIMIT 1000) AS last
       WHERE ended_at > statement_timestamp() - interval '1 day' GROUP BY kind ORDER BY min(ended_at) LIMIT 6)
     UNION ALL
     -- What was not looked at is told, too.
-    (SELECT 13, 'not_visible', 'transactions', NULL, format('%s may not see how old those of others are', current_user), format('GRANT pg_read_all_stats TO %I', current_user), NULL
+    (SELECT 13, 'not_visible', 'transactions', NULL, format('%s cannot see the age of other sessions'' transactions', current_user), format('GRANT pg_read_all_stats TO %I', current_user), NULL
       WHERE NOT pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'))
 
   ) AS p) AS q
