@@ -5,17 +5,17 @@ info:
   description: >-
     Fenced leases over Kafka. Producers send commands; every command is answered by exactly one record of lease.results
     (or, if it cannot be identified, kept in lease.dead-letters). Commands are CloudEvents 1.0 in structured or binary
-    mode; what comes back is in binary mode, attributes in ce_* headers. Topic names may have a prefix in front,
-    the same one for all. The topics here are the table in common/topics.c, which `leasectl topics` creates.
+    mode; output records use binary mode, attributes in ce_* headers. Topic names may have a common
+    prefix. The topics here are the table in common/topics.c, which `leasectl topics` creates.
 
 defaultContentType: application/json
 
 channels:
   settlement.events:
     address: settlement.events
-    title: Commands of settlement runs
+    title: Commands for settlement runs
     description: >-
-      Keyed by subject: the lease; of a command over many items, their holder. Its records carry tokens, so it is as secret as
+      Keyed by subject: the lease; for a command over many items, their holder. Its records carry tokens, so it is as secret as
       lease.grants.
     messages:
       command: {$ref: '#/components/messages/command'}
@@ -30,9 +30,9 @@ channels:
         bindingVersion: 0.5.0
   cleanup.events:
     address: cleanup.events
-    title: Commands of cleanup items
+    title: Commands for cleanup items
     description: >-
-      Keyed by subject: the lease; of a claim, the worker; of a command over many items, their holder. As secret as lease.grants.
+      Keyed by subject: the lease; for a claim, the worker; for a command over many items, their holder. As secret as lease.grants.
     messages:
       command: {$ref: '#/components/messages/command'}
     bindings:
@@ -46,9 +46,9 @@ channels:
         bindingVersion: 0.5.0
   file-write.events:
     address: file-write.events
-    title: Commands of runs that write files
+    title: Commands for runs that write files
     description: >-
-      Keyed by subject: the lease; of a command over many items, their holder. As secret as lease.grants.
+      Keyed by subject: the lease; for a command over many items, their holder. As secret as lease.grants.
     messages:
       command: {$ref: '#/components/messages/command'}
     bindings:
@@ -62,9 +62,9 @@ channels:
         bindingVersion: 0.5.0
   delivery.events:
     address: delivery.events
-    title: Commands of deliveries
+    title: Commands for deliveries
     description: >-
-      Keyed by subject: the lease; of a claim, the worker; of a command over many items, their holder. As secret as lease.grants.
+      Keyed by subject: the lease; for a claim, the worker; for a command over many items, their holder. As secret as lease.grants.
     messages:
       command: {$ref: '#/components/messages/command'}
     bindings:
@@ -78,9 +78,9 @@ channels:
         bindingVersion: 0.5.0
   share-ratio.events:
     address: share-ratio.events
-    title: Commands of changes of share ratios
+    title: Commands for share ratio changes
     description: >-
-      Keyed by subject: the lease; of a command over many items, their holder. As secret as lease.grants.
+      Keyed by subject: the lease; for a command over many items, their holder. As secret as lease.grants.
     messages:
       command: {$ref: '#/components/messages/shareRatioCommand'}
     bindings:
@@ -96,7 +96,7 @@ channels:
     address: contract.events
     title: Edits of rows that leases cover
     description: >-
-      Keyed by subject: the row, <type>/<id>. As secret as what the rows hold.
+      Keyed by subject: the row, <type>/<id>. As secret as the row data.
     messages:
       command: {$ref: '#/components/messages/command'}
     bindings:
@@ -110,9 +110,9 @@ channels:
         bindingVersion: 0.5.0
   maintenance.events:
     address: maintenance.events
-    title: What operators hold
+    title: Maintenance holds
     description: >-
-      Keyed by subject: the lease. For operators to write, and nobody else. As secret as lease.grants.
+      Keyed by subject: the lease. Only operators should write to it. As secret as lease.grants.
     messages:
       command: {$ref: '#/components/messages/command'}
     bindings:
@@ -128,8 +128,8 @@ channels:
     address: lease.renewals
     title: Renewals of any kind
     description: >-
-      Keyed by subject: the lease; of a renewal of many, their holder. Apart from the other commands, so that no backlog of starts
-      kills a live run.
+      Keyed by subject: the lease; for a renewal of many, their holder. Separate from other commands, so that a backlog of starts
+      cannot make a live run expire.
       As secret as lease.grants.
     messages:
       renewal: {$ref: '#/components/messages/renewal'}
@@ -144,10 +144,10 @@ channels:
         bindingVersion: 0.5.0
   lease.results:
     address: lease.results
-    title: Answers, and what happened since
+    title: Results and events
     description: >-
-      Keyed by subject: the lease; of an answer about a claim or about many items, the worker. Items that a command over many finished,
-      failed or released have a record of their own besides. Readers skip records with the header lease_mark and drop
+      Keyed by subject: the lease; for a result about a claim or about many items, the worker. Items that a command over many finished,
+      failed or released also have their own record. Readers skip records with the header lease_mark and drop
       a record whose lease_number is not above the last one they saw in that partition.
     messages:
       result: {$ref: '#/components/messages/result'}
@@ -177,9 +177,9 @@ channels:
         bindingVersion: 0.5.0
   lease.state:
     address: lease.state
-    title: What holds now
+    title: Current lease states
     description: >-
-      Keyed by <kind>/<lease>, compacted. Keys that begin with ~mark are the latest marks of each output partition.
+      Keyed by <kind>/<lease>, compacted. Keys that begin with ~mark are the latest checkpoints of each output partition.
     messages:
       state: {$ref: '#/components/messages/state'}
       mark: {$ref: '#/components/messages/mark'}
@@ -193,7 +193,7 @@ channels:
         bindingVersion: 0.5.0
   lease.dead-letters:
     address: lease.dead-letters
-    title: What cannot be identified
+    title: Dead letters
     description: >-
       Key, value and headers of the original byte for byte, and the reason in headers. As secret as lease.grants.
     messages:
@@ -257,6 +257,9 @@ operations:
 components:
   messages:
     command:
+      description: >-
+        Besides the holders' commands, run and pool kinds accept cancel and retry, whose subject is the lease, and pause and resume,
+        whose subject is the kind. A request with `items` adds up to 1,000 items. A start or request with `again` begins a new generation.
       title: A command
       summary: <kind>.<command>; the record's key is its subject, or unset
       contentType: application/cloudevents+json
@@ -288,7 +291,7 @@ components:
           - properties:
               type: {pattern: '\.renew$'}
     result:
-      title: An answer, or what happened to a lease
+      title: A result or event
       contentType: application/json
       headers: {$ref: '#/components/schemas/resultHeaders'}
       bindings:
@@ -315,7 +318,7 @@ components:
           bindingVersion: 0.5.0
       payload: {$ref: './schemas/state.json'}
     mark:
-      title: A mark of the relay
+      title: A relay checkpoint
       contentType: application/json
       headers: {$ref: '#/components/schemas/markHeaders'}
       bindings:
@@ -341,7 +344,7 @@ components:
         ce_subject: {type: string}
         ce_time: {$ref: './schemas/common.json#/definitions/time'}
         content-type: {const: application/json}
-        ce_traceparent: {type: string, description: "the command's own; of a lapse, that of the last word about the lease"}
+        ce_traceparent: {type: string, description: "the command's own; for an expiry, that of the lease's last event"}
         lease_number: {type: string, pattern: '^[0-9]+$', description: the journal number}
         lease_epoch: {type: string, pattern: '^[0-9]+$', description: which relay wrote it}
     resultHeaders:
@@ -367,7 +370,7 @@ components:
         lease_epoch: {type: string, pattern: '^[0-9]+$'}
     deadLetterHeaders:
       type: object
-      description: The original's headers, and these behind them.
+      description: The original's headers, followed by these.
       required: [lease_dlq_reason, lease_dlq_topic, lease_dlq_partition, lease_dlq_offset, lease_dlq_at, lease_number, lease_epoch,
                  kafka_dlt-original-topic]
       properties:
@@ -377,7 +380,7 @@ components:
           enum: [null_value, empty_value, null_key, key_too_long, value_too_large, headers_too_large, batch_mode, not_cloudevents,
                  unknown_specversion, missing_attribute, invalid_attribute, unknown_type, invalid_encoding, invalid_json,
                  duplicate_member, too_deep, too_complex, killed_process, database_refused]
-        lease_dlq_detail: {type: string, description: "for people; begins with `cut` where the record was too large to be kept whole"}
+        lease_dlq_detail: {type: string, description: "a readable explanation; begins with `cut` where the record was too large to be kept whole"}
         lease_dlq_topic: {type: string}
         lease_dlq_partition: {type: string, pattern: '^[0-9]+$'}
         lease_dlq_offset: {type: string, pattern: '^[0-9]+$'}

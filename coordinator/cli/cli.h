@@ -44,6 +44,13 @@ struct cli_command {
     enum cli_exit (*run)(struct cli *cli);
 };
 
+/* --help groups the commands by task. */
+struct cli_heading {
+    const struct cli_command *first;
+    const char *title;
+};
+
+extern const struct cli_heading cli_headings[];        /* in the order of cli_commands; ends with zeros */
 extern const struct cli_command *const cli_commands[]; /* commands.c; ends with NULL */
 extern const struct argument_option cli_common_options[]; /* of every command */
 extern const char cli_conventions[];                      /* what holds for all of them: streams, exit codes */

@@ -4,13 +4,16 @@
 #include "coordinator/compose/compose.h"
 #include "coordinator/cli/send.h"
 #include "coordinator/cli/word.h"
+#include "coordinator/report/embedded.h"
 #include "coordinator/report/report.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static const struct argument_option options[] = {
     {"for", 0, "DURATION", "length of the hold, up to a day; required"},
     {"line", 0, "DURATION", "if a resource is held, wait this long in the queue, ahead of later starts"},
+    {"force", 0, NULL, "accept a resource type that has the name of a kind"},
     WORD_WHO("why the resources are held"),
     WORD_WAIT,
     {0},
@@ -70,15 +73,40 @@ static void note_unknown_type(struct cli *cli, struct db *db, const char *resour
     report_release(&rows);
 }
 
-/* Only where a database is at hand: to hold takes none. */
-static void note_unknown_types(struct cli *cli) {
-    struct db *db = NULL;
+/* Without a readable database, only the built-in kinds are known. */
+static bool is_kind(struct db *db, const char *type) {
+    static const char *const built_in[] = {"cleanup", "delivery", "settlement", "file-write", "maintenance"};
+    struct db_params params;
+    struct db_result *result = NULL;
     struct error error;
-    if (cli->options.database == NULL || !cli_connect(cli, 0, CLI_QUERY_MS, &db, &error))
-        return;
-    for (size_t i = 0; i < cli->arguments.word_count; i++)
-        note_unknown_type(cli, db, cli->arguments.words[i]);
+    bool is_found = false;
+    db_params_init(&params);
+    db_param_text(&params, type);
+    if (db != NULL && db_query(db, NULL, embedded_query("lease_kind"), &params, &result, &error))
+        is_found = db_rows(result) > 0;
+    else
+        for (size_t i = 0; i < sizeof built_in / sizeof built_in[0]; i++)
+            is_found = is_found || strcmp(built_in[i], type) == 0;
+    db_result_free(result);
+    db_params_release(&params);
+    return is_found;
+}
+
+/* A hold needs no database, so this works without one. */
+static bool check_resources(struct cli *cli, struct error *error) {
+    struct db *db = NULL;
+    bool has_database = cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, error), is_ok = true;
+    for (size_t i = 0; i < cli->arguments.word_count && is_ok; i++) {
+        const char *resource = cli->arguments.words[i];
+        char *type = memory_copy_bytes(resource, strcspn(resource, "/"));
+        if (!arguments_has(&cli->arguments, "force") && is_kind(has_database ? db : NULL, type))
+            is_ok = error_set(error, ERROR_REJECT, "not_a_resource", "%s names a lease, not a resource, so a hold would block nothing", resource);
+        else if (has_database)
+            note_unknown_type(cli, db, resource);
+        free(type);
+    }
     db_free(db);
+    return is_ok;
 }
 
 static enum cli_exit run(struct cli *cli) {
@@ -90,7 +118,11 @@ static enum cli_exit run(struct cli *cli) {
         compose_release(&compose);
         return cli_fail_usage(cli, &error);
     }
-    note_unknown_types(cli);
+    if (!check_resources(cli, &error)) {
+        compose_release(&compose);
+        return cli_fail(cli, CLI_DATA, "hold the resources that 'leasectl show' lists (file/ID for cleanup/ID), or use 'leasectl cancel' or "
+                                       "'leasectl pause'; if it is a resource, add --force", "%s", error.message);
+    }
     return send_composed(cli, &compose, wait_ms, true);
 }
 

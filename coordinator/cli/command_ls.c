@@ -7,6 +7,7 @@ static const struct argument_option options[] = {
     {"state", 's', "STATE", "only this stored state: free, ready, held, finished, failed, dead, cancelled"},
     {"condition", 'c', "CONDITION", "only this current condition: a state, or covering, lapsed or unfenced"},
     {"holder", 0, "NAME", "only leases with this current or last holder"},
+    {"prefix", 0, "TEXT", "only names that start with this text, including items in bundles"},
     {"expiring", 'e', "DURATION", "only leases that expire within this time, soonest first"},
     {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
@@ -23,7 +24,7 @@ static enum cli_exit run(struct cli *cli) {
     snprintf(expiring, sizeof expiring, "%lld", (long long)expiring_ms);
     const char *const parameters[] = {arguments_text(arguments, "kind"), arguments_text(arguments, "state"),
                                       arguments_text(arguments, "condition"), arguments_text(arguments, "holder"),
-                                      arguments_has(arguments, "expiring") ? expiring : NULL, NULL};
+                                      arguments_has(arguments, "expiring") ? expiring : NULL, arguments_text(arguments, "prefix"), NULL};
     return listing_run(cli, &listing, parameters);
 }
 

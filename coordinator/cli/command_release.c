@@ -17,7 +17,7 @@ static enum cli_exit run(struct cli *cli) {
     return word_send(cli, &word);
 }
 
-const struct cli_command command_release = {
+const struct cli_command command_revoke = {
     .name = "release",
     .usage = "KIND/ID --fence N --actor NAME --reason TEXT",
     .summary = "revoke a live lease",
@@ -29,8 +29,8 @@ const struct cli_command command_release = {
         "work has no gate, stop the process first.\n"
         "\n"
         "Outcomes: `released`. `stale`: the fence has changed. `final`: the lease has ended. `out_of_step`:\n"
-        "the work is unfenced and cannot be revoked; see 'leasectl cases'. Exit code 1 if refused. Needs\n"
-        "write access to the kind's topic.\n",
+        "the lease has no grant to revoke, or the work is unfenced (see 'leasectl cases'). Exit code 1 if\n"
+        "refused. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl release settlement/2026-10 --fence 4711 --actor ann --reason 'run-a hangs in its third hour; its process is stopped'\n"
         "  revokes the lease, so that the run can be started again\n"

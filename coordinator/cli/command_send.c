@@ -170,12 +170,7 @@ static bool produce(struct send *send, struct error *error) {
                                                             .delivered = note_delivery, .context = send};
     if (!kafka_producer_new(&producer_options, &producer, error))
         return false;
-    const struct kafka_record record = {
-        .topic = buf_text(&send->topic), .partition = KAFKA_PARTITION_BY_KEY,
-        .key = send->compose.subject, .key_size = strlen(send->compose.subject),
-        .value = buf_text(&send->compose.value), .value_size = send->compose.value.size,
-        .headers = send->compose.headers, .header_count = send->compose.header_count,
-    };
+    const struct kafka_record record = compose_record(&send->compose, buf_text(&send->topic));
     int32_t partitions = 0;
     /* Asked first: a topic that is not there would only show as a delivery that times out. */
     bool is_ok = kafka_producer_partition_count(producer, record.topic, DELIVERY_MS, &partitions, error) &&
@@ -211,22 +206,7 @@ static void show_sent(struct send *send) {
 static bool open_watch(struct send *send, struct error *error) {
     static const enum topic_id topics[] = {TOPIC_RESULTS, TOPIC_DEAD_LETTERS, TOPIC_GRANTS};
     size_t count = send->grant_file ? 3 : 2; /* who does not want a grant needs no right to read them */
-    struct watch_record record;
-    if (!watch_open(send->cli, topics, count, WATCH_END, &send->watch, error))
-        return false;
-    int64_t until_ms = clock_monotonic_us() / 1000 + DELIVERY_MS;
-    error_set(error, ERROR_RETRY, "kafka_timeout", "timed out seeking to the end of the topics");
-    while (clock_monotonic_us() / 1000 < until_ms)
-        switch (watch_next(send->watch, POLL_MS, &record, error)) {
-        case WATCH_CAUGHT_UP: return true;
-        case WATCH_ERROR:
-            if (error->kind != ERROR_RETRY)
-                return false;
-            break;
-        case WATCH_RECORD:
-        case WATCH_NOTHING: break;
-        }
-    return false;
+    return watch_open(send->cli, topics, count, WATCH_END, &send->watch, error) && watch_catch_up(send->watch, DELIVERY_MS, error);
 }
 
 static bool is_from(const struct send *send, const struct document *value, const char *topic_path,
@@ -280,6 +260,13 @@ static bool is_answer(const struct send *send, const struct document *value) {
                             : is_from(send, value, "origin.topic", "origin.partition", "origin.offset");
 }
 
+static void explain_out_of_step(struct cli *cli, const char *state) {
+    if (state != NULL && strcmp(state, "held") == 0)
+        cli_note(cli, "nothing was changed: the work is unfenced, so no fence can stop it; see 'leasectl cases'");
+    else if (state != NULL)
+        cli_note(cli, "nothing was changed: the lease is already %s and has no holder", state);
+}
+
 static bool take_result(struct send *send, const struct watch_record *record) {
     enum lease_outcome outcome = LEASE_OUTCOME_COUNT;
     const char *name = document_text(record->value, "outcome"), *lease = document_text(record->value, "lease");
@@ -296,6 +283,8 @@ static bool take_result(struct send *send, const struct watch_record *record) {
         return true;
     }
     show_record(send, record);
+    if (send->is_composed && outcome == LEASE_OUTCOME_OUT_OF_STEP)
+        explain_out_of_step(send->cli, document_text(record->value, "state"));
     send->is_answered = true;
     send->outcome = outcome;
     send->code = lease_outcome_is_refusal(outcome) ? CLI_NO : CLI_YES;
@@ -373,7 +362,7 @@ static void note_what_is_open(const struct send *send) {
     if (send->outcome == LEASE_OUTCOME_WAITING && !send->is_granted)
         cli_note(send->cli, "nothing is granted yet: a grant may follow before the wait times out");
     if (send->outcome == LEASE_OUTCOME_PARKED)
-        cli_note(send->cli, "the edit is parked: 'leasectl edits' shows the blocking lease");
+        cli_note(send->cli, "the edit is not applied yet: 'leasectl edits' shows the blocking lease");
 }
 
 static enum cli_exit wait_answer(struct send *send) {

@@ -24,6 +24,7 @@ const struct cli_command command_stuck = {
         "  unpublished           decisions that are unpublished after 10 s\n"
         "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
+        "  paused                a kind that an operator has paused\n"
         "  no_worker             items that have been ready for 1 min while no worker claims their kind\n"
         "  old_transaction       open for 5 min, which blocks vacuum and slows decisions; also prepared_transaction\n"
         "  standby               a standby query that is a million transactions old, with the same effect\n"

@@ -2,15 +2,25 @@
 #include "coordinator/cli/commands.h"
 
 const struct cli_command *const cli_commands[] = {
-    &command_migrate, &command_topics,   &command_send,   &command_tail, &command_ls,
-    &command_who,     &command_can_edit, &command_stuck,  &command_top,  &command_lag,   &command_stats,
-    &command_show,    &command_timeline, &command_line,   &command_edits, &command_cases,
-    &command_resolve,
-    &command_release, &command_extend, &command_hold, &command_leave,
-    &command_dlq_ls,
-    &command_dlq_show, &command_dlq_replay, &command_dlq_drop,
+    &command_run, &command_work, &command_request, &command_retry, &command_cancel, &command_pause, &command_resume, &command_send,
+    &command_ls, &command_show, &command_timeline, &command_who, &command_can_edit, &command_line, &command_edits, &command_tail,
+    &command_stuck, &command_top, &command_lag, &command_stats, &command_doctor,
+    &command_cases, &command_resolve, &command_revoke, &command_extend, &command_hold, &command_leave,
+    &command_dlq_ls, &command_dlq_show, &command_dlq_replay, &command_dlq_drop,
     &command_guard_add, &command_guard_ls, &command_guard_check, &command_guard_convert, &command_guard_remove,
-    &command_run, &command_work, &command_kind_add, &command_kind_ls, &command_kind_set,
+    &command_migrate, &command_topics, &command_kind_add, &command_kind_ls, &command_kind_set, &command_config_show, &command_completion,
     &command_accept, &command_restore, &command_jump,
-    &command_doctor, &command_config_show, &command_completion, NULL,
+    NULL,
+};
+
+const struct cli_heading cli_headings[] = {
+    {&command_run, "Work"},
+    {&command_ls, "Inspect leases"},
+    {&command_stuck, "Monitor"},
+    {&command_cases, "Intervene"},
+    {&command_dlq_ls, "Dead letters"},
+    {&command_guard_add, "Guard tables"},
+    {&command_migrate, "Set up"},
+    {&command_accept, "Recover"},
+    {0},
 };

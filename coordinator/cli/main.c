@@ -19,8 +19,12 @@ static void print_overview(FILE *file) {
           "\n"
           "Commands:\n",
           file);
-    for (size_t i = 0; cli_commands[i] != NULL; i++)
+    const struct cli_heading *heading = cli_headings;
+    for (size_t i = 0; cli_commands[i] != NULL; i++) {
+        if (cli_commands[i] == heading->first)
+            fprintf(file, "\n%s\n", heading++->title);
         fprintf(file, "  %-13s %s\n", cli_commands[i]->name, cli_commands[i]->summary);
+    }
     fputs("\n"
           "'leasectl COMMAND --help' describes a command, with examples. --version prints the version.\n"
           "'leasectl config show' prints the effective settings, and 'leasectl doctor' checks them.\n"

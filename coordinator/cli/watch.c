@@ -1,6 +1,7 @@
 /* Output topics as leasectl reads them; see watch.h. */
 #include "coordinator/cli/watch.h"
 
+#include "common/clock.h"
 #include "common/kafka_reader.h"
 #include "common/lease.h"
 #include "common/record.h"
@@ -235,6 +236,16 @@ enum watch_event watch_next(struct watch *watch, int timeout_ms, struct watch_re
         return WATCH_NOTHING;
     watch->is_caught_up = true;
     return WATCH_CAUGHT_UP;
+}
+
+bool watch_catch_up(struct watch *watch, int timeout_ms, struct error *error) {
+    struct watch_record record;
+    int64_t until_ms = clock_monotonic_us() / 1000 + timeout_ms;
+    error_set(error, ERROR_RETRY, "kafka_timeout", "timed out seeking to the end of the topics");
+    while (!watch->is_caught_up && clock_monotonic_us() / 1000 < until_ms)
+        if (watch_next(watch, CLI_RETRY_MS, &record, error) == WATCH_ERROR && error->kind != ERROR_RETRY)
+            return false;
+    return watch->is_caught_up;
 }
 
 /* ---- for people ---- */

@@ -33,6 +33,8 @@ bool watch_open(struct cli *cli, const enum topic_id *topics, size_t count, int6
                 struct error *error) MUST_USE;
 void watch_free(struct watch *watch); /* NULL allowed */
 enum watch_event watch_next(struct watch *watch, int timeout_ms, struct watch_record *ret_record, struct error *error);
+/* Skips records until WATCH_CAUGHT_UP. */
+bool watch_catch_up(struct watch *watch, int timeout_ms, struct error *error) MUST_USE;
 
 /* One line for people: what, who, under which fence, for how long. Never a token. */
 void watch_describe(const struct watch_record *record, bool colored, struct buf *buf);

@@ -43,11 +43,16 @@ static bool set_number(struct document *data, const char *name, int64_t number, 
     return document_set_number(data, name, number) || error_set(error, ERROR_REJECT, "usage", "%s is not a number", name);
 }
 
+bool word_compose_who(struct compose *compose, const struct arguments *arguments, const void *context, struct error *error) {
+    const char *actor, *reason;
+    (void)context;
+    return word_read_who(arguments, &actor, &reason, error) &&
+           set_text(compose->data, "actor", actor, error) && set_text(compose->data, "reason", reason, error);
+}
+
 static bool compose_word(struct compose *compose, const struct arguments *arguments, const void *context, struct error *error) {
     const struct word *word = context;
-    const char *actor, *reason;
-    return word_read_who(arguments, &actor, &reason, error) &&
-           set_text(compose->data, "actor", actor, error) && set_text(compose->data, "reason", reason, error) &&
+    return word_compose_who(compose, arguments, NULL, error) &&
            set_text(compose->data, "verdict", word->verdict, error) &&
            (word->fence == WORD_UNFENCED ? document_set_json(compose->data, "fence", "null", error)
                                          : set_number(compose->data, "fence", word->fence, error)) &&

@@ -35,6 +35,8 @@ enum cli_exit word_send(struct cli *cli, const struct word *word);
 /* Any other command about that lease, likewise; `fill` adds the members of its data. */
 typedef bool word_compose_fn(struct compose *compose, const struct arguments *arguments, const void *context, struct error *error);
 enum cli_exit word_send_command(struct cli *cli, enum lease_command command, word_compose_fn *fill, const void *context);
+/* Adds --actor and --reason; ignores the context. */
+word_compose_fn word_compose_who;
 
 /* --fence N, required. */
 bool word_read_fence(const struct arguments *arguments, int64_t *ret_fence, struct error *error) MUST_USE;

@@ -93,8 +93,15 @@ static void add_header(struct compose *compose, const char *name, const char *va
         (struct message_header){.name = name, .name_size = strlen(name), .value = value, .value_size = strlen(value)};
 }
 
+static void append_data(struct compose *compose) {
+    if (compose->data_json != NULL)
+        buf_append_text(&compose->value, compose->data_json);
+    else
+        document_format(compose->data, &compose->value);
+}
+
 static void finish_binary(struct compose *compose) {
-    document_format(compose->data, &compose->value);
+    append_data(compose);
     add_header(compose, "ce_specversion", "1.0");
     add_header(compose, "ce_id", compose->id);
     add_header(compose, "ce_source", compose->source);
@@ -124,7 +131,7 @@ static void finish_structured(struct compose *compose) {
     append_member(&compose->value, "traceparent", compose->traceparent);
     append_member(&compose->value, "datacontenttype", "application/json");
     buf_append_text(&compose->value, "\"data\":");
-    document_format(compose->data, &compose->value);
+    append_data(compose);
     buf_append_byte(&compose->value, '}');
     add_header(compose, "content-type", "application/cloudevents+json; charset=UTF-8");
 }
@@ -136,6 +143,15 @@ void compose_finish(struct compose *compose) {
         finish_binary(compose);
     else
         finish_structured(compose);
+}
+
+struct kafka_record compose_record(const struct compose *compose, const char *topic) {
+    return (struct kafka_record){
+        .topic = topic, .partition = KAFKA_PARTITION_BY_KEY,
+        .key = compose->subject, .key_size = strlen(compose->subject),
+        .value = buf_text(&compose->value), .value_size = compose->value.size,
+        .headers = compose->headers, .header_count = compose->header_count,
+    };
 }
 
 void compose_release(struct compose *compose) {

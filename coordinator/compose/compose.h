@@ -9,6 +9,7 @@
 
 #include "common/buf.h"
 #include "common/error.h"
+#include "common/kafka_producer.h"
 #include "common/message.h"
 #include "coordinator/compose/document.h"
 
@@ -21,6 +22,7 @@ struct compose {
     const char *type, *subject, *source, *id, *traceparent; /* borrowed; traceparent may be NULL */
     bool is_binary;
     struct document *data;
+    const char *data_json; /* borrowed; sent instead of `data` if set, which keeps numbers as they are written */
 
     /* What compose_finish made; in the compose's own memory. */
     struct buf value, time;
@@ -38,6 +40,8 @@ bool compose_add(struct compose *compose, const char *word, struct error *error)
 /* Takes holder, fence, claim_id and token from a grant as `tail grants -o json` prints it, and fills an empty subject. */
 bool compose_add_grant(struct compose *compose, const struct document *grant, struct error *error) MUST_USE;
 void compose_finish(struct compose *compose);
+/* The finished command, keyed by its subject. Borrows from both arguments. */
+struct kafka_record compose_record(const struct compose *compose, const char *topic);
 void compose_release(struct compose *compose); /* wipes: a token may be in it */
 
 /* The topic of a type, without prefix: lease.renewals for a renewal, else <kind>.events. False: no such type. */

@@ -89,6 +89,11 @@ const char *document_text_at(const struct document *document, const char *path, 
     return json_string_value(json_array_get(find(document, path), index));
 }
 
+struct document *document_element(const struct document *document, const char *path, size_t index) {
+    json_t *element = json_array_get(find(document, path), index);
+    return element != NULL ? wrap(json_incref(element)) : NULL;
+}
+
 bool document_number(const struct document *document, const char *path, int64_t *ret_number) {
     const json_t *value = find(document, path);
     if (!json_is_integer(value))

@@ -25,6 +25,8 @@ void document_free(struct document *document); /* NULL allowed */
 bool document_is_object(const struct document *document);
 const char *document_text(const struct document *document, const char *path); /* NULL: absent, or no text */
 const char *document_text_at(const struct document *document, const char *path, size_t index); /* of an array */
+/* An element of an array, to be freed; NULL past its end. */
+struct document *document_element(const struct document *document, const char *path, size_t index);
 bool document_number(const struct document *document, const char *path, int64_t *ret_number);
 bool document_has(const struct document *document, const char *path);
 

@@ -1,5 +1,6 @@
 /* POST /api/v1/resolve?kind=K&lease=L: an operator's word about a case, as `leasectl resolve` sends it. The body is the command's data
  * (schemas/command.resolve.json): who, why, what, and the fence that was seen.
+ * The routes retry, cancel, pause and resume work the same way. GET /api/v1/payload needs the same token.
  *
  * Nothing is decided here. The command goes to the kind's topic, a coordinator compares the fence and answers, and the answer is read from the
  * journal by the command's source and id. Who asks needs the token in a header, which no page of another site can make a browser send. */
@@ -29,6 +30,7 @@ struct act {
     struct console *console;
     struct kafka_producer *producer; /* its own: there is none while nobody acts */
     char id[COMPOSE_ID_SIZE];
+    enum lease_command command;
     char *kind, *lease;
     int64_t until_us, look_us;
 };
@@ -78,10 +80,28 @@ static bool is_known(struct console *console, struct http_reply *reply, const ch
     return is_there;
 }
 
-static bool compose_word(struct compose *compose, const struct http_request *request, struct error *error) {
+static bool is_known_kind(struct console *console, struct http_reply *reply, const char *kind) {
+    struct report_rows rows;
+    struct error error;
+    if (kind == NULL || http_request_argument(reply->request, "lease") != NULL) {
+        api_fail(reply, 400, "kind", "this action applies to a whole kind: use ?kind=KIND");
+        return false;
+    }
+    /* A report that finds nothing checks the kind. */
+    bool is_there = console_ask(console, &report_lease, REPORT_WHOLE, (const char *const[]){kind, ""}, 1, &rows, &error);
+    if (!is_there)
+        api_fail(reply, console_status_of(&error), error.code, error.message);
+    report_release(&rows);
+    return is_there;
+}
+
+static bool compose_word(struct compose *compose, enum lease_command command, const struct http_request *request, struct error *error) {
     const struct buf *body = http_request_body(request);
     if (memchr(buf_text(body), '\0', body->size) != NULL || !compose_begin(compose, buf_text(body), error))
         return error_set(error, ERROR_REJECT, "invalid_json", "the body is not a JSON object");
+    /* For these commands the protocol makes both optional. */
+    if (command != LEASE_COMMAND_RESOLVE && (document_text(compose->data, "actor") == NULL || document_text(compose->data, "reason") == NULL))
+        return error_set(error, ERROR_REJECT, "missing", "actor and reason are required; both are recorded in the journal");
     compose_finish(compose);
     return true;
 }
@@ -93,12 +113,7 @@ static bool produce(struct act *act, const struct compose *compose, struct error
     buf_append_text(&topic, console->topic_prefix);
     bool is_sent = compose_topic(compose->type, &topic) && kafka_producer_new(&options, &act->producer, error);
     if (is_sent) {
-        const struct kafka_record record = {
-            .topic = buf_text(&topic), .partition = KAFKA_PARTITION_BY_KEY,
-            .key = compose->subject, .key_size = strlen(compose->subject),
-            .value = buf_text(&compose->value), .value_size = compose->value.size,
-            .headers = compose->headers, .header_count = compose->header_count,
-        };
+        const struct kafka_record record = compose_record(compose, buf_text(&topic));
         is_sent = kafka_producer_send(act->producer, &record, 0, error);
     }
     buf_release(&topic);
@@ -109,23 +124,24 @@ static bool send_word(struct act *act, const struct http_request *request, struc
     char type[TYPE_SIZE];
     struct compose compose = {.type = type, .subject = act->lease, .source = source, .id = act->id};
     compose_make_id(act->id);
-    snprintf(type, sizeof type, "%s.%s", act->kind, lease_command_name(LEASE_COMMAND_RESOLVE));
-    bool is_sent = compose_word(&compose, request, error) && produce(act, &compose, error);
+    snprintf(type, sizeof type, "%s.%s", act->kind, lease_command_name(act->command));
+    bool is_sent = compose_word(&compose, act->command, request, error) && produce(act, &compose, error);
     compose_release(&compose);
     return is_sent;
 }
 
-static void begin(struct console *console, struct http_reply *reply) {
-    const char *kind = http_request_argument(reply->request, "kind"), *lease = http_request_argument(reply->request, "lease");
+static void begin(struct console *console, enum lease_command command, struct http_reply *reply) {
+    bool is_for_kind = command == LEASE_COMMAND_PAUSE || command == LEASE_COMMAND_RESUME;
+    const char *kind = http_request_argument(reply->request, "kind"), *lease = is_for_kind ? kind : http_request_argument(reply->request, "lease");
     struct error error;
-    if (!may_act(console, reply) || !is_known(console, reply, kind, lease))
+    if (!may_act(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, reply, kind, lease)))
         return;
     if (console->acts == CONSOLE_ACTS_MAX) {
         api_fail(reply, 503, "too_many", "too many actions are in progress: try again in a moment");
         return;
     }
     struct act *act = memory_alloc(sizeof *act);
-    *act = (struct act){.console = console, .kind = memory_copy_text(kind), .lease = memory_copy_text(lease),
+    *act = (struct act){.console = console, .command = command, .kind = memory_copy_text(kind), .lease = memory_copy_text(lease),
                         .until_us = clock_monotonic_us() + WAIT_MS * 1000};
     console->acts++;
     reply->state = act;
@@ -202,6 +218,7 @@ static void go_on(struct act *act, struct http_reply *reply) {
         return;
     act->look_us = now_us + LOOK_MS * 1000;
     if (find_answer(act, reply)) {
+        act->console->kept.due_us = 0; /* the operator expects to see the change in the counts */
         reply->next = HTTP_DONE;
     } else if (now_us >= act->until_us) {
         reply->next = HTTP_DONE;
@@ -209,14 +226,22 @@ static void go_on(struct act *act, struct http_reply *reply) {
     }
 }
 
-static void answer_resolve(struct console *console, const void *about, struct http_reply *reply) {
-    (void)about;
+static void answer_action(struct console *console, const void *about, struct http_reply *reply) {
+    const enum lease_command *command = about;
     if (reply->state == NULL)
-        begin(console, reply);
+        begin(console, *command, reply);
     else
         go_on(reply->state, reply);
 }
 
+static void answer_payload(struct console *console, const void *about, struct http_reply *reply) {
+    if (may_act(console, reply))
+        api_answer_report(console, about, reply);
+}
+
 void act_add_routes(struct console *console) {
-    console_add_route(console, "POST /api/v1/", "resolve", answer_resolve, NULL);
+    static const enum lease_command commands[] = {LEASE_COMMAND_RESOLVE, LEASE_COMMAND_RETRY, LEASE_COMMAND_CANCEL, LEASE_COMMAND_PAUSE, LEASE_COMMAND_RESUME};
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
+        console_add_route(console, "POST /api/v1/", lease_command_name(commands[i]), answer_action, &commands[i]);
+    console_add_route(console, "/api/v1/", report_payload.name, answer_payload, &report_payload);
 }

@@ -81,7 +81,7 @@ static bool read_question(const struct report *report, struct http_reply *reply,
     return true;
 }
 
-static void answer_report(struct console *console, const void *about, struct http_reply *reply) {
+void api_answer_report(struct console *console, const void *about, struct http_reply *reply) {
     const struct report *report = about;
     const char *parameters[REPORT_PARAMETERS_MAX];
     struct report_rows rows;
@@ -185,6 +185,6 @@ static void answer_openapi(struct console *console, const void *about, struct ht
 void api_add_routes(struct console *console) {
     for (size_t i = 0; reports[i] != NULL; i++)
         if (is_served(reports[i]))
-            console_add_route(console, "/api/v1/", reports[i]->name, answer_report, reports[i]);
+            console_add_route(console, "/api/v1/", reports[i]->name, api_answer_report, reports[i]);
     console_add_route(console, "/api/v1/", "openapi.json", answer_openapi, console_file("openapi.json"));
 }

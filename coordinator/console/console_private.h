@@ -82,6 +82,8 @@ void act_add_routes(struct console *console);   /* act.c: an operator's word */
 void live_add_routes(struct console *console);  /* live.c: decisions as they are made */
 void pages_add_routes(struct console *console); /* pages.c */
 
+/* The rows of the report `about`, as JSON. */
+console_answer_fn api_answer_report;
 /* An answer of the API that is no data: {"error": code, "message": …}. */
 void api_fail(struct http_reply *reply, unsigned status, const char *code, const char *message);
 /* One row as leasectl's -o json prints it, without a line's end. */

@@ -2,6 +2,7 @@
  * people say (files/console.js). */
 #include "coordinator/console/cases.h"
 #include "coordinator/console/console_private.h"
+#include "coordinator/console/controls.h"
 #include "coordinator/console/history.h"
 #include "coordinator/console/html.h"
 #include "coordinator/console/rows.h"
@@ -30,6 +31,7 @@ enum {
     PAGE_LIVE = 16,     /* renewed by each decision, not by the clock */
     PAGE_OF_ONE = 32,   /* 404 when its first report has nothing */
     PAGE_ASKS = 64,     /* has nothing to tell before its filter is filled in */
+    PAGE_ACTS = 128,    /* has the dialog for the buttons of controls.h */
 };
 
 struct page {
@@ -40,17 +42,17 @@ struct page {
 };
 
 static const struct page pages[] = {
-    {"/", "Overview", PAGE_IN_MENU | PAGE_PROGRESS, NULL,
+    {"/", "Overview", PAGE_IN_MENU | PAGE_PROGRESS | PAGE_ACTS, NULL,
      {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, "/stuck"},
-      {&report_kinds, "Leases", "No leases.", rows_draw_table, MANY, "/leases"},
+      {&report_kinds, "Leases", "No leases.", controls_draw_kinds, MANY, "/leases"},
       {&report_dead_letters, "Dead letters", "No dead letters.", rows_draw_table, SOME, "/dead-letters"},
       {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, SOME, "/waiting"}}},
     {"/leases", "Leases", PAGE_IN_MENU | PAGE_FILTERED,
      "<a href=\"/leases\">All</a> <a href=\"/leases?condition=held\">Held</a> <a href=\"/leases?expiring_ms=60000\">Expiring within a minute</a> "
-     "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=dead\">Dead</a>",
+     "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=dead\">Dead</a> <a href=\"/leases?state=cancelled\">Cancelled</a>",
      {{&report_leases, NULL, "No matching leases.", rows_draw_table, MANY, NULL}}},
-    {"/lease", "Lease", PAGE_OF_ONE, NULL,
-     {{&report_lease, NULL, "There is no such lease.", rows_draw_upright, 1, NULL},
+    {"/lease", "Lease", PAGE_OF_ONE | PAGE_ACTS, NULL,
+     {{&report_lease, NULL, "There is no such lease.", controls_draw_lease, 1, NULL},
       {&report_timeline, "Timeline", "No journal entries.", history_draw, MANY, NULL}}},
     {"/stuck", "Stuck", PAGE_IN_MENU | PAGE_RESOLVES, NULL,
      {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, NULL},
@@ -106,6 +108,8 @@ static void end_page(const struct console *console, const struct page *here, str
     buf_append_text(page, "</main>");
     if ((here->is & PAGE_RESOLVES) && console->options.token != NULL)
         buf_append_text(page, console_file("resolve.html")->text);
+    if ((here->is & PAGE_ACTS) && console->options.token != NULL)
+        buf_appendf(page, "%s<script src=\"/actions.js?" LEASE_VERSION "\" type=\"module\"></script>", console_file("actions.html")->text);
     buf_append_text(page, "</body></html>\n");
 }
 
@@ -126,7 +130,7 @@ static void append_filters(const struct page *here, const struct http_request *r
         if (strcmp(report->parameters[i].name, "after") == 0)
             continue;
         buf_append_text(page, "<label>");
-        append_words(page, report->parameters[i].name);
+        append_words(page, strcmp(report->parameters[i].name, "prefix") == 0 ? "name starts with" : report->parameters[i].name);
         buf_appendf(page, " <input name=\"%s\" value=\"", report->parameters[i].name);
         html_append_value(page, parameters[i] != NULL ? parameters[i] : "");
         buf_append_text(page, "\"></label>");
@@ -263,7 +267,8 @@ static void answer_page(struct console *console, const void *about, struct http_
 
 static const struct asset {
     const char *name, *content_type;
-} assets[] = {{"console.css", "text/css; charset=utf-8"}, {"console.js", "text/javascript; charset=utf-8"}, {"console.svg", "image/svg+xml"}};
+} assets[] = {{"console.css", "text/css; charset=utf-8"}, {"console.js", "text/javascript; charset=utf-8"}, {"console.svg", "image/svg+xml"},
+              {"actions.js", "text/javascript; charset=utf-8"}};
 
 /* Pages ask for them under the version's name, so an hour is no risk. */
 static void answer_asset(struct console *console, const void *about, struct http_reply *reply) {

@@ -55,6 +55,8 @@ struct report {
 extern const struct report report_leases, report_lease, report_timeline, report_line, report_edits, report_cases, report_dead_letters;
 extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds;
 extern const struct report *const reports[]; /* all of them; ends with NULL */
+/* The last two columns of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`. */
+extern const struct report report_payload;
 
 struct report_rows {
     const struct report *report;

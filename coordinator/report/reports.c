@@ -29,7 +29,7 @@ const struct report report_leases = {
     .name = "leases",
     .summary = "leases and their remaining time",
     COLUMNS(leases_columns),
-    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "state", .type = REPORT_STATE}, {.name = "condition", .type = REPORT_CONDITION}, {.name = "holder"}, {.name = "expiring_ms", .type = REPORT_MS}, {.name = "after"}},
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "state", .type = REPORT_STATE}, {.name = "condition", .type = REPORT_CONDITION}, {.name = "holder"}, {.name = "expiring_ms", .type = REPORT_MS}, {.name = "prefix"}, {.name = "after"}},
 };
 
 static const struct output_column lease_columns[] = {
@@ -52,12 +52,25 @@ static const struct output_column lease_columns[] = {
     {"resources_covered", "covers", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"some_resources", "resources", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"resources", "resources", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"generation", "generation", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"bundle", "bundle", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"error_summary", "errors", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"errors", "errors", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"payload", "payload", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
+    {"result", "result", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_lease = {
     .name = "lease",
     .summary = "the current state of one lease",
     COLUMNS(lease_columns),
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
+};
+
+const struct report report_payload = {
+    .name = "payload",
+    .columns = &lease_columns[sizeof lease_columns / sizeof lease_columns[0] - 2],
+    .column_count = 2,
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
 };
 
@@ -85,6 +98,7 @@ static const struct output_column timeline_columns[] = {
     {"topic", "TOPIC", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"partition", "PARTITION", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
     {"offset", "OFFSET", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"bundle", "BUNDLE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_timeline = {
@@ -329,6 +343,8 @@ static const struct output_column kinds_columns[] = {
     {"dead", "DEAD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"failed", "FAILED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"finished", "FINISHED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"cancelled", "CANCELLED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"paused", "PAUSED", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_kinds = {

@@ -60,7 +60,8 @@ BEGIN
     FROM lease.leases l WHERE l.fence = ANY (v_stamps || v_fence) AND l.state = 'held' ORDER BY l.lease_until DESC;
   IF named IS NULL THEN
     SELECT 'lease', l.kind, l.lease, l.condition, l.holder, l.fence, l.claim_id, l.since, l.lease_until INTO named, kind, lease, condition, holder, fence, claim_id, since, lease_until
-      FROM lease.leases l WHERE l.kind = v_type AND l.lease = v_id;
+      FROM lease.leases l
+     WHERE l.kind = v_type AND l.lease = coalesce((SELECT b.bundle FROM lease.bundled_item b WHERE b.kind = v_type AND b.lease = v_id), v_id);
   END IF;
   state := coalesce(state, CASE WHEN condition IN ('held', 'covering', 'unfenced') THEN 'taken' ELSE 'free' END);
   in_line := (SELECT count(*) FROM lease.waiting_for f JOIN lease.waiter w ON w.ticket = f.ticket WHERE f.resource = p_name AND w.open_until >= clock_timestamp());

@@ -57,6 +57,17 @@ CREATE OR REPLACE VIEW lease.timeline AS
               WHEN event = 'finished' THEN ARRAY(SELECT json_array_elements_text(payload::json -> 'finished')) END AS bundled_items
     FROM lease.journal;
 
+-- The timeline by lease, with the events of an item's bundles that apply to the item. A bundle's finish applies only to the items
+-- that succeeded, and its cancellation to none.
+CREATE OR REPLACE VIEW lease.item_timeline AS
+  SELECT t.subject AS lease, t.* FROM lease.timeline t
+  UNION ALL
+  SELECT b.lease, t.*
+    FROM lease.bundled_item b JOIN lease.timeline t ON t.kind = b.kind AND t.subject = ANY (b.bundle || b.earlier)
+   WHERE CASE t.event WHEN 'finished' THEN b.lease = ANY (t.bundled_items)
+                      ELSE t.event IN ('requested', 'granted', 'renewed', 'released', 'lapsed', 'failed') END;
+GRANT SELECT ON lease.item_timeline TO lease_coordinator, lease_reader;
+
 -- What people must look at. unfenced: in progress under no grant, without an expiry; nothing happens to it by itself. extended: likewise, until
 -- lease_until. lapsed: a run whose holder fell silent; nobody has gone on with it.
 CREATE OR REPLACE VIEW lease.open_cases AS

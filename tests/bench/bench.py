@@ -52,6 +52,7 @@ ROWS = [
     ("ctl_stuck_ms", 50, "lower", "leasectl stuck, likewise"),
     ("ctl_timeline_ms", 50, "lower", "leasectl timeline, likewise"),
     ("ctl_console_ms", 50, "lower", "the slowest page of the console, likewise"),
+    ("retry_gap_ms", 250, "lower", "the slowest renewal, from sending to commit, while leasectl retries 100,000 dead items"),
     ("items_vs_release", 2, "higher", "pool items against the released version: the lower of delivery and cleanup"),
     ("java_vs_c", 0.8, "higher", "pool items a second with the Java client, against the C library"),
     ("python_vs_c", 0.4, "higher", "the same with the Python client"),

@@ -12,6 +12,7 @@ import time
 
 from console import Console
 from processes import free_port
+from retry import retry_gap
 
 ROUNDS = 21
 LEASES = """
@@ -98,3 +99,4 @@ def ctl(bench):
     path, ms = slowest(bench, {path: median_ms(lambda path=path: read(console, path)) for path in PAGES})
     yield "ctl_console_ms", ms, f"the page {path}"
     place.close()
+    yield retry_gap(bench)

@@ -233,3 +233,50 @@ def test_everything_is_readable_without_the_script(console, stage):
         assert "cleanup/" not in browser.text("tbody")
     finally:
         browser.close()
+
+
+def act(browser, action, expected, token=TOKEN):
+    eventually(lambda: browser.all(f"[data-action={action}]"), 60)
+    browser.press_enter_on(f"[data-action={action}]")
+    for name, text in (("actor", "ann"), ("reason", "endpoint fixed"), ("token", token)):
+        field = browser.find(f"dialog [name={name}]")
+        if field.is_displayed():
+            field.clear()
+            field.send_keys(text)
+    browser.shoot(f"action-{action}")
+    browser.press_enter_on("dialog [type=submit]")
+    browser.wait_text("dialog", expected)
+    browser.press_enter_on("#action-close")
+
+
+def test_a_dead_item_is_found_inspected_retried_and_cancelled(browser, console, stage):
+    name = "invoice/7 a&b+c"
+    stage.ask("delivery", "request", name, {"payload": {"id": 9007199254740993, "note": "<b>x</b>"}})
+    stage.ask("delivery", "claim", "courier", {"credit_total": 1, "refresh": 1, "wait_ms": 60000})
+    grant = stage.grants.wait_for(lambda record: record.value["lease"] == name).value
+    stage.ask("delivery", "fail", name, stage.as_holder(grant, reason="<h1>410 Gone</h1>", retry=False))
+    browser.look()
+    browser.open(console.url("/leases"))
+    browser.find("[name=prefix]").send_keys("invoice/", Keys.ENTER)
+    eventually(lambda: len(browser.all("tbody tr")) == 1, 60)
+    browser.press_enter_on("tbody a")
+    browser.wait_text("#errors", "attempt 1 (courier): <h1>410 Gone</h1>")
+    browser.shoot("dead-item")
+    act(browser, "payload", "wrong console token", token="other")
+    act(browser, "payload", '{"id":9007199254740993,"note":"<b>x</b>"}')
+    act(browser, "retry", "Result: retried.")
+    act(browser, "cancel", "Result: cancelled.")
+    browser.open(console.url("/"))
+    browser.press_enter_on("a[href$='condition=cancelled']")
+    browser.wait_text("tbody", name)
+
+
+def test_a_kind_is_paused_and_resumed(browser, console, stage):
+    paused = "SELECT kind FROM lease.kinds WHERE is_paused"
+    browser.look()
+    browser.open(console.url("/"))
+    act(browser, "pause", "Result: paused.")
+    assert stage.place.database.query(paused) == [("cleanup",)]
+    browser.wait_text("main", "paused by ann")
+    act(browser, "resume", "Result: resumed.")
+    assert stage.place.database.query(paused) == []

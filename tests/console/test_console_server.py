@@ -10,7 +10,7 @@ import threading
 import pytest
 
 from conftest import HOSTILE, NAMES
-from console import Listener
+from console import TOKEN, Listener
 from leasectl import Leasectl
 from waiting import eventually
 
@@ -35,7 +35,7 @@ def test_a_page_is_whole_and_lets_nothing_else_in(console, path):
     assert "default-src 'none'" in policy and "unsafe" not in policy and "frame-ancestors 'none'" in policy
     assert page.headers["Cache-Control"] == "no-store" and page.headers["Referrer-Policy"] == "no-referrer"
     assert not re.search(r"<style|\sstyle=|\son[a-z]+=|javascript:|<script(?! src=)", page.text)
-    assert "cannot be told" not in page.text and page.text.count("<h1>") == 1
+    assert "Could not load" not in page.text and page.text.count("<h1>") == 1
 
 
 def test_what_is_served_is_small(console, stage):
@@ -80,7 +80,7 @@ def test_a_part_that_cannot_be_told_leaves_the_others(console, stage):
     connection.cursor().execute("LOCK TABLE lease.parked_edit IN ACCESS EXCLUSIVE MODE")
     try:
         page = console.ask("/waiting")
-        assert page.status == 503 and "cannot be told" in page.text and "run-c" in page.text
+        assert page.status == 503 and "Could not load" in page.text and "run-c" in page.text
     finally:
         connection.close()
     assert console.ask("/waiting").status == 200
@@ -187,7 +187,7 @@ def test_answers_are_as_described(console, description):
     told = 0
     for path, methods in description["paths"].items():
         operation = methods.get("get")
-        if operation is None or path.endswith("/live"):
+        if operation is None or path.endswith("/live") or "security" in operation:
             continue
         given = {"kind": "settlement", "lease": "2026-06"} if path.endswith(("/lease", "/timeline")) else {}
         answer = console.ask(path, **given)
@@ -208,15 +208,15 @@ def test_a_wrong_question_is_refused(console, path, status):
 
 
 @pytest.mark.parametrize("question, code, says", [
-    ("leases?expiring_ms=60s", "expiring_ms", "expiring_ms wants a number of milliseconds"), ("dead_letters?since=yesterday", "since", "such as 2h"),
-    ("dead_letters?numbers=1,x", "numbers", "commas"), ("stats?since_ms=3600000&every_ms=1", "steps", "between 1 and 500 steps"), ("stats?since_ms=0", "steps", "steps")])
+    ("leases?expiring_ms=60s", "expiring_ms", "expiring_ms must be a number of milliseconds"), ("dead_letters?since=yesterday", "since", "such as 2h"),
+    ("dead_letters?numbers=1,x", "numbers", "comma-separated"), ("stats?since_ms=3600000&every_ms=1", "steps", "between 1 and 500 steps"), ("stats?since_ms=0", "steps", "steps")])
 def test_a_filter_that_is_not_understood_is_named_with_its_form(console, question, code, says):
     answer = console.ask(f"/api/v1/{question}")
     assert (answer.status, answer.json["error"]) == (400, code) and says in answer.json["message"]
 
 
 def test_a_page_names_a_filter_that_is_wrong_and_shows_nothing(console):
-    for path, says in (("/leases?expiring_ms=60s", "expiring_ms wants a number of milliseconds"), ("/leases?kid=cleanup", "no filter called kid")):
+    for path, says in (("/leases?expiring_ms=60s", "expiring_ms must be a number of milliseconds"), ("/leases?kid=cleanup", "no filter called kid")):
         page = console.ask(path)
         assert page.status == 400 and says in page.text and "SQLSTATE" not in page.text and "<tbody" not in page.text
 
@@ -366,3 +366,20 @@ def test_a_browser_that_reads_nothing_keeps_nobody_waiting(console, stage):
     assert console.ask("/leases").status == 200 and stage.coordinator.is_ready()
     for peer in lazy:
         peer.close()
+
+
+def test_actions_and_payloads_need_the_token(console, showing, stage):
+    stage.ask("delivery", "request", "private", {"payload": {"card": "canary"}})
+    lease, token = {"kind": "delivery", "lease": "private"}, {"Authorization": f"Bearer {TOKEN}"}
+    who = json.dumps({"actor": "ann", "reason": "test"})
+    for path in ("/lease", "/api/v1/lease", "/api/v1/timeline", "/api/v1/payload"):
+        assert "canary" not in console.ask(path, **lease).text
+    assert showing.ask("/api/v1/payload", headers=token, **lease).status == 403
+    assert console.ask("/api/v1/payload", headers=token, **lease).json == [{"payload": {"card": "canary"}}]
+    for action in ("retry", "cancel", "pause", "resume"):
+        assert console.ask(f"/api/v1/{action}", "POST", {}, who, **lease).status == 401
+    assert console.ask("/api/v1/cancel", "POST", token, "{}", **lease).status == 400
+    for wrong in (lease, {"kind": "nope"}, {"kind": ""}, {}):
+        assert console.ask("/api/v1/pause", "POST", token, who, **wrong).status == 400
+    assert console.ask("/api/v1/retry", "POST", token, who, **lease).status == 409
+    assert console.ask("/api/v1/cancel", "POST", token, who, **lease).json["answer"]["event"] == "cancelled"

@@ -303,7 +303,7 @@ def fixture_helps(build):
         return subprocess.run([program, *words, "--help"], stdout=subprocess.PIPE, text=True, check=True).stdout
 
     overview = ask()
-    names = re.findall(r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", overview.split("Commands:")[1].split("\n\n")[0], re.M)
+    names = re.findall(r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", overview.split("Commands:")[1].split("\n\n'")[0], re.M)
     return {"": overview, **{name: ask(*name.split()) for name in names}}
 
 

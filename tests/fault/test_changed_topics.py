@@ -338,7 +338,7 @@ def test_a_topic_that_nothing_happened_to_is_read_on_after_a_word_too(place):
     accept(site)
     site.send(1)
     wait_read(site, BEFORE + 1)
-    assert "no topic that coordinators have read" in Leasectl.of(place)("accept", place.prefix + "lease.results", "--plan").check(NO).err
+    assert "no coordinator has read topic" in Leasectl.of(place)("accept", place.prefix + "lease.results", "--plan").check(NO).err
 
 
 def test_a_look_that_is_out_of_date_changes_nothing(place):

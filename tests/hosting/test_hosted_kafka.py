@@ -119,7 +119,7 @@ def test_every_program_names_a_failed_login_or_handshake(hosted, folder, fault):
             child.kill()
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             results = list(pool.map(lambda command: leasectl(*command.split()), COMMANDS))
-        vague = [done for done in results if cause not in done.out + done.err or "is Kafka running" in repr(done)]
+        vague = [done for done in results if cause not in done.out + done.err or "Kafka is running" in repr(done)]
         assert not vague, "\n".join(map(repr, vague))
         assert settings["kafka_sasl_password"] not in repr(results)
     finally:

@@ -50,7 +50,7 @@ def test_cases_lists_what_was_in_progress_oldest_first_with_what_is_known(leasec
     assert "lease_until" not in rows[0] and "renewed_at" not in rows[0]
     head, *lines = leasectl("cases", "--kind", "cleanup", "--limit", 2).check(YES).lines
     assert "FENCE" in head and "cleanup/f1" in lines[0] and "imported by ann: cut-over" in lines[0] and len(lines) == 2
-    assert "nothing waits" in leasectl("cases", "--kind", "delivery").check(YES).err
+    assert "no open cases" in leasectl("cases", "--kind", "delivery").check(YES).err
 
 
 def test_cases_looks_for_the_file_beneath_the_root_only(leasectl, stage, tmp_path):
@@ -58,7 +58,7 @@ def test_cases_looks_for_the_file_beneath_the_root_only(leasectl, stage, tmp_pat
     (tmp_path / "a" / "f1").write_text("")
     stage.place.database.query("UPDATE lease.lease SET payload = '{\"path\": \"a/../../etc/passwd\"}' WHERE lease = 'f6'")
     found = {row["lease"]: row["file"] for row in leasectl("cases", "--root", tmp_path, "-o", "json").check(YES).json}
-    assert found == {"f1": "there", "f2": "gone", "f3": "gone", "f4": "gone", "f5": "gone", "f6": "not looked at"}
+    assert found == {"f1": "there", "f2": "gone", "f3": "gone", "f4": "gone", "f5": "gone", "f6": "not checked"}
     leasectl("cases", "--root", tmp_path / "nowhere").check(DATA)
 
 
@@ -87,8 +87,8 @@ def test_one_case_shows_what_the_topics_say_of_it(leasectl, stage, fences):
     text = leasectl("cases", "cleanup/f1").check(YES).out
     assert "lease.state" in text and "imported" in text
     none = leasectl("cases", "cleanup/f8", LEASE_BROKERS=None).check(NO).err
-    assert "no case" in none and "topics" not in none, "they are read for a case alone"
-    assert "topics were not read" in leasectl("cases", "cleanup/f1", LEASE_BROKERS=None).check(YES).err
+    assert "not a case" in none and "topics" not in none, "they are read for a case alone"
+    assert "could not read the topics" in leasectl("cases", "cleanup/f1", LEASE_BROKERS=None).check(YES).err
 
 
 def test_the_topics_are_read_from_when_the_journal_begins_to_tell_of_the_case(leasectl, stage):
@@ -102,7 +102,7 @@ def test_the_topics_are_read_from_when_the_journal_begins_to_tell_of_the_case(le
 
 WRONG = [
     (("--done", "--unfenced", "--actor", "ann"), "reason"), (("--done", "--unfenced", "--reason", "x"), "actor"),
-    (("--unfenced", *BY), "--not-done"), (("--done", "--not-done", "--unfenced", *BY), "not two"),
+    (("--unfenced", *BY), "--not-done"), (("--done", "--not-done", "--unfenced", *BY), "only one of"),
     (("--done", *BY), "--unfenced"), (("--done", "--unfenced", "--fence", "7", *BY), "--unfenced"),
     (("--done", "--fence", "0", *BY), "fence"), (("--extend", "2d", "--unfenced", *BY), "day"), (("--extend", "--unfenced", *BY), "--fence"),
 ]

@@ -68,8 +68,9 @@ def test_a_shell_offers_what_may_stand_next(ctl, folder, complete, words):
 
 
 def test_every_command_and_every_option_is_offered(ctl):
-    overview = ctl("--help").check(YES).out.split("Commands:\n")[1].split("\n\n")[0]
-    for line in overview.splitlines():
+    overview = ctl("--help").check(YES).out.split("Commands:\n")[1].split("\n\n'")[0]
+    rows = [line for line in overview.splitlines() if line.startswith("  ")]
+    for line in rows:
         name = line[2:14].split()
         assert name[0] in [one.split("\t")[0] for one in ctl("--complete", "").lines]
         told = ctl(*name, "--help").check(YES).out

@@ -52,7 +52,7 @@ def test_a_healthy_system_is_all_ok(doctor):
     done = doctor().check(YES)
     assert trouble(done) == {}
     assert [row["check"] for row in done.json] == CHECKS
-    assert "could start here" in done.err and "not looked at" not in done.err
+    assert "could start here" in done.err and "skipped because" not in done.err
 
 
 def test_one_copy_of_everything_is_a_warning_unless_it_may_be_lost(doctor, postgres):
@@ -68,7 +68,7 @@ BY_SQL = {
     "a function was altered": (
         "CREATE TABLE public.kept AS SELECT pg_get_functiondef('lease.assert_server'::regproc) AS text;"
         "CREATE OR REPLACE FUNCTION lease.assert_server() RETURNS void LANGUAGE plpgsql AS 'BEGIN END'",
-        "DO $$ BEGIN EXECUTE (SELECT text FROM public.kept); END $$; DROP TABLE public.kept", "functions", "warning", "other than in this program: assert_server"),
+        "DO $$ BEGIN EXECUTE (SELECT text FROM public.kept); END $$; DROP TABLE public.kept", "functions", "warning", "different from this version: assert_server"),
     "a right was taken away": ("REVOKE EXECUTE ON FUNCTION lease.jump FROM lease_coordinator", "GRANT EXECUTE ON FUNCTION lease.jump TO lease_coordinator", "rights",
                                "problem", "may not use lease.jump"),
     "a kind has no topic": ("INSERT INTO lease.kind (kind, mode, ttl_ms, ttl_max_ms, summary) VALUES ('price-list', 'run', 1000, 1000, 'x')",
@@ -135,16 +135,16 @@ def test_settings_and_secrets(doctor, folder):
     loose.chmod(0o644)
     assert "open to others" in trouble(doctor(token_key=None, token_key_file=str(loose)).check(NO))[("configuration", "problem")]["seen"]
     assert "token_key is not set" in trouble(doctor(token_key=None).check(NO))[("configuration", "problem")]["seen"]
-    assert "too few different characters" in trouble(doctor(token_key="changeme" * 5).check(YES))[("token key", "warning")]["seen"]
+    assert "too few distinct characters" in trouble(doctor(token_key="changeme" * 5).check(YES))[("token key", "warning")]["seen"]
     unknown = doctor(lanes="x").check(NO)
     assert "LEASE_DATABSE" in doctor(databse="x").check(YES).err
-    assert "LEASE_LANES" in trouble(unknown)[("configuration", "problem")]["seen"] and "not looked at" in unknown.err
+    assert "LEASE_LANES" in trouble(unknown)[("configuration", "problem")]["seen"] and "skipped because" in unknown.err
 
 
 def test_servers_that_are_away_and_topics_that_are_missing(doctor):
     done = doctor(database="host=127.0.0.1 port=1 user=x", brokers="127.0.0.1:1").check(NO)
     assert set(trouble(done)) == {("postgresql", "problem"), ("kafka", "problem")}
-    assert "not looked at, since what they need is missing: clock; server; migrations;" in done.err
+    assert "skipped because an earlier check failed: clock; server; migrations;" in done.err
     found = trouble(doctor(topic_prefix="nothing-here.").check(NO))
     assert list(found) == [("topics", "problem")] and "nothing-here.lease.grants" in found[("topics", "problem")]["seen"]
 
@@ -186,9 +186,9 @@ def test_an_old_transaction_is_named_with_the_way_to_end_it(place):
 def test_coordinators_at_work_are_counted_and_so_are_their_connections(place, doctor):
     coordinator = place.coordinator(session_timeout_ms=60000, lanes=3).start()
     try:
-        eventually(lambda: "has 1 members at work" in doctor().out, 300, "the group has a member")
+        eventually(lambda: "has 1 active members" in doctor().out, 300, "the group has a member")
         told, = [row["seen"] for row in doctor(lanes="3").json if row["check"] == "connections"]
-        eventually(lambda: told.endswith(f"a coordinator takes {place.database.value(CONNECTIONS)}"), 60, told)
+        eventually(lambda: told.endswith(f"a coordinator needs {place.database.value(CONNECTIONS)}"), 60, told)
     finally:
         coordinator.kill()
 

@@ -7,10 +7,16 @@ import pytest
 
 from leasectl import CONFIGURATION, NO, UNAVAILABLE, USAGE, YES, Leasectl
 
-COMMANDS = ["migrate", "topics", "send", "tail", "ls", "who", "can-edit", "stuck", "top", "lag", "stats", "show", "timeline", "line", "edits", "cases", "resolve", "release", "extend", "hold", "leave",
-            "dlq ls", "dlq show", "dlq replay", "dlq drop", "guard add", "guard ls", "guard check", "guard convert", "guard remove",
-            "run", "work", "kind add", "kind ls", "kind set",
-            "accept", "restore", "jump", "doctor", "config show", "completion"]
+COMMANDS = [
+    "run", "work", "request", "retry", "cancel", "pause", "resume", "send",
+    "ls", "show", "timeline", "who", "can-edit", "line", "edits", "tail",
+    "stuck", "top", "lag", "stats", "doctor",
+    "cases", "resolve", "release", "extend", "hold", "leave",
+    "dlq ls", "dlq show", "dlq replay", "dlq drop",
+    "guard add", "guard ls", "guard check", "guard convert", "guard remove",
+    "migrate", "topics", "kind add", "kind ls", "kind set", "config show", "completion",
+    "accept", "restore", "jump",
+]
 NOWHERE = {"LEASE_DATABASE": "host=127.0.0.1 port=1 user=nobody connect_timeout=2", "LEASE_BROKERS": "127.0.0.1:1"}
 
 
@@ -24,7 +30,8 @@ def leasectl(build):
 
 def test_overview_lists_every_command_and_the_exit_codes(leasectl):
     done = leasectl("--help").check(YES)
-    listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", done.out.split("Commands:")[1].split("\n\n")[0], re.MULTILINE)
+    listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", done.out.split("Commands:")[1].split("\n\n'")[0], re.MULTILINE)
+    assert "\nMonitor\n  stuck " in done.out
     assert listed == COMMANDS
     for code in ("64 usage", "65 data", "69 server", "75 try again", "77 permission", "78 configuration"):
         assert code in done.out
@@ -76,42 +83,42 @@ def test_no_command_is_a_mistake_that_shows_the_overview(leasectl):
 @pytest.mark.parametrize("words, says", [
     (["tial"], "did you mean 'tail'"),
     (["dlq"], "did you mean 'leasectl dlq ls'"),
-    (["frobnicate"], "there is no command 'frobnicate'"),
+    (["frobnicate"], "unknown command 'frobnicate'"),
     (["ls", "--limt", "3"], "did you mean --limit"),
-    (["ls", "extra"], "'extra' is too much"),
-    (["show"], "something is missing"),
+    (["ls", "extra"], "unexpected argument 'extra'"),
+    (["show"], "missing argument"),
     (["show", "no-slash"], "KIND/ID"),
-    (["ls", "--limit", "many"], "--limit wants a number"),
-    (["ls", "--limit", "0"], "--limit wants a number"),
-    (["ls", "--limit"], "--limit wants a value"),
-    (["dlq", "drop", "7", "--limit", "x"], "--limit wants a number"),
-    (["send", "settlement.start", "x", "--wait=x"], "--wait wants a duration"),
-    (["ls", "--expiring", "soon"], "--expiring wants a duration"),
-    (["ls", "--expiring", "-3s"], "--expiring wants a duration"),
-    (["ls", "-o", "xml"], "--output wants table, wide, json, jsonl or tsv"),
-    (["ls", "--time", "soon"], "--time wants iso or relative"),
+    (["ls", "--limit", "many"], "--limit must be a number"),
+    (["ls", "--limit", "0"], "--limit must be a number"),
+    (["ls", "--limit"], "--limit needs a value"),
+    (["dlq", "drop", "7", "--limit", "x"], "--limit must be a number"),
+    (["send", "settlement.start", "x", "--wait=x"], "--wait must be a duration"),
+    (["ls", "--expiring", "soon"], "--expiring must be a duration"),
+    (["ls", "--expiring", "-3s"], "--expiring must be a duration"),
+    (["ls", "-o", "xml"], "--output must be table, wide, json, jsonl or tsv"),
+    (["ls", "--time", "soon"], "--time must be iso or relative"),
     (["who", "no-slash"], "TYPE/ID"),
-    (["can-edit"], "something is missing"),
+    (["can-edit"], "missing argument"),
     (["stats", "--since", "1d", "--every", "1s"], "between 1 and 500 steps"),
-    (["top", "-o", "json"], "this is for people"),
+    (["top", "-o", "json"], "only table output"),
     (["tail", "results", "-o", "tsv"], "use -o jsonl"),
     (["send", "settlement.start", "x", "--wait", "-o", "tsv"], "use -o jsonl"),
     (["tail", "everything"], "results, grants, state or dead-letters"),
-    (["tail", "results", "--from", "yesterday"], "--from wants"),
+    (["tail", "results", "--from", "yesterday"], "--from must be"),
     (["tail", "grants", "--outcome", "stale"], "only results have an --outcome"),
     (["tail", "results", "--follow", "-o", "json"], "use -o jsonl"),
-    (["tail", "results", "--wait", "3"], "--wait belongs to --follow"),
-    (["send", "settlement"], "is no type"),
-    (["send", "settlement.explode", "x"], "is no type"),
-    (["send", "settlement.start"], "which lease"),
+    (["tail", "results", "--wait", "3"], "--wait needs --follow"),
+    (["send", "settlement"], "invalid type"),
+    (["send", "settlement.explode", "x"], "invalid type"),
+    (["send", "settlement.start"], "missing subject"),
     (["send", "settlement.start", "x", "word"], "neither name=text nor name:=json"),
-    (["send", "settlement.start", "x", "--data", "[1]"], "wants a JSON object"),
+    (["send", "settlement.start", "x", "--data", "[1]"], "must be a JSON object"),
     (["send", "settlement.start", "x", "--binary", "--structured"], "not both"),
     (["send", "settlement.start", "x", "--grant-to", "f"], "--grant-to needs --wait"),
     (["migrate", "--plan=yes"], "--plan takes no value"),
-    (["migrate", "undo"], "'undo' is nothing that can be done here"),
+    (["migrate", "undo"], "unknown action 'undo'"),
     (["migrate", "plan", "--validate"], "plan or validate, not both"),
-    (["topics", "drop"], "'drop' is nothing that can be done here"),
+    (["topics", "drop"], "unknown action 'drop'"),
     (["completion", "csh"], "bash, zsh and fish"),
     (["config"], "did you mean 'leasectl config show'"),
     (["config", "show", "--program", "lease-worker"], "lease-worker --show-config"),

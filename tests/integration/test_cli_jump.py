@@ -59,7 +59,7 @@ def test_topics_that_are_ahead_lift_fences_above_theirs_once(place, leasectl):
 
 def test_empty_topics_and_the_same_server_need_no_jump(place, leasectl):
     done = jump(leasectl).check(YES)
-    assert done.json["jumped"] is False and "witness nothing" in done.err and jumps(place) == []
+    assert done.json["jumped"] is False and "highest published fence is unknown" in done.err and jumps(place) == []
 
 
 def test_another_server_needs_a_jump_whatever_the_topics_say(place, leasectl):

@@ -62,7 +62,7 @@ def test_ls_tells_the_condition_of_now_and_what_is_left(leasectl):
 
 def test_ls_as_a_table_puts_remaining_time_beside_the_expiry(leasectl):
     head, *lines = leasectl("ls").check(YES).lines
-    assert head.index("LAPSES") < head.index("EXPIRY")
+    assert head.index("EXPIRES") < head.index("EXPIRY")
     [lapsed] = [line for line in lines if "settlement/2026-11 " in line]
     [held] = [line for line in lines if "settlement/2026-10 " in line]
     assert " ago" in lapsed and "lapsed" in lapsed
@@ -89,7 +89,7 @@ def test_ls_says_when_there_is_more(leasectl):
     assert len(done.rows) == 2 and "only the first 2" in done.err
     assert "only" not in leasectl("ls", "--limit", "6").check(YES).err
     nothing = leasectl("ls", "--holder", "nobody", "-o", "json").check(YES)
-    assert nothing.json == [] and "no lease" in nothing.err
+    assert nothing.json == [] and "no matching leases" in nothing.err
 
 
 def test_show_tells_everything_about_one_lease(leasectl):
@@ -140,7 +140,7 @@ def test_timeline_is_the_story_of_one_lease_in_order(journal):
 def test_timeline_limit_keeps_the_last(journal):
     done = journal("timeline", "settlement/2026-10", "--limit", "2", "-o", "jsonl").check(YES)
     assert [row["number"] for row in done.rows] == [3, 4] and "only the last 2" in done.err
-    assert "says nothing" in journal("timeline", "settlement/nope").check(YES).err
+    assert "no journal entries" in journal("timeline", "settlement/nope").check(YES).err
 
 
 def test_data_cannot_drive_the_terminal(leasectl):
@@ -159,14 +159,14 @@ def test_dlq_ls_tells_reason_place_and_size(journal):
 
 
 @pytest.mark.parametrize("words,said", [
-    (["ls", "--kind", "setlement"], "there is no kind 'setlement'; there are: cleanup, contract, delivery,"),
-    (["ls", "--state", "lapsed"], "there is no state 'lapsed'; there are: free, ready, held, finished, failed, dead"),
-    (["ls", "--condition", "hel"], "there is no condition 'hel'"),
-    (["stats", "--kind", "x"], "there is no kind 'x'"),
-    (["timeline", "setlement/2026-10"], "there is no kind 'setlement'"),
-    (["line", "--kind", "x"], "there is no kind 'x'"),
-    (["cases", "--kind", "x"], "there is no kind 'x'"),
-    (["dlq", "ls", "--state", "close"], "there is no state 'close'; there are: open, replayed, dropped"),
+    (["ls", "--kind", "setlement"], "unknown kind 'setlement'; use one of: cleanup, contract, delivery,"),
+    (["ls", "--state", "lapsed"], "unknown state 'lapsed'; use one of: free, ready, held, finished, failed, dead"),
+    (["ls", "--condition", "hel"], "unknown condition 'hel'"),
+    (["stats", "--kind", "x"], "unknown kind 'x'"),
+    (["timeline", "setlement/2026-10"], "unknown kind 'setlement'"),
+    (["line", "--kind", "x"], "unknown kind 'x'"),
+    (["cases", "--kind", "x"], "unknown kind 'x'"),
+    (["dlq", "ls", "--state", "close"], "unknown state 'close'; use one of: open, replayed, dropped"),
 ])
 def test_a_word_that_is_none_is_told_instead_of_an_empty_list(leasectl, words, said):
     done = leasectl(*words).check(USAGE)

@@ -70,7 +70,7 @@ def test_who_has_a_row_of_a_users_table(reader):
     assert (row["state"], row["named"], row["table"], row["kind"], row["lease"], row["holder"]) == ("taken", "row", "public.contract", "settlement", "2026-10", "run-a")
     assert 3000000 < row["remaining_ms"] <= 3600000 and row["in_line"] == 1
     said = reader("who", "contract/42").check(YES).out
-    assert re.search(r"lease +settlement/2026-10\n", said) and re.search(r"lapses +in (59 min|1 h)", said)
+    assert re.search(r"lease +settlement/2026-10\n", said) and re.search(r"expires +in (59 min|1 h)", said)
 
 
 @pytest.mark.parametrize("name, state, named", [
@@ -87,7 +87,7 @@ def test_who_cannot_ask_a_table_that_is_locked_and_says_so(reader, stage):
     other.cursor().execute("LOCK public.contract IN ACCESS EXCLUSIVE MODE")
     row = reader("who", "contract/42", "-o", "json").check(TEMPORARY).json
     assert (row["state"], row["reason"]) == ("unknown", "locked") and "holder" not in row
-    assert "is locked by somebody" in reader("can-edit", "contract/42").check(TEMPORARY).out
+    assert "is locked by another session" in reader("can-edit", "contract/42").check(TEMPORARY).out
     other.rollback()
     other.close()
 
@@ -110,7 +110,7 @@ def test_a_start_over_a_row_that_is_not_there_says_which(stage):
 
 def test_a_misspelled_type_is_neither_free_nor_editable(reader):
     row = reader("can-edit", "contrct/42", "-o", "json").check(DATA).json
-    assert "can_edit" not in row and row["state"] == "no_such_type" and row["because"].startswith("nothing is of the type contrct; there are ")
+    assert "can_edit" not in row and row["state"] == "no_such_type" and row["because"].startswith("unknown resource type contrct; there are ")
     assert {"contract", "file"} <= set(re.split(r"[ ,]+", row["because"]))
     [row] = fitting("who", [reader("who", "fil/1", "-o", "json").check(DATA).json])
     assert row["state"] == "no_such_type" and "file" in row["reason"]
@@ -225,7 +225,7 @@ class Screen:
 def test_top_draws_again_drops_columns_and_gives_the_terminal_back(reader, key):
     screen = Screen(reader, 48, 40, "--every", "100ms")
     frame = screen.wait_frames(2)
-    assert "q ends" in frame and re.search(r"\x1b\[K\r\nKIND +HELD", frame) and "contract" not in frame.split("leases")[0]
+    assert "q quits" in frame and re.search(r"\x1b\[K\r\nKIND +HELD", frame) and "contract" not in frame.split("leases")[0]
     lines = [re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", line) for line in frame.split("\r\n")]
     head = next(line for line in lines if line.startswith("TOPIC"))
     assert "BEHIND" in head and "BY" not in head, "the last column does not fit"
@@ -249,9 +249,9 @@ def test_ctrl_c_ends_top_although_postgresql_says_nothing(reader):
 
 def test_top_without_a_terminal_prints_one_frame(reader):
     out = reader("top").check(YES).out
-    assert "\x1b" not in out and "what waits in topics and journal" in out and re.search(r"^settlement +1\b", out, re.M)
-    assert "this is for people" in reader("top", "-o", "json").check(USAGE).err
-    assert "no brokers are named" in reader("top", LEASE_BROKERS=None).check(YES).out
+    assert "\x1b" not in out and "topic and journal lag" in out and re.search(r"^settlement +1\b", out, re.M)
+    assert "only table output" in reader("top", "-o", "json").check(USAGE).err
+    assert "no brokers are configured" in reader("top", LEASE_BROKERS=None).check(YES).out
 
 
 # --- what is stuck, and what there was ---------------------------------------------------------------------------------
@@ -310,7 +310,7 @@ def test_stuck_lists_each_problem_worst_first_with_its_command(troubled_reader):
     assert 1790000 < rows["cleanup/forgotten"]["age_ms"] < 1900000
     assert rows["public.contract"]["command"] == "SELECT lease.repair_guard('contract')"
     assert rows["..."]["command"] == "leasectl cases" and rows["cleanup/old-7"]["command"] == "leasectl cases cleanup/old-7"
-    assert "cleanup/fine is in the way" in rows["settlement/patient"]["detail"] and rows["settlement/patient"]["command"] == "leasectl show cleanup/fine"
+    assert "cleanup/fine blocks it" in rows["settlement/patient"]["detail"] and rows["settlement/patient"]["command"] == "leasectl show cleanup/fine"
     assert "3 messages" in rows["cleanup.events"]["detail"] and rows["cleanup.events"]["command"] == "leasectl dlq ls --code invalid_json"
     assert rows["transactions"]["command"].startswith("GRANT pg_read_all_stats TO lease_reader")
 
@@ -326,7 +326,7 @@ def test_stuck_tells_a_silent_run_after_a_minute(troubled, troubled_reader):
     troubled.database.query("DELETE FROM lease.lease WHERE lease LIKE 'old-%%'")
     try:
         [case] = [row for row in troubled_reader("stuck", "-o", "json").check(YES).json if row["problem"] == "case"]
-        assert case["subject"] == "settlement/silent" and "run-a fell silent" in case["detail"]
+        assert case["subject"] == "settlement/silent" and "run-a stopped renewing" in case["detail"]
     finally:
         troubled.database.query("INSERT INTO lease.lease (kind, lease, state, holder, since, attempt)"
                                 " SELECT 'cleanup', 'old-' || i, 'held', 'host-' || i, now() - i * interval '1 day', 1 FROM generate_series(1, 7) i")
@@ -428,7 +428,7 @@ def test_times_are_relative_when_asked(troubled_reader):
     assert re.search(r"since +2 h[ 0-9a-z]* ago", troubled_reader("show", "settlement/silent", "--time=relative").check(YES).out)
     assert re.search(r"since +20..-..-..T", troubled_reader("show", "settlement/silent", "--time=iso").check(YES).out)
     assert troubled_reader("show", "settlement/silent", "--time=relative", "-o", "json").check(YES).json["since"].endswith("Z")
-    assert "--time wants iso or relative" in troubled_reader("ls", "--time", "soon").check(USAGE).err
+    assert "--time must be iso or relative" in troubled_reader("ls", "--time", "soon").check(USAGE).err
 
 
 @pytest.fixture(scope="module", name="troubled_topics")

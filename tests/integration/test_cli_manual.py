@@ -30,8 +30,9 @@ def shown(page):
 
 
 def test_there_is_a_page_for_each_program_and_each_command(ctl, pages):
-    overview = ctl("--help").check(YES).out.split("Commands:\n")[1].split("\n\n")[0]
-    commands = {f"leasectl-{'-'.join(re.match(r'  ([a-z-]+( [a-z]+)?) ', line)[1].split())}.1" for line in overview.splitlines()}
+    overview = ctl("--help").check(YES).out.split("Commands:\n")[1].split("\n\n'")[0]
+    rows = [line for line in overview.splitlines() if line.startswith("  ")]
+    commands = {f"leasectl-{'-'.join(re.match(r'  ([a-z-]+( [a-z]+)?) ', line)[1].split())}.1" for line in rows}
     assert set(pages) == commands | {"leasectl.1", "lease-coordinator.1", "lease-worker.1", "lease-royalty.1"}
 
 

@@ -89,7 +89,7 @@ def test_hold_keeps_everybody_off_until_it_is_released(leasectl, stage):
 
 def test_a_hold_of_a_type_that_nobody_ever_named_is_told(leasectl):
     said = leasectl("hold", "albmu/3", "--for", "1s", *BY, *JSON).check(YES).err
-    assert "albmu/3: nothing of this type was ever named" in said and "there are album, " in said
+    assert "albmu/3: no lease has used this resource type" in said and "there are album, " in said
     assert leasectl("hold", "album/33", "--for", "1s", *BY, *JSON).check(YES).err == ""
 
 
@@ -119,16 +119,16 @@ def test_a_hold_in_line_lets_nobody_new_in_and_ends_when_it_is_granted(leasectl,
 def test_a_hold_that_is_not_granted_is_no_success_and_says_how_to_leave_the_line(leasectl, stage):
     started(stage, "2027-03", "album/6")
     hold = in_line(leasectl, "album/6")
-    harness.eventually(lambda: "in line" in os.read(hold.stderr.fileno(), 65536).decode(), 60, "it says that it waits")
+    harness.eventually(lambda: "queued for" in os.read(hold.stderr.fileno(), 65536).decode(), 60, "it says that it waits")
     hold.send_signal(signal.SIGINT)
     said = ended(hold, TEMPORARY)[1]
-    assert "place in line remains" in said and "leasectl leave maintenance/album/6 --holder ann" in said and leasectl("line", "-o", "json").json
-    assert "whose start?" in leasectl("leave", "maintenance/album/6").check(USAGE).err
+    assert "still queued" in said and "leasectl leave maintenance/album/6 --holder ann" in said and leasectl("line", "-o", "json").json
+    assert "--holder NAME is required" in leasectl("leave", "maintenance/album/6").check(USAGE).err
     answered(leasectl("leave", "maintenance/album/6", "--holder", "bob", *JSON), "unknown", NO)
     answered(leasectl("leave", "maintenance/album/6", "--holder", "ann", *JSON), "cancelled")
     assert leasectl("line", "-o", "json").json == []
     done = leasectl("hold", "album/6", "--for", "1h", "--line", "100ms", *BY, *JSON).check(TEMPORARY)
-    assert "time in line is over" in done.err and done.out == ""
+    assert "wait timed out" in done.err and done.out == ""
 
 
 def letters(leasectl, *words):
@@ -156,7 +156,7 @@ def test_dead_letters_are_sent_again_once_their_kind_is_there_or_dropped(leasect
     dry = leasectl("dlq", "replay", "--code", "unknown_type", "--since", "1h", "--dry-run", "-o", "json").check(YES)
     assert [row["number"] for row in dry.json] == unknown and set(letters(leasectl).values()) == {"open"}
     assert leasectl("dlq", "drop", broken, *BY, "-o", "json").check(YES).json[0]["state"] == "dropped"
-    assert "not open any more" in leasectl("dlq", "drop", broken, *BY).check(NO).err
+    assert "no longer open" in leasectl("dlq", "drop", broken, *BY).check(NO).err
 
     place.database.query("INSERT INTO lease.kind SELECT * FROM kind_later")
     assert stage.coordinator.stop()
@@ -191,7 +191,7 @@ def test_a_letter_that_was_cut_is_not_sent_again__one_whose_own_words_begin_so_i
     new = {row["detail"][:13]: row["number"] for row in leasectl("dlq", "ls", "-o", "json").json if row["number"] not in known}
     assert set(new) == {"cutover.start", "cut: there ar"}
     assert "1 replayed" in leasectl("dlq", "replay", new["cutover.start"], *BY).check(YES).err
-    assert "too large to be kept whole" in leasectl("dlq", "replay", new["cut: there ar"], *BY).check(NO).err
+    assert "truncated and cannot be replayed" in leasectl("dlq", "replay", new["cut: there ar"], *BY).check(NO).err
 
 
 def test_who_only_reads_may_list_dead_letters_and_not_act(stage):
@@ -205,9 +205,9 @@ def test_who_only_reads_may_list_dead_letters_and_not_act(stage):
     (("release", "settlement/x", *BY), "--fence"), (("release", "settlement/x", "--fence", "7", "--actor", "ann"), "--reason"),
     (("extend", "settlement/x", "--fence", "7", *BY), "--for"), (("extend", "settlement/x", "--fence", "7", "--for", "2d", *BY), "a day"),
     (("hold", "album/1", *BY), "--for"), (("hold", "album/1", "--for", "1h"), "--actor"), (("hold", "--for", "1h", *BY), "missing"),
-    (("dlq", "drop", *BY), "which ones"), (("dlq", "drop", "7"), "--actor"), (("dlq", "drop", "--since", "1h", "--actor", "ann", "--reason", "invalid_json"), "--code invalid_json"),
+    (("dlq", "drop", *BY), "select dead letters"), (("dlq", "drop", "7"), "--actor"), (("dlq", "drop", "--since", "1h", "--actor", "ann", "--reason", "invalid_json"), "--code invalid_json"),
     (("dlq", "replay", "x", *BY), "number"),
-    (("dlq", "replay", "--since", "yesterday", *BY), "--since wants"), (("dlq", "show", "x"), "number"), (("dlq", "show", "7", "-o", "tsv"), "-o json")])
+    (("dlq", "replay", "--since", "yesterday", *BY), "--since must be"), (("dlq", "show", "x"), "number"), (("dlq", "show", "7", "-o", "tsv"), "-o json")])
 def test_mistakes_are_named(leasectl, words, says):
     assert says in leasectl(*words).check(USAGE).err
 

@@ -108,7 +108,7 @@ def test_filters(tail, relay):
     assert found("--count", "2") == [1, 2]
     assert found("--from", "4") == [4, 5]
     assert found("--from", "end") == []
-    assert "nothing like that" in tail("results", "--lease", "nobody").check(YES).err
+    assert "no matching records" in tail("results", "--lease", "nobody").check(YES).err
 
 
 def test_json_is_an_array_and_jsonl_the_values(tail, relay):
@@ -170,7 +170,7 @@ def test_state_shows_floor_and_holder_and_what_is_no_record_of_ours(tail, relay)
     relay.put("lease.state", "settlement/2026-10", b"{broken", 2, partition=0).put("lease.state", "x", None, 3, partition=0).flush()
     done = tail("state").check(YES)
     assert "free" in done.lines[0] and "floor 18" in done.lines[0]
-    assert "not a record of ours" in done.lines[1] and "not a record of ours" in done.lines[2]
+    assert "not a Leasehold record" in done.lines[1] and "not a Leasehold record" in done.lines[2]
     assert tail("state", "-o", "jsonl").rows[1]["value"] == "{broken"
 
 

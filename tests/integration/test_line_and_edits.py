@@ -37,7 +37,7 @@ def test_a_start_that_waits_is_granted_when_the_lease_before_it_ends(stage):
     assert 0 < shown[0]["remaining_ms"] <= 120000
     head, first_line = leasectl("line", "--resource", "contract/2", "--limit", 1).check(YES).lines
     assert head.split()[:3] == ["PLACE", "LEASE", "FOR"] and first_line.split()[:5] == ["1", "settlement/s2", "run-b", "2", "settlement/s1"]
-    assert "nobody waits" in leasectl("line", "--kind", "cleanup").check(YES).err
+    assert "no starts are queued" in leasectl("line", "--kind", "cleanup").check(YES).err
     assert stage.ask("settlement", "start", "s4", {"holder": "run-d", "resources": ["contract/2"]})["outcome"] == "held"     # and leaves
     assert [row["lease"] for row in leasectl("line", "-o", "json").json] == ["s2"]
     behind = stage.ask("settlement", "start", "s3", {"holder": "run-c", "resources": ["contract/2"]})
@@ -63,7 +63,7 @@ def test_two_coordinators_take_one_inbox_in_its_order(stage):
     assert [(row["no"], row["new"]["version"], row["held_by"]) for row in shown] == [(row["no"], n, "settlement/s1") for n, row in enumerate(shown, 1)]
     lines = leasectl("edits", "contract/1").check(YES).lines
     assert "version=1 (was 0)" in lines[1] and "settlement/s1" in lines[1]
-    assert "no edit is parked" in leasectl("edits", "contract/2").check(YES).err
+    assert "no parked edits" in leasectl("edits", "contract/2").check(YES).err
     leasectl("edits", "contract").check(USAGE)
     asked += [identity for identity, in place.database.query(ASK, (EDITS // 2 + 1, EDITS, ROWS))]
     free = "SELECT count(*) FROM public.contract WHERE version = %s"

@@ -13,7 +13,7 @@ VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'l
 ROLES = ("lease_coordinator", "lease_reader")
 LOOKS = {"shell_word", "who", "number_at", "stopping_findings"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
-            "report_leaderless", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued"}
+            "report_leaderless", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload"}
 # Whoever makes a partition of a guarded table has to be able to name its triggers, and whoever edits it evaluates their WHEN: what is there for
 # that tells nobody anything. So does guard_tree, which views call; names in it are qualified one by one.
 IS_OPEN = "proname IN ('guard_row', 'guard_truncate', 'guard_columns', 'guard_stamper', 'guard_tree')"

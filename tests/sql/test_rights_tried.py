@@ -19,7 +19,7 @@ NOBODY = f"lease_nobody_{secrets.token_hex(4)}"      # roles are the server's: a
 MAY = {
     "lease_coordinator": (CALLABLE | {"guard_tree"}, None),
     "lease_reader": (LOOKS | {"guard_tree"}, None),
-    "lease_operator": ({"allow_exception", "end_exception", "read_letter", "act_on_letter"}, {"dead_letters"}),
+    "lease_operator": ({"allow_exception", "end_exception", "read_letter", "read_payload", "act_on_letter"}, {"dead_letters"}),
     "lease_producer": ({"enqueue"}, set()),
     "lease_asker": ({"ask_edit", "cancel", "my_edits"}, set()),
     "lease_stamper": ({"assert_guard"} | SETTINGS, set()),

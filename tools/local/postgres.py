@@ -111,11 +111,13 @@ class Database:
     def value(self, sql, parameters=None):
         return self.query(sql, parameters)[0][0]
 
-    def login(self, role):
-        """The conninfo of a new account that is only a member of `role` (a role of the migrations)."""
+    def login(self, role, *others):
+        """The conninfo of a new account that is only a member of these roles of the migrations."""
         name = f"{role}_{secrets.token_hex(4)}"
         password = secrets.token_hex(16)
         self.query(f'CREATE ROLE "{name}" LOGIN PASSWORD %s IN ROLE "{role}"', (password,))
+        for other in others:
+            self.query(f'GRANT "{other}" TO "{name}"')
         self.server.logins.append(name)
         return self.server.conninfo(self.name, user=name, password=password)
 

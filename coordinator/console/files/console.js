@@ -26,7 +26,7 @@ const isInUse = () => document.querySelector('dialog[open], main details[open]')
   || $('main').contains(document.activeElement) && document.activeElement !== $('main')
   || !getSelection().isCollapsed;
 
-const showButtons = () => document.querySelectorAll('button[data-lease]').forEach(button => { button.hidden = false; });
+const showButtons = () => document.querySelectorAll('button[data-kind]').forEach(button => { button.hidden = false; });
 
 // What a proxy answers in the coordinator's place has no such part; a page that says "not found" or "not now" has.
 async function fetchMain() {

@@ -1,7 +1,7 @@
 -- $1 kind, $2 lease, $3 limit
-SELECT l.kind || '/' || l.lease,
+SELECT l.kind || '/' || $2::text,
        l.kind,
-       l.lease,
+       $2::text,
        l.state,
        l.condition,
        l.holder,
@@ -15,11 +15,31 @@ SELECT l.kind || '/' || l.lease,
        to_char(l.ready_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN l.overtaken THEN 'true' ELSE 'false' END,
        to_char(l.ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       l.resources_covered,
-       (SELECT string_agg(r.resource, ' ' ORDER BY r.resource)
-          FROM (SELECT resource FROM lease.resources WHERE kind = l.kind AND lease = l.lease ORDER BY resource LIMIT 20) AS r),
-       (SELECT json_agg(r.resource ORDER BY r.resource)
-          FROM (SELECT resource FROM lease.resources WHERE kind = l.kind AND lease = l.lease ORDER BY resource LIMIT 1000) AS r)
+       greatest(l.resources_covered, (k.covers IS NOT NULL)::int),
+       array_to_string(covered.names[:20], ' '),
+       to_json(covered.names),
+       l.generation,
+       nullif(l.lease, $2::text),
+       errors.summary,
+       errors.list,
+       NULL,   -- payload and result: see payload.sql
+       NULL
   FROM lease.leases AS l
- WHERE l.kind = $1::text AND l.lease = $2::text
+  JOIN lease.kinds AS k ON k.kind = l.kind
+ CROSS JOIN LATERAL (
+       SELECT CASE WHEN k.covers IS NULL THEN array_agg(r.resource ORDER BY r.resource) ELSE ARRAY[k.covers || '/' || l.lease] END AS names
+         FROM (SELECT resource FROM lease.resources WHERE kind = l.kind AND lease = l.lease ORDER BY resource LIMIT 1000) AS r) AS covered
+ CROSS JOIN LATERAL (
+       SELECT string_agg(concat('attempt ', e.attempt, ' (' || e.holder || ')', ': ', e.error), '; ' ORDER BY e.at DESC) AS summary,
+              jsonb_agg(jsonb_strip_nulls(to_jsonb(e)) ORDER BY e.at DESC) AS list
+         FROM (SELECT DISTINCT   -- a failure of a whole bundle may be journaled for the item too
+                      to_char(t.at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"') AS at, t.attempt, t.holder,
+                      CASE t.event WHEN 'failed' THEN coalesce(t.reason, 'no reason given')
+                                   ELSE concat('the lease expired', ' (' || t.reason || ')') END AS error
+                 FROM lease.item_timeline AS t
+                WHERE t.kind = $1::text AND t.lease = $2::text AND t.generation = l.generation
+                  AND t.event IN ('failed', 'lapsed', 'dead') AND t.changes_lease
+                ORDER BY 1 DESC LIMIT 20) AS e) AS errors
+ WHERE l.kind = $1::text
+   AND l.lease = coalesce((SELECT b.bundle FROM lease.bundled_items AS b WHERE b.kind = $1::text AND b.lease = $2::text), $2::text)
  LIMIT $3::bigint

@@ -1,8 +1,8 @@
--- $1 kind, $2 state, $3 condition, $4 holder, $5 lapses within so many ms, $6 those behind this one (kind/lease; not with $5), $7 limit; null: not asked for
+-- $1 kind, $2 state, $3 condition, $4 holder, $5 lapses within so many ms, $6 name prefix, $7 those behind this one (kind/lease; not with $5), $8 limit; null: not asked for
 -- State by state, since the index by state, kind and lease then gives the first ones of each at once, however many there are.
-SELECT l.kind || '/' || l.lease,
+SELECT l.kind || '/' || l.name,
        l.kind,
-       l.lease,
+       l.name,
        l.state,
        l.condition,
        l.holder,
@@ -13,26 +13,30 @@ SELECT l.kind || '/' || l.lease,
        to_char(l.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        l.attempt,
        l.step,
-       l.resources_covered,
+       greatest(l.resources_covered, (l.kind IN (SELECT k.kind FROM lease.kinds AS k WHERE k.covers IS NOT NULL))::int),
        to_char(l.ready_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN l.overtaken THEN 'true' ELSE 'false' END,
        to_char(l.ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
   FROM unnest(ARRAY['free', 'ready', 'held', 'finished', 'failed', 'dead', 'cancelled']) AS s (state)
  CROSS JOIN LATERAL (
        SELECT *
-         FROM lease.leases AS q
+         FROM (SELECT x.lease AS name, x.* FROM lease.leases AS x
+               UNION ALL   -- a search by name also finds items in bundles
+               SELECT b.lease, x.* FROM lease.bundled_items AS b JOIN lease.leases AS x ON x.kind = b.kind AND x.lease = b.bundle
+                WHERE $6::text IS NOT NULL) AS q
         WHERE q.state = s.state
           AND ($1::text IS NULL OR q.kind = $1)
           AND ($3::text IS NULL OR q.condition = $3)
           AND ($4::text IS NULL OR q.holder = $4)
-          AND ($6::text IS NULL OR (q.kind, q.lease) > (split_part($6, '/', 1), substr($6, strpos($6, '/') + 1)))
+          AND ($6::text IS NULL OR q.name >= $6 AND q.name < $6 || chr(1114111))
+          AND ($7::text IS NULL OR (q.kind, q.name) > (split_part($7, '/', 1), substr($7, strpos($7, '/') + 1)))
           -- The reaper looks at a lease no later than at its expiry, and by that time there is an index.
           AND ($3::text IS DISTINCT FROM 'lapsed' OR q.check_at <= statement_timestamp())
           AND ($5::text IS NULL OR (q.check_at <= statement_timestamp() + $5::bigint * interval '1 ms' AND q.condition IN ('held', 'covering') AND q.remaining_ms <= $5::bigint))
-        ORDER BY CASE WHEN $5::text IS NOT NULL THEN q.lease_until END, q.kind, q.lease
-        LIMIT $7::bigint) AS l
+        ORDER BY CASE WHEN $5::text IS NOT NULL THEN q.lease_until END, q.kind, q.name
+        LIMIT $8::bigint) AS l
  WHERE ($2::text IS NULL OR s.state = $2)
    AND ($3::text IS NULL OR s.state = CASE WHEN $3 IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' ELSE $3 END)
    AND ($5::text IS NULL OR s.state = 'held')
- ORDER BY CASE WHEN $5::text IS NOT NULL THEN l.lease_until END, l.kind, l.lease
- LIMIT $7::bigint
+ ORDER BY CASE WHEN $5::text IS NOT NULL THEN l.lease_until END, l.kind, l.name
+ LIMIT $8::bigint

@@ -18,6 +18,13 @@ SELECT q.problem,
                          ELSE 'no coordinator reaches both Kafka and PostgreSQL' END, 'leasectl doctor', 'SELECT * FROM lease.stalls'
        FROM lease.stalls WHERE problem IN ('no_coordinator', 'no_leader') ORDER BY since LIMIT 6)
     UNION ALL
+    (SELECT 3.4, 'paused', k.kind, t.at,
+            concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason')),
+            format('leasectl resume %s --actor NAME --reason TEXT', k.kind), 'SELECT kind FROM lease.kinds WHERE is_paused'
+       FROM lease.kinds AS k
+       LEFT JOIN LATERAL (SELECT at, operator FROM lease.timeline WHERE kind = k.kind AND subject = k.kind AND event = 'paused' ORDER BY number DESC LIMIT 1) AS t ON true
+      WHERE k.is_paused ORDER BY k.kind LIMIT 6)
+    UNION ALL
     (SELECT 3.5, problem, subject, since, 'items are ready, but no worker claims them: start one, or check its log',
             format('leasectl ls --state ready --kind %s', subject), 'leasectl ls --state ready'
        FROM lease.stalls WHERE problem = 'no_worker' AND since < statement_timestamp() - interval '1 minute' ORDER BY since LIMIT 6)
@@ -83,7 +90,7 @@ SELECT q.problem,
     UNION ALL
     (SELECT 12, 'dead', kind, min(ended_at), format('%s died, most recently %s/%s; ''leasectl show'' gives the errors', CASE count(*) WHEN 1 THEN 'an item' ELSE count(*) || ' items' END, kind,
                                                    (array_agg(lease ORDER BY ended_at DESC))[1]),
-            format('leasectl ls --state dead --kind %s', kind), 'leasectl ls --state dead'
+            format('leasectl retry --kind %s --dry-run', kind), 'leasectl ls --state dead'
        FROM (SELECT * FROM lease.leases WHERE state = 'dead' ORDER BY ended_at DESC LIMIT 1000) AS last
       WHERE ended_at > statement_timestamp() - interval '1 day' GROUP BY kind ORDER BY min(ended_at) LIMIT 6)
     UNION ALL

@@ -7,11 +7,11 @@ SELECT number,
        fence,
        claim_id,
        to_char(lease_until AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       state,
+       CASE WHEN subject = lease THEN state ELSE nullif(state, 'cancelled') END,   -- only the bundle ends when it is split
        attempt,
        step,
        concat_ws(' ', reason, field, 'step ' || step, 'basis changed, edits ' || (basis ->> 'edits'),
-                 (operator ->> 'login') || ' until ' || (operator ->> 'until'), concat_ws(' ', operator ->> 'verdict', 'by ' || (operator ->> 'actor') || ': ' || (operator ->> 'reason')),
+                 (operator ->> 'login') || ' until ' || (operator ->> 'until'), concat_ws(' ', operator ->> 'verdict', 'by ' || (operator ->> 'actor') || coalesce(': ' || (operator ->> 'reason'), '')),
                  'held by ' || (blocker ->> 'holder') || ' (' || (blocker ->> 'kind') || '/' || (blocker ->> 'lease') || ')'
                    || coalesce(' on ' || (blocker ->> 'resource'), '')),
        reason,
@@ -24,10 +24,11 @@ SELECT number,
        origin_topic || '/' || origin_partition || '@' || origin_offset,
        origin_topic,
        origin_partition,
-       origin_offset
+       origin_offset,
+       nullif(subject, lease)
   FROM (SELECT *
-          FROM lease.timeline
-         WHERE kind = $1::text AND subject = $2::text
+          FROM lease.item_timeline
+         WHERE kind = $1::text AND lease = $2::text
          ORDER BY number DESC
          LIMIT $3::bigint) AS last
  ORDER BY number

@@ -1,0 +1,84 @@
+/* Sections with operator actions; see controls.h. */
+#include "coordinator/console/controls.h"
+
+#include "coordinator/console/console_private.h"
+#include "coordinator/console/html.h"
+
+#include <string.h>
+
+static void append_button(struct buf *page, const char *action, const char *label, const char *kind) {
+    buf_appendf(page, "<button type=\"button\" hidden data-action=\"%s\" data-kind=\"", action);
+    html_append_value(page, kind);
+    buf_appendf(page, "\">%s…</button>", label);
+}
+
+/* A count's column is named after its condition. */
+static void append_cell(struct buf *page, const struct output_column *column, const char *kind, const char *value) {
+    bool is_count = column->kind == OUTPUT_NUMBER;
+    buf_appendf(page, "<td data-name=\"%s\"%s>", column->title, is_count ? " class=\"number\"" : "");
+    if (value != NULL && strcmp(column->name, "paused") == 0) {
+        buf_append_text(page, "<span class=\"word paused\">paused</span>");
+    } else if (value != NULL) {
+        buf_append_text(page, "<a href=\"/leases?kind=");
+        html_append_in_url(page, kind);
+        if (is_count)
+            buf_appendf(page, "&amp;condition=%s", column->name);
+        buf_append_text(page, "\">");
+        html_append(page, value);
+        buf_append_text(page, "</a>");
+    }
+    buf_append_text(page, "</td>");
+}
+
+void controls_draw_kinds(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    const struct report *report = rows->report;
+    size_t kind = rows_column(report, "kind"), paused = rows_column(report, "paused");
+    bool filled[OUTPUT_COLUMNS_MAX], can_act = console->options.token != NULL;
+    const char *values[OUTPUT_COLUMNS_MAX];
+    rows_find_filled(rows, filled);
+    buf_append_text(page, "<table><thead><tr>");
+    rows_append_heads(page, report, filled);
+    buf_appendf(page, "%s</tr></thead><tbody>", can_act ? "<th scope=\"col\" class=\"number\">ACTION</th>" : "");
+    for (size_t row = 0; row < rows->count; row++) {
+        report_read(rows, row, values);
+        buf_append_text(page, "<tr>");
+        for (size_t i = 0; i < report->column_count; i++)
+            if (filled[i])
+                append_cell(page, &report->columns[i], values[kind], values[i]);
+        if (can_act) {
+            buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\">");
+            append_button(page, values[paused] ? "resume" : "pause", values[paused] ? "Resume" : "Pause", values[kind]);
+            buf_append_text(page, "</td>");
+        }
+        buf_append_text(page, "</tr>");
+    }
+    buf_append_text(page, "</tbody></table>");
+}
+
+static void append_lease_buttons(struct buf *page, const struct report *report, const char *const *values) {
+    static const char bundle[] = "~bundle/";
+    const char *kind = values[rows_column(report, "kind")], *condition = values[rows_column(report, "condition")];
+    bool has_ended = values[rows_column(report, "ended_at")] != NULL;
+    bool is_bundle = strncmp(values[rows_column(report, "lease")], bundle, strlen(bundle)) == 0;
+    buf_append_text(page, "<p class=\"actions\">");
+    if (!is_bundle && strcmp(condition, "finished") != 0 && strcmp(condition, "unfenced") != 0)
+        append_button(page, has_ended ? "retry" : "cancel", has_ended ? "Retry" : "Cancel", kind);
+    append_button(page, "payload", "Show payload", kind);
+    buf_append_text(page, "</p>");
+}
+
+void controls_draw_lease(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    const char *values[OUTPUT_COLUMNS_MAX];
+    size_t column = rows_column(rows->report, "error_summary");
+    report_read(rows, 0, values);
+    const char *errors = values[column];
+    values[column] = NULL;
+    rows_append_pairs(page, rows->report, values);
+    if (console->options.token != NULL)
+        append_lease_buttons(page, rows->report, values);
+    if (errors == NULL)
+        return;
+    buf_append_text(page, "<h2>Errors</h2><code id=\"errors\">");
+    html_append(page, errors);
+    buf_append_text(page, "</code>");
+}
