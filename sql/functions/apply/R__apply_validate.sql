@@ -50,7 +50,7 @@ BEGIN
     ELSIF c.command = 'claim' AND k.bundle_max IS NOT NULL AND c.bundles IS NOT TRUE THEN
       inputs[i] := lease.malformed(c, 'missing', 'bundles', format('the kind %s has bundles: use a batch handler', k.kind));
       CONTINUE;
-    ELSIF c.command = 'cancel' AND (k.mode = 'edit') = (c.edit_id IS NULL) THEN
+    ELSIF c.command = 'cancel' AND c.origin_topic IS NOT NULL AND (k.mode = 'edit') = (c.edit_id IS NULL) THEN
       inputs[i] := lease.malformed(c, CASE k.mode WHEN 'edit' THEN 'missing' ELSE 'unknown_member' END, 'editor',
                                    'a parked edit is cancelled with editor and edit, a lease without them');
       CONTINUE;
