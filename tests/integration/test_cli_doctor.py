@@ -101,7 +101,7 @@ def test_more_kinds_than_a_coordinator_consumes_are_no_secret(place, doctor):
         found = trouble(doctor().check(NO))
     finally:
         place.database.query("DELETE FROM lease.kind WHERE summary = 'x'")
-    assert list(found) == [("inputs", "problem")] and "the topics of 100 at most" in found[("inputs", "problem")]["seen"]
+    assert list(found) == [("inputs", "problem")] and "the limit is 100" in found[("inputs", "problem")]["seen"]
 
 
 @contextlib.contextmanager
