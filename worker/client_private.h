@@ -82,6 +82,7 @@ struct lease_run {
     struct lease_answer answer;
     char *grant_texts, *answer_texts; /* what the two point into */
     size_t grant_texts_size;
+    char *unguarded; /* NULL until the result of its grant has come */
     bool has_partition;
     int32_t partition;
     unsigned calls; /* of callbacks, gathered or under way */

@@ -321,6 +321,17 @@ static void take_renewals(struct lease_client *client, const struct messages_res
     }
 }
 
+/* `run` is NULL if the grant came first. Of a large start, only the begin's result has all types. */
+static void take_unguarded(struct lease_client *client, struct lease_run *run, const struct messages_result *result) {
+    bool is_begin = run && run->ask.command == LEASE_COMMAND_BEGIN;
+    if (!run)
+        run = find_holder(client, &(struct messages_item){.lease = result->lease, .fence = result->answer.fence});
+    if (!run || run->unguarded || (run->is_covering && !is_begin))
+        return;
+    run->unguarded = messages_copy_unguarded(result);
+    pthread_cond_broadcast(&client->is_changed);
+}
+
 static bool is_key(const struct message *record, const char *text) {
     size_t size = strlen(text);
     return record->key && record->key_size == size && memcmp(record->key, text, size) == 0;
@@ -331,7 +342,7 @@ static bool is_wanted(struct lease_client *client, const struct message *record)
     if (is_key(record, link_holder(client->link)))
         return true;
     TAILQ_FOREACH(run, &client->runs, all)
-        if (run->ask.sent.newest > 0 && is_key(record, run->lease))
+        if ((run->ask.sent.newest > 0 || (run->has_grant && !run->unguarded)) && is_key(record, run->lease))
             return true;
     return false;
 }
@@ -342,6 +353,8 @@ void client_take_result(struct lease_client *client, const struct message *recor
     if (is_wanted(client, record) && messages_read_result(record, &result)) {
         uint64_t number = link_number_of(client->link, result.command.source, result.command.id);
         struct lease_run *run = number > 0 ? find_run(client, number) : NULL;
+        if (!result.is_answered && result.outcome == LEASE_OUTCOME_GRANTED)
+            take_unguarded(client, run, &result);
         if (result.is_answered)
             take_renewals(client, &result, number, calls);
         else if (run)

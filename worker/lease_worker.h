@@ -280,6 +280,7 @@ struct lease_answer {
     bool has_blocker;
     struct lease_blocker held_by;
     const char *basis; /* finished, over rows of guarded tables: "unchanged", or "changed" if one was edited while nobody held it */
+    bool is_recovered; /* the result was lost, and a duplicate gave only its outcome: the basis is unknown */
 };
 
 /* From the handle's own thread, once per command that returned LEASE_PENDING, unless the run is freed first; answer NULL: none
@@ -310,7 +311,8 @@ struct lease_run_options {
     size_t table_count;
     unsigned line_ms;    /* 0: refused at once if somebody is in the way; otherwise see WAITING IN LINE */
     uint64_t min_hold_ms; /* with `again`: refused as held until so long after the previous generation's last grant */
-    bool again;           /* begin a new generation if the run has ended */
+    bool again;           /* begin a new generation if the run has ended. If the grant's attempt is above 1, it had not */
+    bool require_guarded; /* refused as malformed unless every resource belongs to a guarded table */
 };
 LEASE_API void lease_run_options_init_sized(struct lease_run_options *options, size_t size);
 static inline void lease_run_options_init(struct lease_run_options *options) {
@@ -355,6 +357,10 @@ LEASE_API enum lease_status lease_run_release(struct lease_run *run, unsigned wa
 LEASE_API const struct lease_grant *lease_run_grant(const struct lease_run *run);
 /* Of the last command; NULL if it was not answered. Borrowed until the next command of this run, or lease_run_free. */
 LEASE_API const struct lease_answer *lease_run_answer(const struct lease_run *run);
+
+/* Of a granted run: the resource types that no guard protects from edits, separated by ", "; "" if there are none. They come with the
+ * start's result, which may follow the grant: NULL if it has not arrived within wait_ms (0 in a callback). Borrowed until lease_run_free. */
+LEASE_API const char *lease_run_unguarded(struct lease_run *run, unsigned wait_ms);
 
 /* As for items; false before it was granted and after it has ended. */
 LEASE_API bool lease_run_progress(struct lease_run *run);

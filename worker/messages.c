@@ -46,6 +46,8 @@ void messages_write_start(struct buf *data, const struct messages_start *start) 
     put_texts(data, "resources", start->resources, start->resource_count);
     if (start->again)
         buf_appendf(data, ",\"again\":true,\"min_hold_ms\":%" PRIu64, start->min_hold_ms);
+    if (start->require_guarded)
+        buf_append_text(data, ",\"require_guarded\":true");
     if (start->more)
         buf_append_text(data, ",\"more\":true");
     put_texts(data, "tables", start->tables, start->table_count);
@@ -324,10 +326,20 @@ bool messages_get_item(const struct messages_result *result, size_t index, struc
     return ret->lease && read_outcome(ret->outcome_name, &ret->outcome);
 }
 
+char *messages_copy_unguarded(const struct messages_result *result) {
+    const json_t *types = json_object_get(result->document->root, "unguarded");
+    struct buf text = BUF_INIT;
+    const char *type;
+    for (size_t i = 0; (type = json_string_value(json_array_get(types, i))) != NULL; i++)
+        buf_appendf(&text, "%s%s", i > 0 ? ", " : "", type);
+    return buf_take(&text, NULL);
+}
+
 bool messages_get_original(struct messages_result *result) {
     const char *name = text_of(json_object_get(result->document->root, "original"), "outcome");
     if (!read_outcome(name, &result->outcome))
         return false;
     result->outcome_name = result->answer.outcome = name;
+    result->answer.is_recovered = true;
     return true;
 }

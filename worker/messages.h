@@ -28,7 +28,7 @@ struct messages_start {
     bool more;           /* covers will follow */
     const char *const *tables; /* with more */
     size_t table_count;
-    bool again;
+    bool again, require_guarded;
     uint64_t min_hold_ms;
 };
 void messages_write_start(struct buf *data, const struct messages_start *start);
@@ -108,6 +108,8 @@ struct messages_item {
 };
 /* False: this one is not well-formed. index < item_count. */
 bool messages_get_item(const struct messages_result *result, size_t index, struct messages_item *ret);
+/* The types in `unguarded`, separated by ", ". The caller frees it. */
+char *messages_copy_unguarded(const struct messages_result *result);
 /* Of a duplicate: what it was answered first; false if that is not said. Sets outcome and its name. */
 bool messages_get_original(struct messages_result *result);
 

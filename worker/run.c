@@ -128,6 +128,7 @@ static void run_release(struct lease_run *run) {
         token_wipe(run->grant_texts, run->grant_texts_size);
     free(run->grant_texts);
     free(run->answer_texts);
+    free(run->unguarded);
     free(run->lease);
     free(run);
 }
@@ -142,7 +143,7 @@ static void write_start(struct buf *data, const struct lease_run *run, const str
     const struct messages_start what = {
         .holder = link_holder(run->client->link), .ttl_ms = run->ttl_ms, .payload = options->payload,
         .resources = options->resources, .resource_count = run->is_covering ? 0 : options->resource_count,
-        .again = options->again, .min_hold_ms = options->min_hold_ms,
+        .again = options->again, .min_hold_ms = options->min_hold_ms, .require_guarded = options->require_guarded,
         .more = run->is_covering, .tables = options->tables, .table_count = options->table_count};
     messages_write_start(data, &what);
 }
@@ -269,6 +270,16 @@ const struct lease_answer *lease_run_answer(const struct lease_run *run) {
     bool has_answer = run->has_answer;
     pthread_mutex_unlock(&run->client->lock);
     return has_answer ? &run->answer : NULL;
+}
+
+const char *lease_run_unguarded(struct lease_run *run, unsigned wait_ms) {
+    struct timespec until = moment_after(wait_ms);
+    pthread_mutex_lock(&run->client->lock);
+    for (int waited = 0; !run->unguarded && waited == 0;)
+        waited = pthread_cond_timedwait(&run->client->is_changed, &run->client->lock, &until);
+    const char *types = run->unguarded;
+    pthread_mutex_unlock(&run->client->lock);
+    return types;
 }
 
 bool lease_run_progress(struct lease_run *run) {

@@ -1,4 +1,4 @@
-/* leasectl run: one command under one lease. Every invocation is a generation of its own. */
+/* leasectl run: one command under one lease. Without --once, every invocation is a generation of its own. */
 #include "common/clock.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/holder.h"
@@ -9,10 +9,12 @@
 
 #define DEFAULT_KIND "maintenance"
 
-enum { WAIT_DEFAULT_MS = 30000 };
+enum { WAIT_DEFAULT_MS = 30000, UNGUARDED_WAIT_MS = 2000 };
 
 static const struct argument_option options[] = {
     {"resource", 0, "TYPE/ID", "also cover this resource; repeatable"},
+    {"require-guarded", 0, NULL, "do not run unless a guard protects every resource"},
+    {"once", 0, NULL, "do not run if the name has ended; a failed run can be repeated"},
     {"min-hold", 0, "DURATION", "do not run until this long after the previous run began"},
     {"line", 0, "DURATION", "queue for up to this long instead of exiting with status 75"},
     HOLDER_TTL_OPTION,
@@ -50,11 +52,14 @@ static bool read_options(struct job *job, const char *name, struct error *error)
     if (min_hold_ms > LEASE_DELAY_MS_MAX)
         return error_set(error, ERROR_REJECT, "usage", "--min-hold must not exceed %dd",
                          (int)(LEASE_DELAY_MS_MAX / 86400000));
+    if (min_hold_ms > 0 && arguments_has(arguments, "once"))
+        return error_set(error, ERROR_REJECT, "usage", "--min-hold is for recurring jobs; omit it with --once");
     job->wait_ms = (unsigned)wait_ms;
     lease_run_options_init(&job->start);
     job->start.lease = name;
     job->start.payload = "{\"reason\":\"leasectl run\"}"; /* not the command, which may contain secrets */
-    job->start.again = true;
+    job->start.again = !arguments_has(arguments, "once");
+    job->start.require_guarded = arguments_has(arguments, "require-guarded");
     job->start.min_hold_ms = (uint64_t)min_hold_ms;
     job->start.line_ms = (unsigned)line_ms;
     job->start.resources = job->resources;
@@ -85,7 +90,7 @@ static enum lease_status start(struct job *job) {
 /* A crashed run leaves its generation open. Continuing it would make a gate skip this run's effects as duplicates. */
 static enum lease_status start_generation(struct job *job) {
     enum lease_status status = start(job);
-    while (status == LEASE_ACCEPTED && lease_run_grant(job->run)->attempt > 1) {
+    while (job->start.again && status == LEASE_ACCEPTED && lease_run_grant(job->run)->attempt > 1) {
         cli_note(job->cli, "%s: the previous run did not end; recording it as failed", job->label);
         status = lease_run_fail(job->run, "the previous holder lost the lease", false, job->wait_ms, &job->failure);
         job->start.min_hold_ms = 0; /* it would count from the grant just ended */
@@ -98,6 +103,13 @@ static enum lease_status start_generation(struct job *job) {
 static enum cli_exit explain_refusal(const struct job *job) {
     const struct lease_answer *answer = lease_run_answer(job->run);
     const struct lease_blocker *blocker = &answer->held_by;
+    if (is(answer->reason, "min_hold") && blocker->until != NULL)
+        return cli_fail(job->cli, CLI_TEMPORARY, NULL,
+                        "%s was not run: the previous run began less than --min-hold ago; it can run again at %s",
+                        job->label, blocker->until);
+    if (is(answer->outcome, "final") && answer->state != NULL)
+        return cli_fail(job->cli, CLI_TEMPORARY, NULL, "%s was not run: it has already ended as %s", job->label,
+                        answer->state);
     const char *const details[][2] = {
         {"reason", answer->reason}, {"field", answer->field},    {"resource", blocker->resource},
         {"lease", blocker->lease},  {"holder", blocker->holder}, {"until", blocker->until},
@@ -107,7 +119,7 @@ static enum cli_exit explain_refusal(const struct job *job) {
         advice = "name a kind of mode run, or use 'leasectl work' for a pool";
     else if (is(answer->reason, "ttl_above_maximum"))
         advice = "lower --ttl to the maximum that 'leasectl kind ls' shows";
-    else if (is(answer->outcome, "unknown"))
+    else if (is(answer->outcome, "unknown") || is(answer->reason, "not_guarded"))
         advice = "check that each --resource names a row of a guarded table";
     struct buf text = BUF_INIT;
     for (size_t i = 0; i < sizeof details / sizeof *details; i++)
@@ -118,6 +130,15 @@ static enum cli_exit explain_refusal(const struct job *job) {
                                   job->label, answer->outcome, buf_text(&text));
     buf_release(&text);
     return code;
+}
+
+static void warn_of_unguarded(const struct job *job) {
+    unsigned spare_ms = job->holder.ttl_ms / 6; /* the wait must end before the first renewal is due */
+    const char *types = lease_run_unguarded(job->run, spare_ms < UNGUARDED_WAIT_MS ? spare_ms : UNGUARDED_WAIT_MS);
+    if (types == NULL)
+        cli_note(job->cli, "%s: no result in time to tell whether its resources are guarded", job->label);
+    else if (types[0] != '\0')
+        cli_note(job->cli, "%s: no guard blocks edits of %s; --require-guarded refuses such a run", job->label, types);
 }
 
 /* ---- running and reporting ---- */
@@ -131,9 +152,9 @@ static const char *last_outcome(const struct job *job) {
     return answer != NULL ? answer->outcome : "no result in time";
 }
 
-/* Without retry, so that the generation ends. */
-static void record_failure(struct job *job, const char *reason) {
-    if (lease_run_fail(job->run, reason, false, job->wait_ms, &job->failure) != LEASE_ACCEPTED)
+/* Without retry, the generation ends. */
+static void record_failure(struct job *job, const char *reason, bool retry) {
+    if (lease_run_fail(job->run, reason, retry, job->wait_ms, &job->failure) != LEASE_ACCEPTED)
         cli_note(job->cli, "%s: the failure was not confirmed (%s)", job->label, last_outcome(job));
 }
 
@@ -141,12 +162,15 @@ static enum cli_exit finish(struct job *job) {
     if (lease_run_finish(job->run, NULL, job->wait_ms, &job->failure) != LEASE_ACCEPTED) {
         cli_note(job->cli, "%s: the command succeeded, but the finish was not confirmed (%s)", job->label,
                  last_outcome(job));
-        record_failure(job, "the command succeeded, but the finish was not accepted");
+        record_failure(job, "the command succeeded, but the finish was not accepted", false);
         return CLI_LEASE_LOST;
     }
     if (is(lease_run_answer(job->run)->basis, "changed"))
         return cli_fail(job->cli, CLI_DATA, "check the command's output against the view lease.admitted_edits",
                         "%s finished, but its basis changed: covered rows were edited during the run", job->label);
+    if (lease_run_answer(job->run)->is_recovered && job->start.resource_count > 0)
+        return cli_fail(job->cli, CLI_DATA, "check the command's output against the view lease.admitted_edits",
+                        "%s finished, but covered rows may have changed: the result was lost", job->label);
     return CLI_YES;
 }
 
@@ -166,7 +190,7 @@ static enum cli_exit execute(struct job *job) {
         cli_note(job->cli, "%s: %s", job->label, result.reason);
     else if (result.status == 0)
         return finish(job);
-    record_failure(job, result.reason);
+    record_failure(job, result.reason, !job->start.again);
     return result.end == SCRIPT_LOST ? CLI_LEASE_LOST : (enum cli_exit)result.status;
 }
 
@@ -182,6 +206,8 @@ static enum cli_exit run_job(struct job *job, const char *kind, const char *name
     client.margin_ms = job->holder.margin_ms;
     switch (lease_client_new(&client, &job->client, &job->failure) ? start_generation(job) : LEASE_FAILED) {
     case LEASE_ACCEPTED:
+        if (job->start.resource_count > 0 && !job->start.require_guarded)
+            warn_of_unguarded(job);
         return execute(job);
     case LEASE_REFUSED:
         return explain_refusal(job);
@@ -214,13 +240,14 @@ const struct cli_command command_run = {
             "default kind is " DEFAULT_KIND ". The command gets LEASEHOLD_FENCE, LEASEHOLD_CLAIM_ID and\n"
             "LEASEHOLD_GENERATION. If the lease cannot be renewed, its process group is killed before the expiry.\n"
             "\n"
-            "Exits with the command's status, or: 75 not run, because the lease is held or the kind is paused;\n"
-            "69 not run, because no coordinator answered; 76 the lease was lost or the finish was not confirmed;\n"
-            "65 the start was invalid, or covered rows were edited during the run.\n",
+            "Exits with the command's status, or: 75 not run, because the lease is held, the kind is paused or,\n"
+            "with --once, the name has ended; 69 not run, because no coordinator answered; 76 the lease was lost\n"
+            "or the finish was not confirmed; 65 the start was invalid, or covered rows were or may have been\n"
+            "edited during the run.\n",
     .examples = "$ leasectl run nightly-report --min-hold 10m -- ./report.sh\n"
                 "  in the crontab of several hosts, runs on one of them\n"
-                "$ leasectl run settlement/june --resource album-contract/42 --line 5m -- ./settle.sh\n"
-                "  queues for the contract for up to five minutes\n",
+                "$ leasectl run settlement/june --once --resource album-contract/42 --line 5m -- ./settle.sh\n"
+                "  settles June unless that is done, and queues for the contract for up to five minutes\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

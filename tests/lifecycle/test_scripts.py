@@ -71,7 +71,14 @@ def test_run__each_night_is_a_generation_whatever_became_of_the_last(stage, ctl)
     assert ctl("run", "maintenance/night", *GENERATION).check(YES).out == "5\n"
     assert events(stage, "night", "failed")[:2] == ["exit status 3", "killed by signal 9"]
     early = ctl("run", "night", "--min-hold", "1h", *GENERATION).check(TEMPORARY)
-    assert "min_hold" in early.err and early.out == ""
+    assert "less than --min-hold ago" in early.err and early.out == ""
+
+
+def test_run__once_retries_a_failure_and_does_not_repeat_a_success(ctl):
+    ctl("run", "june", "--once", "--", "false").check(1)
+    assert ctl("run", "june", "--once", *GENERATION).check(YES).out == "1\n"
+    repeated = ctl("run", "june", "--once", *GENERATION).check(TEMPORARY)
+    assert "already ended as finished" in repeated.err and repeated.out == ""
 
 
 def test_run__passes_arguments_and_stdin_unchanged(ctl):
@@ -164,7 +171,8 @@ def test_run__reports_a_changed_basis(stage, ctl, start):
     query("UPDATE public.price SET amount = 2")
     process.send_signal(signal.SIGUSR1)
     assert process.wait(60) == DATA
-    assert b"basis changed" in process.stderr.read()
+    err = process.stderr.read()
+    assert b"basis changed" in err and b"guard" not in err
 
 
 def test_run__does_not_run_in_a_paused_kind(stage, ctl):
@@ -184,6 +192,9 @@ def test_run__does_not_run_without_a_result(stage, ctl):
         ("run a true", USAGE, "missing '-- COMMAND'"),
         ("run a --ttl 5ms -- true", USAGE, "1s to 1d"),
         ("run a --resource b -- true", USAGE, "<type>/<id>"),
+        ("run a --once --min-hold 1m -- true", USAGE, "omit it with --once"),
+        ("run a --resource b/1 --resource c/1 -- true", YES, "no guard blocks edits of b, c;"),
+        ("run a --resource b/1 --require-guarded -- true", DATA, "not_guarded"),
         ("run settlement/a --ttl 2h -- true", DATA, "lower --ttl"),
         ("run single/a -- true", DATA, "leasectl work"),
         ("run share-ratio/a -- true", LOST, "out_of_step"),

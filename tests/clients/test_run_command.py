@@ -1,0 +1,36 @@
+# ctest: LABEL clients TIMEOUT 600 TAKES 25
+"""leasectl run when results are lost or out of order."""
+
+import pytest
+
+from leasectl import DATA, YES, Leasectl
+
+pytestmark = pytest.mark.parametrize("language", ["c"])
+
+
+@pytest.fixture
+def run(place, mirror, name):
+    ctl = Leasectl.of(place, topic_prefix=mirror.prefix)
+    return lambda *options: ctl("run", f"settlement/{name}", *options, "--", "true")
+
+
+def test_lost_finish__leaves_the_basis_of_resources_unknown(run, mirror):
+    mirror.lose_first(lambda record: record.outcome == "finished")
+    assert "may have changed" in run("--resource", "album/1").check(DATA).err
+    mirror.lost.clear()
+    assert run().check(YES).err == "" and mirror.lost
+
+
+def test_unguarded__is_reported_if_the_result_follows_the_grant_or_is_lost(run, mirror):
+    pair = []
+
+    def grant_first(record):
+        if record.topic != "lease.grants" and record.outcome != "granted":
+            return [record]
+        pair.append(record)
+        return sorted(pair, key=lambda one: one.topic) if len(pair) == 2 else []
+
+    mirror.rule = grant_first
+    assert "no guard blocks edits of album" in run("--resource", "album/1").check(YES).err
+    mirror.lose_first(lambda record: record.topic == "lease.results" and record.outcome == "granted")
+    assert "whether its resources are guarded" in run("--resource", "album/1").check(YES).err
