@@ -13,6 +13,8 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import leasehold.BasisChangedException;
@@ -33,6 +35,7 @@ public final class ClientProbe {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final Map<String, String> settings = new HashMap<>();
+    private final Set<String> tried = ConcurrentHashMap.newKeySet();
     private final String kind;
     private final Leasehold client;
     private Map<Integer, Results.Position> positions = Map.of();
@@ -126,20 +129,35 @@ public final class ClientProbe {
                 }
             }
             case "poison" -> item.fail("never", false);
+            case "declined" -> decline(item);
             case "result" -> item.finish(Map.of("rows", 12, "names", List.of("a", "b")));
             case "large" -> item.finish(Map.of("text", "x".repeat(item.payload().get("bytes").asInt())));
             default -> { }
         }
     }
 
+    private static void decline(Item item) throws SQLException {
+        try (Connection connection = DriverManager.getConnection(System.getenv("DATABASE"))) {
+            connection.setAutoCommit(false);
+            say("once", of(item).put("new", item.once(connection, "pay")));
+            if (item.attempt() == 1) {
+                item.fail("declined", true);
+            }
+            connection.commit();
+        }
+    }
+
     private void sweep(Batch batch) throws SQLException {
+        batch.items().stream().filter(item -> item.name().matches(".*[05]") && tried.add(item.name()))
+                .forEach(item -> item.fail(item.name() + "가".repeat(1000), item.name().endsWith("00")));
         try (Connection connection = DriverManager.getConnection(System.getenv("DATABASE"))) {
             connection.setAutoCommit(false);
             List<Batch.Entry> fresh = batch.once(connection, "sweep");
+            fresh.stream().filter(item -> item.name().endsWith("late") && tried.add(item.name()))
+                    .forEach(item -> item.fail("declined", true));
             connection.commit();
-            say("batch", JSON.createObjectNode().put("size", batch.items().size()).put("new", fresh.size()));
-            fresh.stream().filter(item -> item.name().matches(".*[05]"))
-                    .forEach(item -> item.fail(item.name() + "가".repeat(1000), item.name().endsWith("00")));
+            say("batch", JSON.createObjectNode().put("size", batch.items().size())
+                    .putPOJO("written", fresh.stream().map(Batch.Entry::name).toList()));
         }
     }
 
@@ -160,6 +178,7 @@ public final class ClientProbe {
             case "patient" -> options.resources(resources).waitUpTo(duration);
             case "many" -> options.resources(numbered(words[3] + "/", words[4]));
             case "again" -> (duration.isZero() ? options : options.minHold(duration)).again(true);
+            case "resume" -> options.again(true).resume(true);
             default -> options.resources(resources).requireGuarded(words[0].equals("guarded"));
         }).start();
         answer.put("fence", run.fence()).putPOJO("unguarded", run.unguarded());
@@ -168,7 +187,7 @@ public final class ClientProbe {
 
     private void obey(String[] words, ObjectNode answer) throws Exception {
         switch (words[0]) {
-            case "start", "patient", "many", "again", "guarded" -> start(words, answer);
+            case "start", "patient", "many", "again", "resume", "guarded" -> start(words, answer);
             case "block" -> named(words[1]).execute(held -> {
                 keepWorking(held, Long.parseLong(words[2]));
                 if (words[3].equals("raise")) {
@@ -178,10 +197,15 @@ public final class ClientProbe {
             case "advance" -> run.advance(words[1]);
             case "finish" -> run.finish(Map.of("rows", 3));
             case "release" -> run.release();
+            case "throw" -> run.complete(new IllegalStateException("thrown"));
             case "close" -> run.close();
             case "request" -> client.pool(words[1]).again(words.length > 3).request(words[2], Map.of("to", "민수"));
             case "bulk" ->
                 answer.putPOJO("refused", client.pool(words[1]).requestMany(numbered(words[2] + "-", words[3])));
+            case "items" -> {
+                var items = JSON.readTree(words[2]);
+                answer.putPOJO("refused", client.pool(words[1]).requestMany(items::fieldNames, items::get));
+            }
             case "cancel" -> client.cancel(words[1], words[2], "not\nneeded");
             case "enqueue", "once" -> transact(words, answer);
             case "results" -> read(Integer.parseInt(words[1]), answer.putArray("numbers"));

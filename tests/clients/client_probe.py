@@ -11,6 +11,7 @@ import leasehold
 
 SIDE, KIND = sys.argv[1:3]
 SETTINGS = dict(word.split("=", 1) for word in sys.argv[3:])
+FIRST_TRIES = {}
 
 
 def say(what, lease=None, **fields):
@@ -44,19 +45,33 @@ def work(item):
             raise OSError("the disk\nis full\0\ud800" + "가" * 100000)
         case "poison", _:
             item.fail("never", retry=False)
+        case "declined", _:
+            with psycopg2.connect(os.environ["DATABASE"]) as connection:
+                say("once", item, new=item.once(connection, "pay"))
+                if item.attempt == 1:
+                    item.fail("declined")
         case "result", _:
             return {"rows": 12, "names": ["a", "b"]}
         case "large", _:
             return {"text": "x" * item.payload["bytes"]}
 
 
+def is_first_try(item):
+    return FIRST_TRIES.setdefault(item.name, item) is item
+
+
 def work_on_batch(batch):
+    for item in batch.items:
+        if item.name.endswith(("0", "5")) and is_first_try(item):
+            item.fail(item.name + "가" * 1000, retry=item.name.endswith("00"))
+        if item.name.endswith("lazy") and is_first_try(item):
+            return (one for one in batch.items)
     with psycopg2.connect(os.environ["DATABASE"]) as connection:
         new = batch.once(connection, "sweep")
-    say("batch", size=len(batch.items), new=len(new))
-    for item in new:
-        if item.name.endswith(("0", "5")):
-            item.fail(item.name + "가" * 1000, retry=item.name.endswith("00"))
+        for item in new:
+            if item.name.endswith("late") and is_first_try(item):
+                item.fail("declined")
+    return say("batch", size=len(batch.items), written=[item.name for item in new])
 
 
 class Probe:
@@ -90,6 +105,11 @@ class Probe:
                 return self.start(name, (f"{type}/{number}" for number in range(int(count))))
             case "again", name, ms:
                 return self.start(name, again=True, min_hold=int(ms) / 1000 or None)
+            case "resume", name, _:
+                return self.start(name, again=True, resume=True)
+            case ["throw"]:
+                with self.run:
+                    raise ValueError("thrown")
             case "guarded", name, _, *resources:
                 return self.start(name, resources, require_guarded=True)
             case "block", name, ms, ending:
@@ -108,6 +128,8 @@ class Probe:
             case "bulk", kind, name, count:
                 names = (f"{name}-{number}" for number in range(int(count)))
                 return {"refused": self.client.request_many(kind, names)}
+            case "items", kind, items:
+                return {"refused": self.client.request_many(kind, json.loads(items))}
             case "cancel", kind, name:
                 self.client.cancel(kind, name, "not\nneeded")
             case ("enqueue" | "once") as action, name, ending:

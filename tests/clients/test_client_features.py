@@ -23,6 +23,14 @@ def bundles(place):
     place.database.query("UPDATE lease.kind SET bundle_max = 1000 WHERE kind = 'delivery'")
 
 
+def request_items(service, kind, items):
+    return service.ask(f"items {kind} {json.dumps(items, separators=(',', ':'))}")
+
+
+def written(worker):
+    return sorted(name for batch in worker.find("batch") for name in batch["written"])
+
+
 def test_block__finishes_unless_it_raises(place, services, language, name):
     service = services.run()
     assert service.ask(f"block {name} 0 raise")["message"] == "first line\nsecond line"
@@ -114,6 +122,41 @@ def test_again__is_a_generation_with_its_own_effects(services, name):
     assert "min_hold" in service.ask(f"again {name} {LONG}")["message"]
 
 
+@pytest.mark.parametrize("start", ["again", "resume"])
+def test_again__after_an_exception_or_a_crash_is_new_work_unless_resumed(place, services, name, start):
+    monday, tuesday = services.run(ttl_ms=SHORT), services.run()
+    monday.ask(f"{start} {name} 0")
+    assert monday.ask("once bill commit")["new"]
+    monday.ask("throw")
+    if start == "again":
+        assert "min_hold" in tuesday.ask(f"again {name} {LONG}")["message"]
+    monday.ask(f"{start} {name} 0")
+    assert monday.ask("once bill commit")["new"] == (start == "again")
+    monday.kill()
+    wait_for_state(place, name, "free")
+    tuesday.ask(f"{start} {name} {SHORT}")
+    assert tuesday.ask("once bill commit")["new"] == (start == "again")
+    assert tuesday.ask("finish 0")["status"] == "accepted"
+
+
+def test_again__continues_a_generation_that_an_operator_retried(place, services, name):
+    service = services.run()
+    service.ask(f"again {name} 0")
+    service.ask("once bill commit")
+    service.ask("throw")
+    place.ctl("retry", f"settlement/{name}", "--actor", "test", "--reason", "test")
+    service.ask(f"again {name} 0")
+    assert not service.ask("once bill commit")["new"]
+
+
+def test_once__is_rolled_back_if_the_item_is_then_failed(place, services, name):
+    request(place, name, mode="declined")
+    worker = services.pool()
+    worker.wait_for("settled", lease=name, outcome="finished")
+    assert [once["new"] for once in worker.find("once")] == [True, True]
+    assert result_of(place, name, "failed")["reason"] == "declined"
+
+
 def test_cancel__ends_an_item_or_a_run(place, services, name):
     service = services.run(ttl_ms=SHORT)
     for again in ("", " again"):
@@ -141,10 +184,39 @@ def test_batches__fail_items_one_by_one(place, bundles, services, name):
     assert worker.ask(f"bulk delivery {name} 1200")["refused"] == {}
     eventually(lambda: sum(batch["size"] for batch in worker.find("batch")) == 1200 + 11, 90, "all were handled")
     assert set(worker.ask("stop 60000", "stopped")["outcomes"]) == {"finished"}
-    assert sum(batch["new"] for batch in worker.find("batch")) == 1200
+    assert written(worker) == sorted(f"{name}-{number}" for number in range(1, 1200) if number % 5 or number % 100 == 0)
     assert max(batch["size"] for batch in worker.find("batch")) > 100
     assert [state_of(place, f"{name}-{number}") for number in (5, 100)] == ["dead", "finished"]
     assert worker.ask(f"bulk delivery {name} 2")["refused"] == {f"{name}-0": "final", f"{name}-1": "final"}
+
+
+def test_batches__an_item_failed_after_once_gets_its_effect_on_the_retry(place, bundles, services, name):
+    worker, names = services.pool("delivery", batches=1), [name + end for end in ("a", "late", "z")]
+    request_items(worker, "delivery", {one: {} for one in names})
+    for one in names:
+        wait_for_state(place, one, "finished")
+    assert written(worker) == names and {batch["size"] for batch in worker.find("batch")} == {1}
+    assert result_of(place, name + "late", "failed")["reason"] == "declined"
+
+
+def test_batches__a_handler_that_returns_its_work_has_not_done_it(bundles, services, language, name):
+    if language == "java":
+        pytest.skip("a Java handler returns nothing")
+    worker = services.pool("delivery", batches=1)
+    request_items(worker, "delivery", {name + "lazy": {}})
+    worker.wait_for("settled", outcome="finished")
+    assert written(worker) == [name + "lazy"]
+
+
+def test_bulk__names_bad_items_and_loses_no_other(place, services, name):
+    bad = {"": {}, "a\nb": {}, "e\u0301": {}, "list": [], "nul": {"a": "\0"}, "half": {"a": "\ud800"}}
+    bad |= {"key": {"\0": 1}, "number": {"a": [10**64]}}
+    worker = services.pool()
+    answer = request_items(worker, "cleanup", {name + "a": {"😀\\u0000": 10**63}, **bad, name + "z": {}})
+    assert answer["refused"] == dict.fromkeys(bad, "malformed")
+    for end in "az":
+        wait_for_state(place, name + end, "finished")
+    assert "wrong_kind" in request_items(worker, "settlement", {"a": {}, "b": {}})["message"]
 
 
 def test_mistakes__are_named(services, name):

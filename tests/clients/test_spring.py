@@ -101,6 +101,35 @@ def test_settlement__fails_if_its_lease_is_revoked_and_can_be_repeated(place, ca
     assert call("POST", f"/settlements/{name}")[0] == 200
 
 
+def test_restart__is_refused_once_a_step_has_run_unless_allowed(place, call, name):
+    def failures(restart=False):
+        return " ".join(call("POST", f"/instance/{name}?restart={restart}")[1])
+
+    with settlement_in_progress(place, call, name + "other"):
+        assert "HeldException" in failures()
+    place.database.query("ALTER TABLE payout ADD CONSTRAINT broken CHECK (false) NOT VALID")
+    assert "broken" in failures()
+    place.database.query("ALTER TABLE payout DROP CONSTRAINT broken")
+    assert "resources may have changed" in failures()
+    assert failures(restart=True) == "" and state_of(place, name) == "finished"
+
+
+def test_leased__reloads_the_entities_of_the_request_and_loses_no_change(place, call):
+    rate = "SELECT rate FROM contract WHERE id = 2"
+    assert call("POST", "/cached?rate=55") == (200, None)
+    assert place.database.value(rate) == 55
+    assert "unsaved changes" in call("POST", "/unsaved?rate=44")[1]["IllegalStateException"]
+    assert place.database.value(rate) == 44
+    place.database.query("UPDATE contract SET rate = 70")
+
+
+def test_scheduled__is_skipped_for_its_own_name_but_not_for_another_lease(place, call, name):
+    with settlement_in_progress(place, call, "report"):
+        assert call("POST", "/report") == (200, None)
+    with settlement_in_progress(place, call, name):
+        assert name in call("POST", "/report")[1]["HeldException"]
+
+
 def test_leased__finishes_only_after_the_commit(place, call):
     assert "DuplicateKeyException" in call("POST", "/bill/7월?ids=1,1")[1]
     assert state_of(place, "bill-7월") == "free"

@@ -4,7 +4,9 @@ from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from ._errors import Rollback
 from ._item import Item
+from ._kafka import log
 from ._sql import Connection
 from ._wire import PAYLOAD_BYTES, REASON_CHARACTERS, Json, encode, reason_of
 
@@ -14,10 +16,16 @@ class Entry:
     name: str
     payload: Json
     _failure: tuple[str, bool] | None = field(default=None, repr=False)
+    _is_recorded: bool = field(default=False, repr=False)
 
     def fail(self, reason: str | BaseException, *, retry: bool = True) -> None:
-        """Fails this item alone."""
+        """Fails this item alone.
+
+        If `Batch.once` has returned it, this also raises to roll back the transaction, and the others are retried.
+        """
         self._failure = reason_of(reason), retry
+        if self._is_recorded:
+            raise Rollback(f"{self.name} was given up after once()")
 
 
 class Batch:
@@ -31,13 +39,26 @@ class Batch:
         self._lease = lease
 
     def once(self, connection: Connection, effect: str) -> list[Entry]:
-        """Fences the transaction for every item, and returns those for which the effect is not yet committed."""
-        names = [item.name for item in self.items] + ([self._lease.name] if self._lease._is_bundle else [])
+        """Fences the transaction for the items that were not failed, and returns those that still need the effect."""
+        items = [item for item in self.items if not item._failure]
+        if not items:
+            self._lease.gate(connection)
+            return []
+        names = [item.name for item in items] + ([self._lease.name] if self._lease._is_bundle else [])
         admitted = self._lease._require(connection, [f"{self._lease.kind}/{name}" for name in names], effect)
-        return [item for item, is_new in zip(self.items, admitted, strict=False) if is_new]
+        new = [item for item, is_new in zip(items, admitted, strict=False) if is_new]
+        for item in new:
+            item._is_recorded = True
+        return new
 
     def _handle(self, handler: Callable[["Batch"], object]) -> Json | None:
-        handler(self)
+        try:
+            if (returned := handler(self)) is not None:  # it may be work that has not run, such as a list of futures
+                raise TypeError(f"a batch handler must do its work and return None, not {type(returned).__name__}")
+        except Rollback as rollback:
+            log.warning("%s was interrupted: %s", self._lease, rollback)
+            for item in self.items:
+                item._failure = item._failure or (reason_of(rollback), True)
         if not self._lease._is_bundle:
             if failure := self.items[0]._failure:
                 self._lease.fail(failure[0], retry=failure[1])

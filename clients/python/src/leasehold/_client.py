@@ -4,13 +4,13 @@ import inspect
 import os
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Self, Unpack
 
 from ._batch import Batch
 from ._errors import LeaseError, Unanswered
 from ._item import Item
-from ._kafka import Kafka
+from ._kafka import Kafka, log
 from ._lease import Renewals, Terms
 from ._link import Link
 from ._results import Results
@@ -65,6 +65,7 @@ class Client:
         payload: Json | None = None,
         wait: float = 0,
         again: bool = False,
+        resume: bool = False,
         min_hold: float | None = None,
         require_guarded: bool = False,
         ttl: float = 30,
@@ -73,11 +74,13 @@ class Client:
     ) -> Run:
         """Starts a run over all the resources, queueing for up to `wait` seconds, or raises Refused.
 
+        With `again`, each start is a new generation, unless `resume` is set and the last one is unfinished.
         The lease is renewed until the run ends or `timeout` seconds pass without a `check`.
         """
         data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded or None)
         data |= fields(min_hold_ms=millis(min_hold))
-        return start(self._connect(), kind, name, resources, data, wait, Terms(ttl, timeout, on_lost))
+        terms = Terms(ttl, timeout, on_lost)
+        return start(self._connect(), kind, name, resources, data, wait, terms, again and not resume)
 
     def worker(self, kind: str, handler: Callable[[Item], Json | None], **options: Unpack[WorkerOptions]) -> Worker:
         """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
@@ -87,7 +90,7 @@ class Client:
         _check_handler(handler)
         return self._start_worker(kind, handler, False, options)
 
-    def batch_worker(self, kind: str, handler: Callable[[Batch], object], **options: Unpack[WorkerOptions]) -> Worker:
+    def batch_worker(self, kind: str, handler: Callable[[Batch], None], **options: Unpack[WorkerOptions]) -> Worker:
         """Like `worker`, for a kind that leases its items in bundles."""
         _check_handler(handler)
         return self._start_worker(kind, lambda item: Batch(item)._handle(handler), True, options)
@@ -106,9 +109,17 @@ class Client:
         if isinstance(items, str):
             raise TypeError("items must be a list of names, not one string")
         pairs = items.items() if isinstance(items, Mapping) else ((name, None) for name in items)
-        entries = ((None, check_name(name), fields(lease=name, payload=check_payload(data))) for name, data in pairs)
         link, refused = self._connect().link, dict[str, str]()
-        for _, part in split(entries):
+
+        def valid() -> Iterator[tuple[None, str, Json]]:
+            for name, payload in pairs:
+                try:
+                    yield None, check_name(name), fields(lease=name, payload=check_payload(payload))
+                except (TypeError, ValueError) as error:
+                    log.warning("%s item %r was not requested: %s", kind, name, error)
+                    refused[str(name)] = "malformed"
+
+        for _, part in split(valid()):
             data = fields(items=part, delay_ms=millis(delay), again=again or None)
             result = link.call(kind, "request", link.holder, data, "answered")
             if "original" in result:

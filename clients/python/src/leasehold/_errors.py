@@ -17,6 +17,10 @@ class LeaseLost(LeaseError):
     """The lease expired or was taken over. Stop writing."""
 
 
+class Rollback(Exception):
+    """Ends a handler that gave up an item after `once`, so that the gate's record is not committed alone."""
+
+
 class Refused(LeaseError):
     """The coordinator refused a command and changed nothing. `result` is its whole answer."""
 

@@ -15,7 +15,9 @@ BUSY_S = 2  # how long a start that does not queue retries a locked row
 class Run(Lease):
     """A run in progress. Leaving its `with` block finishes it; an exception fails it."""
 
-    def __init__(self, renewals: Renewals, grant: Json, asked: float, terms: Terms, has_resources: bool) -> None:
+    def __init__(
+        self, renewals: Renewals, grant: Json, asked: float, terms: Terms, has_resources: bool, is_recurring: bool
+    ) -> None:
         super().__init__(grant, asked, terms)
         self.unguarded: set[str] = set()
         """The covered resource types that no guard protects."""
@@ -23,6 +25,7 @@ class Run(Lease):
         """The last recorded step, which may be a predecessor's."""
         self._renewals = renewals
         self._has_resources = has_resources
+        self._is_recurring = is_recurring
 
     def __enter__(self) -> Self:
         return self
@@ -50,8 +53,9 @@ class Run(Lease):
         if answer.get("basis") == "changed" or (self._has_resources and "original" in answer):
             raise BasisChanged(answer)
 
-    def fail(self, reason: str | BaseException, *, retry: bool = True) -> None:
-        """Reports failure. The name can be started again, unless `retry` is false."""
+    def fail(self, reason: str | BaseException, *, retry: bool | None = None) -> None:
+        """Reports failure. `retry` leaves the generation open, and is the default unless each start is a new one."""
+        retry = not self._is_recurring if retry is None else retry
         self._end("fail", {"reason": reason_of(reason), "retry": retry}, "failed")
 
     def release(self) -> None:
@@ -85,7 +89,14 @@ class Run(Lease):
 
 
 def start(
-    renewals: Renewals, kind: str, name: str, resources: Iterable[str], data: Json, wait: float, terms: Terms
+    renewals: Renewals,
+    kind: str,
+    name: str,
+    resources: Iterable[str],
+    data: Json,
+    wait: float,
+    terms: Terms,
+    is_recurring: bool,
 ) -> Run:
     link = renewals.link
     if isinstance(resources, str):
@@ -94,10 +105,18 @@ def start(
     data |= fields(holder=link.holder, ttl_ms=millis(terms.ttl), resources=parts[0] if parts else None)
     if len(parts) > 1:
         data["more"] = True
-    with link.lock:
-        grant, granted = _obtain(link, kind, name, data, wait, min(terms.ttl / 6, 2))
-        run = Run(renewals, grant, granted.sent, terms, bool(parts))
-        renewals.add(run)
+    until = clock() + wait
+    while True:
+        with link.lock:
+            grant, granted = _obtain(link, kind, name, data, max(until - clock(), 0), min(terms.ttl / 6, 2))
+            run = Run(renewals, grant, granted.sent, terms, bool(parts), is_recurring)
+            renewals.add(run)
+        if not is_recurring or run.attempt == 1:
+            break
+        # In the previous run's generation, a gate would skip this run's effects as duplicates.
+        log.warning("%s: the previous run did not end; recording it as failed", run)
+        run.fail("the previous run did not end")
+        data.pop("min_hold_ms", None)  # it would count from the grant just ended
     try:
         run._note(link.result(granted))
         for part in parts[1:]:

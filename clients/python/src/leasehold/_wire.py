@@ -10,6 +10,7 @@ T = TypeVar("T")
 
 NAME_BYTES = 1200
 REASON_CHARACTERS = 500
+NUMBER_CHARACTERS = 64
 PAYLOAD_BYTES = 65536
 # A payload or a list gets part of a message's 32 levels, 20,000 values and 256 KiB. The rest is for other fields.
 DEPTH = 16
@@ -41,6 +42,8 @@ def check_name(name: str, limit: int = NAME_BYTES) -> str:
 
 
 def count_values(value: object, depth: int = DEPTH) -> int:
+    if isinstance(value, int) and len(str(value)) > NUMBER_CHARACTERS:
+        raise ValueError(f"a number in a payload or result may have at most {NUMBER_CHARACTERS} characters")
     if not isinstance(value, dict | list | tuple):
         return 1
     if depth == 0:
@@ -56,6 +59,8 @@ def check_payload(payload: Json | None) -> Json | None:
         raise TypeError(f"a payload or result must be a dict or None, not {type(payload).__name__}")
     if count_values(payload) > VALUES or len(text := encode(payload)) > PAYLOAD_BYTES:
         raise ValueError(f"a payload or result may have at most {PAYLOAD_BYTES} bytes and {VALUES} values")
+    if rb"\u0000" in text.replace(rb"\\", b""):
+        raise ValueError("a payload or result must not contain the character NUL")
     return dict(json.loads(text))
 
 

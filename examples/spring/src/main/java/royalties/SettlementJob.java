@@ -6,6 +6,7 @@ import leasehold.spring.LeasedJobListener;
 import org.springframework.batch.core.Job;
 import org.springframework.batch.core.Step;
 import org.springframework.batch.core.configuration.annotation.StepScope;
+import org.springframework.batch.core.explore.JobExplorer;
 import org.springframework.batch.core.job.builder.JobBuilder;
 import org.springframework.batch.core.repository.JobRepository;
 import org.springframework.batch.core.step.builder.StepBuilder;
@@ -22,8 +23,8 @@ import org.springframework.transaction.PlatformTransactionManager;
 @Configuration
 class SettlementJob {
     @Bean
-    LeasedJobListener lease(Leasehold leasehold) {
-        return new LeasedJobListener(job -> leasehold.run("settlement", job.getJobParameters().getString("period"))
+    LeasedJobListener lease(Leasehold client, JobExplorer jobs) {
+        return new LeasedJobListener(jobs, job -> client.run("settlement", job.getJobParameters().getString("period"))
                 .resources("contract/*").requireGuarded(true));
     }
 

@@ -22,6 +22,7 @@ public final class Batch {
     public static final class Entry {
         private final JsonNode fields;
         private volatile Failure failure;
+        private volatile boolean isRecorded;
 
         private Entry(JsonNode fields) {
             this.fields = fields;
@@ -35,9 +36,15 @@ public final class Batch {
             return fields.hasNonNull("payload") ? fields.get("payload") : Wire.object();
         }
 
-        /** Fails this item alone. */
+        /**
+         * Fails this item alone. If {@link Batch#once} has returned it, this also throws to roll back the transaction,
+         * and the others are retried.
+         */
         public void fail(String reason, boolean retry) {
             failure = new Failure(Objects.toString(reason, ""), retry);
+            if (isRecorded) {
+                throw new Rollback(name());
+            }
         }
     }
 
@@ -68,16 +75,32 @@ public final class Batch {
         lease.check();
     }
 
-    /** Fences the transaction for every item, and returns those for which the effect is not yet committed. */
+    /** Fences the transaction for the items that were not failed, and returns those that still need the effect. */
     public List<Entry> once(Connection connection, String effect) throws SQLException {
-        List<String> resources = Stream.concat(items.stream().map(Entry::name), Stream.of(lease.name()))
+        List<Entry> open = notFailed();
+        if (open.isEmpty()) {
+            lease.gate(connection);
+            return open;
+        }
+        List<String> resources = Stream.concat(open.stream().map(Entry::name), Stream.of(lease.name()))
                 .distinct().map(name -> lease.kind() + "/" + name).toList();
         Boolean[] isNew = lease.require(connection, resources, Objects.requireNonNull(effect));
-        return IntStream.range(0, items.size()).filter(i -> isNew[i]).mapToObj(items::get).toList();
+        List<Entry> admitted = IntStream.range(0, open.size()).filter(i -> isNew[i]).mapToObj(open::get).toList();
+        admitted.forEach(item -> item.isRecorded = true);
+        return admitted;
+    }
+
+    private List<Entry> notFailed() {
+        return items.stream().filter(item -> item.failure == null).toList();
     }
 
     void handle(Handler<Batch, ?> handler) throws Exception {
-        handler.handle(this);
+        try {
+            handler.handle(this);
+        } catch (Rollback rollback) {
+            Link.LOG.warn("{} was interrupted: {}", lease, rollback.getMessage());
+            notFailed().forEach(item -> item.failure = new Failure(rollback.toString(), true));
+        }
         if (isBundle && lease.isHeld()) {
             int length = Wire.REASON_CHARACTERS;
             while (Wire.encode(failures(length)).length > Wire.PAYLOAD_BYTES) {

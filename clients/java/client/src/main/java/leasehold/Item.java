@@ -2,13 +2,16 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * An item of a pool. Returning from the handler finishes it, and an exception fails the attempt. The methods here
- * choose another ending, which is sent when the handler returns.
+ * choose another ending, which is sent when the handler returns. After {@code once} has returned true, {@code fail}
+ * and {@code release} also throw, to roll back its transaction if that is still open.
  */
 public final class Item extends Lease {
     record Verdict(String verb, ObjectNode data) {}
@@ -16,9 +19,19 @@ public final class Item extends Lease {
     /** Set by the one thread that either starts the item or gives it back. */
     final AtomicBoolean isTaken = new AtomicBoolean();
     volatile Verdict verdict;
+    private volatile boolean isRecorded;
 
     Item(JsonNode grant, long asked, Terms terms) {
         super(grant, asked, terms);
+    }
+
+    @Override
+    public boolean once(Connection connection, String effect) throws SQLException {
+        boolean isNew = super.once(connection, effect);
+        if (isNew) {
+            isRecorded = true;
+        }
+        return isNew;
     }
 
     /** Reports success, even if the lease has expired. The result is null or maps to a JSON object. */
@@ -27,24 +40,32 @@ public final class Item extends Lease {
             verdict = new Verdict("finish", Wire.payload("result", result));
         } catch (IllegalArgumentException error) {
             Link.LOG.error("{} has an invalid result: {}", this, error.getMessage());
-            fail(error.getMessage(), false); // another attempt would repeat the work and end the same way
+            // Another attempt would repeat the work and end the same way.
+            verdict = new Verdict("fail", Wire.failure(error.getMessage(), false));
         }
     }
 
     /** Fails the attempt. Without {@code retry} the item is dead. */
     public void fail(String reason, boolean retry) {
-        verdict = new Verdict("fail", Wire.failure(reason, retry));
+        giveUp("fail", Wire.failure(reason, retry));
     }
 
     /** Fails the attempt, with a delay that replaces the kind's backoff. */
     public void fail(String reason, Duration delay) {
         long delayMs = Wire.checkRange("delay in milliseconds", delay.toMillis(), 0, TimeUnit.DAYS.toMillis(30));
-        verdict = new Verdict("fail", Wire.failure(reason, true).put("delay_ms", delayMs));
+        giveUp("fail", Wire.failure(reason, true).put("delay_ms", delayMs));
     }
 
     /** Returns the item to the pool without using an attempt. */
     public void release() {
-        verdict = new Verdict("release", Wire.object());
+        giveUp("release", Wire.object());
+    }
+
+    private void giveUp(String verb, ObjectNode data) {
+        verdict = new Verdict(verb, data);
+        if (isRecorded) {
+            throw new Rollback(name());
+        }
     }
 
     void handle(Handler<Item, ?> handler) {
@@ -59,9 +80,11 @@ public final class Item extends Lease {
             if (verdict == null && isHeld()) {
                 finish(null);
             }
+        } catch (Rollback rollback) {
+            Link.LOG.debug("{}", rollback.getMessage());
         } catch (Exception | Error error) {
             Link.LOG.warn("{} failed", this, error);
-            fail(error.toString(), true);
+            verdict = new Verdict("fail", Wire.failure(error.toString(), true));
         }
     }
 

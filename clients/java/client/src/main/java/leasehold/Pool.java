@@ -2,14 +2,18 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.fasterxml.jackson.databind.node.TextNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Types;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
 
 /** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
 public final class Pool {
@@ -51,9 +55,17 @@ public final class Pool {
 
     public Map<String, String> requestMany(Iterable<String> names, Function<String, ?> payloads) {
         Map<String, String> refused = new LinkedHashMap<>();
-        Function<String, JsonNode> toJson = name ->
-                Wire.payload("payload", payloads.apply(name)).put("lease", Wire.checkName(name, Wire.NAME_BYTES));
-        Wire.split(names, Wire.ITEMS, toJson, (part, items) -> {
+        Stream<JsonNode> valid = StreamSupport.stream(names.spliterator(), false).<JsonNode>map(name -> {
+            try {
+                Wire.checkName(Objects.toString(name, ""), Wire.NAME_BYTES);
+                return Wire.payload("payload", payloads.apply(name)).put("lease", name);
+            } catch (IllegalArgumentException error) {
+                Link.LOG.warn("{} item {} was not requested: {}", kind, TextNode.valueOf(name), error.getMessage());
+                refused.put(String.valueOf(name), "malformed");
+                return null;
+            }
+        }).filter(Objects::nonNull);
+        Wire.<JsonNode>split(valid::iterator, Wire.ITEMS, item -> item, (part, items) -> {
             JsonNode data = options.deepCopy().set("items", items);
             JsonNode result = link.get().call(kind, "request", link.get().holder, data, "answered");
             if (result.has("original")) {

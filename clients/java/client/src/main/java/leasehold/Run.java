@@ -10,13 +10,15 @@ import java.util.concurrent.ConcurrentSkipListSet;
 public final class Run extends Lease implements AutoCloseable {
     private final Renewals<Run> renewals;
     private final boolean hasResources;
+    private final boolean isRecurring;
     private final Set<String> unguarded = new ConcurrentSkipListSet<>();
     private volatile String step;
 
-    Run(Renewals<Run> renewals, Command start, Terms terms, boolean hasResources) {
+    Run(Renewals<Run> renewals, Command start, Terms terms, boolean hasResources, boolean isRecurring) {
         super(start.grant, start.firstSent, terms);
         this.renewals = renewals;
         this.hasResources = hasResources;
+        this.isRecurring = isRecurring;
         note(start.result);
     }
 
@@ -48,7 +50,7 @@ public final class Run extends Lease implements AutoCloseable {
         }
     }
 
-    /** Reports failure. The name can be started again if {@code retry} is true. */
+    /** Reports failure. With {@code retry} the generation stays open for another attempt. */
     public void fail(String reason, boolean retry) {
         end("fail", Wire.failure(reason, retry), "failed");
     }
@@ -68,7 +70,7 @@ public final class Run extends Lease implements AutoCloseable {
             finish();
         } else if (isHeld()) {
             try {
-                fail(error.toString(), true);
+                fail(error.toString(), !isRecurring);
             } catch (LeaseException second) {
                 error.addSuppressed(second);
             }
@@ -80,7 +82,7 @@ public final class Run extends Lease implements AutoCloseable {
         if (!isEnding) {
             check();
             Link.LOG.warn("{} was closed without finish() and has failed", this);
-            fail("closed without finish()", true);
+            fail("closed without finish()", !isRecurring);
         }
     }
 

@@ -26,6 +26,7 @@ public final class RunBuilder {
     private Duration ttl = Duration.ofSeconds(30);
     private Duration timeout = Duration.ofHours(1);
     private Duration wait = Duration.ZERO;
+    private boolean resume;
     private Consumer<Lease> onLost = lease -> { };
 
     RunBuilder(Renewals<Run> renewals, String kind, String name) {
@@ -50,9 +51,15 @@ public final class RunBuilder {
         return this;
     }
 
-    /** Begins a new generation if the name has ended. */
+    /** Makes each start a new generation, even if the previous run failed or crashed. */
     public RunBuilder again(boolean again) {
         Wire.flag(options, "again", again);
+        return this;
+    }
+
+    /** With {@code again}: continues an unfinished generation, and leaves it open after an exception. */
+    public RunBuilder resume(boolean resume) {
+        this.resume = resume;
         return this;
     }
 
@@ -92,6 +99,15 @@ public final class RunBuilder {
         return this;
     }
 
+    public boolean hasResources() {
+        return !resources.isEmpty();
+    }
+
+    /** Whether each start is a new generation. */
+    public boolean isRecurring() {
+        return options.has("again") && !resume;
+    }
+
     /** Starts the run and calls the handler. Returning finishes the run; an exception fails it and is rethrown. */
     public <E extends Exception> void execute(Handler<Run, E> handler) throws E {
         Run run = start();
@@ -115,7 +131,15 @@ public final class RunBuilder {
             data.set("resources", parts.remove(0));
         }
         synchronized (link) {
-            Run run = obtain(data, terms);
+            long until = Link.now() + wait.toMillis();
+            Run run = obtain(data, terms, until);
+            // In the previous run's generation, a gate would skip this run's effects as duplicates.
+            while (isRecurring() && run.attempt() > 1) {
+                Link.LOG.warn("{}: the previous run did not end; recording it as failed", run);
+                run.fail("the previous run did not end", false);
+                data.remove("min_hold_ms"); // it would count from the grant just ended
+                run = obtain(data, terms, Math.max(until, Link.now()));
+            }
             cover(run, parts);
             if (!run.unguarded().isEmpty()) {
                 Link.LOG.warn("{}: no guard blocks edits of {}", run, String.join(", ", run.unguarded()));
@@ -142,14 +166,14 @@ public final class RunBuilder {
         }
     }
 
-    private Run obtain(ObjectNode data, Lease.Terms terms) {
+    private Run obtain(ObjectNode data, Lease.Terms terms, long until) {
         Deque<Command> starts = new ArrayDeque<>();
         long interval = Math.min(terms.ttlMs() / 6, REPEAT_MAX_MS);
         try {
-            Command winner = queue(starts, data, interval);
+            Command winner = queue(starts, data, interval, until);
             link.require(winner, () -> winner.grant != null);
             link.await(() -> winner.is("granted"), interval); // only the result has `unguarded`
-            var run = new Run(renewals, winner, terms, !resources.isEmpty());
+            var run = new Run(renewals, winner, terms, hasResources(), isRecurring());
             winner.grant = null;
             return run;
         } finally {
@@ -162,8 +186,7 @@ public final class RunBuilder {
     }
 
     /** A queued start is repeated, because the deadline counts from the start that the grant names. */
-    private Command queue(Deque<Command> starts, ObjectNode data, long interval) {
-        long until = Link.now() + wait.toMillis();
+    private Command queue(Deque<Command> starts, ObjectNode data, long interval, long until) {
         while (granted(starts) == null) {
             if (starts.size() > 1) {
                 link.forget(starts.removeFirst());

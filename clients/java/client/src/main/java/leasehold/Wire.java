@@ -31,6 +31,8 @@ final class Wire {
     private static final int DEPTH = 16;
     private static final int LIST_BYTES = 180000;
     private static final Pattern NOT_IN_NAMES = Pattern.compile("[\\p{Cc}\\p{Cs}]");
+    private static final Pattern NOT_IN_TEXT = Pattern.compile("[\\x00\\p{Cs}]");
+    private static final Pattern LONG_NUMBER = Pattern.compile("^.{65}|E[+-]?\\d{5}");
 
     static final ObjectMapper JSON = JsonMapper.builder()
             .addModules(ObjectMapper.findModules().stream()
@@ -111,7 +113,25 @@ final class Wire {
             throw new IllegalArgumentException("a " + name + " must be a JSON object of at most " + PAYLOAD_BYTES
                     + " bytes and " + VALUES + " values");
         }
+        checkValues(tree);
         return object().set(name, tree);
+    }
+
+    private static void checkValues(JsonNode value) {
+        if (value.isTextual()) {
+            checkText(value.textValue());
+        } else if (value.isNumber() && LONG_NUMBER.matcher(value.asText()).find()) {
+            throw new IllegalArgumentException(
+                    "a number in a payload or result may have at most 64 characters, with 4 digits of exponent");
+        }
+        value.fieldNames().forEachRemaining(Wire::checkText);
+        value.forEach(Wire::checkValues);
+    }
+
+    private static void checkText(String text) {
+        if (NOT_IN_TEXT.matcher(text).find()) {
+            throw new IllegalArgumentException("a payload or result must not contain NUL or half a surrogate pair");
+        }
     }
 
     static String reason(String text, int length) {

@@ -28,7 +28,8 @@ final class AnnotatedMethods {
             if ((method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL)) != 0
                     || Future.class.isAssignableFrom(result) || CompletionStage.class.isAssignableFrom(result)
                     || ReactiveAdapterRegistry.getSharedInstance().getAdapter(result) != null
-                    || AnnotatedElementUtils.hasAnnotation(method, Async.class)) {
+                    || AnnotatedElementUtils.hasAnnotation(method, Async.class)
+                    || AnnotatedElementUtils.hasAnnotation(type, Async.class)) {
                 throw new IllegalStateException("@" + annotation.getSimpleName()
                         + " needs a method that is not private, static, final or asynchronous: " + method);
             }

@@ -8,8 +8,8 @@ import java.lang.annotation.Target;
 
 /**
  * Makes each call of a bean's method a run. Returning finishes the run, and an exception fails it. The run encloses
- * the method's transaction. A refused start throws, except that a {@code @Scheduled} method is skipped if the run is
- * held or final.
+ * the method's transaction. A refused start throws, except that a {@code @Scheduled} method is skipped if its own name
+ * is held or final, or the kind is paused.
  *
  * <p>Text attributes take {@code ${properties}}. Name and resources also take {@code #{SpEL}} over the arguments.
  */
@@ -25,8 +25,11 @@ public @interface Leased {
     /** Each is a name, or one expression that gives a collection or array of names. */
     String[] resources() default {};
 
-    /** Begins a new generation if the name has ended. Implied for a scheduled method whose name has no expression. */
+    /** Makes each call a new generation. Implied for a scheduled method whose name has no expression. */
     boolean again() default false;
+
+    /** With {@link #again}: a call after a failure or crash continues that generation instead. */
+    boolean resume() default false;
 
     /** Refuses a new generation until this long after the last grant, so that hosts with skewed clocks run once. */
     String minHold() default "";

@@ -1,5 +1,6 @@
 package leasehold.spring;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.List;
@@ -8,6 +9,7 @@ import java.util.stream.Stream;
 import leasehold.FinalException;
 import leasehold.HeldException;
 import leasehold.Leasehold;
+import leasehold.RefusedException;
 import leasehold.Run;
 import leasehold.RunBuilder;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -50,9 +52,9 @@ final class LeasedInterceptor implements MethodInterceptor {
         }
         Run run;
         try {
-            run = describe(method, call).start();
+            run = FreshStart.of(describe(method, call));
         } catch (HeldException | FinalException refusal) {
-            if (!isScheduled(method) || refusal.outcome().equals("busy") && !"paused".equals(refusal.reason())) {
+            if (!isScheduled(method) || !isRoutine(refusal)) {
                 throw refusal;
             }
             LOG.info("skipped {}", refusal.getMessage());
@@ -72,6 +74,13 @@ final class LeasedInterceptor implements MethodInterceptor {
         }
     }
 
+    /** Another host has the job or has done it, or an operator paused it. A minimum hold names the run itself. */
+    private static boolean isRoutine(RefusedException refusal) {
+        JsonNode result = refusal.result();
+        return refusal instanceof FinalException || "paused".equals(refusal.reason()) || Stream.of("kind", "lease")
+                .allMatch(field -> result.path(field).equals(result.path("held_by").path(field)));
+    }
+
     private static boolean isScheduled(Method method) {
         return !AnnotatedElementUtils.findMergedRepeatableAnnotations(method, Scheduled.class).isEmpty();
     }
@@ -87,7 +96,7 @@ final class LeasedInterceptor implements MethodInterceptor {
                 : evaluate(leased.name(), context).toString();
         RunBuilder run = beans.getBean(Leasehold.class).run(beans.resolveEmbeddedValue(leased.kind()), name)
                 .again(leased.again() || isUnnamed || isScheduled(method) && !leased.name().contains("#{"))
-                .requireGuarded(leased.requireGuarded()).waitUpTo(duration(leased.waitUpTo()))
+                .resume(leased.resume()).requireGuarded(leased.requireGuarded()).waitUpTo(duration(leased.waitUpTo()))
                 .ttl(duration(leased.ttl())).timeout(duration(leased.timeout()));
         for (String resource : leased.resources()) {
             Object value = evaluate(resource, context);

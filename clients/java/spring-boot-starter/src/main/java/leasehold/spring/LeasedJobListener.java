@@ -12,6 +12,7 @@ import org.springframework.batch.core.ExitStatus;
 import org.springframework.batch.core.JobExecution;
 import org.springframework.batch.core.JobExecutionException;
 import org.springframework.batch.core.JobExecutionListener;
+import org.springframework.batch.core.explore.JobExplorer;
 import org.springframework.batch.core.scope.context.ChunkContext;
 import org.springframework.batch.core.scope.context.StepContext;
 import org.springframework.batch.core.scope.context.StepSynchronizationManager;
@@ -21,11 +22,20 @@ import org.springframework.batch.core.scope.context.StepSynchronizationManager;
  * basis has changed. As a step's listener, it also checks the lease before each chunk.
  */
 public final class LeasedJobListener implements JobExecutionListener, ChunkListener {
+    private final JobExplorer jobs;
     private final Function<JobExecution, RunBuilder> describe;
     private final Map<Long, Run> runs = new ConcurrentHashMap<>();
+    private boolean allowsRestart;
 
-    public LeasedJobListener(Function<JobExecution, RunBuilder> describe) {
+    public LeasedJobListener(JobExplorer jobs, Function<JobExecution, RunBuilder> describe) {
+        this.jobs = jobs;
         this.describe = describe;
+    }
+
+    /** Permits restarts although covered rows may have changed, or the generation ended, since the completed steps. */
+    public LeasedJobListener allowRestart(boolean allowed) {
+        allowsRestart = allowed;
+        return this;
     }
 
     /** The run of the job whose step this thread is executing. */
@@ -40,7 +50,17 @@ public final class LeasedJobListener implements JobExecutionListener, ChunkListe
 
     @Override
     public void beforeJob(JobExecution job) {
-        runs.put(job.getId(), describe.apply(job).start());
+        RunBuilder run = describe.apply(job);
+        if (!allowsRestart && (run.hasResources() || run.isRecurring()) && hasEarlierSteps(job)) {
+            throw new IllegalStateException("cannot restart the job " + job.getJobInstance().getJobName() + ": "
+                    + (run.hasResources() ? "its resources may have changed since" : "a new generation would follow")
+                    + " its earlier steps; launch a new job instance, or set allowRestart on the listener");
+        }
+        runs.put(job.getId(), FreshStart.of(run));
+    }
+
+    private boolean hasEarlierSteps(JobExecution job) {
+        return jobs.getJobExecutions(job.getJobInstance()).stream().anyMatch(one -> !one.getStepExecutions().isEmpty());
     }
 
     @Override
