@@ -131,12 +131,14 @@ $$;
 
 -- The columns of a table's primary key, in its order (an index may include others).
 CREATE OR REPLACE FUNCTION lease.key_names(p_relation oid) RETURNS text[]
-LANGUAGE sql STABLE AS $$
-  SELECT array_agg(a.attname::text ORDER BY k.n)
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
+BEGIN
+  RETURN (SELECT array_agg(a.attname::text ORDER BY k.n)
     FROM pg_catalog.pg_index i
     CROSS JOIN LATERAL unnest(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, n)
     JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
-   WHERE i.indrelid = p_relation AND i.indisprimary AND k.n <= i.indnkeyatts
+   WHERE i.indrelid = p_relation AND i.indisprimary AND k.n <= i.indnkeyatts);
+END
 $$;
 
 -- A guarded table by the relation that a trigger fired on (itself or one of its partitions). columns: key and guarded columns by the names that

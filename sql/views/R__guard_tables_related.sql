@@ -20,9 +20,10 @@ CREATE OR REPLACE VIEW lease.open_links AS
                       WHERE (x.type, x.parent_no, x.role, x.relation, x.foreign_key)
                           = (g.type, m.no, k.role, k.relation, k.foreign_key));
 
--- Every start checks this for its types.
+-- Every start and finish checks this for its types.
 CREATE OR REPLACE VIEW lease.side_guard_damage AS
-  SELECT m.type, d.relation::regclass::text AS table_name, d.code, d.code <> 'column_renamed' AS stops_starts, d.finding
+  SELECT m.type, d.relation::regclass::text AS table_name, d.code, d.code <> 'column_renamed' AS stops_starts,
+         d.finding, m.parts IS NOT NULL AS was_built
     FROM lease.guard_member m
    CROSS JOIN LATERAL (
      SELECT c.oid, v.code, v.finding
@@ -51,7 +52,7 @@ CREATE OR REPLACE VIEW lease.side_guard_damage AS
         (NOT (has_table_privilege(w.owner, m.relation, 'SELECT')
               AND has_table_privilege(w.owner, m.relation, 'UPDATE')),
          'privilege_missing', 'the role that added the guard can no longer read and lock the table'),
-        (m.no = 0 AND cardinality(m.parts) > 1 AND NOT m.parts <@ ARRAY(SELECT lease.guard_tree(m.relation)),
+        (cardinality(m.parts) > 1 AND NOT m.parts <@ ARRAY(SELECT lease.guard_tree(m.relation)),
          'partition_removed', 'a partition was detached or dropped'),
         (w.owner IS NOT NULL
          AND NOT m.columns <@ ARRAY(SELECT a.attname::text FROM pg_attribute a WHERE a.attrelid = m.relation),
@@ -74,13 +75,18 @@ CREATE OR REPLACE VIEW lease.guard_advice (type, table_name, code, finding, reme
   SELECT DISTINCT o.type, o.relation::text, 'related_not_guarded',
          format('%s %s (%s), editable during a run', CASE o.role WHEN 'child' THEN 'child of' ELSE 'referenced by' END,
                 o.parent, o.foreign_key),
-         format('if runs read it: %4$sSELECT lease.guard_related(%1$L, %2$L, %3$L); '
-                'otherwise: SELECT lease.ignore_related(%1$L, %2$L)', o.type, o.relation, o.role,
-                CASE WHEN NOT g.has_side_rows THEN format('SELECT lease.convert_guard(%L); ', o.type) END)
+         concat('if runs read it: ',
+                CASE WHEN NOT g.has_side_rows THEN format('SELECT lease.convert_guard(%L); ', o.type) END,
+                format('SELECT lease.guard_related(%L, %L, %L)', o.type, o.relation, o.role),
+                CASE WHEN m.is_shared IS NULL   -- the call would take a member out of the guard
+                     THEN format('; otherwise: SELECT lease.ignore_related(%L, %L)', o.type, o.relation) END)
     FROM lease.open_links o JOIN lease.guarded g USING (type)
+    LEFT JOIN lease.guard_member p ON p.type = o.type AND p.no = o.parent_no
+   CROSS JOIN LATERAL (SELECT bool_and(x.is_shared) FROM lease.guard_member x
+                        WHERE x.type = o.type AND x.relation = o.relation) m (is_shared)   -- NULL: not a member
    WHERE NOT EXISTS (SELECT FROM lease.guard_ignored i WHERE i.type = o.type AND i.relation = o.relation)
-     AND (NOT o.is_shared OR o.role = 'reference'
-          AND NOT EXISTS (SELECT FROM lease.guard_member m WHERE m.type = o.type AND m.relation = o.relation))
+     -- Other shared links to a member only lead back, to the rows of other resources.
+     AND (NOT o.is_shared OR m.is_shared IS NULL OR m.is_shared AND NOT p.is_shared)
   UNION ALL
   SELECT g.type, g.relation::text, 'version_not_declared',
          format('parked edits do not raise the column %I, so an application can overwrite them', a.attname),

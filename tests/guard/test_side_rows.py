@@ -138,6 +138,53 @@ def test_side__a_run_that_loses_a_partition_is_told(database, lane):
     assert result(lane, grant.says("finish"))["basis"] == "changed"
 
 
+@pytest.mark.parametrize("is_repaired", [False, True])
+@pytest.mark.parametrize(
+    "damage",
+    [
+        "DROP TABLE c1",
+        "CREATE TABLE c2 AS SELECT 1 AS id, 2 AS year; ALTER TABLE c ATTACH PARTITION c2 FOR VALUES IN (2)",
+        "ALTER TABLE c1 DISABLE TRIGGER USER; DELETE FROM c; ALTER TABLE c1 ENABLE TRIGGER USER",
+    ],
+)
+def test_side__damage_during_a_run_changes_its_basis(database, lane, damage, is_repaired):
+    database.query(
+        "CREATE TABLE p (id int PRIMARY KEY, rate int); CREATE TABLE c (id int REFERENCES p, year int)"
+        "PARTITION BY LIST (year); CREATE TABLE c1 PARTITION OF c FOR VALUES IN (1); INSERT INTO p VALUES (1);"
+        "INSERT INTO c VALUES (1, 1); SELECT lease.add_guard('p', 'p', '{rate}', '{c}')"
+    )
+    grant = run_over(lane, "r", "p/1")
+    database.query(damage)
+    if is_repaired:
+        database.query("SELECT lease.repair_guard('p')")
+    told = result(lane, grant.says("finish"))
+    assert told["basis"] == "changed" and [change["resource"] for change in told["changes"]] == ["p/*"]
+
+
+def test_side__a_finish_does_not_wait_for_a_migration(labelled, lane, connect):
+    grant, migration = run_over(lane, "r", ONE), connect(labelled)
+    migration.query("LOCK TABLE album_contract, share_ratio")
+    lane.query("SET lock_timeout = '5s'")
+    assert result(lane, grant.says("finish"))["basis"] == "unchanged"
+
+
+def test_side__the_child_of_a_reference_is_reported_and_can_be_guarded(database, lane):
+    database.query(label.TABLES + "CREATE TABLE price (album_id int REFERENCES album)")
+    add = "SELECT * FROM lease.add_guard('album_contract', 'album-contract', '{rate}', %s, '{album}', p_dry_run => %s)"
+    assert ("public.price", False) in [row[:2] for row in database.query(add, (None, True))]
+    database.query(add, ("{price}", False))
+    assert run_over(lane, "r", ONE)
+    assert [edit(lane, f"INSERT INTO price VALUES ({album})") for album in (1, 2)] == ["LE010", None]
+
+
+def test_side__a_second_link_to_a_reference_is_reported(labelled):
+    labelled.query("ALTER TABLE share_ratio ADD payee int REFERENCES studio")
+    assert codes(labelled) == {"related_not_guarded"}
+    remedy = labelled.value("SELECT remedy FROM lease.guard_findings WHERE code = 'related_not_guarded'")
+    labelled.query(remedy.removeprefix("if runs read it: "))
+    assert codes(labelled) == set()
+
+
 def test_side__a_dump_restores_the_guard(labelled, lane, server, connect):
     assert run_over(lane, "r", ONE, ttl=600_000)
     copy = server.create_database("lease_guard")

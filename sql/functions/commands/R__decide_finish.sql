@@ -17,6 +17,9 @@ BEGIN
   END IF;
   l := lease.in_state(l, 'finished', p_at);
   r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);
+  IF l.guarded THEN
+    PERFORM lease.record_damage(u, ARRAY[l.fence]) FROM (SELECT DISTINCT unnest(l.guarded_types)) t (u);
+  END IF;
   IF l.covered > 0 THEN
     r.basis := lease.with_unguarded(CASE WHEN l.guarded THEN lease.basis_of(l.fence) END, l.unguarded_types);
   END IF;

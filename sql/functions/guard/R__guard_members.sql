@@ -103,22 +103,30 @@ END
 $$;
 
 -- Attaches tables given in any order. A table follows those that it can be reached through, unless they form a cycle.
-CREATE OR REPLACE FUNCTION lease.attach_members(p_type text, p_tables regclass[], p_role text) RETURNS void
-LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION lease.attach_members(p_type text, p_children regclass[], p_references regclass[])
+RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
-  v_next regclass;
+  link record;
 BEGIN
-  WHILE p_tables <> '{}' LOOP
-    SELECT o.relation INTO v_next FROM lease.open_links o
-     WHERE o.type = p_type AND o.role = p_role AND o.relation = ANY (p_tables)
-     ORDER BY EXISTS (SELECT FROM pg_constraint f
-                       WHERE f.conrelid <> f.confrelid AND ARRAY[f.conrelid, f.confrelid]::regclass[] <@ p_tables
-                         AND o.relation = CASE p_role WHEN 'child' THEN f.conrelid ELSE f.confrelid END), o.relation;
+  WHILE p_children || p_references <> '{}' LOOP
+    SELECT o.relation, o.role INTO link
+      FROM lease.open_links o
+      JOIN (VALUES ('child', p_children), ('reference', p_references)) w (role, tables) USING (role)
+     WHERE o.type = p_type AND o.relation = ANY (w.tables)
+     ORDER BY o.role,
+              EXISTS (SELECT FROM pg_constraint f
+                       WHERE f.conrelid <> f.confrelid AND ARRAY[f.conrelid, f.confrelid]::regclass[] <@ w.tables
+                         AND o.relation = CASE o.role WHEN 'child' THEN f.conrelid ELSE f.confrelid END), o.relation;
     IF NOT FOUND THEN
-      PERFORM lease.refuse_unlinked(p_type, p_tables[1], p_role);
+      PERFORM lease.refuse_unlinked(p_type, (p_children || p_references)[1],
+                                    CASE WHEN p_children <> '{}' THEN 'child' ELSE 'reference' END);
     END IF;
-    PERFORM lease.attach_member(p_type, v_next, p_role, NULL, NULL);
-    p_tables := array_remove(p_tables, v_next);
+    PERFORM lease.attach_member(p_type, link.relation, link.role, NULL, NULL);
+    IF link.role = 'child' THEN
+      p_children := array_remove(p_children, link.relation);
+    ELSE
+      p_references := array_remove(p_references, link.relation);
+    END IF;
   END LOOP;
 END
 $$;

@@ -82,8 +82,7 @@ BEGIN
   PERFORM lease.register(p_table, p_type, p_columns, p_label);
   PERFORM lease.register_side_rows(p_type);
   PERFORM lease.set_version_column(p_type, p_version_column);
-  PERFORM lease.attach_members(p_type, p_children, 'child');
-  PERFORM lease.attach_members(p_type, p_references, 'reference');
+  PERFORM lease.attach_members(p_type, p_children, p_references);
   PERFORM lease.assert_members(p_type);
   RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = p_type;
   IF p_dry_run THEN
@@ -125,6 +124,7 @@ BEGIN
   IF EXISTS (SELECT FROM lease.guard_member m WHERE m.type = p_type AND m.relation = p_table AND m.no > 0) THEN
     PERFORM lease.lock_side_guard(p_type);
     PERFORM lease.refuse_in_use(p_table, lease.runs_over(ARRAY[p_type]));
+    PERFORM lease.record_unknown_edits(p_type, lease.runs_over(ARRAY[p_type]));
     DELETE FROM lease.guard_member m WHERE m.type = p_type AND m.relation = p_table AND m.no > 0;
     PERFORM lease.build_side_guard(p_type);
   END IF;

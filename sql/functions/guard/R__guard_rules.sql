@@ -42,8 +42,9 @@ BEGIN
               ELSE format('until %s, in %s s, unless it is renewed.', lease.utc(l.lease_until),
                           greatest(0, round(extract(epoch FROM l.lease_until - clock_timestamp()), 3))) END,
     HINT = CASE WHEN p_may_edit THEN 'You may edit this row, but not delete it or change its key.'
-                ELSE format('Only its columns %s are guarded. More: leasectl show %s', array_to_string(p_columns, ', '),
-                            lease.shell_word(l.kind || '/' || l.lease)) END;
+                ELSE concat(CASE WHEN NOT g.has_side_rows OR p_relation = g.relation
+                                 THEN format('Only its columns %s are guarded. ', array_to_string(p_columns, ', ')) END,
+                            'More: leasectl show ', lease.shell_word(l.kind || '/' || l.lease)) END;
 END
 $$;
 

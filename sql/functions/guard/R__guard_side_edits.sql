@@ -64,6 +64,8 @@ DECLARE
   v_stripe constant int := pg_backend_pid() % lease.stripe_count();
   v_row_fence bigint;
   v_table_fence bigint;
+  v_fence bigint;
+  v_fences bigint[] := '{}'::bigint[];
   v_wanted_until timestamptz;
   is_settled boolean := NOT lease.gets_side_row(p_id);
 BEGIN
@@ -92,12 +94,13 @@ BEGIN
       SELECT r.fence INTO v_row_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type;
     END IF;
   END IF;
-  IF v_row_fence IS NULL AND v_table_fence IS NULL THEN
-    RETURN '{}'::bigint[];
-  END IF;
-  RETURN ARRAY(SELECT l.fence FROM lease.lease l
-                WHERE l.fence = ANY (ARRAY[v_row_fence, v_table_fence])
-                  AND lease.can_finish(l.state, l.claim_id, l.overtaken));
+  FOREACH v_fence IN ARRAY array_remove(ARRAY[v_row_fence, nullif(v_table_fence, v_row_fence)], NULL) LOOP
+    PERFORM FROM lease.lease l WHERE l.fence = v_fence AND lease.can_finish(l.state, l.claim_id, l.overtaken);
+    IF FOUND THEN
+      v_fences := v_fences || v_fence;
+    END IF;
+  END LOOP;
+  RETURN v_fences;
 END
 $$;
 

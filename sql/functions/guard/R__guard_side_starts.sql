@@ -72,6 +72,23 @@ BEGIN
 END
 $$;
 
+-- Tells the runs that any row of the type may have been edited unseen.
+CREATE OR REPLACE FUNCTION lease.record_unknown_edits(p_type text, p_fences bigint[]) RETURNS void
+LANGUAGE sql AS $$
+  INSERT INTO lease.admitted_edit (fence, type, id, at, by)
+  SELECT u, p_type, '*', clock_timestamp(), session_user FROM unnest(p_fences) u
+$$;
+
+-- The guard was intact when these runs started. If it is damaged now, their basis cannot be called unchanged.
+CREATE OR REPLACE FUNCTION lease.record_damage(p_type text, p_fences bigint[]) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF EXISTS (SELECT FROM lease.side_guard_damage d WHERE d.type = p_type AND d.stops_starts AND d.was_built) THEN
+    PERFORM lease.record_unknown_edits(p_type, p_fences);
+  END IF;
+END
+$$;
+
 CREATE OR REPLACE FUNCTION lease.side_stamp(p_type text, p_fence bigint, p_ids text[], p_dead bigint[], p_below bigint)
 RETURNS bigint LANGUAGE plpgsql AS $$
 DECLARE

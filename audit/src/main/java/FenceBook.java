@@ -248,6 +248,10 @@ final class FenceBook extends Book {
         String type = in.text(), id = in.text();
         long at = in.number();
         String by = in.text();
+        if (id.equals("*")) {
+            report.leftOut(Report.Invariant.I7, "edits that a damaged or removed guard could not see");
+            return;
+        }
         if (since == Fact.NONE || isUnseen || grantedAt <= unseenUpto) {
             report.leftOut(Report.Invariant.I7, "edits under grants whose life is not known");
             return;
