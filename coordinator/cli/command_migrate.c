@@ -49,7 +49,7 @@ struct migrate {
     struct migration_history history;
     struct migration_plan plan;
     struct output output;
-    bool is_rolling; /* coordinators are running, and can go on */
+    bool is_rolling; /* coordinators may be running, and can go on */
 };
 
 /* ---- what the database says ---- */
@@ -140,7 +140,7 @@ static enum cli_exit look_for_coordinators(struct migrate *migrate) {
         return cli_fail_with(migrate->cli, &error);
     enum cli_exit code = CLI_YES;
     const struct migration *breaking = find_breaking_file(&migrate->plan);
-    migrate->is_rolling = db_bool(found, 0, 0) && breaking == NULL;
+    migrate->is_rolling = (db_bool(found, 0, 0) || db_bool(found, 0, 2)) && breaking == NULL;
     if (db_bool(found, 0, 0) && breaking != NULL && !arguments_has(&migrate->cli->arguments, "beside-coordinators"))
         code = cli_fail(migrate->cli, CLI_TEMPORARY,
                         "stop all coordinators and try again; --beside-coordinators skips this check, and they may then fail",
@@ -377,7 +377,7 @@ const struct cli_command command_migrate = {
         "the database is newer than this program. Concurrent migrations wait for each other. The role needs\n"
         "CREATE on the database and, the first time, CREATEROLE.\n"
         "\n"
-        "Beside running coordinators, all files are applied in one transaction while decisions wait. If a\n"
+        "On a database that is in use, all files are applied in one transaction while decisions wait. If a\n"
         "pending file needs the coordinators stopped, nothing is applied and the exit code is 75.\n",
     .examples =
         "$ leasectl migrate --database 'host=db dbname=leasehold user=postgres' --wait 30\n"

@@ -5,6 +5,7 @@ import concurrent.futures
 import itertools
 import threading
 
+from leasectl import Leasectl
 from stage import Stage
 from waiting import eventually
 
@@ -61,3 +62,14 @@ def test_rolling_upgrade__lets_no_lease_expire(small_place, build):
     counts = dict(database.query("SELECT event, count(*) FROM lease.timeline GROUP BY 1"))
     assert counts == {"granted": len(grants), "renewed": turns * len(grants), "requested": 2 * turns}
     assert database.value("SELECT count(renewals) FROM lease.lease") == len(grants)
+
+
+def test_rolling_upgrade__is_atomic_while_coordinators_are_disconnected(small_place, build):
+    stage = Stage(small_place)
+    stage.ask("settlement", "start", "s", {"holder": "h"})
+    assert stage.coordinator.stop()
+    version = "SELECT schema_version FROM lease.settings"
+    before = small_place.database.value(version)
+    words = ("migrate", "--sql-dir", f"{build}/tests/lifecycle/next/sql")
+    assert Leasectl.of(small_place)(*words, LEASE_CRASH="migrate.mid:2:kill").code == -9
+    assert small_place.database.value(version) == before
