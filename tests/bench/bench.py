@@ -131,6 +131,7 @@ class Bench:
     def full_path(self, place, run, kind, count):
         """Events per second through a coordinator with one lane that finds everything waiting; and its largest resident size."""
         self.run(place, "produce", run, kind=kind, count=count)
+        place.database.query("TRUNCATE lease.journal")      # the grants that prepared the load must not count as answers
         words, environment = self.command(place, "drain", run, count=count)
         drain = subprocess.Popen(words, env=environment, stdout=subprocess.PIPE)
         try:
@@ -140,6 +141,7 @@ class Bench:
             assert drain.returncode == 0, "not every command was answered"
             rss = peak_rss_mb(coordinator.child.process.pid)
             place.wait_idle()
+            assert place.database.value("SELECT count(*) FROM lease.timeline") == count
             coordinator.stop()
         finally:
             if drain.poll() is None:
