@@ -137,6 +137,9 @@ CREATE OR REPLACE VIEW lease.guard_protection AS
   )
   SELECT type, table_name, is_protected, detail FROM line ORDER BY type, NOT is_protected, no, table_name, detail;
 
+-- Without statistics, these views are planned for hundreds of guards, and JIT compiles them for seconds.
+ANALYZE lease.guarded, lease.guard_member;
+
 GRANT SELECT ON lease.open_links, lease.side_guard_damage, lease.guard_advice, lease.guard_protection
   TO lease_coordinator, lease_reader;
 

@@ -60,7 +60,7 @@ final class Database implements AutoCloseable {
     /** Settings are local to the transaction, so that none leaks to other clients of a pooler. */
     void begin(String isolation) throws SQLException {
         try (Statement statement = connection.createStatement()) {
-            statement.execute("SET TRANSACTION ISOLATION LEVEL " + isolation + ", READ ONLY; SET LOCAL search_path = pg_catalog");
+            statement.execute("SET TRANSACTION ISOLATION LEVEL " + isolation + ", READ ONLY; SET LOCAL search_path = pg_catalog; SET LOCAL jit = off");
         }
         isInTransaction = true;
     }

@@ -318,7 +318,7 @@ final class Journal {
         List<String> relations = new java.util.ArrayList<>();
         database.each("SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
                 + " WHERE n.nspname = ANY (?) AND c.relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT c.relispartition"
-                + " AND NOT (n.nspname = 'lease' AND c.relname IN ('journal', 'timeline', 'dedup', 'decision')) AND has_table_privilege(c.oid, 'SELECT') ORDER BY 1",
+                + " AND NOT (n.nspname = 'lease' AND c.relname IN ('journal', 'timeline', 'item_timeline', 'dedup')) AND has_table_privilege(c.oid, 'SELECT') ORDER BY 1",
                 row -> relations.add(row.getString(1)), database.connection.createArrayOf("text", schemas.toArray()));
         relations.add("pg_catalog.pg_stat_activity");
         for (String relation : relations) {
