@@ -104,11 +104,11 @@ def test_another_encoding_is_refused(shared_world, server, place):
 @pytest.mark.parametrize("apart, advice", [(-1, "leasectl migrate"), (1, "newer program")])
 def test_another_version_of_the_schema_is_refused(place, apart, advice):
     version = place.database.value("SELECT schema_version FROM lease.settings")
-    place.database.query("UPDATE lease.setting SET schema_version = %s", (version + apart,))
+    place.database.query("UPDATE lease.setting SET schema_version = %s, oldest_program = %s", (version + apart,) * 2)
     try:
         is_refused(place.coordinator(), "LE006", f"version {version + apart}", advice)
     finally:
-        place.database.query("UPDATE lease.setting SET schema_version = %s", (version,))
+        place.database.query("UPDATE lease.setting SET schema_version = %s, oldest_program = %s", (version,) * 2)
 
 
 def test_functions_of_another_version_are_refused(place):
