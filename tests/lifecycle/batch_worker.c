@@ -37,7 +37,8 @@ int main(int count, char **words) {
     if (count != 4 || !db_connect(&(struct db_options){.conninfo = words[3],
                                                        .application_name = "sweep",
                                                        .deadline_ms = 120000,
-                                                       .statement_timeout_ms = 120000},
+                                                       .statement_timeout_ms = 120000,
+                                                       .lock_timeout_ms = -1},
                                   &db, &error))
         return 64;
     struct lease_worker_options options;
