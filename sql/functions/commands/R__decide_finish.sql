@@ -17,13 +17,22 @@ BEGIN
   END IF;
   l := lease.in_state(l, 'finished', p_at);
   r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);
-  IF l.guarded THEN
-    PERFORM lease.record_damage(u, ARRAY[l.fence]) FROM (SELECT DISTINCT unnest(l.guarded_types)) t (u);
-  END IF;
   IF l.covered > 0 THEN
-    r.basis := lease.with_unguarded(CASE WHEN l.guarded THEN lease.basis_of(l.fence) END, l.unguarded_types);
+    r.basis := lease.final_basis(l);
   END IF;
   RETURN (l, r);
+END
+$$;
+
+-- What the result of a finished run says about its resources.
+CREATE OR REPLACE FUNCTION lease.final_basis(l lease.lease) RETURNS jsonb
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF NOT l.guarded OR l.covered = 0 THEN
+    RETURN lease.with_unguarded(NULL, l.unguarded_types);
+  END IF;
+  PERFORM lease.record_damage(u, ARRAY[l.fence]) FROM unnest(lease.as_set(l.guarded_types)) u;
+  RETURN lease.with_unguarded(lease.basis_of(l.fence), l.unguarded_types);
 END
 $$;
 

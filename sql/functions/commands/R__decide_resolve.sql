@@ -20,8 +20,7 @@ BEGIN
       l := lease.in_state(l, 'finished', p_at);
       l.covering := NULL;
       d := (l, lease.applied(l, 'finished', p_changes_lease => true));
-      d.result.basis := CASE WHEN l.guarded AND l.covered > 0 THEN lease.basis_of(l.fence) END;
-      d.result.basis := lease.with_unguarded((d.result).basis, l.unguarded_types);
+      d.result.basis := lease.final_basis(l);
     WHEN 'released' THEN
       IF is_unfenced OR l.claim_id IS NOT NULL THEN
         l.attempt := greatest(l.attempt - 1, 0);
