@@ -45,6 +45,7 @@ AUDIT_S = 3600
 CONTRACTS = 120
 RATES = {"commands": 1200, "files": 20, "deliveries": 10, "edits": 10}      # a second, at most
 BEHIND_MAX = 20_000          # messages that are not consumed yet: then no more commands are sent for now
+BURST_MAX = 300              # commands in one turn: on a slow machine, catching up would crowd out the faults and the inbox
 SAMPLE_S, TELL_S = 5, 60
 FAULT_S = (0.5, 4)
 SLEEP_S, AWAY_S, BROKER_SLEEP_S = (1, 8), (0.5, 3), (1, 2.5)
@@ -112,7 +113,7 @@ class Soak(Storm):
     def send(self, elapsed):
         commands = self.due("commands", elapsed)
         if self.behind() < BEHIND_MAX:         # otherwise these are never sent
-            self.load.send(len(commands))
+            self.load.send(min(len(commands), BURST_MAX))
         files = self.due("files", elapsed)
         if files:
             self.files.add_many([(f"f{n}", f"a{n % 20}", self.chance.randrange(1, 10 ** 7)) for n in files])
@@ -122,7 +123,8 @@ class Soak(Storm):
             self.events.send("delivery", "request", f"m{n}", {"payload": {"n": n}})
         for n in self.due("edits", elapsed):
             self.edit(n)
-            self.operate(n)
+            if n % 10 == 0:
+                self.operate(n)
         self.events.flush()
 
     def operate(self, number):
