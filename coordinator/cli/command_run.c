@@ -120,7 +120,7 @@ static enum cli_exit explain_refusal(const struct job *job) {
     else if (is(answer->reason, "ttl_above_maximum"))
         advice = "lower --ttl to the maximum that 'leasectl kind ls' shows";
     else if (is(answer->outcome, "unknown") || is(answer->reason, "not_guarded"))
-        advice = "check that each --resource names a row of a guarded table";
+        advice = "check that each --resource names a row of a guarded table; 'leasectl guard ls' lists the types";
     struct buf text = BUF_INIT;
     for (size_t i = 0; i < sizeof details / sizeof *details; i++)
         if (details[i][1] != NULL)

@@ -426,12 +426,25 @@ enum cli_exit send_composed(struct cli *cli, const struct compose *compose, int6
     return code;
 }
 
+/* Checked before sending: a grant that cannot be saved would hold its lease until the expiry. Changes no file. */
+static bool can_write(const char *path) {
+    struct stat status;
+    if (lstat(path, &status) != 0) {
+        int file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        return file >= 0 && close(file) == 0 && unlink(path) == 0;
+    }
+    errno = S_ISDIR(status.st_mode) ? EISDIR : ELOOP;
+    return !S_ISDIR(status.st_mode) && !S_ISLNK(status.st_mode) && access(path, W_OK) == 0;
+}
+
 static enum cli_exit run(struct cli *cli) {
     struct send send = {.cli = cli};
     struct error error;
     enum cli_exit code = CLI_YES;
     if (!read_arguments(&send, &error))
         code = strcmp(error.code, "usage") == 0 ? cli_fail_usage(cli, &error) : cli_fail_with(cli, &error);
+    else if (send.grant_file != NULL && !can_write(send.grant_file))
+        code = cli_fail(cli, CLI_DATA, "nothing was sent; give --grant-to a writable file", "%s: %s", send.grant_file, strerror(errno));
     else
         code = send_and_wait(&send);
     watch_free(send.watch);

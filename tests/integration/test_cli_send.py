@@ -260,3 +260,8 @@ def test_without_an_answer_an_operators_word_names_what_it_has(place):
     """No options of `send`."""
     done = Leasectl.of(place)("release", "settlement/2026-10", "--fence", 7, "--actor", "ann", "--reason", "x", "--wait", "300ms").check(TEMPORARY)
     assert "leasectl timeline settlement/2026-10" in done.err and "--id" not in done.err
+
+
+@pytest.mark.parametrize("name", ["missing/grant.json", "."])
+def test_nothing_is_sent_if_the_grant_cannot_be_saved(send, folder, name):
+    assert "nothing was sent" in send("settlement.start", "2026-10", "holder=a", "--wait=1", "--grant-to", folder / name).check(DATA).err
