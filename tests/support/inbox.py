@@ -31,7 +31,7 @@ class Server(http.server.ThreadingHTTPServer):
 
     def handle_error(self, request, client_address):
         """Senders and databases die where this is used: a request that is not answered is sent again."""
-        if not isinstance(sys.exc_info()[1], (OSError, psycopg2.OperationalError)):
+        if not isinstance(sys.exc_info()[1], (OSError, psycopg2.OperationalError, psycopg2.InterfaceError)):
             super().handle_error(request, client_address)
 
 
