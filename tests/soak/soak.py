@@ -46,6 +46,7 @@ CONTRACTS = 120
 RATES = {"commands": 1200, "files": 20, "deliveries": 10, "edits": 10}      # a second, at most
 BEHIND_MAX = 20_000          # messages that are not consumed yet: then no more commands are sent for now
 BURST_MAX = 1500             # commands in one turn: on a slow machine, catching up would crowd out the faults and the inbox
+CREDIT = 64                  # a worker gets this many deliveries per round trip, which takes seconds on a saturated machine
 SAMPLE_S, TELL_S = 5, 60
 FAULT_S = (0.5, 4)
 SLEEP_S, AWAY_S, BROKER_SLEEP_S = (1, 8), (0.5, 3), (1, 2.5)
@@ -102,7 +103,7 @@ class Soak(Storm):
         self.add_unfenced(3)
         self.start(workers=4, coordinators=2)
         for number in range(2):
-            self.workers.append(LeaseWorker(self.place, f"d{number + 1}", "delivery", delivery_url=self.inbox.url, ttl_ms=3000).start())
+            self.workers.append(LeaseWorker(self.place, f"d{number + 1}", "delivery", delivery_url=self.inbox.url, ttl_ms=3000, credit=CREDIT).start())
 
     def due(self, what, elapsed):
         """The numbers of those which are to be sent by now."""
