@@ -7,8 +7,6 @@
 # BUSY: it works more than it waits, so it counts for two of those that run at a time (see run_tests in dev);
 # ALONE: it needs the whole machine, so nothing runs beside it.
 set(python /usr/bin/python3)
-file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/slow.txt slow_files REGEX "^[a-z]")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/slow.txt)
 file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 foreach(file IN LISTS files)
   get_filename_component(name ${file} NAME_WE)
@@ -36,13 +34,10 @@ foreach(file IN LISTS files)
   if(NOT LEASE_SANITIZE)
     list(REMOVE_ITEM labels sanitize)
   endif()
-  file(RELATIVE_PATH path ${CMAKE_CURRENT_LIST_DIR} ${file})
-  if(path IN_LIST slow_files)
-    list(APPEND labels slow)
-  endif()
   list(GET labels 0 label)
   add_test(NAME ${label}.${name}
     COMMAND ${python} -m pytest -q -x -p no:cacheprovider --tb=short ${file})
   set_tests_properties(${label}.${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} COST ${takes} PROCESSORS ${places} RUN_SERIAL ${is_alone}
     ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  label_if_slow(${label}.${name} ${file})
 endforeach()

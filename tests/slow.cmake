@@ -1,0 +1,21 @@
+file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/slow.txt slow_files REGEX "^[a-z]")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/slow.txt)
+set_property(GLOBAL PROPERTY unused_slow_files ${slow_files})
+
+# Adds the label `slow` to a test whose file is in slow.txt.
+function(label_if_slow test file)
+  file(RELATIVE_PATH path ${PROJECT_SOURCE_DIR}/tests ${file})
+  if(path IN_LIST slow_files)
+    set_property(TEST ${test} APPEND PROPERTY LABELS slow)
+    get_property(unused GLOBAL PROPERTY unused_slow_files)
+    list(REMOVE_ITEM unused ${path})
+    set_property(GLOBAL PROPERTY unused_slow_files ${unused})
+  endif()
+endfunction()
+
+function(check_slow_files)
+  get_property(unused GLOBAL PROPERTY unused_slow_files)
+  if(unused)
+    message(FATAL_ERROR "tests/slow.txt lists files that label no test: ${unused}")
+  endif()
+endfunction()
