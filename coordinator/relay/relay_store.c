@@ -154,7 +154,7 @@ static const char read_sql[] =
     "SELECT number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic, origin_partition,"
     " origin_offset, holder, claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason,"
     " field, blocker, original, basis, payload, changes_lease, is_grant, raw_key, raw_value, raw_headers, previous_number, detail,"
-    " generation, current_setting('synchronous_standby_names') <> ''"
+    " generation, (SELECT current_setting('synchronous_standby_names') <> '')"
     " FROM lease.relay_read($1, $2, $3, $4)";
 
 /* Its commit returns when the standby has everything that was visible before it. */

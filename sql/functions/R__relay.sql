@@ -52,13 +52,23 @@ $$;
 -- The journal after p_after, in order: at most p_limit rows, and no more once they come to p_bytes (always at least one).
 CREATE OR REPLACE FUNCTION lease.relay_read(p_epoch bigint, p_after bigint, p_limit int, p_bytes int)
 RETURNS SETOF lease.journal
-LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan AS $$
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
 #variable_conflict use_column
 DECLARE
-  r lease.journal; v_size int; v_total bigint := 0;
+  r lease.journal; envelope lease.journal; v_size int; v_total bigint := 0;
 BEGIN
   PERFORM lease.assert_relay(p_epoch);
   FOR r IN SELECT * FROM lease.journal j WHERE j.number > p_after ORDER BY j.number LIMIT p_limit LOOP
+    IF r.envelope_ahead IS NOT NULL THEN
+      IF envelope.number IS DISTINCT FROM r.number + r.envelope_ahead THEN
+        SELECT * INTO STRICT envelope FROM lease.journal j WHERE j.number = r.number + r.envelope_ahead;
+      END IF;
+      r.source := envelope.source;
+      r.message_id := envelope.message_id;
+      r.traceparent := envelope.traceparent;
+      r.origin_topic := envelope.origin_topic;
+      r.holder := envelope.holder;
+    END IF;
     -- Only names, payloads, edits and dead letters can make a row large.
     v_size := 400 + octet_length(concat(r.subject, r.holder, r.source, r.message_id, r.reason)) + coalesce(octet_length(r.payload), 0) + coalesce(pg_column_size(r.basis), 0) + coalesce(octet_length(r.raw_value), 0) + coalesce(octet_length(r.raw_headers), 0);
     EXIT WHEN v_total > 0 AND v_total + v_size > p_bytes;

@@ -29,7 +29,7 @@ CREATE OR REPLACE VIEW lease.leases AS
               ELSE 'held' END AS condition,
          l.holder, l.claim_id, l.fence, l.since, l.lease_until,
          floor(extract(epoch FROM l.lease_until - statement_timestamp()) * 1000)::bigint AS remaining_ms,
-         l.attempt, l.step, l.covered AS resources_covered, l.ready_at, l.overtaken, l.ended_at, l.check_at, l.guarded,
+         l.attempt, l.step, coalesce(l.covered, 0) AS resources_covered, l.ready_at, l.overtaken, l.ended_at, l.check_at, l.guarded,
          coalesce(l.generation, 1) AS generation, l.items
     FROM lease.lease l;
 
@@ -44,9 +44,16 @@ CREATE OR REPLACE VIEW lease.resources AS
          coalesce(l.condition IN ('held', 'covering', 'unfenced'), false) AS is_taken
     FROM lease.resource r LEFT JOIN lease.leases l ON l.fence = r.fence;
 
+-- Subqueries unpack the envelope. Unlike a join, they cost nothing in a query that does not use these columns, such as max(number).
 CREATE OR REPLACE VIEW lease.timeline AS
-  SELECT number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic, origin_partition, origin_offset,
-         holder, claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason, field, blocker, original,
+  SELECT number, at, event, kind, subject, command,
+         CASE WHEN envelope_ahead IS NULL THEN source ELSE (SELECT e.source FROM lease.journal e WHERE e.number = j.number + j.envelope_ahead) END AS source,
+         CASE WHEN envelope_ahead IS NULL THEN message_id ELSE (SELECT e.message_id FROM lease.journal e WHERE e.number = j.number + j.envelope_ahead) END AS message_id,
+         CASE WHEN envelope_ahead IS NULL THEN traceparent ELSE (SELECT e.traceparent FROM lease.journal e WHERE e.number = j.number + j.envelope_ahead) END AS traceparent,
+         CASE WHEN envelope_ahead IS NULL THEN origin_topic ELSE (SELECT e.origin_topic FROM lease.journal e WHERE e.number = j.number + j.envelope_ahead) END AS origin_topic,
+         origin_partition, origin_offset,
+         CASE WHEN envelope_ahead IS NULL THEN holder ELSE (SELECT e.holder FROM lease.journal e WHERE e.number = j.number + j.envelope_ahead) END AS holder,
+         claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason, field, blocker, original,
          changes_lease, is_grant, previous_number, CASE WHEN basis ? 'basis' THEN basis END AS basis,
          CASE WHEN command IN ('resolve', 'cancel', 'retry', 'pause', 'resume') OR event IN ('imported', 'topic_accepted', 'excepted', 'exception_ended') THEN payload::jsonb
               WHEN is_grant AND kind IN (SELECT k.kind FROM lease.kind k WHERE k.by_operators)
@@ -55,7 +62,7 @@ CREATE OR REPLACE VIEW lease.timeline AS
          CASE WHEN amount IS NULL OR NOT starts_with(subject, '~bundle/') THEN NULL
               WHEN is_grant THEN ARRAY(SELECT json_array_elements(payload::json -> 'items') ->> 'lease')
               WHEN event = 'finished' THEN ARRAY(SELECT json_array_elements_text(payload::json -> 'finished')) END AS bundled_items
-    FROM lease.journal;
+    FROM lease.journal j;
 
 -- The timeline by lease, with the events of an item's bundles that apply to the item. A bundle's finish applies only to the items
 -- that succeeded, and its cancellation to none.
@@ -89,14 +96,14 @@ CREATE OR REPLACE VIEW lease.cases AS
          (SELECT j.at FROM lease.journal j
            WHERE j.subject = l.lease AND j.kind = l.kind AND j.event = 'renewed' ORDER BY j.number DESC LIMIT 1) AS renewed_at,
          j.number AS last_number, j.at AS last_at, j.event AS last_event, j.command AS last_command, j.reason AS last_reason,
-         CASE WHEN j.command = 'resolve' OR j.event = 'imported' THEN j.payload::jsonb END AS last_operator,
+         CASE WHEN j.command = 'resolve' OR j.event = 'imported' THEN j.operator END AS last_operator,
          j.source AS last_source, j.message_id AS last_message_id,
          j.origin_topic AS last_topic, j.origin_partition AS last_partition, j.origin_offset AS last_offset,
          j.number <= coalesce((SELECT p.published FROM lease.relay_progress p ORDER BY p.no DESC LIMIT 1), 0) AS is_published,
          (SELECT x.payload ->> 'path' FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease) AS path,
          (SELECT coalesce(x.payload ->> 'file', x.lease) FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease AND x.kind = 'cleanup') AS file_id
     FROM lease.open_cases l
-    LEFT JOIN LATERAL (SELECT * FROM lease.journal j WHERE j.subject = l.lease AND j.kind = l.kind ORDER BY j.number DESC LIMIT 1) j ON true;
+    LEFT JOIN LATERAL (SELECT * FROM lease.timeline j WHERE j.subject = l.lease AND j.kind = l.kind ORDER BY j.number DESC LIMIT 1) j ON true;
 
 -- state: open until an operator replayed or dropped it; the last one who did so, why and when. acts: how often somebody did, which lease.act_on_letter compares.
 -- cut_from_bytes: how large the record was of which only the beginnings were kept; null: all of it is there.

@@ -427,7 +427,8 @@ struct database_event *database_events(struct database *database, int64_t after,
     PGresult *result = query(database,
         "SELECT number, fence, min_fence, " MICROSECONDS("lease_until") ", amount, refresh, attempt, event, kind, subject, message_id, "
         "holder, state, step, claim_id, blocker->>'kind', blocker->>'lease', original->>'outcome', payload, changes_lease, is_grant "
-        "FROM lease.journal WHERE number > $1::bigint ORDER BY number", 1, after_text);
+        "FROM lease.timeline JOIN (SELECT number, payload FROM lease.journal WHERE number > $1::bigint) j USING (number) "
+        "WHERE number > $1::bigint ORDER BY number", 1, after_text);
     struct database_event *events = rows(result, sizeof *events, ret_count);
     for (int row = 0; row < PQntuples(result); row++) {
         struct database_event *event = &events[row];

@@ -10,6 +10,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   v_events constant int := coalesce(cardinality(p_events), 0);
   v_later constant int := coalesce(cardinality(p_later), 0);
+  v_ahead constant int[] := CASE WHEN p_batch.heads <> '{}' THEN lease.pack_items(p_batch.heads, p_inputs, p_results) END;
   v_results int;
   v_lowest bigint;          -- of the fences granted to runs
   v_last bigint;
@@ -36,13 +37,15 @@ BEGIN
   END IF;
 
   IF v_results > 0 THEN
-    INSERT INTO lease.journal (number, at, event, kind, subject, command, source, message_id, traceparent, origin_topic,
-                               origin_partition, origin_offset, holder, claim_id, fence, since, lease_until, min_fence, state,
-                               attempt, step, amount, refresh, reason, field, detail, blocker, original, basis, payload,
-                               generation, changes_lease, is_grant, raw_key, raw_value, raw_headers)
+    INSERT INTO lease.journal (number, at, event, kind, subject, command, envelope_ahead, source, message_id, traceparent,
+                               origin_topic, holder, origin_partition, origin_offset, claim_id, fence, since, lease_until,
+                               min_fence, state, attempt, step, amount, refresh, reason, field, detail, blocker, original,
+                               basis, payload, generation, changes_lease, is_grant, raw_key, raw_value, raw_headers)
     SELECT v_last + row_number() OVER (), p_batch.at, r.outcome, c.kind, c.subject,
-           CASE WHEN c.is_internal IS NOT TRUE THEN c.command END, c.source, c.message_id, c.traceparent, c.origin_topic,
-           c.origin_partition, c.origin_offset, r.holder, r.claim_id, r.fence, r.since, r.lease_until, r.min_fence, r.state,
+           CASE WHEN c.is_internal IS NOT TRUE THEN c.command END, ahead, lease.unless_packed(ahead, c.source),
+           lease.unless_packed(ahead, c.message_id), lease.unless_packed(ahead, c.traceparent),
+           lease.unless_packed(ahead, c.origin_topic), lease.unless_packed(ahead, r.holder),
+           c.origin_partition, c.origin_offset, r.claim_id, r.fence, r.since, r.lease_until, r.min_fence, r.state,
            r.attempt, r.step, r.count, CASE WHEN c.ticket IS NULL THEN r.refresh ELSE c.refresh END, r.reason, r.field,
            CASE WHEN r.outcome = 'malformed' THEN coalesce(c.detail, r.detail) END, r.blocker,
            CASE WHEN c.original_ord IS NULL THEN c.original
@@ -50,6 +53,7 @@ BEGIN
                                        p_results[c.original_ord].claim_id) END,
            r.basis, r.payload, r.generation, r.changes_lease, r.is_grant, c.raw_key, c.raw_value, c.raw_headers
       FROM unnest(p_inputs) WITH ORDINALITY c CROSS JOIN LATERAL coalesce(p_results[c.ordinality]) r
+     CROSS JOIN LATERAL (SELECT v_ahead[c.ordinality] AS ahead) packed
      WHERE r.outcome IS NOT NULL;
     RETURN QUERY
     SELECT * FROM (SELECT r.ordinality::int AS ord, r.outcome, v_last + row_number() OVER (), r.fence, r.claim_id,
@@ -68,11 +72,13 @@ BEGIN
 
   IF cardinality(p_grants) > 0 THEN
     RETURN QUERY
-    INSERT INTO lease.journal (number, at, event, kind, subject, source, message_id, traceparent, holder, claim_id, fence,
-                               since, lease_until, min_fence, state, attempt, step, refresh, payload, generation, amount,
-                               changes_lease, is_grant)
-    SELECT v_last + g.ordinality, (item).since, 'granted', (item).kind, (item).lease, g.source, g.message_id, g.traceparent,
-           (item).holder, (item).claim_id, (item).fence, (item).since, (item).lease_until, (item).fence, 'held',
+    INSERT INTO lease.journal (number, at, event, kind, subject, envelope_ahead, source, message_id, traceparent, holder,
+                               claim_id, fence, since, lease_until, min_fence, state, attempt, step, refresh, payload,
+                               generation, amount, changes_lease, is_grant)
+    SELECT v_last + g.ordinality, (item).since, 'granted', (item).kind, (item).lease, g.envelope_ahead,
+           lease.unless_packed(g.envelope_ahead, g.source), lease.unless_packed(g.envelope_ahead, g.message_id),
+           lease.unless_packed(g.envelope_ahead, g.traceparent), lease.unless_packed(g.envelope_ahead, (item).holder),
+           (item).claim_id, (item).fence, (item).since, (item).lease_until, (item).fence, 'held',
            (item).attempt, (item).step, g.refresh, (item).payload::text, (item).generation, (item).items, true, true
       FROM unnest(p_grants) WITH ORDINALITY g
     RETURNING 0, event, number, fence, claim_id, lease_until;
@@ -90,7 +96,7 @@ BEGIN
   INSERT INTO lease.journal (number, at, event, kind, subject, traceparent, holder, claim_id, fence, since, lease_until,
                              min_fence, state, attempt, step, reason, generation, changes_lease, is_grant)
   SELECT p_last + no, p_at, (r).outcome, (l).kind, (l).lease,
-         (SELECT j.traceparent FROM lease.journal j WHERE j.subject = (l).lease AND j.kind = (l).kind
+         (SELECT j.traceparent FROM lease.timeline j WHERE j.subject = (l).lease AND j.kind = (l).kind
            ORDER BY j.number DESC LIMIT 1),
          (r).holder, (r).claim_id, (r).fence, (r).since, (r).lease_until, (r).min_fence, (r).state, (r).attempt, (r).step,
          (r).reason, (r).generation, true, false

@@ -103,11 +103,12 @@ BEGIN
        SET state = 'held', holder = p_demand.worker, claim_id = gen_random_uuid(), fence = u.fence, since = p_at,
            lease_until = v_until, check_at = v_until, ttl_ms = p_demand.ttl_ms, attempt = l.attempt + 1,
            overtaken = false, ready_at = NULL
-      FROM (SELECT k.kind, name, nextval('lease.fence') AS fence FROM unnest(p_items) name) u
+      FROM (SELECT k.kind, i.name, i.no, nextval('lease.fence') AS fence FROM unnest(p_items) WITH ORDINALITY i (name, no)) u
      WHERE l.kind = u.kind AND l.lease = u.name
-    RETURNING l AS item, l.fence)
-  SELECT array_agg((g.item, p_demand.refresh, p_demand.source, p_demand.message_id, p_demand.traceparent)::lease.pool_grant)
-    INTO v_grants FROM (SELECT * FROM granted ORDER BY fence) g;
+    RETURNING l AS item, u.no)
+  SELECT array_agg((g.item, p_demand.refresh, p_demand.source, p_demand.message_id, p_demand.traceparent,
+                    nullif(cardinality(p_items) - g.no, 0))::lease.pool_grant)
+    INTO v_grants FROM (SELECT * FROM granted ORDER BY no) g;
   IF k.covers IS NOT NULL THEN
     UPDATE lease.resource x SET fence = (g.item).fence
       FROM unnest(v_grants) g WHERE x.resource = k.covers || '/' || (g.item).lease;
@@ -155,7 +156,8 @@ BEGIN
             FOR NO KEY UPDATE OF x SKIP LOCKED),
          late AS MATERIALIZED (
            SELECT l.kind, l.lease, l.fence FROM lease.lease l
-            WHERE l.fence IN (SELECT fence FROM stamp) AND l.state IN ('free', 'ready') AND l.claim_id IS NOT NULL AND NOT l.overtaken
+            WHERE l.fence = ANY (ARRAY(SELECT fence FROM stamp))   -- IS TRUE keeps the planner from scanning the index on state
+              AND (l.state IN ('free', 'ready') AND l.claim_id IS NOT NULL AND NOT l.overtaken) IS TRUE
               AND NOT (l.kind = p_kind AND l.lease = ANY (v_items))
             FOR NO KEY UPDATE SKIP LOCKED)
     SELECT array_agg(i.lease ORDER BY i.no), (SELECT array_agg(fence) FROM late) INTO v_good, v_late
@@ -164,7 +166,7 @@ BEGIN
      WHERE (s.fence IS NULL OR s.fence IN (SELECT fence FROM late)
             OR (SELECT true FROM lease.lease x   -- a look by key each
                  WHERE x.fence = s.fence AND NOT (x.kind = p_kind AND x.lease = i.lease)
-                   AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken)) IS NULL)
+                   AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken) IS TRUE) IS NULL)
        AND NOT EXISTS (SELECT FROM lease.waiting_for f JOIN lease.waiter w ON w.ticket = f.ticket WHERE f.resource = s.resource AND w.open_until >= p_cut);
     v_taken := coalesce(v_good[1 : p_limit - cardinality(v_free)], '{}');
     v_free := v_free || v_taken;

@@ -29,6 +29,7 @@ RETURNS lease.lease LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
   l.state := p_state;
   l.lease_until := NULL;
+  l.ttl_ms := NULL;
   l.ready_at := CASE WHEN p_state = 'ready' THEN coalesce(p_ready_at, p_at) END;
   l.check_at := CASE WHEN l.ready_at > p_at THEN l.ready_at END;
   l.ended_at := CASE WHEN p_state IN ('finished', 'failed', 'dead', 'cancelled') THEN p_at END;
@@ -39,7 +40,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.absent_lease() RETURNS lease.lease
 LANGUAGE sql STABLE AS $$
   SELECT jsonb_populate_record(NULL::lease.lease,
-    '{"state": "absent", "attempt": 0, "covered": 0, "overtaken": false, "guarded": false}')
+    '{"state": "absent", "attempt": 0, "overtaken": false, "guarded": false}')
 $$;
 
 -- An ended or absent lease, reset for a new generation. The name may have been purged before while gates still know its
