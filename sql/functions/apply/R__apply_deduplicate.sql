@@ -50,21 +50,13 @@ $$;
 -- ids from a deadlock. 40001: another transaction answered one of them meanwhile.
 CREATE OR REPLACE FUNCTION lease.remember(p_batch lease.batch, p_keys uuid[], p_inputs lease.input[], p_results lease.result[])
 RETURNS void LANGUAGE plpgsql AS $$
-DECLARE
-  is_complete boolean;
 BEGIN
-  WITH answered AS MATERIALIZED (
-         SELECT key, (c).digest, (r).outcome, (r).fence, (r).claim_id
-           FROM (SELECT unnest(p_keys) AS key, unnest(p_inputs) AS c, unnest(p_results) AS r) u
-          WHERE key IS NOT NULL AND (r).outcome NOT IN ('malformed', 'duplicate')),
-       stored AS (
-         INSERT INTO lease.dedup (slot, key, digest, outcome, fence, claim_id)
-         SELECT p_batch.dedup_slot, a.* FROM answered a ORDER BY a.key
-         ON CONFLICT DO NOTHING RETURNING 1)
-  SELECT (SELECT count(*) FROM stored) = (SELECT count(*) FROM answered) INTO is_complete;
-  IF NOT is_complete THEN
-    RAISE EXCEPTION 'another transaction answered the same message' USING ERRCODE = '40001';
-  END IF;
+  INSERT INTO lease.dedup (slot, key, digest, outcome, fence, claim_id)
+  SELECT p_batch.dedup_slot, key, (c).digest, (r).outcome, (r).fence, (r).claim_id
+    FROM (SELECT unnest(p_keys) AS key, unnest(p_inputs) AS c, unnest(p_results) AS r) u
+   WHERE key IS NOT NULL AND (r).outcome NOT IN ('malformed', 'duplicate') ORDER BY key;
+EXCEPTION WHEN unique_violation THEN   -- ON CONFLICT would search the index twice for every row
+  RAISE EXCEPTION 'another transaction answered the same message' USING ERRCODE = '40001';
 END
 $$;
 
