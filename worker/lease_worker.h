@@ -312,7 +312,7 @@ struct lease_run_options {
     unsigned line_ms;    /* 0: refused at once if somebody is in the way; otherwise see WAITING IN LINE */
     uint64_t min_hold_ms; /* with `again`: refused as held until so long after the previous generation's last grant */
     bool again;           /* begin a new generation if the run has ended. If the grant's attempt is above 1, it had not */
-    bool require_guarded; /* refused as malformed unless every resource belongs to a guarded table */
+    bool require_guarded; /* refused as unknown unless every resource belongs to a guarded table */
 };
 LEASE_API void lease_run_options_init_sized(struct lease_run_options *options, size_t size);
 static inline void lease_run_options_init(struct lease_run_options *options) {

@@ -13,7 +13,7 @@ static const char usage[] =
     "  lease-royalty … --contracts track-contract/A,album-contract/17\n"
     "      settles these\n\n"
     "SIGTERM stops before the next chunk and gives the lease back. A second one ends it at once.\n"
-    "Exit status: 0 settled, 64 usage, 65 it has ended already or the base data was changed, 69 what it needs is away,\n"
+    "Exit status: 0 settled, 64 usage, 65 it has ended already or the base data may have changed, 69 what it needs is away,\n"
     "75 another holder has it, or the lease was lost: start it again, 78 configuration.\n\n";
 
 static int run_royalty(void *royalty) {

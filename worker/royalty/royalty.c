@@ -354,6 +354,10 @@ static bool note_basis(struct royalty *royalty, const char *basis) {
     enum royalty_verdict verdict = ROYALTY_DONE;
     struct error error = {0};
     print(royalty, basis);
+    if (lease_run_answer(royalty->run)->is_recovered) {
+        log_write(&royalty->log, LOG_ERROR, "the finish's result was lost: pass the basis in lease.timeline to royalty.note_basis", NULL);
+        return end(royalty, EX_DATAERR);
+    }
     if (!royalty_store_note_basis(royalty->store, &royalty->grant, basis, &verdict, &error))
         return end_with(royalty, "basis", &error);
     if (verdict != ROYALTY_DONE)
