@@ -331,6 +331,9 @@ static enum cli_exit look(struct migrate *migrate) {
                  migration_state_name(migrate->plan.refusal->state));
     else
         cli_note(cli, is_same ? "nothing to do: the database is up to date" : "%zu files to apply", migrate->plan.pending);
+    const struct migration *breaking = find_breaking_file(&migrate->plan);
+    if (breaking != NULL && migrate->history.count > 0)
+        cli_note(cli, "%s is not a rolling migration: stop all coordinators first", breaking->script);
     return migrate->plan.refusal != NULL || (validates && !is_same) ? CLI_NO : CLI_YES;
 }
 

@@ -293,6 +293,7 @@ def test_no_breaking_file_is_applied_while_coordinators_are_at_work(small_place,
     coordinator = small_place.coordinator().start()
     migrate("--sql-dir", files.path).check(YES)      # there is nothing to do
     files.write("V901__seen.sql", "UPDATE lease.setting SET oldest_program = schema_version; CREATE VIEW lease.seen AS SELECT 1 AS a;\n")
+    assert "V901__seen.sql is not a rolling migration" in migrate("plan", "--sql-dir", files.path).check(YES).err
     done = migrate("--sql-dir", files.path).check(TEMPORARY)
     assert "V901__seen.sql is not a rolling migration, and coordinators are running on this database (127.0.0.1)" in done.err and "stop all coordinators" in done.err
     assert not exists(small_place, "lease.seen")
