@@ -5,6 +5,7 @@ import subprocess
 import time
 from typing import Any
 
+from guard import Bare
 from stage import Stage
 
 DEAD = """
@@ -35,14 +36,19 @@ def retry_gap(bench: Any) -> tuple[str, float, str]:
         reader.consumer.unassign()
     renew_ms(stage, grant)
     words = [place.program("leasectl"), "retry", "--kind", "cleanup", "--actor", "bench", "--reason", "bench"]
-    took = []
+    took, bare = [], Bare(place)
     begun = time.monotonic()
     with subprocess.Popen(words, env=dict(os.environ, **place.environment()), stdout=subprocess.DEVNULL) as process:
         while process.poll() is None:
             took.append(renew_ms(stage, grant))
             time.sleep(0.02)
     seconds = time.monotonic() - begun
+    beside = bare.end()
     assert process.returncode == 0
     assert place.database.value("SELECT count(*) FROM lease.leases WHERE state = 'ready'") == count
     place.close()
-    return "retry_gap_ms", max(took), f"the slowest of {len(took)} renewals; {count:,} retries in {seconds:.0f} s"
+    return (
+        "retry_gap_ms",
+        max(took),
+        f"the slowest of {len(took)} renewals; {count:,} retries in {seconds:.0f} s; {beside}",
+    )
