@@ -34,6 +34,7 @@ DECLARE
   done record;
   routed record;
 BEGIN
+  PERFORM lease.discard_outgrown_plans();
   done := lease.validate(p_commands);
   v_batch := done.batch;
   done := lease.deduplicate(done.inputs);

@@ -17,9 +17,9 @@ CREATE OR REPLACE VIEW lease.stalls AS
                     FROM lease.demand d WHERE d.kind = k.kind) claims
    WHERE k.mode = 'pool' AND NOT k.is_paused AND claims.is_open IS NOT TRUE
      AND (SELECT true FROM lease.lease l
-           WHERE l.check_at IS NOT NULL AND l.kind = k.kind AND l.state = 'held'
-             AND l.lease_until > statement_timestamp()
-           ORDER BY l.check_at LIMIT 1) IS NULL;
+           WHERE oldest.ready_at IS NOT NULL   -- so that kinds without ready items are not searched
+             AND l.kind = k.kind AND l.state = 'held' AND l.lease_until > statement_timestamp()
+           ORDER BY l.lease LIMIT 1) IS NULL;
 COMMENT ON VIEW lease.stalls IS
   'What stops work without an error: no coordinator, a partition without a leader, ready items without a worker.';
 

@@ -8,7 +8,9 @@ TRACE = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 
 def envelopes(lane, event):
     """Also checks that the relay, reading a row at a time or all at once, gets what the timeline shows."""
-    shown = lane.query(f"SELECT {ENVELOPE} FROM lease.timeline WHERE event = %s AND changes_lease ORDER BY number", (event,))
+    shown = lane.query(
+        f"SELECT {ENVELOPE} FROM lease.timeline WHERE event = %s AND changes_lease ORDER BY number", (event,)
+    )
     epoch = lane.value("SELECT epoch FROM lease.relay_take('test')")
     for rows in (
         "lease.relay_read(%s, 0, 1000, 1000000)",
@@ -20,7 +22,8 @@ def envelopes(lane, event):
 
 
 def with_envelope(lane, event):
-    stored = "SELECT array_agg(subject ORDER BY number) FROM lease.journal WHERE event = %s AND changes_lease AND source IS NOT NULL"
+    stored = """SELECT array_agg(subject ORDER BY number) FROM lease.journal
+                 WHERE event = %s AND changes_lease AND source IS NOT NULL"""
     return lane.value(stored, (event,))
 
 

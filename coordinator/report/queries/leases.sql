@@ -24,7 +24,8 @@ SELECT l.kind || '/' || l.name,
                UNION ALL   -- a search by name also finds items in bundles
                SELECT b.lease, x.* FROM lease.bundled_items AS b JOIN lease.leases AS x ON x.kind = b.kind AND x.lease = b.bundle
                 WHERE $6::text IS NOT NULL) AS q
-        WHERE q.state = s.state
+        -- A state that was asked for is repeated here, so that the planner knows how rare it is.
+        WHERE q.state = coalesce($2::text, CASE WHEN $3::text IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' ELSE $3 END, s.state)
           AND ($1::text IS NULL OR q.kind = $1)
           AND ($3::text IS NULL OR q.condition = $3)
           AND ($4::text IS NULL OR q.holder = $4)
