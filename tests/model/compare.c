@@ -277,7 +277,8 @@ static bool compare_lease(struct run *run, const struct database_lease *row) {
         return differ(run, -1, "lease %s %s: lapsed, but %s", row->kind, row->lease, lapsed_unseen ? "that was journaled already" : "the journal lacks it");
     if (!lapsed_unseen && strcmp(row->state, model_state_names[lease->state]) != 0) DIFFER("state", "%s", model_state_names[lease->state], row->state);
     if (!lapsed_unseen && strcmp(row->condition, condition_of(lease)) != 0) DIFFER("condition", "%s", condition_of(lease), row->condition);
-    if (row->attempt != lease->attempt) DIFFER("attempt", "%lld", (long long)lease->attempt, (long long)row->attempt);
+    /* The model has already refunded an attempt that an outage cost. The expiry's journal row is compared when it comes. */
+    if (!lapsed_unseen && row->attempt != lease->attempt) DIFFER("attempt", "%lld", (long long)lease->attempt, (long long)row->attempt);
     if (strcmp(row->step, name_step(lease->step)) != 0) DIFFER("step", "'%s'", name_step(lease->step), row->step);
     if (lease->state == STATE_HELD && (!lease->is_unfenced || lease->is_extended) && row->until != lease->until)
         DIFFER("expiry", "%lld", (long long)lease->until, (long long)row->until);

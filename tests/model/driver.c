@@ -84,7 +84,7 @@ static void shrink_commands(const struct setting *setting, const struct database
                 memcpy(step->commands, whole.commands, from * sizeof *whole.commands);
                 memcpy(step->commands + from, whole.commands + from + width, (whole.count - from - width) * sizeof *whole.commands);
                 step->count = whole.count - width;
-                if (still_fails(setting, template, script)) continue; /* what was cut leaks: the process is about to end */
+                if (step->count > 0 && still_fails(setting, template, script)) continue; /* what was cut leaks: the process is about to end */
                 free(step->commands);
                 *step = whole;
                 from += piece;
