@@ -5,15 +5,15 @@
 
 static const char usage[] =
     "usage: lease-royalty --settlement NAME --period YYYY-MM [options]\n\n"
-    "Settles the royalties of one month: takes the lease of the settlement over its contracts, computes what each work comes to,\n"
-    "writes the lines behind the gate, and finishes with the total, which it prints as JSON. One that dies, sleeps or is cut off\n"
-    "is replaced by starting it again: what is written is used if it still holds, and no line is there twice.\n\n"
+    "Settles one month's royalties: takes a lease on the contracts, computes the amount for each work, writes the lines through\n"
+    "the gate, and prints the total as JSON. After a crash or a lost lease, run it again: it keeps the lines that are still valid\n"
+    "and writes none twice.\n\n"
     "  lease-royalty --settlement royalty-2026-06 --period 2026-06 --brokers kafka:9092 --royalty-database 'host=db dbname=royalty'\n"
-    "      settles all contracts that there are\n"
+    "      settles all contracts\n"
     "  lease-royalty … --contracts track-contract/A,album-contract/17\n"
     "      settles these\n\n"
-    "SIGTERM stops before the next chunk and gives the lease back. A second one ends it at once.\n"
-    "Exit status: 0 settled, 64 usage, 65 it has ended already or the base data may have changed, 69 what it needs is away,\n"
+    "SIGTERM stops before the next chunk and releases the lease. A second one ends it at once.\n"
+    "Exit status: 0 settled, 64 usage, 65 already ended, or the base data may have changed, 69 Kafka or PostgreSQL is unavailable,\n"
     "75 another holder has it, or the lease was lost: start it again, 78 configuration.\n\n";
 
 static int run_royalty(void *royalty) {
