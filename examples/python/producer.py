@@ -11,8 +11,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("type", help="<kind>.<command>")
     parser.add_argument("subject", nargs="+")
-    parser.add_argument("--data", type=json.loads, default={}, help="the command's members, a JSON object")
-    parser.add_argument("--every", type=float, metavar="SECONDS", help="go on: again after so long, with a new number behind each subject")
+    parser.add_argument("--data", type=json.loads, default={}, help="the command's fields, as a JSON object")
+    parser.add_argument("--every", type=float, metavar="SECONDS", help="repeat at this interval, appending a new number to each subject")
     options = parser.parse_args()
     kind, command = options.type.split(".")
     with leasehold.Client() as client:

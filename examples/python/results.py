@@ -7,7 +7,7 @@ import leasehold
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="end when nothing has come for so long")
+    parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="exit after this long without a result")
     options = parser.parse_args()
     finished = 0
     with leasehold.Client().results() as results:

@@ -18,7 +18,7 @@ def main():
     parser.add_argument("--kind", default="cleanup")
     parser.add_argument("--threads", type=int, default=4)
     parser.add_argument("--ttl", type=float, default=10, metavar="SECONDS")
-    parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="end when nothing was granted for so long")
+    parser.add_argument("--until-idle", type=float, metavar="SECONDS", help="exit after this long without a grant")
     options = parser.parse_args()
     worker = leasehold.Client().worker(options.kind, work, concurrency=options.threads, ttl=options.ttl)
     worker.serve(until_idle=options.until_idle)

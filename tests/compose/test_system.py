@@ -123,7 +123,7 @@ def test_the_demo_runs_against_it(stack, project):
         server = f"host=localhost dbname=lease user=lease_admin password={secret.read().strip()}"
     said = stack.engine.inside("/usr/bin/python3", f"{ROOT}/tools/local/system.py", "--broker", "localhost:9092", "--database", server,
                                "--build", f"{ROOT}/build", "demo", limit=600)
-    assert "README.md tells the rest" in said
+    assert "see README.md for next steps" in said
     tell("the demo ran")
 
 

@@ -58,53 +58,53 @@ def play(place, tell):
     begun = time.monotonic()
     place.prepare()
     place.coordinator().start()
-    tell(f"tables and topics are made, a coordinator runs ({time.monotonic() - begun:.1f} s)")
+    tell(f"tables and topics created, coordinator started ({time.monotonic() - begun:.1f} s)")
     teller = Teller(place, tell)
     settlement(teller)
     cleanup(teller)
     file_server(teller, place)
     royalties(teller, place)
-    tell(f"\n{time.monotonic() - begun:.0f} s. ./dev up leaves such a system running; README.md tells the rest.")
+    tell(f"\n{time.monotonic() - begun:.0f} s. Run ./dev up for a system that stays running, and see README.md for next steps.")
 
 
 def settlement(teller):
     says, types = teller.says, teller.types
-    teller.chapter("A settlement, paused at the wrong moment")
-    says("Run A starts the settlement of June and takes the contracts it reads. Its lease lasts 5 seconds unless it is "
-         "renewed. The grant has a number, the fence.")
+    teller.chapter("A paused settlement is taken over")
+    says("Run A starts June's settlement with a lease on the contracts that it reads. The lease lasts 5 seconds unless it is "
+         "renewed. The grant carries a fencing token, the fence.")
     types("send settlement.start royalty-2026-06 holder=run-a ttl_ms=5000 "
           "resources:='[\"album/7\",\"track/501\"]' --wait --grant-to run-a.json", "granted")
-    says("Run B tries the same settlement and is refused at once; the answer says who has it and until when. So is a "
-         "correction run that needs one of the same contracts.")
+    says("Run B tries the same settlement and is refused at once; the result names the holder and the expiry. A "
+         "correction run that needs one of the same contracts is refused too.")
     types("send settlement.start royalty-2026-06 holder=run-b --wait", "held", 1)
     types("send settlement.start correction-12 holder=run-c resources:='[\"track/501\"]' --wait", "held", 1)
-    says("Run A renews: five more seconds from now.")
+    says("Run A renews its lease for 5 seconds from now.")
     types("send settlement.renew --grant run-a.json ttl_ms=5000 --wait", "renewed")
-    says("Now run A is paused (a long collection of garbage, a stopped container). Nobody renews, the lease lapses, and "
-         "everybody downstream is told at once which fences no longer count.")
+    says("Now run A is paused (a long GC pause, a stopped container). Its lease expires without a renewal, and "
+         "a 'lapsed' event immediately tells consumers which fences are stale.")
     types("tail results --lease settlement/royalty-2026-06 --outcome lapsed --follow --count 1 --wait 30", "lapsed")
-    says("Run B takes over. Its fence is higher.")
+    says("Run B takes over with a higher fence.")
     types("send settlement.start royalty-2026-06 holder=run-b resources:='[\"album/7\",\"track/501\"]' "
           "--wait --grant-to run-b.json", "granted")
-    says("Run A wakes up, knows nothing of this, and reports that it has finished. Its fence is outdated: stale.")
+    says("Run A resumes, unaware of the takeover, and reports that it has finished. It is rejected as stale.")
     types("send settlement.finish --grant run-a.json --wait", "stale", 1)
-    says("Run B finishes. The settlement has ended, and stays so.")
+    says("Run B finishes. The settlement is now in a final state.")
     types("send settlement.finish --grant run-b.json result:='{\"rows\":1000}' --wait", "finished")
-    says("What happened, from the journal in PostgreSQL:")
+    says("The lease's history, from the journal in PostgreSQL:")
     types("timeline settlement/royalty-2026-06", "stale")
 
 
 def cleanup(teller):
     says, types = teller.says, teller.types
-    teller.chapter("A file to clean up, and a worker that died")
-    says("A file is to be deleted and its quota settled: an item in the pool. Worker 1 claims it, and dies.")
+    teller.chapter("A cleanup item moves from an unresponsive worker to another")
+    says("A producer requests an item: delete a file and settle its quota. Worker 1 claims it and stops responding.")
     types("send cleanup.request file/2101 payload:='{\"file\":\"2101\"}' --wait", "requested")
     types("send cleanup.claim worker-1 credit_total=1 refresh=1 ttl_ms=4000 --wait --grant-to worker-1.json", "granted")
-    says("Worker 2 asks too. Nothing is there now, so its demand stays open. Worker 1's lease lapses, the item is ready "
-         "again after a pause, and goes to worker 2 with a higher fence: attempt 2.")
+    says("Worker 2 also sends a claim, which waits because no item is ready. Worker 1's lease expires. After a backoff, "
+         "the item is granted to worker 2 with a higher fence, as attempt 2.")
     types("send cleanup.claim worker-2 credit_total=1 refresh=1 wait_ms=20000 --wait=20 --grant-to worker-2.json", "waiting")
     types("tail results --lease cleanup/file/2101", "lapsed")
-    says("Worker 1 was not dead, only slow. It reports success, and is refused: the item is worker 2's.")
+    says("Worker 1 was not dead, only slow. It reports success and is rejected, because worker 2 holds the item.")
     types("send cleanup.finish --grant worker-1.json --wait", "stale", 1)
     types("send cleanup.finish --grant worker-2.json --wait", "finished")
     types("timeline cleanup/file/2101", "finished")
@@ -131,28 +131,28 @@ def paused_worker(teller, place, files, first, second):
         teller.shows(*sorted(f"{name}  {size:,} bytes" for name, size in files.on_disk().items()), f"account ann uses {used:,} bytes")
         return used
 
-    says("A file server: the files are on this disk, names and quota in a database of its own, behind a gate that keeps the highest "
+    says("A file server keeps files on this disk, and names and quotas in its own database. A gate there records the highest "
          "fence of each file. Ann has two files.")
     files.open_account("ann")
     files.add_many([("report", "ann", 4096), ("notes", "ann", 1000)])
     look()
-    says("The report is to go. Worker A moves it to a name that carries its fence, the first step; and there it is stopped (SIGSTOP), "
+    says("Ann deletes the report. Worker A first renames the file to a name that contains its fence. It is then paused (SIGSTOP) "
          "before it has settled the quota.")
     first.start(crash="effect.renamed:1:stop")
     types("send cleanup.request report --wait", "requested")
     first.stopped_at("effect.renamed")
     look()
-    says("Its lease lapses. Worker B gets the file under a higher fence, finds it half done, and ends it.")
+    says("Worker A's lease expires. Worker B gets the item under a higher fence and completes the deletion.")
     second.start()
     types("tail results --lease cleanup/report --outcome finished --follow --count 1 --wait 60", "finished")
     used = look()
-    says("Worker A wakes up (SIGCONT) where it was: its next step is to settle the quota. The gate has seen a higher fence.")
+    says("Worker A resumes (SIGCONT) and tries to settle the quota. The gate has seen a higher fence and rejects it.")
     first.resume()
     eventually(lambda: "verdict=stale" in first.log(), 60, "worker A is refused")
     teller.shows(*[line.split(" ", 1)[1] for line in first.log().splitlines() if "lease lost" in line or "verdict=stale" in line])
-    says("Nothing has changed: the file is gone once, and its bytes were given back once.")
+    says("Nothing has changed: the file was deleted once, and its quota was refunded once.")
     if look() != used or used != 1000:
-        raise RuntimeError(f"the demo expected 1000 bytes in use, and {files.used('ann')} are")
+        raise RuntimeError(f"the demo expected 1000 bytes in use, and got {files.used('ann')}")
     types("timeline cleanup/report", "finished")
 
 
@@ -210,17 +210,17 @@ def settled(teller, royalty, run, expected):
 
 def two_bases(teller, royalty, run):
     teller.says("Contract A pays 70 percent of what its thousand tracks sold. A settlement (lease-royalty) has computed tracks 1 to 500 when an "
-                "operator sets 60 percent. Its lease covers contract A, but a lease is only kept by those who ask for one, and psql does not.")
+                "operator sets 60 percent. Its lease covers contract A, but without a guard it only excludes other leases, not an UPDATE from psql.")
     half_settled(teller, run)
     operator(teller, royalty.database, "UPDATE royalty.track_contract SET rate = 0.60 WHERE contract = 'A'")
     settled(teller, royalty, run, 2)
-    teller.says("One settlement, two bases, and a total that is right by neither.")
+    teller.says("The settlement used two different rates, so its total is wrong under both.")
 
 
 def one_basis(teller, royalty, run):
     royalty.edit("0.70")
     teller.says("Now the three tables of contracts are guarded: PostgreSQL itself refuses to change the payee, rate or share ratios of a contract under a live "
-                "lease, whoever asks. The same settlement again.")
+                "lease, in any session. The same settlement runs again.")
     for statement in GUARDS:
         operator(teller, royalty.database, statement)
     half_settled(teller, run)
@@ -229,5 +229,5 @@ def one_basis(teller, royalty, run):
     total = settled(teller, royalty, run, 1)
     if total != str(royalty.right_total()):
         raise RuntimeError(f"the demo expected a total of {royalty.right_total()}, and got {total}")
-    teller.says("One basis. The settlement has finished; from this moment the rate may change.")
+    teller.says("The settlement used one rate. Now that it has finished, the rate can be changed.")
     operator(teller, royalty.database, "UPDATE royalty.track_contract SET rate = 0.60 WHERE contract = 'A'")

@@ -126,7 +126,7 @@ class System:
     def introduce(self):
         """Says which server and which broker are in use, so that nobody mistakes one for another."""
         if self.folder.startswith(f"{MEMORY}/"):
-            tell(f"throwaway data is in memory, in {self.folder}; TMPDIR=/tmp in the environment puts it on the disk")
+            tell(f"throwaway data is in memory, in {self.folder}; set TMPDIR=/tmp to put it on disk")
         if self.postgres:
             kind = "throwaway" if self.postgres.is_throwaway else "given"
             tell(f"PostgreSQL {self.postgres.version()}, {kind}, at {self.postgres.where()}"
@@ -227,10 +227,10 @@ def stay_up(options):
 
   {ctl} send --help              how to send a command
   {ctl} tail results --follow    follow the results
-  {ctl} ls                       the leases
+  {ctl} ls                       list the leases
   psql "$LEASE_DATABASE" -c 'TABLE lease.timeline'
   curl http://127.0.0.1:{coordinator.port}/readyz   (also /metrics, /livez)
-  http://{console}/        the console, for a browser
+  http://{console}/        the web console
 """)
             if options.env:
                 write_secretly(options.env, "".join(f"{name}={value}\n" for name, value in settings.items()))
