@@ -104,7 +104,7 @@ def a_fence_given_out_twice(world, database):
 
 def a_lapsed_run_that_lives_again(world, database):
     database.query(f"UPDATE lease.lease SET state = 'held', lease_until = {LATER}, check_at = now() WHERE lease = 'lapsed'")
-    return "I2", "settlement/lapsed was over"
+    return "I2", "settlement/lapsed ended at number"
 
 
 def a_resource_taken_from_a_live_lease(world, database):
@@ -198,7 +198,7 @@ def a_grandchild_edit_that_a_broken_guard_admits(world, database):
 def a_run_that_was_told_of_an_edit_while_it_lived(world, database):
     number = database.value("UPDATE lease.journal j SET basis = jsonb_set(basis, '{changes,0,at}', to_jsonb(to_char((SELECT g.since FROM lease.journal g WHERE g.subject = 'lapsing'"
                             " AND g.is_grant) AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"'))) WHERE subject = 'lapsing' AND event = 'finished' RETURNING number")
-    return "I7", f"as number {number} tells"
+    return "I7", f"(reported at number {number})"
 
 
 def an_edit_long_after_the_clock_went_back(world, database):
@@ -210,7 +210,7 @@ def an_edit_long_after_the_clock_went_back(world, database):
 def work_without_an_expiry_that_is_taken(world, database):
     database.query("UPDATE lease.lease SET state = 'ready', ready_at = now() WHERE lease = 'old-1'")
     number = world.append(database, event="lapsed", subject="old-1", holder="host-3", fence=database.value("SELECT fence FROM lease.lease WHERE lease = 'old-1'"), state="ready")
-    return "I8", f"cleanup/old-1 has no expiry, and lapsed at number {number}"
+    return "I8", f"cleanup/old-1 has no expiry, but expired at number {number}"
 
 
 def a_final_state_that_is_left(world, database):
@@ -221,7 +221,7 @@ def a_final_state_that_is_left(world, database):
 def an_ended_item_that_is_requested_again(world, database):
     database.query("UPDATE lease.lease SET state = 'ready', ready_at = now(), ended_at = NULL WHERE lease = 'file-0'")
     world.append(database, event="requested", subject="file-0", state="ready")
-    return "I10", "if keep_final was raised since, this may have been right"
+    return "I10", "if keep_final was raised later, this may not be a violation"
 
 
 def a_token_in_a_table(world, database):
@@ -303,7 +303,7 @@ def test_a_fault_on_the_disk_breaks_I9(world, books, file_server):
     finally:
         os.rename(f"{path}.~9", path)
     assert found.code == 1, found
-    assert re.search(r"^I9 +broken .*\n +first of 1: .*file-3.v0.~9 was moved under fence 9, which never began on file file-3$", found.text, re.M), found
+    assert re.search(r"^I9 +broken .*\n +first of 1: .*file-3.v0.~9 was renamed under fence 9, which never began a cleanup of file file-3$", found.text, re.M), found
     assert [line.split()[0] for line in found.text.splitlines() if re.match(r"I\d+ +holds ", line)] == [name for name in ALL if name != "I9"], found
 
 

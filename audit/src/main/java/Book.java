@@ -38,11 +38,11 @@ abstract class Book {
 
     /** Settings are known as they are now; what was forgotten under a shorter one was forgotten rightly. */
     static String unlessRaised(String setting) {
-        return "; if " + setting + " was raised since, this may have been right";
+        return "; if " + setting + " was raised later, this may not be a violation";
     }
 
     static String time(long us) {
-        return us == Fact.NONE ? "no time" : us == Long.MAX_VALUE ? "without end"
+        return us == Fact.NONE ? "no time" : us == Long.MAX_VALUE ? "no expiry"
                 : java.time.Instant.EPOCH.plus(us, java.time.temporal.ChronoUnit.MICROS).toString();
     }
 }

@@ -27,7 +27,7 @@ final class Database implements AutoCloseable {
         Map<String, String> words = parse(conninfo);
         String host = words.getOrDefault("hostaddr", words.getOrDefault("host", "localhost"));
         if (host.startsWith("/")) {
-            throw new Unusable("the driver connects by TCP, not by the socket in " + host + ": name a host");
+            throw new Unusable("the JDBC driver cannot use the Unix socket in " + host + ": give a TCP host");
         }
         String[] hosts = host.split(","), ports = words.getOrDefault("port", "5432").split(",");
         StringBuilder url = new StringBuilder();
@@ -79,7 +79,7 @@ final class Database implements AutoCloseable {
             }
             int equals = conninfo.indexOf('=', at);
             if (equals < 0) {
-                throw new Unusable("a connection string is key=value pairs, or postgresql://...");
+                throw new Unusable("invalid connection string: use key=value pairs or postgresql://...");
             }
             String key = conninfo.substring(at, equals).trim();
             at = equals + 1;
@@ -105,7 +105,7 @@ final class Database implements AutoCloseable {
         Map<String, String> words = new HashMap<>();
         java.net.URI uri = java.net.URI.create(text);
         if (uri.getHost() == null) {
-            throw new Unusable("of several hosts, write key=value pairs: host=a,b port=...");
+            throw new Unusable("for several hosts, use key=value pairs: host=a,b port=...");
         }
         words.put("host", uri.getHost().replaceAll("[\\[\\]]", ""));
         if (uri.getPort() > 0) {

@@ -82,7 +82,7 @@ final class Effects {
             judged();
             bytes += row.getLong(5);
             if (settled > 0 && !event.equals("begun") && !event.equals("confirmed")) {
-                broken("%s: row %d of the lifecycle, %s, comes after it was settled by row %s", file, number, event, firstSettled);
+                broken("%s: row %d of the lifecycle, %s, comes after row %s, which settled the file", file, number, event, firstSettled);
             }
             if (event.equals("settled")) {
                 settled++;
@@ -141,13 +141,13 @@ final class Effects {
         long gate = Database.number(row, 10);
         judged();
         if (state == null || ("deleted".equals(state) ? life.settled != 1 : life.settled != 0)) {
-            broken("%s is %s, and was settled %d times", life.file, state == null ? "in no table" : state, life.settled);
+            broken("%s is %s, and was settled %d times", life.file, state == null ? "missing from the file table" : state, life.settled);
         } else if (life.bytes != ("deleted".equals(state) ? 0 : row.getLong(8))) {
             broken("%s is %s and has %d bytes; its lifecycle rows total %d", life.file, state, row.getLong(8), life.bytes);
         }
         if (life.fence > 0 && (gate == Fact.NONE ? life.fence >= floor : gate < life.fence || gate == life.fence && !life.claim.equals(row.getString(11)))) {
             broken("%s: fence %d (claim %s) was admitted, but the gate has %s", life.file, life.fence, life.claim,
-                    gate == Fact.NONE ? "nobody" : "fence " + gate + " (claim " + row.getString(11) + ") as its highest");
+                    gate == Fact.NONE ? "no entry" : "fence " + gate + " (claim " + row.getString(11) + ") as its highest");
         }
     }
 
@@ -209,7 +209,7 @@ final class Effects {
                         begun.setLong(2, Long.parseLong(moved.group(2)));
                         try (ResultSet found = begun.executeQuery()) {
                             if (!found.next()) {
-                                broken("%s was moved under fence %s, which never began on file %s", path, moved.group(2), file);
+                                broken("%s was renamed under fence %s, which never began a cleanup of file %s", path, moved.group(2), file);
                             }
                         }
                     }

@@ -238,7 +238,7 @@ final class FenceBook extends Book {
         }
         report.judged(Report.Invariant.I2);
         if (stamps < due) {
-            report.broken(Report.Invariant.I2, Fact.NONE, "%s is live and covers %d resources, but its fence %d is on %d: the others are unprotected", itsLease, due,
+            report.broken(Report.Invariant.I2, Fact.NONE, "%s is live and covers %d resources, but its fence %d is on only %d: the others are unprotected", itsLease, due,
                     fence, stamps);
         }
     }
@@ -267,7 +267,7 @@ final class FenceBook extends Book {
         }
         if (at >= since && at < over && !cut.isExcepted(type, id, by, at)) {
             report.broken(Report.Invariant.I7, number, "%s/%s was changed by %s at %s%s while fence %d (%s) covered it, from %s to %s", type, id, by, time(at),
-                    number == Fact.NONE ? "" : ", as number " + number + " tells,", fence, lease, time(since), time(over));
+                    number == Fact.NONE ? "" : " (reported at number " + number + ")", fence, lease, time(since), time(over));
         }
     }
 

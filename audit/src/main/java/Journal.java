@@ -159,7 +159,7 @@ final class Journal {
             if (!cut.afterNumbers.get(one.getKey()).equals(afterNow.get(one.getKey()))) {
                 report.leftOut(Report.Invariant.I6, Book.OLDER_TOPIC); // somebody has accepted another log meanwhile
             } else if (isSame && next < one.getValue()) {
-                report.broken(Report.Invariant.I6, Fact.NONE, "%s was consumed up to offset %d, and at the end of the audit up to %d", one.getKey(), one.getValue(), next);
+                report.broken(Report.Invariant.I6, Fact.NONE, "the consumed offset of %s moved back from %d to %d during the audit", one.getKey(), one.getValue(), next);
             }
         }
     }
@@ -227,7 +227,7 @@ final class Journal {
             long due = row.is("jumped") && row.previous != Fact.NONE ? row.previous : row.number - 1;
             report.judged(Report.Invariant.I4);
             if (before.number != due) {
-                report.broken(Report.Invariant.I4, row.number, "the journal goes from number %d to %d", before.number, row.number);
+                report.broken(Report.Invariant.I4, row.number, "the journal skips from number %d to %d", before.number, row.number);
             }
         }
         before = row;

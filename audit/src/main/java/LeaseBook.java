@@ -257,13 +257,13 @@ final class LeaseBook extends Book {
 
     private void changed(Row row) {
         if (grant != null) {
-            compare(row.number, row.event, "tells of", row.holder, row.fence, row.claimId);
+            compare(row.number, row.event, "names", row.holder, row.fence, row.claimId);
             if (row.is("renewed")) {
                 until = row.until;
             }
         } else if (cut.isWhole) {
             report.judged(Report.Invariant.I3);
-            report.broken(Report.Invariant.I3, row.number, "%s was %s at number %d, and was never granted", name(), row.event, row.number);
+            report.broken(Report.Invariant.I3, row.number, "%s was %s at number %d, but was never granted", name(), row.event, row.number);
         }
         if (Row.ENDS.contains(row.event)) {
             isLive = false;
@@ -289,7 +289,7 @@ final class LeaseBook extends Book {
             report.leftOut(Report.Invariant.I3, I_HAVE_NO_GRANT);
             return;
         }
-        compare(number, event, "was asked for with", holder, fence, claimId);
+        compare(number, event, "was requested with", holder, fence, claimId);
         if (itsUntil != Fact.NONE) {
             until = itsUntil;
             if (finalNumber != Fact.NONE) {
@@ -301,10 +301,10 @@ final class LeaseBook extends Book {
     private void lapsed(Row row) {
         report.judged(Report.Invariant.I8);
         if (row.until == Fact.NONE) {
-            report.broken(Report.Invariant.I8, row.number, "%s has no expiry, and %s at number %d", name(), row.is("dead") ? "died" : "lapsed", row.number);
+            report.broken(Report.Invariant.I8, row.number, "%s has no expiry, but %s at number %d", name(), row.is("dead") ? "died" : "expired", row.number);
         } else if (row.claimId == null && cut.isWhole && row.until != given) {
             report.broken(Report.Invariant.I8, row.number, "%s %s at number %d by the expiry %s, which was never set", name(),
-                    row.is("dead") ? "died" : "lapsed", row.number, time(row.until));
+                    row.is("dead") ? "died" : "expired", row.number, time(row.until));
         }
         isLive = isUnfenced = false;
     }
@@ -333,7 +333,7 @@ final class LeaseBook extends Book {
         }
         if ("held".equals(state) && !"held".equals(last.state)) {
             report.judged(Report.Invariant.I2);
-            report.broken(Report.Invariant.I2, last.number, "%s was over at number %d (%s, %s), and in the table %s holds it with fence %d until %s", name(),
+            report.broken(Report.Invariant.I2, last.number, "%s ended at number %d (%s, %s), but in the table %s holds it with fence %d until %s", name(),
                     last.number, last.event, last.state, now.holder, now.fence, time(now.until));
             return;
         }
@@ -362,7 +362,7 @@ final class LeaseBook extends Book {
 
     private void compareTable(Now now) {
         if (now.fence != grant.fence || !grant.claimId.equals(now.claimId) || !grant.holder.equals(now.holder)) {
-            report.broken(Report.Invariant.I3, grant.number, "%s was granted to %s (fence %d, claim %s) at number %d; in the table it is %s's (fence %d, claim %s)",
+            report.broken(Report.Invariant.I3, grant.number, "%s was granted to %s (fence %d, claim %s) at number %d; in the table its holder is %s (fence %d, claim %s)",
                     name(), grant.holder, grant.fence, grant.claimId, grant.number, now.holder, now.fence, now.claimId);
         } else if (!isUnseen && grant.number > unseenUpto && cut.published == cut.head) {
             report.judged(Report.Invariant.I2);

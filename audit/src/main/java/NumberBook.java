@@ -78,7 +78,7 @@ final class NumberBook extends Book {
         Found any = kept != null ? kept : found.isEmpty() ? null : found.get(0);
         if (due == null) {
             report.judged(Report.Invariant.I4);
-            report.broken(Report.Invariant.I4, number, "%s/%d@%d has number %d, which the journal does not have for it", topic, any.partition, any.offset, number);
+            report.broken(Report.Invariant.I4, number, "%s/%d@%d has number %d, but the journal has no such record for that topic", topic, any.partition, any.offset, number);
             return;
         }
         if (any == null) {

@@ -231,7 +231,7 @@ final class PlaceBook extends Book {
             report.leftOut(Report.Invariant.I4, "messages behind the end of their partition: the topic was cut, or made anew");
         } else if (offset < cut.consumed.getOrDefault(place, 0L)) {
             report.judged(Report.Invariant.I4);
-            report.broken(Report.Invariant.I4, rows.get(0).number, "number %d answers %s, which was never sent", rows.get(0).number, here());
+            report.broken(Report.Invariant.I4, rows.get(0).number, "number %d is a result for %s, which was never sent", rows.get(0).number, here());
         }
     }
 
@@ -272,7 +272,7 @@ final class PlaceBook extends Book {
 
     private void compareNames(Row row) {
         if (message.id != null && row.id != null && !(message.id.equals(row.id) && message.source.equals(row.source))) {
-            report.broken(Report.Invariant.I4, row.number, "number %d answers %s and names message %s of %s, which is %s of %s", row.number, here(), row.id,
+            report.broken(Report.Invariant.I4, row.number, "number %d, the result for %s, names message %s of %s, but the record is %s of %s", row.number, here(), row.id,
                     row.source, message.id, message.source);
         }
     }
@@ -281,7 +281,7 @@ final class PlaceBook extends Book {
         for (Letter letter : letters) {
             if (letter.number == answer.number && !Arrays.equals(letter.digest, message.digest) && !Arrays.equals(letter.digest, TRUNCATED)
                     && (answer.field == null || !answer.field.startsWith("cut"))) {
-                report.broken(Report.Invariant.I4, answer.number, "dead letter %d is not %s byte for byte", answer.number, here());
+                report.broken(Report.Invariant.I4, answer.number, "dead letter %d is not an exact copy of %s", answer.number, here());
             }
         }
     }
@@ -363,7 +363,7 @@ final class PlaceBook extends Book {
             String row = ended.remove(item.lease());
             String due = Row.ENDS.contains(item.outcome()) ? item.outcome() : null;
             if (!java.util.Objects.equals(row, due)) {
-                report.broken(Report.Invariant.I4, answer.number, "number %d says that %s was %s; the journal has %s of it", answer.number, item.lease(),
+                report.broken(Report.Invariant.I4, answer.number, "number %d says that %s was %s; the journal has %s for it", answer.number, item.lease(),
                         item.outcome(), row == null ? "no row" : "the row " + row);
             }
             if (item.outcome().equals("renewed")) {

@@ -56,7 +56,7 @@ final class ResourceBook extends Book {
             if (endedAt > itsNumber) {
                 report.broken(Report.Invariant.I2, itsNumber, "%s: %s took it with fence %d at number %d while %s had it with fence %d since number %d, which %s",
                         resource, itsLease, itsFence, itsNumber, lease, fence, number,
-                        endedAt == Fact.LAST ? "has not ended" : "ended at number " + endedAt + " only");
+                        endedAt == Fact.LAST ? "has not ended" : "did not end until number " + endedAt);
             }
             if (finishedAt != Fact.LAST && finishedAt > itsNumber) {
                 report.judged(Report.Invariant.I3);
