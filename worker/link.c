@@ -133,7 +133,7 @@ static bool copy_properties(struct link *link, const struct lease_connection *co
     for (size_t i = 0; i < connection->property_count; i++) {
         const struct lease_property *given = &connection->properties[i];
         if (!given->key || !given->value)
-            return error_set(error, ERROR_FATAL, "options", "a property without a key or a value");
+            return error_set(error, ERROR_FATAL, "options", "a Kafka property lacks its key or value");
         if (!kafka_property_check(given->key, given->value, error))
             return false;
         link->properties[i].key = memory_copy_text(given->key);
@@ -429,7 +429,7 @@ static bool serve_reader(struct link *link) {
                  (!link->must_assign || assign(link, &error));
     if (!is_ok) {
         if (!link->is_telling)
-            tell(link, "cannot read answers yet", &error);
+            tell(link, "cannot read results yet", &error);
         link->is_telling = true;
         reader_later(link);
     } else {
@@ -446,7 +446,7 @@ static void serve_producer(struct link *link) {
             return;
     }
     if (link->producer) {
-        tell(link, "commands were not delivered; sending anew", kafka_producer_stopped(link->producer));
+        tell(link, "commands were not delivered; resending", kafka_producer_stopped(link->producer));
         end_apart(link, link->producer, NULL);
         link->producer = NULL;
         link->reconnected++;
@@ -455,7 +455,7 @@ static void serve_producer(struct link *link) {
     if (now_us < link->producer_at_us)
         return;
     if (!make_producer(link, &error))
-        tell(link, "no producer", &error);
+        tell(link, "cannot create a producer", &error);
     link->producer_at_us = now_us + backoff_next_ms(&link->producer_backoff) * 1000;
 }
 
@@ -525,7 +525,7 @@ static void take_end(struct link *link, const struct message *message) {
 
 /* The partition is not what it was: cut, or made anew. Everything from its end on is read again. */
 static void take_partition_error(struct link *link, const struct message *message, const struct error *error) {
-    tell(link, "reading answers", error);
+    tell(link, "cannot read results", error);
     if (error->kind == ERROR_RETRY)
         return;
     struct place *place = find_place(link, strcmp(message->topic, link->grants) == 0, message->partition);
@@ -558,7 +558,7 @@ enum link_got link_poll(struct link *link, int timeout_ms, struct message *ret_m
         take_partition_error(link, ret_message, &error);
         return LINK_OTHER;
     case KAFKA_READ_ERROR:
-        tell(link, "reading answers", &error);
+        tell(link, "cannot read results", &error);
         if (error.kind != ERROR_RETRY)
             restart_reader(link);
         return LINK_NOTHING;
@@ -655,7 +655,7 @@ void link_on_delivery(struct link *link, link_delivered_fn *delivered, void *con
 void link_flush(struct link *link, int wait_ms) {
     struct error error;
     if (link->producer && !kafka_producer_flush(link->producer, wait_ms, &error))
-        tell(link, "the last commands", &error);
+        tell(link, "cannot flush the last commands", &error);
 }
 
 uint64_t link_reconnected(const struct link *link) {

@@ -42,7 +42,7 @@ static bool is_within(const char *name, unsigned value, unsigned least, unsigned
 static bool check_size(size_t given, size_t least, struct error *error) {
     if (given >= least)
         return true;
-    return error_set(error, ERROR_FATAL, "options", "the options were not filled by their _init function");
+    return error_set(error, ERROR_FATAL, "options", "initialize the options with their _init function");
 }
 
 static unsigned default_margin(unsigned margin_ms, unsigned ttl_ms) {

@@ -158,7 +158,7 @@ static void take_answers(struct lease_worker *worker, const struct command_sent 
 /* The command as a whole was refused. One of its items must be why: they go one by one, and then this is the item's answer. */
 static void take_refusal(struct lease_worker *worker, const struct command_sent *command,
                          const struct messages_result *result, struct calls *calls) {
-    link_say(worker->link, LEASE_LOG_WARNING, "a %s of %zu items was answered %s, %s in %s",
+    link_say(worker->link, LEASE_LOG_WARNING, "a %s of %zu items was refused: %s, %s in field %s",
              lease_command_name(command->command), command->count, result->outcome_name,
              result->answer.reason ? result->answer.reason : "no reason", result->answer.field ? result->answer.field : "?");
     for (size_t i = 0; i < command->count; i++) {
@@ -189,14 +189,14 @@ static void take_claim_answer(struct lease_worker *worker, const struct messages
                            ? credit_empty(&worker->credit, result->refresh) : 0;
     pthread_mutex_unlock(&worker->lock);
     if (missing > 0) {
-        link_say(worker->link, LEASE_LOG_WARNING, "%llu grants never came; asking anew", (unsigned long long)missing);
+        link_say(worker->link, LEASE_LOG_WARNING, "%llu grants were not received; claiming again", (unsigned long long)missing);
         /* Where they cannot be read, the next ones would lapse unseen, too, and burn their items' attempts. */
         link_doubt_grants(worker->link);
     }
     if (number == worker->closing)
         worker->closed_us = hold_clock_us();
     if (result->outcome == LEASE_OUTCOME_MALFORMED && !worker->has_complained) {
-        link_say(worker->link, LEASE_LOG_ERROR, "claims are refused: %s, %s in %s", result->outcome_name,
+        link_say(worker->link, LEASE_LOG_ERROR, "claims are refused: %s, %s in field %s", result->outcome_name,
                  result->answer.reason ? result->answer.reason : "no reason",
                  result->answer.field ? result->answer.field : "?");
         worker->has_complained = true;

@@ -52,7 +52,7 @@ bool contracts_parse(struct contracts *contracts, const char *list, struct error
         contracts->names = memory_resize(contracts->names, contracts->count + 1, sizeof *contracts->names);
         contracts->names[contracts->count++] = memory_copy_bytes(at, size);
         if (!is_contract(contracts->names[contracts->count - 1])) {
-            error_set(error, ERROR_FATAL, "configuration", "contracts: '%.150s' is no contract: <type>/<name>",
+            error_set(error, ERROR_FATAL, "configuration", "contracts: invalid contract '%.150s': use <type>/<name>",
                       contracts->names[contracts->count - 1]);
             contracts_release(contracts);
             return false;

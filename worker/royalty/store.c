@@ -104,7 +104,7 @@ static bool parse_verdict(const char *text, enum royalty_verdict *ret, struct er
             *ret = verdicts[i].verdict;
             return true;
         }
-    return error_set(error, ERROR_FATAL, "royalty_answer", "the database answered \"%s\"", text);
+    return error_set(error, ERROR_FATAL, "royalty_answer", "unexpected database result \"%s\"", text);
 }
 
 /* A call that answers with a verdict and nothing else. */
@@ -126,7 +126,7 @@ bool royalty_store_check(struct royalty_store *store, struct error *error) {
         return false;
     bool is_there = db_bool(result, 0, 0);
     db_result_free(result);
-    return is_there || error_set(error, ERROR_FATAL, "royalty_missing", "the database has no sql/royalty/royalty.sql in it");
+    return is_there || error_set(error, ERROR_FATAL, "royalty_missing", "the royalty schema is missing: load sql/royalty/royalty.sql");
 }
 
 static void copy_place(struct royalty_place *place, const struct db_result *result) {
@@ -226,7 +226,7 @@ static bool share(const struct db_result *rates, struct tally_line *lines, size_
         if (i > 0 && is_new_contract(lines, i))
             row++;
         if (row == db_rows(rates) || strcmp(db_text(rates, row, 0, NULL), lines[i].contract) != 0)
-            return error_set(error, ERROR_REJECT, "royalty_no_contract", "contract %s is not there", lines[i].contract);
+            return error_set(error, ERROR_REJECT, "royalty_no_contract", "contract %s does not exist", lines[i].contract);
         if (!tally_share(&lines[i], db_int8(rates, row, 1), error))
             return false;
     }
