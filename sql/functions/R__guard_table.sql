@@ -432,7 +432,7 @@ BEGIN
   PERFORM lease.assert_registrar();
   PERFORM lease.assert_guardable(p_table, p_type, p_columns);
   EXECUTE format('ALTER TABLE %s ADD COLUMN lease_fence bigint', p_table);
-  EXECUTE format('COMMENT ON COLUMN %s.lease_fence IS %L', p_table, 'stamp of the lease that covers this row; set by leases alone (lease.guarded_tables)');
+  EXECUTE format('COMMENT ON COLUMN %s.lease_fence IS %L', p_table, 'fence of the lease that covers this row; only Leasehold may set it (lease.guarded_tables)');
   PERFORM lease.make_guard_triggers(p_table, p_columns);
   PERFORM lease.grant_stamping(p_table);
   PERFORM lease.make_stamp_functions(p_table, p_type);

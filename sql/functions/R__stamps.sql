@@ -261,7 +261,7 @@ BEGIN
     ELSIF v_count > 0 THEN
       PERFORM FROM lease.lease l WHERE l.fence = r.fence FOR NO KEY UPDATE SKIP LOCKED;
       IF NOT FOUND THEN
-        RAISE EXCEPTION 'a lapsed lease over the same rows is in other hands' USING ERRCODE = 'object_in_use';
+        RAISE EXCEPTION 'an expired lease over the same rows is locked by another transaction' USING ERRCODE = 'object_in_use';
       END IF;
       UPDATE lease.lease l SET overtaken = true WHERE l.fence = r.fence;
     END IF;

@@ -57,11 +57,11 @@
 DO $$
 BEGIN
   IF to_regprocedure('lease_gate.admit(text, bigint, uuid, text)') IS NULL THEN
-    RAISE EXCEPTION 'the gate is not here' USING ERRCODE = '42883', HINT = 'Load gate.sql first.';
+    RAISE EXCEPTION 'the gate is not installed' USING ERRCODE = '42883', HINT = 'Load gate.sql first.';
   END IF;
   IF EXISTS (SELECT 1 FROM pg_catalog.pg_namespace n JOIN pg_catalog.pg_roles r ON r.oid = n.nspowner
               WHERE n.nspname = 'royalty' AND r.rolname <> current_user) THEN
-    RAISE EXCEPTION 'schema royalty belongs to somebody else' USING ERRCODE = '42501', HINT = 'Load the file as the owner of the schema.';
+    RAISE EXCEPTION 'schema royalty is owned by another role' USING ERRCODE = '42501', HINT = 'Load the file as the owner of the schema.';
   END IF;
 END $$;
 
@@ -321,7 +321,7 @@ BEGIN
                                  JOIN royalty.settlement_line l ON l.settlement = p_settlement AND l.type = p_type
                                                                AND l.contract = u.contract AND l.work = u.work
                                 WHERE l.fence <> p_fence)) THEN
-    RAISE EXCEPTION 'settlement % has one of these lines already', p_settlement USING ERRCODE = '23505';
+    RAISE EXCEPTION 'settlement % already has one of these lines', p_settlement USING ERRCODE = '23505';
   END IF;
   RETURN 'written';
 END
