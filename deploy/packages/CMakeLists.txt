@@ -13,15 +13,15 @@ function(describe component package section summary text)
   install(FILES copyright ${CMAKE_CURRENT_BINARY_DIR}/changelog.gz DESTINATION share/doc/${package} COMPONENT ${component})
 endfunction()
 describe(coordinator leasehold-coordinator database "leases for work that must not be done twice: the coordinator"
-  "Consumes commands from Kafka, decides in PostgreSQL who may still write, and publishes the answers.")
+  "Consumes commands from Kafka, grants and expires leases in PostgreSQL, and publishes the results.")
 describe(worker leasehold-worker database "leases for work that must not be done twice: workers"
-  "lease-worker removes files or delivers messages, lease-royalty settles royalties; each under a lease, and each refused where a successor has taken over.")
-describe(tools leasehold-tools database "leases for work that must not be done twice: the operator's command"
-  "leasectl sets up, looks and acts. With it comes the SQL for databases that receive effects, in /usr/share/leasehold/sql, and the message schemas.")
-describe(library liblease-worker0 libs "leases for programs that do work"
+  "lease-worker removes files or delivers messages, and lease-royalty settles royalties. Both work under a lease, and their writes are rejected after a takeover.")
+describe(tools leasehold-tools database "leases for work that must not be done twice: command-line tool"
+  "leasectl sets up, inspects and operates Leasehold. Includes the SQL for the databases that workers write to, in /usr/share/leasehold/sql, and the message schemas.")
+describe(library liblease-worker0 libs "C library for Leasehold workers"
   "Claims items, renews while there is progress, and tells a program when to stop.")
-describe(development liblease-worker-dev libdevel "leases for programs that do work: header and static library"
-  "With descriptions for pkg-config and CMake, and liblease-gate: the topic gate and the results reader.")
+describe(development liblease-worker-dev libdevel "C library for Leasehold workers: header and static library"
+  "Includes pkg-config and CMake files, and liblease-gate: the topic gate and the results reader.")
 describe(audit leasehold-audit database "leases for work that must not be done twice: the audit"
   "lease-audit checks the invariants against the topics and the database. It needs Java 17 or later.")
 
