@@ -22,7 +22,7 @@ static void print(void (*append)(struct buf *out), FILE *file) {
 }
 
 static const char usage[] = "usage: lease-coordinator [options]\n\n"
-                            "Decides about leases: consumes commands from Kafka, applies them in PostgreSQL, publishes results.\n\n";
+                            "Coordinates leases: consumes commands from Kafka, applies them in PostgreSQL, publishes results.\n\n";
 
 static void append_help(struct buf *out) {
     buf_append_text(out, usage);
@@ -31,7 +31,7 @@ static void append_help(struct buf *out) {
 }
 
 static void append_manual(struct buf *out) {
-    manual_program(out, "decides who may still write", usage, options_schema(OPTIONS_COORDINATOR));
+    manual_program(out, "grant and expire leases with fencing tokens", usage, options_schema(OPTIONS_COORDINATOR));
 }
 
 static void append_version(struct buf *out) {

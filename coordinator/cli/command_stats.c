@@ -65,7 +65,7 @@ static bool read_ms(const struct arguments *arguments, const char *name, char te
 static void explain_plot(struct cli *cli, int64_t every_ms) {
     struct buf step = BUF_INIT;
     text_format_duration_ms(every_ms, &step);
-    cli_note(cli, "each mark of the plot stands for %s; the last one ends now", buf_text(&step));
+    cli_note(cli, "each bar of the plot covers %s; the last one ends now", buf_text(&step));
     buf_release(&step);
 }
 

@@ -33,7 +33,7 @@ static const struct config_row rows[] = {
     {FIELD(console_names), TEXT(1, 1000), .programs = COORDINATOR,
      .help = "comma-separated host names that the console accepts, besides IP addresses and localhost"},
     {FIELD(console_token), TEXT(16, 4096), .programs = COORDINATOR, .secrecy = CONFIG_SECRET_NO_FLAG,
-     .help = "password for resolving cases in the console, which is read-only if not set; needs write access to the kinds' topics"},
+     .help = "password for actions and payloads in the console, which is read-only if not set; needs write access to the kinds' topics"},
     {FIELD(topic_prefix), TEXT(0, 100), .programs = BOTH, .initial = "", .check = kafka_name_check,
      .help = "prefix of every topic name and of the consumer group"},
     {FIELD(group), TEXT(1, 100), .programs = COORDINATOR, .initial = "lease-coordinator", .check = kafka_name_check,

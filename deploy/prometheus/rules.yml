@@ -125,7 +125,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.kind }} items have used all their attempts'
-          description: In the last hour, items failed or expired as often as their kind allows. They are not retried.
+          description: In the last hour, items failed or expired as often as their kind allows. They are not retried automatically.
           runbook: '"leasectl ls --state dead" lists them, and "leasectl timeline KIND/ITEM" shows each attempt.'
       - alert: LeaseholdNoWorker
         expr: max by (kind) (lease_items_unclaimed_seconds) > 300

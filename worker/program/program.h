@@ -48,7 +48,7 @@ enum { PROGRAM_US = 1 /* a table is that of one program */ };
      .help = "service name; the holder is <name>.<incarnation>, which differs in every process"}
 #define PROGRAM_LOG_ROWS(values)                                                                                       \
     {PROGRAM_COMMON(values, log_format), .type = CONFIG_CHOICE, .choices = log_format_names, .initial = "logfmt",      \
-     .help = "form of the log lines on stderr"},                                                                       \
+     .help = "format of the log lines on stderr"},                                                                     \
     {PROGRAM_COMMON(values, log_level), .type = CONFIG_CHOICE, .choices = log_level_names, .initial = "info",          \
      .help = "lowest level that is logged"},                                                                           \
     {.key = "config", .offset = offsetof(values, common.config_file), .programs = PROGRAM_US, PROGRAM_TEXT(1, 4096),   \

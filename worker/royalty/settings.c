@@ -18,7 +18,7 @@ static bool check_period(const char *value, struct error *error) {
         i++;
     if (value[i] == '\0' && form[i] == '\0')
         return true;
-    return error_set(error, ERROR_FATAL, "configuration", "\"%s\" is no month: YYYY-MM", value);
+    return error_set(error, ERROR_FATAL, "configuration", "invalid month \"%s\": use YYYY-MM", value);
 }
 
 #define FIELD(name) PROGRAM_FIELD(struct royalty_settings, name)
@@ -29,7 +29,7 @@ const struct config_row royalty_settings_rows[] = {
     {FIELD(settlement), TEXT(1, LEASE_ID_MAX), .required = PROGRAM_US, .check = check_settlement, .help = "name of the settlement, and of its lease"},
     {FIELD(period), TEXT(7, 7), .required = PROGRAM_US, .check = check_period, .help = "the month that is settled, YYYY-MM"},
     {FIELD(contracts), TEXT(1, 1000000),
-     .help = "settle these only: <type>/<contract>[,…] with type album-contract, track-contract or video-contract. Without it, all there are"},
+     .help = "contracts to settle, all by default: <type>/<contract>[,…] with type album-contract, track-contract or video-contract"},
     PROGRAM_CONNECTION_ROWS(struct royalty_settings, "lease-royalty"),
     {FIELD(royalty_database), TEXT(1, 8192), .required = PROGRAM_US, .secrecy = CONFIG_SECRET,
      .help = "PostgreSQL connection string of the database with sql/gate/ and sql/royalty/ in it"},
