@@ -1,12 +1,31 @@
 """The canonical form of a command, which the schemas describe: a second statement of what the decoder tolerates."""
 
 import base64
+import json
+import pathlib
 import re
 from fractions import Fraction
 
 import strict_json
 
-INTEGERS = {"fence", "ttl_ms", "count", "delay_ms", "credit_total", "refresh", "wait_ms", "park_ms"}
+SCHEMAS = pathlib.Path(__file__).resolve().parents[2] / "schemas"
+COMMON = json.loads((SCHEMAS / "common.json").read_text())["definitions"]
+
+
+def _is_integer(schema):
+    if "$ref" in schema:
+        return _is_integer(COMMON[schema["$ref"].rpartition("/")[2]])
+    return schema.get("type") == "integer" or any(map(_is_integer, schema.get("allOf", ())))
+
+
+def _integer_fields():
+    fields = dict(COMMON)
+    for path in SCHEMAS.glob("command.*.json"):
+        fields |= json.loads(path.read_text()).get("properties", {})
+    return {name for name, schema in fields.items() if _is_integer(schema)}
+
+
+INTEGERS = _integer_fields()
 NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]{1,4})?")
 REASON = re.compile(rb'("reason"\s*:\s*)"((?:[^"\\]|\\.)*)"', re.DOTALL)
 

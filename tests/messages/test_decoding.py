@@ -1,7 +1,6 @@
 """Schema and event_decode say the same about every example, every fault and thousands of random changes."""
 import json
 import random
-import time
 
 import pytest
 
@@ -112,8 +111,8 @@ def _mutate(chance, data):
     return data
 
 
-def test_random_changes__schema_and_decoder_agree(schemas, probe):
-    seed = int(time.time())
+def test_random_changes__schema_and_decoder_agree(schemas, probe, request):
+    seed = request.config.getoption("--seed")
     print(f"seed {seed}")
     chance = random.Random(seed)
     small = [(command, data) for command, data in GOOD if len(data.get("resources", ())) < 100 and len(data.get("items", ())) < 100]
