@@ -138,6 +138,18 @@ def test_an_item_that_kills_workers__ends_dead_alone(lane):
     }
 
 
+def test_many_expired_items__do_not_hide_the_bundles_behind_them(lane):
+    opt_in(lane)
+    lane.query(
+        "INSERT INTO lease.lease (kind, lease, state, holder, claim_id, fence, attempt, ready_at)"
+        " SELECT %s, 'expired-' || i, 'ready', 'gone', gen_random_uuid(), nextval('lease.fence'), 1, '2000-01-01'"
+        "   FROM generate_series(1000, 2500) i",
+        (KIND,),
+    )
+    lane.decide(bulk("ab"), at=0)
+    assert [grant.names for grant in take(lane, 8)] == [["expired-1000"], ["a", "b"]]
+
+
 def test_resolve__cannot_finish_a_bundle(lane):
     opt_in(lane)
     lane.decide(bulk("ab"))

@@ -36,22 +36,20 @@ FOR EACH ROW EXECUTE FUNCTION lease.guard_bundling();
 CREATE OR REPLACE FUNCTION lease.ready_for_batch_worker(p_demand lease.demand, p_limit int, p_first timestamptz, p_at timestamptz)
 RETURNS text[] LANGUAGE plpgsql AS $$
 DECLARE
-  v_names text[] := '{}'::text[];
-  has_suspect boolean := EXISTS (SELECT FROM lease.lease l
-                                  WHERE l.holder = p_demand.worker AND l.state = 'held' AND l.items IS NULL AND l.attempt > 1);
-  ready record;
+  v_suspect text;
 BEGIN
-  FOR ready IN
-    SELECT l.lease, l.items IS NULL AND l.claim_id IS NOT NULL AS is_suspect FROM lease.lease l
-     WHERE l.kind = p_demand.kind AND l.state = 'ready' AND l.ready_at BETWEEN p_first AND p_at
-     ORDER BY l.ready_at, l.lease LIMIT p_limit + 1000 FOR NO KEY UPDATE SKIP LOCKED
-  LOOP
-    CONTINUE WHEN ready.is_suspect AND has_suspect;
-    has_suspect := has_suspect OR ready.is_suspect;
-    v_names := v_names || ready.lease;
-    EXIT WHEN cardinality(v_names) = p_limit;
-  END LOOP;
-  RETURN v_names;
+  IF NOT EXISTS (SELECT FROM lease.lease l
+                  WHERE l.holder = p_demand.worker AND l.state = 'held' AND l.items IS NULL AND l.attempt > 1) THEN
+    SELECT q.lease INTO v_suspect
+      FROM (SELECT l.lease, l.items, l.claim_id FROM lease.lease l
+             WHERE l.kind = p_demand.kind AND l.state = 'ready' AND l.ready_at BETWEEN p_first AND p_at
+             ORDER BY l.ready_at, l.lease LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED) q
+     WHERE q.items IS NULL AND q.claim_id IS NOT NULL LIMIT 1;
+  END IF;
+  RETURN ARRAY(SELECT l.lease FROM lease.lease l
+                WHERE l.kind = p_demand.kind AND l.state = 'ready' AND l.ready_at BETWEEN p_first AND p_at
+                  AND (l.items IS NOT NULL OR l.claim_id IS NULL OR l.lease = v_suspect) IS TRUE
+                ORDER BY l.ready_at, l.lease LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
 END
 $$;
 
