@@ -10,7 +10,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   v_events constant int := coalesce(cardinality(p_events), 0);
   v_later constant int := coalesce(cardinality(p_later), 0);
-  v_ahead constant int[] := CASE WHEN p_batch.heads <> '{}' THEN lease.pack_items(p_batch.heads, p_inputs, p_results) END;
+  v_ahead constant int[] := CASE WHEN p_batch.heads <> '{}' THEN lease.envelopes_ahead(p_batch.heads, p_inputs, p_results) END;
   v_results int;
   v_lowest bigint;          -- of the fences granted to runs
   v_last bigint;

@@ -4,7 +4,7 @@ SET LOCAL ROLE lease_owner;
 -- of them. lease.timeline and lease.relay_read unpack them.
 
 -- For each input, the envelope_ahead of its journal row.
-CREATE OR REPLACE FUNCTION lease.pack_items(p_heads int[], p_inputs lease.input[], p_results lease.result[]) RETURNS int[]
+CREATE OR REPLACE FUNCTION lease.envelopes_ahead(p_heads int[], p_inputs lease.input[], p_results lease.result[]) RETURNS int[]
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
   v_ahead int[] := array_fill(NULL::int, ARRAY[cardinality(p_inputs)]);
