@@ -233,7 +233,7 @@ def stay_up(options):
   http://{console}/        the web console
 """)
             if options.env:
-                write_secretly(options.env, "".join(f"{name}={value}\n" for name, value in settings.items()))
+                write_secretly(options.env, "".join(f"{name}={shlex.quote(value)}\n" for name, value in settings.items()))
             try:
                 code = coordinator.child.process.wait()
             except SystemExit:
