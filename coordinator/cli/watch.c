@@ -339,7 +339,8 @@ static void describe_result(const struct document *value, bool colored, struct b
     const char *outcome = document_text(value, "outcome");
     const char *command = command_of(document_text(value, "command.type"));
     append_text(buf, "", document_text(value, "kind"));
-    append_text(buf, "/", document_text(value, "lease"));
+    if (command == NULL || (strcmp(command, "pause") != 0 && strcmp(command, "resume") != 0))
+        append_text(buf, "/", document_text(value, "lease"));
     append_text(buf, "  ", command);
     buf_append_text(buf, command ? " → " : "  ");
     append_colored(buf, colored, color_of(outcome ? outcome : ""), outcome ? outcome : "?");

@@ -140,7 +140,7 @@ def test_a_filter_cancels_running_work_only_on_request(stage: Stage, ctl: Leasec
 
 
 def test_stuck_names_a_paused_kind_until_it_is_resumed(stage: Stage, ctl: Leasectl) -> None:
-    ctl("pause", "settlement", *BY, *SEND).check(YES)
+    assert "  settlement  pause → paused" in ctl("pause", "settlement", *BY, "--wait", "120").check(YES).out
     assert stage.ask("settlement", "start", "p", {"holder": "a"})["reason"] == "paused"
     assert "paused by ann: disk replaced" in ctl("stuck").out
     ctl("resume", "settlement", *BY, *SEND).check(YES)
