@@ -189,15 +189,15 @@ def test_lease_worker__what_can_never_be_done_is_dead_at_once(live, files, new_w
     os.unlink(f"{files.root}/{name}")
     os.symlink("/etc/passwd", f"{files.root}/{name}")
     worker = new_worker("cleanup", files, ttl_ms=LONG_TTL_MS).start()
-    request(live, "cleanup", [("f1", None), ("unheard-of", None), ("f2", {"file": 2})])
-    all_ended(live, "cleanup", 3)
+    request(live, "cleanup", [("f1", None), ("unheard-of", None), ("f2", {"file": 2}), ("f3", {"file": None})])
+    all_ended(live, "cleanup", 4)
     assert worker.stop()
     live.wait_idle()
     said = {record.value["lease"]: (record.value["state"], record.value["reason"], record.value.get("attempt"))
             for record in read_topic(live.kafka.brokers, live.prefix, "lease.results", drop_repeats=True)
             if record.outcome == "failed"}
     assert said == {"f1": ("dead", "a file is a symbolic link", 1), "unheard-of": ("dead", "the file server has no such file", 1),
-                    "f2": ("dead", 'the payload\'s field "file" is not a string', 1)}
+                    "f2": ("dead", 'the payload\'s field "file" is not a string', 1), "f3": ("dead", 'the payload\'s field "file" is not a string', 1)}
     assert files.used("a1") == 10
 
 
