@@ -57,7 +57,7 @@ static const struct {
     {"only_runs_finish_after_a_step", "--finish-after applies only to run kinds"},
 };
 
-static const struct output_column columns[] = {
+static const struct output_column kind_settings_columns[] = {
     {"kind", "KIND", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"mode", "MODE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"is_paused", "PAUSED", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
@@ -173,7 +173,7 @@ static bool print_kinds(struct cli *cli, struct db *db, const char *kind, struct
     db_param_text(&params, kind);
     bool is_ok = db_query_text(db, embedded_query("kind_ls"), &params, &rows, error);
     if (is_ok)
-        cli_print_rows(cli, columns, rows);
+        cli_print_rows(cli, kind_settings_columns, rows);
     db_result_free(rows);
     db_params_release(&params);
     return is_ok;

@@ -379,7 +379,7 @@ def test_the_journal_is_searched_by_time(troubled):
 
 def columns_of_reports():
     """report → (name, kind) of the columns that are members in JSON, as reports.c has them."""
-    source = (ROOT / "coordinator/report/reports.c").read_text()
+    source = (ROOT / "coordinator/report/reports.c").read_text() + (ROOT / "coordinator/cli/command_kind.c").read_text()
     tables = re.findall(r"output_column (\w+)_columns\[\] = \{(.*?)\n\};", source, re.S)
     return {report: [(name, kind) for name, kind, place in re.findall(r'\{"(\w+)", "[^"]*", OUTPUT_(\w+), OUTPUT_(\w+)\}', text) if place != "ONLY_TABLE"]
             for report, text in tables}
@@ -397,7 +397,7 @@ def test_the_schema_has_the_columns_of_every_report():
 
 @pytest.mark.parametrize("report, words", [
     ("leases", ["ls"]), ("lease", ["show", "cleanup/spent"]), ("timeline", ["timeline", "settlement/s3"]), ("line", ["line"]), ("edits", ["edits"]), ("cases", ["cases"]),
-    ("dead_letters", ["dlq", "ls"])])
+    ("dead_letters", ["dlq", "ls"]), ("kind_settings", ["kind", "ls"])])
 def test_what_listings_print_is_as_the_schema_says(troubled_reader, report, words):
     fitting(report, troubled_reader(*words, "-o", "jsonl").check(YES).rows)
 
