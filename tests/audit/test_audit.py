@@ -224,6 +224,17 @@ def an_ended_item_that_is_requested_again(world, database):
     return "I10", "if keep_final was raised later, this may not be a violation"
 
 
+def a_finished_item_that_is_retried(world, database):
+    database.query("UPDATE lease.lease SET state = 'ready', ready_at = now(), ended_at = NULL WHERE lease = 'file-0'")
+    number = world.append(database, event="retried", subject="file-0", state="ready")
+    return "I10", f"cleanup/file-0 was retried at number {number} after it had ended (finished)"
+
+
+def a_generation_that_changes_before_its_end(world, database):
+    number = world.append(database, event="requested", kind="delivery", subject="kept-1", state="held", generation=2, changes_lease=False)
+    return "I10", f"delivery/kept-1 has generation 2 at number {number}, and generation 1 had not ended"
+
+
 def a_token_in_a_table(world, database):
     database.query("UPDATE lease.kind SET summary = %s WHERE kind = 'delivery'", (f"the key is {world.live['token']}!",))
     return "I11", "a token appears in a row of lease.kinds"
@@ -252,10 +263,10 @@ FAULTS = [[fault] for fault in (
     a_final_state_that_is_left, a_token_in_a_table)]
 MORE = [[a_resource_taken_from_a_live_lease, a_lease_of_another_holder, an_answer_that_says_something_else, a_run_that_was_told_of_an_edit_while_it_lived,
          an_effect_above_the_gate],
-        [a_lease_that_is_live_longer_than_told, quota_that_is_settled_twice],
+        [a_lease_that_is_live_longer_than_told, quota_that_is_settled_twice, a_finished_item_that_is_retried],
         [a_resource_that_is_no_more, a_lease_that_nobody_granted, an_offset_behind_the_end_of_its_log, an_edit_long_after_the_clock_went_back,
          an_ended_item_that_is_requested_again],
-        [a_step_that_nobody_took, a_grandchild_edit_that_a_broken_guard_admits]]
+        [a_step_that_nobody_took, a_grandchild_edit_that_a_broken_guard_admits, a_generation_that_changes_before_its_end]]
 IN_FILES = (an_effect_with_a_lower_fence, an_effect_above_the_gate, quota_that_is_settled_twice)
 
 

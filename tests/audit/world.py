@@ -66,6 +66,7 @@ class World:
         self._late_edits()
         self._through_a_bridge()
         self._renewed_together()
+        self._reopened()
         self._last_words()
         self._come_to_rest()
         self.head = place.database.value("SELECT max(number) FROM lease.timeline")
@@ -171,6 +172,15 @@ class World:
         grants = [self._grant(item, "delivery") for item in ("kept-1", "kept-2")]
         items = [{name: grant[name] for name in ("lease", "fence", "claim_id", "token")} for grant in grants]
         assert stage.ask("delivery", "renew", "keeper", {"holder": "keeper", "ttl_ms": HOUR_MS, "items": items})["outcome"] == "answered"
+
+    def _reopened(self):
+        """A run is cancelled, retried and finished; then its next generation begins."""
+        stage, start, operator = self.stage, {"holder": "a", "ttl_ms": HOUR_MS}, {"actor": "ann", "reason": "a test"}
+        stage.ask("settlement", "start", "nightly", start)
+        assert [stage.ask("settlement", command, "nightly", operator)["outcome"] for command in ("cancel", "retry")] == ["cancelled", "retried"]
+        grant = stage.grant(stage.ask("settlement", "start", "nightly", start)["fence"])
+        stage.ask("settlement", "finish", "nightly", stage.as_holder(grant))
+        assert stage.ask("settlement", "start", "nightly", {**start, "again": True})["generation"] == 2
 
     def _last_words(self):
         """Runs that go on, and the very last message: a renewal whose token is none."""
