@@ -18,7 +18,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease; the holder for a multi-item command)",
-        .contents = "commands of settlement runs: start, cover, begin, renew, advance, finish, fail, release, leave",
+        .contents = "commands of settlement runs",
         .is_secret = true,
     },
     [TOPIC_CLEANUP_EVENTS] = {
@@ -28,7 +28,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease; the worker for a claim; the holder for a multi-item command)",
-        .contents = "commands of cleanup items: request, claim, renew, finish, fail, release",
+        .contents = "commands of cleanup items",
         .is_secret = true,
     },
     [TOPIC_FILE_WRITE_EVENTS] = {
@@ -38,7 +38,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease; the holder for a multi-item command)",
-        .contents = "commands of runs that write files: start, cover, begin, renew, finish, fail, release, leave",
+        .contents = "commands of runs that write files",
         .is_secret = true,
     },
     [TOPIC_DELIVERY_EVENTS] = {
@@ -48,7 +48,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease; the worker for a claim; the holder for a multi-item command)",
-        .contents = "commands of deliveries: request, claim, renew, finish, fail, release",
+        .contents = "commands of deliveries",
         .is_secret = true,
     },
     [TOPIC_SHARE_RATIO_EVENTS] = {
@@ -58,7 +58,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease; the holder for a multi-item command)",
-        .contents = "commands of share-ratio changes: start, cover, begin, renew, advance, finish, fail, release, leave",
+        .contents = "commands of share-ratio changes",
         .is_secret = true,
     },
     [TOPIC_CONTRACT_EVENTS] = {
@@ -78,7 +78,7 @@ static const struct topic topics[TOPIC_COUNT] = {
         .configs = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}, {"max.message.bytes", "1048588"},
                     {"compression.type", "uncompressed"}},
         .key = "subject (the lease)",
-        .contents = "operator holds: start, renew, finish, release, leave; only operators should have write access",
+        .contents = "operator holds; only operators should have write access",
         .is_secret = true,
     },
     [TOPIC_RENEWALS] = {

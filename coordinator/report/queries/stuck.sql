@@ -4,7 +4,7 @@ SELECT q.problem,
        CASE WHEN q.n <= 5 THEN q.subject ELSE '...' END,
        to_char(q.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN q.since IS NOT NULL THEN greatest(0, floor(extract(epoch FROM statement_timestamp() - q.since) * 1000))::bigint END,
-       CASE WHEN q.n <= 5 THEN q.detail ELSE 'there are more' END,
+       CASE WHEN q.n <= 5 THEN q.detail ELSE 'more of these are not shown' END,
        CASE WHEN q.n <= 5 THEN q.command ELSE q.list END
   FROM (SELECT p.*, row_number() OVER (PARTITION BY p.rank ORDER BY p.since, p.subject) AS n FROM (
 
