@@ -61,6 +61,7 @@ def fill(place, leases, rows):
     index = place.database.value("SELECT pg_get_indexdef('lease.journal_by_subject'::regclass)").replace(" ON ONLY ", " ON ")      # and on its partitions
     run_each(place, LEASES.format(leases=leases))
     run_each(place, JOURNAL.format(rows=rows, subjects=rows // 10, index=index))
+    place.database.query("CHECKPOINT")      # or the first questions wait for the disk to take the fill
 
 
 def median_ms(call):
