@@ -81,7 +81,7 @@ static const char apply_sql[] =
     "WITH lost AS MATERIALIZED (SELECT topic, partition, epoch, next_offset FROM lease.claim_offsets($1, $2, $3, $4, $5, $6, $7, $8))"
     " SELECT NULL AS outcome, NULL::timestamptz AS lease_until, NULL::int AS ord, topic, partition, epoch, next_offset FROM lost"
     " UNION ALL SELECT outcome, lease_until, ord, NULL, NULL, NULL, NULL"
-    " FROM lease.apply($9::text::jsonb) WHERE NOT EXISTS (SELECT FROM lost)";
+    " FROM lease.apply($9::text::json) WHERE NOT EXISTS (SELECT FROM lost)";
 
 enum { COLUMN_OUTCOME, COLUMN_UNTIL, COLUMN_ORD, COLUMN_TOPIC, COLUMN_PARTITION, COLUMN_EPOCH, COLUMN_NEXT };
 

@@ -3,7 +3,8 @@ SET LOCAL ROLE lease_owner;
 -- Decides a batch of commands in order, each seeing what the earlier ones did. The phases are in apply/ and the
 -- commands in commands/; only their owner may call them, under the search_path pinned here.
 --
--- p_commands is an array of objects with the fields of lease.input. Unknown fields are ignored. p_at moves time in tests.
+-- p_commands is an array of objects with the fields of lease.input. Unknown fields are ignored. It is read once, so jsonb
+-- would only double the cost of parsing. p_at moves time in tests.
 --
 -- Returns a row for each result, where ord is the command's position; a row with ord -1 for each expiry; and a row with
 -- ord 0 for each grant out of open demand. A row with ord 0 and no number asks the reaper to serve the queue now.
@@ -13,7 +14,7 @@ SET LOCAL ROLE lease_owner;
 --
 -- A command's content never raises. LE001: these fences belong to another server. LE003: the clock went back. LE007: an
 -- invariant is broken. 40001: another lane inserted the same lease or message id, so run the transaction again.
-CREATE OR REPLACE FUNCTION lease.apply(p_commands jsonb, p_at timestamptz DEFAULT NULL)
+CREATE OR REPLACE FUNCTION lease.apply(p_commands json, p_at timestamptz DEFAULT NULL)
 RETURNS TABLE (ord int, outcome text, number bigint, fence bigint, claim_id uuid, lease_until timestamptz)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 -- One plan, by key: planning costs more than a small batch, and a plan made for empty tables must not scan them later.

@@ -475,7 +475,7 @@ BEGIN
       SELECT count(*), jsonb_agg(w.command), (array_agg(w.no))[1] INTO n, v_commands, v_first
         FROM (SELECT * FROM work ORDER BY work.no < 0, abs(work.no), work.command ->> 'command') w;
       IF n > 0 THEN
-        SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_commands, p_at) AS a;
+        SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_commands::json, p_at) AS a;
       END IF;
       EXIT;
     EXCEPTION WHEN data_exception OR integrity_constraint_violation OR program_limit_exceeded THEN

@@ -55,7 +55,7 @@ BEGIN
     v_requests[0] := v_requests[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);
   END IF;
   IF tried > 0 THEN
-    PERFORM lease.apply(v_requests, p_at);
+    PERFORM lease.apply(v_requests::json, p_at);
   END IF;
   served := tried;
   RETURN NEXT;

@@ -46,7 +46,7 @@ BEGIN
   IF v_acts IS NULL THEN
     RETURN NULL;   -- another session has them in hand
   END IF;
-  RETURN (SELECT max(a.number) FROM lease.apply(v_acts, p_at) AS a);
+  RETURN (SELECT max(a.number) FROM lease.apply(v_acts::json, p_at) AS a);
 END
 $$;
 

@@ -117,7 +117,7 @@ BEGIN
   END IF;
   served := 0;
   IF tried > 0 THEN
-    SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_starts, p_at) AS a;
+    SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_starts::json, p_at) AS a;
   END IF;
   RETURN NEXT;
 END

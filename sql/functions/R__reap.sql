@@ -39,7 +39,7 @@ BEGIN
        SELECT FROM lease.demand d WHERE d.kind = ANY (v_ready) AND d.credit_total > d.granted_total AND NOT d.is_over AND d.open_until >= v_cut) THEN
     SELECT count(*) FILTER (WHERE a.ord < 0), count(*) FILTER (WHERE a.ord = 0 AND a.number IS NOT NULL), max(a.number)
       INTO turned, granted, last_number
-      FROM lease.apply(v_due, p_at) AS a;
+      FROM lease.apply(v_due::json, p_at) AS a;
   END IF;
   IF EXISTS (SELECT FROM lease.letter_act a WHERE NOT a.is_noted) THEN
     last_number := greatest(last_number, lease.note_letter_acts(p_limit, p_at));

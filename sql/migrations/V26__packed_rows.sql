@@ -1,4 +1,4 @@
--- Smaller rows for items. Nothing is rewritten: existing rows stay valid as they are.
+-- Smaller rows for items, and a cheaper input for lease.apply. Nothing is rewritten: existing rows stay valid as they are.
 SET LOCAL ROLE lease_owner;
 
 -- The reference points forward because the oldest partition is dropped first.
@@ -13,6 +13,8 @@ COMMENT ON COLUMN lease.lease.covered IS 'of a run: how many resources its last 
 
 DROP FUNCTION IF EXISTS lease.attach_members(text, regclass[], text);
 
-UPDATE lease.setting SET schema_version = 26;
+DROP FUNCTION IF EXISTS lease.apply, lease.validate;   -- they take json now
+
+UPDATE lease.setting SET schema_version = 26, oldest_program = 26;
 
 RESET ROLE;

@@ -15,7 +15,7 @@ static const char functions_sql[] =
     "   'message_id', p_id, 'digest', '0123456789abcdef', 'holder', coalesce(l.holder, 'run-1'), 'fence', l.fence, 'claim_id', l.claim_id,"
     "   'token_fits', true, 'ttl_ms', 3600000, 'count', p_amount, 'more', p_flag, 'resources', p_resource, 'tables', p_tables));"
     "  t := clock_timestamp();"
-    "  SELECT outcome INTO v_outcome FROM lease.apply(v_commands::jsonb);"
+    "  SELECT outcome INTO v_outcome FROM lease.apply(v_commands::json);"
     "  IF v_outcome NOT IN ('granted', 'covered', 'renewed', 'finished') THEN RAISE EXCEPTION '% of % answered %', p_command, p_lease, v_outcome; END IF;"
     "  RETURN extract(epoch FROM clock_timestamp() - t) * 1000000; END $$;"
     "CREATE OR REPLACE FUNCTION public.bench_names(p_from bigint, p_upto bigint) RETURNS text[] LANGUAGE sql AS $$"

@@ -32,7 +32,7 @@ FUNCTIONS = """
         'message_id', gen_random_uuid(), 'digest', '0123456789abcdef', 'holder', coalesce(l.holder, 'bench'), 'fence', l.fence, 'claim_id', l.claim_id,
         'token_fits', true, 'ttl_ms', p_ttl_ms, 'count', p_count, 'more', p_table IS NOT NULL, 'resources', p_resources, 'tables', array_remove(ARRAY[p_table], NULL)));
       t := clock_timestamp();
-      SELECT a.outcome INTO v_outcome FROM lease.apply(v_commands::jsonb) a;
+      SELECT a.outcome INTO v_outcome FROM lease.apply(v_commands::json) a;
       IF v_outcome NOT IN ('granted', 'covered', 'finished') THEN RAISE EXCEPTION 'the % of % was answered %', p_command, p_lease, v_outcome; END IF;
       RETURN extract(epoch FROM clock_timestamp() - t) * 1000000; END $$;
   CREATE FUNCTION public.bench_update(p_ids bigint[]) RETURNS double precision LANGUAGE plpgsql AS $$

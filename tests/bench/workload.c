@@ -24,7 +24,7 @@ static long grant_of(size_t i) {
 /* Starts through lease.apply itself, a thousand at a time, and reads back what was granted. */
 struct grant *workload_fill(struct db *db, const struct token_keys *keys, const char *run, size_t count) {
     static const char fill_sql[] =
-        "SELECT count(*) FROM lease.apply((SELECT jsonb_agg(jsonb_build_object('origin_topic', 'bench', 'origin_partition', 0, 'origin_offset', i,"
+        "SELECT count(*) FROM lease.apply((SELECT json_agg(json_build_object('origin_topic', 'bench', 'origin_partition', 0, 'origin_offset', i,"
         " 'kind', 'settlement', 'command', 'start', 'subject', $1 || '-held-' || i, 'source', '/bench/fill', 'message_id', $1 || '-' || i,"
         " 'digest', '0123456789abcdef', 'holder', 'run-' || i, 'ttl_ms', 3600000)) FROM generate_series($2::bigint, $3::bigint) i)) r"
         " WHERE r.outcome = 'granted'";

@@ -70,7 +70,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   v_new lease.lease[];
   v_changed lease.lease[];
-  v_inserted int;
+  v_constraint text;
 BEGIN
   FOR i IN 1 .. cardinality(p_leases) LOOP
     CONTINUE WHEN p_leases[i] *= p_stored[i];
@@ -81,11 +81,15 @@ BEGIN
     END IF;
   END LOOP;
   IF v_new IS NOT NULL THEN
-    INSERT INTO lease.lease SELECT * FROM unnest(v_new) ON CONFLICT (kind, lease) DO NOTHING;
-    GET DIAGNOSTICS v_inserted = ROW_COUNT;
-    IF v_inserted <> cardinality(v_new) THEN
+    BEGIN
+      INSERT INTO lease.lease SELECT * FROM unnest(v_new);
+    EXCEPTION WHEN unique_violation THEN   -- ON CONFLICT would search the index twice for every row
+      GET STACKED DIAGNOSTICS v_constraint = CONSTRAINT_NAME;
+      IF v_constraint <> 'lease_is_identified' THEN
+        RAISE;
+      END IF;
       RAISE EXCEPTION 'another transaction inserted the same lease' USING ERRCODE = '40001';
-    END IF;
+    END;
   END IF;
   IF v_changed IS NOT NULL THEN
     UPDATE lease.lease l

@@ -2,7 +2,7 @@ SET LOCAL ROLE lease_owner;
 
 -- Reads the commands, refuses those that their kind does not accept, and notes what the later phases have to do.
 -- Locks: the deduplication slot, shared, so that it is not switched during the batch.
-CREATE OR REPLACE FUNCTION lease.validate(p_commands jsonb, OUT batch lease.batch, OUT inputs lease.input[])
+CREATE OR REPLACE FUNCTION lease.validate(p_commands json, OUT batch lease.batch, OUT inputs lease.input[])
 LANGUAGE plpgsql AS $$
 DECLARE
   c lease.input;
@@ -16,7 +16,7 @@ BEGIN
   SELECT s.dedup_slot, EXISTS (SELECT FROM lease.waiter) OR EXISTS (SELECT FROM lease.parked_edit), q.kinds, q.names,
          (SELECT jsonb_object_agg(x.command, x.modes) FROM lease.command x),
          id.system_identifier = w.system_identifier AND id.timeline = w.timeline,
-         ARRAY(SELECT jsonb_populate_recordset(NULL::lease.input, p_commands))
+         ARRAY(SELECT json_populate_recordset(NULL::lease.input, p_commands))
     INTO STRICT batch.dedup_slot, batch.has_queue, batch.kinds, batch.kind_names, v_modes, is_same_server, inputs
     FROM lease.setting s, lease.identity id, lease.this_server w,
          (SELECT array_agg(o.x) AS kinds, array_agg(o.kind) AS names
