@@ -86,7 +86,8 @@ def test_a_partition_without_a_leader_is_told_to_wait_and_the_others_go_on(clust
     place.ctl("topics", "--apply", "--replicas", NODES)
     cluster.node(NODES).kill()
     eventually(lambda: told(cluster.leaders)[alone] < 0, 60, "nobody leads it")
-    stage = Stage(place)
+    stage = Stage(place, wait=False)
+    eventually(lambda: f"no leader for {alone[0]}[2]" in stage.coordinator.get("/readyz")[1], 60, "readiness names it")
     assert stage.ask("cleanup", "request", "item-1", {})["outcome"] == "requested"
     waited = eventually(lambda: stage.coordinator.metric("lease_topic_lag_seconds") > 7 and stage.coordinator.metric("lease_topic_lag_seconds"), 30, "it waits, and for how long")
     assert place.database.value("SELECT epoch FROM lease.partitions WHERE topic = %s AND partition = %s", alone) < 1.5 * waited
@@ -96,3 +97,4 @@ def test_a_partition_without_a_leader_is_told_to_wait_and_the_others_go_on(clust
     assert len(rows) > 2 * len(INPUTS) and all(row["behind"] == 0 and "halted" not in row for row in rows.values()), rows
     cluster.heal()
     eventually(lambda: stage.coordinator.metric("lease_topic_lag_seconds") == 0, 60, "it is read")
+    stage.coordinator.wait_ready()

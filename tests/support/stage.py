@@ -5,9 +5,9 @@ import books
 class Stage:
     """A place with one coordinator, and the words to play a story on it."""
 
-    def __init__(self, place, **settings):
+    def __init__(self, place, wait=True, **settings):
         self.place = place
-        self.coordinator = place.coordinator(**settings).start()
+        self.coordinator = place.coordinator(**settings).start(wait=wait)
         self.events = place.events()
         self.results = place.reader("lease.results")
         self.grants = place.reader("lease.grants")
