@@ -263,10 +263,11 @@ FAULTS = [[fault] for fault in (
     a_final_state_that_is_left, a_token_in_a_table)]
 MORE = [[a_resource_taken_from_a_live_lease, a_lease_of_another_holder, an_answer_that_says_something_else, a_run_that_was_told_of_an_edit_while_it_lived,
          an_effect_above_the_gate],
-        [a_lease_that_is_live_longer_than_told, quota_that_is_settled_twice, a_finished_item_that_is_retried],
+        [a_lease_that_is_live_longer_than_told, quota_that_is_settled_twice],
         [a_resource_that_is_no_more, a_lease_that_nobody_granted, an_offset_behind_the_end_of_its_log, an_edit_long_after_the_clock_went_back,
          an_ended_item_that_is_requested_again],
-        [a_step_that_nobody_took, a_grandchild_edit_that_a_broken_guard_admits, a_generation_that_changes_before_its_end]]
+        [a_step_that_nobody_took, a_grandchild_edit_that_a_broken_guard_admits],
+        [a_finished_item_that_is_retried], [a_generation_that_changes_before_its_end]]
 IN_FILES = (an_effect_with_a_lower_fence, an_effect_above_the_gate, quota_that_is_settled_twice)
 
 
