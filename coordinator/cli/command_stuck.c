@@ -29,7 +29,7 @@ const struct cli_command command_stuck = {
         "  old_transaction       open for 5 min, which blocks vacuum and slows decisions; also prepared_transaction\n"
         "  standby               a standby query that is a million transactions old, with the same effect\n"
         "  replication_slot      an inactive slot, which retains dead rows and write-ahead log\n"
-        "  case                  unfenced work, or an expired run that has not been restarted\n"
+        "  case                  unfenced work, or a run that began over 1 min ago, expired and was not restarted\n"
         "  waiting               a start that has been queued for 5 min\n"
         "  parked_edit           an edit that expires within 15 min unless the blocking lease ends\n"
         "  dead_letters          dead letters from the last day\n"

@@ -139,6 +139,14 @@ def test_a_filter_cancels_running_work_only_on_request(stage: Stage, ctl: Leasec
     assert end(stage, grant, "finish") == "stale"
 
 
+def test_stuck_dates_a_case_from_the_expiry(stage: Stage, ctl: Leasectl) -> None:
+    granted = stage.ask("settlement", "start", "crashed", {"holder": "a", "ttl_ms": 100})
+    stage.event("lapsed", "settlement", "crashed")
+    stage.place.database.query("UPDATE lease.lease SET since = since - interval '1 hour'")
+    (case,) = (row for row in ctl("stuck", *JSON).json if row["problem"] == "case")
+    assert case["since"] == granted["until"]
+
+
 def test_stuck_names_a_paused_kind_until_it_is_resumed(stage: Stage, ctl: Leasectl) -> None:
     assert "  settlement  pause → paused" in ctl("pause", "settlement", *BY, "--wait", "120").check(YES).out
     assert stage.ask("settlement", "start", "p", {"holder": "a"})["reason"] == "paused"

@@ -61,13 +61,15 @@ SELECT q.problem,
        FROM pg_catalog.pg_replication_slots WHERE NOT active AND NOT temporary ORDER BY slot_name LIMIT 6)
     UNION ALL
     -- Operators' cases; a run that has just lapsed may be gone on with.
-    (SELECT 8, 'case', kind || '/' || lease, CASE what WHEN 'lapsed' THEN lease_until ELSE claimed_at END,
+    (SELECT 8, 'case', kind || '/' || lease, CASE WHEN what = 'unfenced' THEN claimed_at   -- only the journal keeps the expiry of a reaped run
+                                                  ELSE (SELECT t.lease_until FROM lease.timeline AS t WHERE t.subject = c.lease AND t.kind = c.kind AND t.event = 'lapsed'
+                                                         ORDER BY t.number DESC LIMIT 1) END,
             CASE what WHEN 'lapsed' THEN format('%s stopped renewing, and the run was not restarted: start it again or resolve it', holder)
                       ELSE format('claimed by %s before fencing: an operator must resolve it', holder) END,
             'leasectl cases ' || lease.shell_word(kind || '/' || lease), 'leasectl cases'
-       FROM lease.open_cases
-      WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND coalesce(lease_until, claimed_at) < statement_timestamp() - interval '1 minute'
-      ORDER BY 4 LIMIT 6)
+       FROM (SELECT * FROM lease.open_cases
+              WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
+              ORDER BY claimed_at LIMIT 6) AS c)
     UNION ALL
     (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', 'another session has locked a row')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'
