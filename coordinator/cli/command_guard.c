@@ -33,7 +33,9 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
     static const char *const bad_name_codes[] = {"42P01", "3F000", "42601", "42602", "0A000"};
     for (size_t i = 0; i < sizeof bad_name_codes / sizeof *bad_name_codes; i++)
         if (cli->command == &command_guard_add && strcmp(error->code, bad_name_codes[i]) == 0)
-            return cli_fail(cli, CLI_DATA, "name tables as in SQL, in the database that 'leasectl migrate' prepared",
+            return cli_fail(cli, CLI_DATA,
+                            "name tables as in SQL, in the database that 'leasectl migrate' prepared; a name with "
+                            "spaces or capitals needs double quotes: '\"Album contract\"'",
                             "%s", error->message);
     if (strcmp(error->code, "42501") == 0)
         return cli_fail(

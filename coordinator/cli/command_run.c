@@ -110,6 +110,9 @@ static enum cli_exit explain_refusal(const struct job *job) {
     if (is(answer->outcome, "final") && answer->state != NULL)
         return cli_fail(job->cli, CLI_TEMPORARY, NULL, "%s was not run: it has already ended as %s", job->label,
                         answer->state);
+    if (is(answer->outcome, "held") && answer->reason == NULL && blocker->holder != NULL && blocker->until != NULL)
+        return cli_fail(job->cli, CLI_TEMPORARY, NULL, "%s was not run: %s is held by %s until %s", job->label,
+                        blocker->resource != NULL ? blocker->resource : "it", blocker->holder, blocker->until);
     const char *const details[][2] = {
         {"reason", answer->reason}, {"field", answer->field},    {"resource", blocker->resource},
         {"lease", blocker->lease},  {"holder", blocker->holder}, {"until", blocker->until},

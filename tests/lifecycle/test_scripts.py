@@ -102,7 +102,7 @@ def test_run__excludes_or_queues_others_and_forwards_signals(stage, ctl, start):
     )
     first.stdout.readline()
     assert ctl("run", "busy", *GENERATION).check(TEMPORARY).out == ""
-    assert "disk/1" in ctl("run", "other", "--resource", "disk/1", *GENERATION).check(TEMPORARY).err
+    assert "disk/1 is held by" in ctl("run", "other", "--resource", "disk/1", *GENERATION).check(TEMPORARY).err
     second = start("run", "busy", "--line", "2m", *GENERATION)
     eventually(lambda: events(stage, "busy", "waiting"))
     first.terminate()
