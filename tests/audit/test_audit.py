@@ -231,8 +231,10 @@ def a_finished_item_that_is_retried(world, database):
 
 
 def a_generation_that_changes_before_its_end(world, database):
-    number = world.append(database, event="requested", kind="delivery", subject="kept-1", state="held", generation=2, changes_lease=False)
-    return "I10", f"delivery/kept-1 has generation 2 at number {number}, and generation 1 had not ended"
+    database.query("INSERT INTO lease.lease (kind, lease, state, ready_at, generation) VALUES ('cleanup', 'twice', 'ready', now(), 2)")
+    world.append(database, event="requested", subject="twice", state="ready")
+    number = world.append(database, event="requested", subject="twice", state="ready", generation=2)
+    return "I10", f"cleanup/twice has generation 2 at number {number}, and generation 1 had not ended"
 
 
 def a_token_in_a_table(world, database):
