@@ -139,16 +139,14 @@ def test_it_heals_when_one_is_killed(stack, service):
     tell(f"{service} was killed, and it heals")
 
 
-def test_up_migrates_only_when_no_coordinator_is_at_work(stack):
+def test_up_applies_a_changed_view_beside_running_coordinators(stack):
     """As if the image had brought a file that the database does not know yet."""
     sql(stack, "lease", "UPDATE lease.flyway_schema_history SET checksum = checksum + 1 WHERE script = 'views/R__views.sql'")
-    with pytest.raises(RuntimeError):
-        stack.up()
-    assert stack.inspect("init")["State"]["ExitCode"] == 75
-    for service in basics.COORDINATORS:
-        assert stack.is_healthy(service), f"{service} works on"
-    stack.compose("stop", *basics.COORDINATORS)
+    started = [stack.inspect(service)["State"]["StartedAt"] for service in basics.COORDINATORS]
     stack.up()
+    assert stack.inspect("init")["State"]["ExitCode"] == 0
+    stack.compose("run", "--rm", "--no-deps", "init", "leasectl", "migrate", "validate")
+    assert started == [stack.inspect(service)["State"]["StartedAt"] for service in basics.COORDINATORS]
     wait_for_all(stack)
     tell("it is migrated")
 
