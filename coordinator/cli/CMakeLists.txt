@@ -3,5 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 
 add_executable(leasectl ${sources})
 target_link_libraries(leasectl PRIVATE lease_report lease_compose lease_coordinator_core lease_worker_core m) # witness, options, migration
+pkg_check_modules(LEASE_MARIADB REQUIRED IMPORTED_TARGET "libmariadb>=3.3")
+target_link_libraries(leasectl PRIVATE PkgConfig::LEASE_MARIADB)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME tools)
 install(TARGETS leasectl)

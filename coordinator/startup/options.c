@@ -26,6 +26,8 @@ static const struct config_row rows[] = {
      .help = "Kafka brokers, host:port[,host:port…]"},
     {FIELD(database), TEXT(1, 8192), .programs = BOTH, .required = COORDINATOR, .secrecy = CONFIG_SECRET,
      .help = "PostgreSQL connection string (libpq: key=value pairs or postgresql://…)"},
+    {FIELD(app_database), TEXT(1, 8192), .programs = OPTIONS_LEASECTL, .secrecy = CONFIG_SECRET,
+     .help = "the application's database, if the guarded tables are there (postgresql://…, mysql://… or mariadb://…)"},
     {FIELD(http), TEXT(1, 80), .programs = COORDINATOR, .initial = "127.0.0.1:9464", .check = http_address_check,
      .help = "address:port for /metrics, /livez and /readyz; port 0 picks a free port and logs it"},
     {FIELD(console), TEXT(1, 80), .programs = COORDINATOR, .check = http_address_check,

@@ -20,6 +20,7 @@ enum options_program { OPTIONS_COORDINATOR = 1, OPTIONS_LEASECTL = 2 };
 struct options {
     const char *brokers;
     const char *database; /* libpq conninfo, secret */
+    const char *app_database; /* leasectl only: URL or conninfo, secret */
     const char *http;
     const char *console;       /* NULL: there is none */
     const char *console_names; /* NULL: none */

@@ -1,0 +1,66 @@
+/* A connection to the application's database (--app-database): PostgreSQL, MySQL or MariaDB. Only leasectl has one.
+ *
+ *   mysql://USER:PASSWORD@HOST:PORT/DATABASE?OPTION=VALUE&...   or mariadb://...; parts are percent-encoded
+ *   anything else                                               a libpq connection string
+ *
+ * MySQL options: ssl-mode (DISABLED, PREFERRED, REQUIRED, VERIFY_IDENTITY), ssl-ca, ssl-cert, ssl-key and socket.
+ *
+ * The session is in autocommit mode and speaks UTF-8. It belongs to one thread. An error's code is the SQLSTATE (42501
+ * for any missing privilege), or app_db_url, app_db_login, app_db_lost or app_db_no_guard. No error has the password.
+ */
+#ifndef LEASE_CLI_APP_DB_H
+#define LEASE_CLI_APP_DB_H
+
+#include "coordinator/cli/cli.h"
+
+enum app_dialect { APP_POSTGRESQL, APP_MYSQL };
+
+struct app_db;
+
+/* Borrowed for the call of the handler. A value is NUL-terminated text, or NULL. MySQL's may contain NUL bytes. */
+struct app_row {
+    size_t count;
+    const char *const *values;
+    const size_t *sizes;
+};
+
+/* Receives rows. It must not use the connection. */
+struct app_reader {
+    void (*on_row)(void *context, const struct app_row *row);
+    void *context;
+};
+
+enum app_dialect app_db_dialect_of(const char *url);
+
+/* deadline_ms bounds the wait for each answer (MySQL: rounded up to seconds); CLI_UNBOUNDED waits for ever. */
+bool app_db_open(const char *url, int deadline_ms, struct app_db **ret_db, struct error *error) MUST_USE;
+void app_db_free(struct app_db *db);
+
+enum app_dialect app_db_dialect(const struct app_db *db);
+/* False once the connection is lost or has timed out: free it and open another. */
+bool app_db_is_usable(const struct app_db *db);
+/* Borrowed; NULL on MySQL. */
+struct db *app_db_get_postgresql(struct app_db *db);
+
+/* Runs one statement of ours. $1 to $9 stand for the parameters, as untyped literals; NULL is SQL NULL, and a boolean
+ * is "1" or "0". With no parameters the text is sent as it is. `reader` may be NULL. */
+bool app_db_query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
+                  const struct app_reader *reader, struct error *error) MUST_USE;
+
+/* Runs a user's query in a read-only transaction of its own, in bounded memory. Names are resolved as in the login's
+ * other sessions. */
+bool app_db_stream(struct app_db *db, const char *sql, const struct app_reader *reader, struct error *error) MUST_USE;
+
+struct app_answer {
+    char outcome[32];
+    char detail[1536]; /* "" for NULL; room for the longest resource name */
+};
+
+/* Calls lease_guard.<routine>(parameters), which returns (outcome, detail). ret_answer is NULL for verify. */
+bool app_db_call(struct app_db *db, const char *routine, const char *const *parameters, size_t parameter_count,
+                 struct app_answer *ret_answer, struct error *error) MUST_USE;
+
+/* cli_fail_with for errors of this module, whose advice must not point to the coordinator's database. */
+enum cli_exit app_db_fail(struct cli *cli, const struct error *error);
+
+#endif
