@@ -78,20 +78,23 @@ $$;
 
 -- The edits of the generation's rows: at most a hundred of them, in 64 KB, oldest first. `edits` counts all.
 CREATE OR REPLACE FUNCTION lease.basis_of(l lease.lease) RETURNS jsonb
-LANGUAGE sql STABLE AS $$
-  WITH edit AS (
-         SELECT jsonb_build_object('resource', e.type || '/' || e.id, 'old', e.old, 'new', e.new, 'by', e.by, 'at', lease.utc(e.at))
-                || jsonb_strip_nulls(jsonb_build_object('table', e.related_table, 'fence', nullif(e.fence, l.fence))) AS change,
-                e.at, e.type, e.id
-           FROM lease.admitted_edit e WHERE e.fence = ANY ((SELECT l.fence || lease.basis_fences(l))::bigint[])),
-       told AS (
-         SELECT q.change, q.no
-           FROM (SELECT change, row_number() OVER w AS no, sum(octet_length(change::text)) OVER w AS size
-                   FROM edit WINDOW w AS (ORDER BY at, type, id)) q
-          WHERE q.no <= 100 AND q.size <= 65536)
-  SELECT CASE WHEN NOT EXISTS (SELECT FROM edit) THEN jsonb_build_object('basis', 'unchanged')
-              ELSE jsonb_build_object('basis', 'changed', 'edits', (SELECT count(*) FROM edit),
-                                      'changes', coalesce((SELECT jsonb_agg(change ORDER BY no) FROM told), '[]')) END
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (
+    WITH edit AS (
+           SELECT jsonb_build_object('resource', e.type || '/' || e.id, 'old', e.old, 'new', e.new, 'by', e.by, 'at', lease.utc(e.at))
+                  || jsonb_strip_nulls(jsonb_build_object('table', e.related_table, 'fence', nullif(e.fence, l.fence))) AS change,
+                  e.at, e.type, e.id
+             FROM lease.admitted_edit e WHERE e.fence = ANY ((SELECT l.fence || lease.basis_fences(l))::bigint[])),
+         told AS (
+           SELECT q.change, q.no
+             FROM (SELECT change, row_number() OVER w AS no, sum(octet_length(change::text)) OVER w AS size
+                     FROM edit WINDOW w AS (ORDER BY at, type, id)) q
+            WHERE q.no <= 100 AND q.size <= 65536)
+    SELECT CASE WHEN NOT EXISTS (SELECT FROM edit) THEN jsonb_build_object('basis', 'unchanged')
+                ELSE jsonb_build_object('basis', 'changed', 'edits', (SELECT count(*) FROM edit),
+                                        'changes', coalesce((SELECT jsonb_agg(change ORDER BY no) FROM told), '[]')) END);
+END
 $$;
 
 -- What the result of a finished run says about its resources.
