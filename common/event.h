@@ -169,11 +169,16 @@ struct command {
     int bundles;            /* claim: likewise */
     int recurring, afresh;  /* start: likewise */
     int rolled_back;        /* fail, release: likewise */
+    int committing;         /* renew: likewise */
+    const char *read_digest; /* renew: its `digest` */
+    const char *basis;      /* finish */
     int64_t min_hold_ms;    /* start */
     const char **resources;
     size_t resource_count;
     const char **tables;
     size_t table_count;
+    const char **pinned;
+    size_t pinned_count;
     const char *payload; /* payload or result: compact JSON text, numbers and order as they came; resolve: the whole data */
     struct command_item *items; /* of a command over many, in its order; then fence, claim_id and token are the items' */
     size_t item_count;          /* 0: over the subject alone */

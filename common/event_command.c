@@ -94,11 +94,14 @@ void command_say_nothing(struct command *command) {
     command->step = command->why = command->resolution = command->edit_id = NULL;
     command->old = NULL;
     command->more = command->require_guarded = command->retry = command->again = command->bundles = -1;
-    command->recurring = command->afresh = command->rolled_back = -1;
+    command->recurring = command->afresh = command->rolled_back = command->committing = -1;
+    command->read_digest = command->basis = NULL;
     command->resources = NULL;
     command->resource_count = 0;
     command->tables = NULL;
     command->table_count = 0;
+    command->pinned = NULL;
+    command->pinned_count = 0;
     command->payload = NULL;
     wipe_tokens(command);
     command->items = NULL;

@@ -119,12 +119,28 @@ static bool read_step(struct reading *reading, const struct member *member, cons
     return read_checked(reading, member, value, event_text_step, EVENT_RULE_STEP);
 }
 
-static enum event_reason check_verdict(struct slice text) {
-    static const char *const verdicts[] = {"done", "not_done", "extend", "release"};
-    for (size_t i = 0; i < sizeof verdicts / sizeof *verdicts; i++)
-        if (strlen(verdicts[i]) == text.size && memcmp(verdicts[i], text.data, text.size) == 0)
+static bool read_digest(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, event_text_digest, EVENT_RULE_DIGEST);
+}
+
+/* `choices` ends with NULL. */
+static enum event_reason check_choice(struct slice text, const char *const *choices) {
+    for (; *choices != NULL; choices++)
+        if (strlen(*choices) == text.size && memcmp(*choices, text.data, text.size) == 0)
             return EVENT_REASON_NONE;
     return EVENT_OUT_OF_RANGE;
+}
+
+static enum event_reason check_basis(struct slice text) {
+    return check_choice(text, (const char *const[]){"unchanged", "changed", NULL});
+}
+
+static bool read_basis(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_basis, "unchanged or changed");
+}
+
+static enum event_reason check_verdict(struct slice text) {
+    return check_choice(text, (const char *const[]){"done", "not_done", "extend", "release", NULL});
 }
 
 static bool read_verdict(struct reading *reading, const struct member *member, const json_t *value) {
@@ -278,6 +294,15 @@ static bool read_tables(struct reading *reading, const struct member *member, co
     return true;
 }
 
+static bool read_pinned(struct reading *reading, const struct member *member, const json_t *value) {
+    struct list list = {0};
+    if (!read_list(reading, member, value, event_text_table, EVENT_RULE_TABLE, &list))
+        return false;
+    reading->decoder->command->pinned = list.items;
+    reading->decoder->command->pinned_count = list.count;
+    return true;
+}
+
 /* ---- the members of each command ---- */
 
 /* Left for the end, when the rest is known to be right. */
@@ -315,6 +340,7 @@ static const struct member start_members[] = {
     {"min_hold_ms", read_integer, false, AT(min_hold_ms), 0, LEASE_DELAY_MS_MAX},
     {"recurring", read_boolean, false, AT(recurring), 0, 0},
     {"afresh", read_boolean, false, AT(afresh), 0, 0},
+    {"pinned", read_pinned, false, AT(pinned), 1, LEASE_TABLES_MAX},
 };
 static const struct member cover_members[] = {
     GRANT, {"resources", read_resources, true, AT(resources), 1, LEASE_RESOURCES_MAX},
@@ -329,9 +355,11 @@ static const struct member claim_members[] = {
     TTL,
     {"bundles", read_boolean, false, AT(bundles), 0, 0},
 };
-static const struct member renew_members[] = {GRANT, TTL};
+static const struct member renew_members[] = {
+    GRANT, TTL, {"digest", read_digest, false, AT(read_digest), 0, 0}, {"committing", read_boolean, false, AT(committing), 0, 0},
+};
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
-static const struct member finish_members[] = {GRANT, OBJECT("result")};
+static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}};
 static const struct member fail_members[] = {
     GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
     ROLLED_BACK,
@@ -509,7 +537,7 @@ static const struct many many_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_FAIL] = {{ROWS(many_members), finish_many}, {ROWS(fail_item), finish_failed_item}},
     [LEASE_COMMAND_RELEASE] = {{ROWS(many_members), finish_many}, {ROWS(plain_item), NULL}},
 };
-enum { MEMBERS_MAX = 16 };
+enum { MEMBERS_MAX = 20 };
 
 static size_t find_member(const struct members *members, const char *name) {
     for (size_t i = 0; i < members->count; i++)

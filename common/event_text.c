@@ -2,6 +2,7 @@
  * patterns, and tests/checks/messages compares the two. A name is accepted or refused, never changed. */
 #include "common/event_text.h"
 
+#include <ctype.h>
 #include <string.h>
 
 /* Bytes of the character at `at`; 0 for a control character or invalid UTF-8. */
@@ -55,6 +56,16 @@ enum event_reason event_text_table(struct slice text) {
     /* A lease stores its tables joined by commas. */
     bool has_separator = memchr(text.data, '/', text.size) != NULL || memchr(text.data, ',', text.size) != NULL;
     return has_separator ? EVENT_NOT_ALLOWED_CHARACTERS : EVENT_REASON_NONE;
+}
+
+enum event_reason event_text_digest(struct slice text) {
+    enum { DIGEST_MAX = 128 }; /* SHA-512 */
+    if (text.size == 0 || text.size > DIGEST_MAX)
+        return text.size == 0 ? EVENT_EMPTY : EVENT_TOO_LONG;
+    for (size_t i = 0; i < text.size; i++)
+        if (!isxdigit((unsigned char)text.data[i]))
+            return EVENT_NOT_ALLOWED_CHARACTERS;
+    return EVENT_REASON_NONE;
 }
 
 enum event_reason event_text_step(struct slice text) {

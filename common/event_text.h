@@ -23,6 +23,7 @@ enum event_reason event_text_start_resource(struct slice text); /* also with the
 enum event_reason event_text_table(struct slice text);    /* `<type>` */
 enum event_reason event_text_step(struct slice text);
 enum event_reason event_text_reason(struct slice text);   /* one line, as an operator gives it */
+enum event_reason event_text_digest(struct slice text);   /* of what a run read */
 bool event_text_is_traceparent(struct slice text);
 
 /* Each rule above in words, for error messages: "must be ...". */
@@ -30,6 +31,7 @@ bool event_text_is_traceparent(struct slice text);
 #define EVENT_RULE_RESOURCE "<type>/<id> (the id * only in a start), as " EVENT_RULE_ID
 #define EVENT_RULE_TABLE "a resource type without slash or comma, as " EVENT_RULE_ID
 #define EVENT_RULE_STEP "1 to 64 lower-case letters, digits, _ or -, starting with a letter"
+#define EVENT_RULE_DIGEST "1 to 128 hexadecimal digits"
 #define EVENT_RULE_REASON "one line of 1 to 500 characters"
 _Static_assert(LEASE_ID_MAX == 1200 && LEASE_STEP_MAX == 64 && LEASE_REASON_MAX == 500, "the rules state these limits");
 

@@ -275,6 +275,14 @@ static void members_of_basis(struct buf *json, const struct journal_row *row) {
         copy_object(json, row->basis);
 }
 
+static void member_of_basis(struct buf *json, const struct journal_row *row, const char *name) {
+    struct json_member member;
+    if (row->basis == NULL || !json_text_find_member(row->basis, strlen(row->basis), name, &member))
+        return;
+    json_text_put_name(json, name);
+    buf_append(json, member.value, member.value_size);
+}
+
 static void member_payload(struct buf *json, const struct journal_row *row, const char *name) {
     if (row->payload == NULL)
         return;
@@ -400,11 +408,8 @@ bool record_encode_grant(struct record *record, const struct journal_row *row, i
     member_command(json, row);
     if (strncmp(row->subject, LEASE_BUNDLE_PREFIX, strlen(LEASE_BUNDLE_PREFIX)) == 0)
         member_number(json, "count", row->amount);
-    struct json_member basis;
-    if (row->basis != NULL && json_text_find_member(row->basis, strlen(row->basis), "basis", &basis)) {
-        json_text_put_name(json, "basis");
-        buf_append(json, basis.value, basis.value_size);
-    }
+    member_of_basis(json, row, "basis");
+    member_of_basis(json, row, "earlier_commits");
     member_payload(json, row, "payload");
     close_object(json);
     end_record(record);

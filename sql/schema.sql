@@ -86,7 +86,8 @@ CREATE TABLE lease.dedup (
   outcome text COLLATE "C" NOT NULL,
   fence bigint,
   claim_id uuid,
-  basis text
+  basis text,
+  earlier_commits boolean
 ) PARTITION BY LIST (slot);
 
 CREATE TABLE lease.demand (
@@ -373,6 +374,7 @@ CREATE TABLE lease.lease (
   unguarded_types text[],   -- of a run: the other resource types that its last grant covers
   freed_at timestamp with time zone,   -- of a free run: since when it has been free
   must_split boolean,   -- of a ready bundle: it expired, and is granted again only in parts
+  evidence lease.evidence,
   CONSTRAINT ended_lease_has_end CHECK (state = ANY ( CASE WHEN ended_at IS NULL THEN '{free,ready,held}'::text[] ELSE '{finished,failed,dead,cancelled}'::text[] END)) NOT VALID,
   CONSTRAINT granted_lease_has_fence CHECK (state <> 'held'::text OR claim_id IS NULL OR fence IS NOT NULL),
   CONSTRAINT held_lease_has_holder CHECK (state <> 'held'::text OR holder IS NOT NULL),
@@ -432,6 +434,8 @@ CREATE TABLE lease.lost_record (
   command text,
   message_key uuid,
   is_result boolean NOT NULL,
+  digest text,
+  committing boolean,
   CONSTRAINT lost_record_pkey PRIMARY KEY (number, lease)
 );
 
@@ -529,6 +533,8 @@ CREATE TABLE lease.recovered (
   open_generation integer,
   lacks_payload boolean NOT NULL,
   requested_by uuid,
+  evidence_generation integer,
+  evidence lease.evidence,   -- of the lost attempts of evidence_generation
   CONSTRAINT recovered_pkey PRIMARY KEY (lease, kind)
 );
 
@@ -663,6 +669,7 @@ CREATE TABLE lease.waiter (
   require_guarded boolean,
   recurring boolean,
   afresh boolean,
+  pinned text[],
   CONSTRAINT one_place_each UNIQUE (ticket),
   CONSTRAINT one_place_for_a_holder PRIMARY KEY (kind, lease, holder)
 );
@@ -699,6 +706,15 @@ CREATE TYPE lease.batch AS (
 CREATE TYPE lease.decision AS (
   lease lease.lease,
   result lease.result
+);
+
+CREATE TYPE lease.evidence AS (
+  pinned text[],
+  digests text[],
+  has_commits boolean,
+  earlier_digests text[],
+  earlier_commits boolean,
+  has_blind_work boolean
 );
 
 CREATE TYPE lease.input AS (
@@ -761,7 +777,11 @@ CREATE TYPE lease.input AS (
   afresh boolean,
   rolled_back boolean,
   generation integer,
-  replay text
+  replay text,
+  pinned text[],
+  read_digest text,
+  committing boolean,
+  basis text
 );
 
 CREATE TYPE lease.named_rows AS (

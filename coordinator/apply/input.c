@@ -96,6 +96,10 @@ static void put_data(struct buf *json, const struct command *command) {
     put_boolean(json, "recurring", command->recurring);
     put_boolean(json, "afresh", command->afresh);
     put_boolean(json, "rolled_back", command->rolled_back);
+    put_boolean(json, "committing", command->committing);
+    json_text_put_string(json, "read_digest", command->read_digest);
+    json_text_put_string(json, "basis", command->basis);
+    put_texts(json, "pinned", command->pinned, command->pinned_count);
     put_boolean(json, "bundles", command->bundles);
     put_number(json, "fence", command->fence);
     if (command->has_claim_id)

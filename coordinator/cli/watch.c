@@ -351,7 +351,10 @@ static void describe_result(const struct document *value, bool colored, struct b
     append_number(buf, "  count ", value, "count");
     append_duration(buf, "  expires in ", value, "remaining_ms");
     append_blocker(buf, value);
-    append_number(buf, "  basis changed, edits ", value, "edits");
+    const char *basis = document_text(value, "basis");
+    if (basis != NULL && strcmp(basis, "unchanged") != 0)
+        append_text(buf, "  basis ", basis);
+    append_number(buf, ", edits ", value, "edits");
     append_unguarded(buf, value);
     append_text(buf, "  originally ", document_text(value, "original.outcome"));
     append_text(buf, "  ", document_text(value, "reason"));

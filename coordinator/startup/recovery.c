@@ -42,7 +42,12 @@ static bool scan_flush(struct scan *scan, struct error *error) {
     return is_added;
 }
 
-/* Renewals are most of the results, and change nothing that is recovered. */
+static bool has_member(const struct message *message, const char *name) {
+    struct json_member member;
+    return json_text_find_member(message->value, message->value_size, name, &member);
+}
+
+/* Renewals are most of the results. Only those that report on a run's basis change anything that is recovered. */
 static bool is_wanted(const struct message *message, int64_t after_number) {
     static const char renewed[] = "\"renewed\"";
     struct stamp stamp;
@@ -51,7 +56,8 @@ static bool is_wanted(const struct message *message, int64_t after_number) {
     if (stamp.is_mark || stamp.number <= after_number || message->value == NULL)
         return false;
     return !json_text_find_member(message->value, message->value_size, "outcome", &outcome) ||
-           outcome.value_size != strlen(renewed) || memcmp(outcome.value, renewed, outcome.value_size) != 0;
+           outcome.value_size != strlen(renewed) || memcmp(outcome.value, renewed, outcome.value_size) != 0 ||
+           has_member(message, "digest") || has_member(message, "committing");
 }
 
 static bool scan_add(struct scan *scan, const struct message *message, struct error *error) {

@@ -65,7 +65,7 @@ BEGIN
   UPDATE lease.waiter x
      SET refresh = greatest(x.refresh, c.refresh), open_until = greatest(x.open_until, p_at + c.wait_ms * interval '1 ms'), asked_at = p_at,
          ttl_ms = c.ttl_ms, payload = c.payload, again = c.again, min_hold_ms = c.min_hold_ms, require_guarded = c.require_guarded,
-         recurring = c.recurring, afresh = c.afresh,
+         recurring = c.recurring, afresh = c.afresh, pinned = c.pinned,
          source = c.source, message_id = c.message_id, traceparent = c.traceparent, blocked_by = p_blocked_by, behind = p_behind
    WHERE x.ticket = w.ticket RETURNING x.open_until INTO w.open_until;
   RETURN w.open_until;
@@ -112,7 +112,7 @@ BEGIN
           ORDER BY w.ticket LIMIT p_limit)
   SELECT jsonb_agg(q ORDER BY q.ticket), count(*), CASE count(*) WHEN 1 THEN min(q.ticket) END INTO v_starts, tried, alone
     FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, again, min_hold_ms, refresh, payload, source, message_id, traceparent,
-                 resources, more, tables, require_guarded, recurring, afresh FROM due) q;
+                 resources, more, tables, require_guarded, recurring, afresh, pinned FROM due) q;
   IF alone = p_refused THEN
     v_starts[0] := v_starts[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);
   END IF;

@@ -10,7 +10,7 @@ SELECT number,
        CASE WHEN subject = lease THEN state ELSE nullif(state, 'cancelled') END,   -- only the bundle ends when it is split
        attempt,
        step,
-       concat_ws(' ', reason, field, 'step ' || step, 'basis changed, edits ' || (basis ->> 'edits'),
+       concat_ws(' ', reason, field, 'step ' || step, 'basis ' || nullif(basis ->> 'basis', 'unchanged') || coalesce(', edits ' || (basis ->> 'edits'), ''),
                  (operator ->> 'login') || ' until ' || (operator ->> 'until'), concat_ws(' ', operator ->> 'verdict', 'by ' || (operator ->> 'actor') || coalesce(': ' || (operator ->> 'reason'), '')),
                  'held by ' || (blocker ->> 'holder') || ' (' || (blocker ->> 'kind') || '/' || (blocker ->> 'lease') || ')'
                    || coalesce(' on ' || (blocker ->> 'resource'), '')),

@@ -58,7 +58,8 @@ BEGIN
            CASE WHEN r.outcome = 'malformed' THEN coalesce(c.detail, r.detail) END, r.blocker,
            CASE WHEN c.original_ord IS NULL THEN c.original
                 ELSE lease.original_of(p_results[c.original_ord].outcome, p_results[c.original_ord].fence,
-                                       p_results[c.original_ord].claim_id, lease.basis_to_remember(p_results[c.original_ord])) END,
+                                       p_results[c.original_ord].claim_id, lease.basis_to_remember(p_results[c.original_ord]),
+                                       (p_results[c.original_ord].basis -> 'earlier_commits')::boolean) END,
            r.basis, r.payload, r.generation, r.changes_lease, r.is_grant, c.raw_key, c.raw_value, c.raw_headers
       FROM unnest(p_inputs) WITH ORDINALITY c CROSS JOIN LATERAL coalesce(p_results[c.ordinality]) r
      CROSS JOIN LATERAL (SELECT v_ahead[c.ordinality] AS ahead) packed

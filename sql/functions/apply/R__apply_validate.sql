@@ -51,6 +51,10 @@ BEGIN
     ELSIF c.command = 'claim' AND k.bundle_max IS NOT NULL AND c.bundles IS NOT TRUE THEN
       inputs[i] := lease.malformed(c, 'missing', 'bundles', format('the kind %s has bundles: use a batch handler', k.kind));
       CONTINUE;
+    ELSIF k.mode <> 'run' AND (c.read_digest IS NOT NULL OR c.committing OR c.basis IS NOT NULL) THEN
+      inputs[i] := lease.malformed(c, 'unknown_member',
+        CASE WHEN c.basis IS NOT NULL THEN 'basis' WHEN c.committing THEN 'committing' ELSE 'digest' END, 'only runs have a basis');
+      CONTINUE;
     ELSIF c.command = 'cancel' AND c.origin_topic IS NOT NULL AND (k.mode = 'edit') = (c.edit_id IS NULL) THEN
       inputs[i] := lease.malformed(c, CASE k.mode WHEN 'edit' THEN 'missing' ELSE 'unknown_member' END, 'editor',
                                    'a parked edit is cancelled with editor and edit, a lease without them');

@@ -11,7 +11,7 @@ BEGIN
      WHERE x.resource = ANY (ARRAY(SELECT u || '/*' FROM unnest(string_to_array(l.covering, ',')) u)) AND x.fence = l.fence;
     l.covering := NULL;
     r := lease.applied(l, 'granted');
-    r.basis := lease.with_unguarded(CASE WHEN l.guarded THEN lease.basis_so_far(l) END, l.unguarded_types);
+    r.basis := lease.granted_basis(l);
   ELSE
     r := lease.unapplied(l, c, 'incomplete');
   END IF;

@@ -8,7 +8,7 @@ DECLARE
   t lease.taking;
   r lease.result := lease.applied(l, 'covered');
 BEGIN
-  t := lease.check_coverage(c, l.require_guarded, p_batch);
+  t := lease.check_coverage(c, l.require_guarded, (l.evidence).pinned, p_batch);
   IF t.refusal IS NULL AND c.resources <> '{}' THEN
     t := lease.take_resources(l, c, c.resources, p_batch, p_leases, p_fences);
   END IF;
@@ -20,7 +20,7 @@ BEGIN
   l.covered := l.covered + r.count;
   l.guarded := l.guarded OR t.is_guarded IS TRUE;
   l.guarded_types := lease.as_set(l.guarded_types || t.guarded_types);
-  l.unguarded_types := lease.as_set(l.unguarded_types || t.unguarded_types);
+  l.unguarded_types := lease.as_set(l.unguarded_types || lease.without(t.unguarded_types, (l.evidence).pinned));
   IF t.is_guarded THEN
     PERFORM lease.watch_basis(l, NULL);
   END IF;

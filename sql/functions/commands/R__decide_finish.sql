@@ -1,7 +1,7 @@
 SET LOCAL ROLE lease_owner;
 
--- Ends the lease with success, even after its expiry unless another lease has taken a resource since. A run over
--- guarded rows learns whether they changed.
+-- Ends the lease with success, even after its expiry unless another lease has taken a resource since. A run
+-- learns its basis.
 CREATE OR REPLACE FUNCTION lease.decide_finish(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
@@ -17,8 +17,8 @@ BEGIN
   END IF;
   l := lease.in_state(l, 'finished', p_at);
   r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);
-  IF l.covered > 0 THEN
-    r.basis := lease.final_basis(l);
+  IF l.covered > 0 OR c.basis IS NOT NULL OR NOT l.evidence IS NULL THEN
+    r.basis := lease.final_basis(l, c.basis);
   END IF;
   RETURN (l, r);
 END

@@ -5,6 +5,9 @@ CREATE OR REPLACE FUNCTION lease.decide_renew(l lease.lease, c lease.input, p_at
 LANGUAGE plpgsql AS $$
 BEGIN
   l.lease_until := greatest(l.lease_until, p_at + coalesce(c.ttl_ms, l.ttl_ms) * interval '1 ms');
+  IF c.read_digest IS NOT NULL OR c.committing THEN
+    RETURN lease.take_evidence(l, c);
+  END IF;
   RETURN (l, lease.applied(l, 'renewed'));
 END
 $$;

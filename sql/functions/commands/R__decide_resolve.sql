@@ -20,7 +20,7 @@ BEGIN
       l := lease.in_state(l, 'finished', p_at);
       l.covering := NULL;
       d := (l, lease.applied(l, 'finished', p_changes_lease => true));
-      d.result.basis := lease.final_basis(l);
+      d.result.basis := lease.final_basis(l, NULL);
     WHEN 'released' THEN
       IF is_unfenced OR l.claim_id IS NOT NULL THEN
         l.attempt := greatest(l.attempt - 1, 0);

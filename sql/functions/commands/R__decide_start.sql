@@ -8,7 +8,7 @@ DECLARE
   t lease.taking;
 BEGIN
   IF p_usual <> 'final' AND (c.more OR c.resources <> '{}') THEN
-    t := lease.check_coverage(c, c.require_guarded OR k.require_guarded, p_batch);
+    t := lease.check_coverage(c, c.require_guarded OR k.require_guarded, c.pinned, p_batch);
   END IF;
   IF t.refusal IS NULL AND p_usual <> 'granted' THEN
     t.refusal := p_usual;
@@ -40,7 +40,7 @@ BEGIN
   IF t.refusal IS NOT NULL THEN
     RETURN (l, lease.not_taken(l, c, t));
   END IF;
-  RETURN lease.grant_run(l, c, k, t, p_batch.at);
+  RETURN lease.grant_run(l, c, k, t, p_batch.at, p_batch.has_recovered);
 END
 $$;
 
@@ -59,7 +59,8 @@ $$;
 CREATE OR REPLACE FUNCTION lease.continues_generation(l lease.lease, c lease.input) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$ SELECT l.state = 'free' AND c.afresh IS NOT TRUE AND NOT lease.ends_predecessor(l, c) $$;
 
-CREATE OR REPLACE FUNCTION lease.grant_run(l lease.lease, c lease.input, k lease.kind, t lease.taking, p_at timestamptz)
+CREATE OR REPLACE FUNCTION lease.grant_run(l lease.lease, c lease.input, k lease.kind, t lease.taking, p_at timestamptz,
+  p_has_recovered boolean)
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result;
@@ -69,8 +70,15 @@ BEGIN
     v_unguarded_before := l.unguarded_types;
   ELSIF l.state = 'free' AND NOT lease.ends_predecessor(l, c) THEN   -- afresh
     DELETE FROM lease.basis_grant b WHERE b.lease = l.lease AND b.kind = l.kind;
+    l.evidence := NULL;
   ELSE
     l := lease.next_generation(l, c);
+  END IF;
+  IF c.pinned IS NOT NULL OR NOT l.evidence IS NULL THEN
+    l.evidence := lease.next_evidence(l.evidence, v_unguarded_before, c.pinned);
+  END IF;
+  IF p_has_recovered THEN
+    l.evidence := lease.add_earlier(l.evidence, lease.lost_evidence(l, c));
   END IF;
   l.freed_at := NULL;
   l.covering := NULL;
@@ -92,7 +100,7 @@ BEGIN
   l.guarded := t.is_guarded IS TRUE;
   l.require_guarded := c.require_guarded OR k.require_guarded;
   l.guarded_types := t.guarded_types;
-  l.unguarded_types := t.unguarded_types;
+  l.unguarded_types := lease.without(t.unguarded_types, c.pinned);
   l.payload := coalesce(c.payload::json, l.payload);
   r := lease.applied(l, 'granted', p_changes_lease => true, p_payload => l.payload::text);
   r.is_grant := true;
@@ -100,7 +108,7 @@ BEGIN
   IF l.guarded THEN
     PERFORM lease.watch_basis(l, v_unguarded_before);
   END IF;
-  r.basis := lease.with_unguarded(CASE WHEN l.guarded THEN lease.basis_so_far(l) END, l.unguarded_types);
+  r.basis := lease.granted_basis(l);
   r.overtakes := t.overtakes;
   RETURN (l, r);
 END

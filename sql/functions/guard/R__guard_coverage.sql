@@ -10,6 +10,17 @@ BEGIN
 END
 $$;
 
+-- In the order of p_texts; NULL if none is left.
+CREATE OR REPLACE FUNCTION lease.without(p_texts text[], p_others text[]) RETURNS text[]
+LANGUAGE plpgsql IMMUTABLE AS $$
+BEGIN
+  IF p_others IS NULL THEN
+    RETURN p_texts;
+  END IF;
+  RETURN (SELECT array_agg(u.text ORDER BY u.no) FROM unnest(p_texts) WITH ORDINALITY u (text, no) WHERE u.text <> ALL (p_others));
+END
+$$;
+
 CREATE OR REPLACE FUNCTION lease.unguarded_among(p_names text[]) RETURNS text[]
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
@@ -36,8 +47,8 @@ LANGUAGE sql STABLE AS $$
    LIMIT 1
 $$;
 
--- Refuses a start or cover that asks for protection which no guard gives.
-CREATE OR REPLACE FUNCTION lease.check_coverage(c lease.input, p_is_required boolean, p_batch lease.batch)
+-- Refuses a start or cover that asks for protection which no guard gives. The holder answers for the p_pinned types.
+CREATE OR REPLACE FUNCTION lease.check_coverage(c lease.input, p_is_required boolean, p_pinned text[], p_batch lease.batch)
 RETURNS lease.taking LANGUAGE plpgsql STABLE AS $$
 DECLARE
   v_names constant text[] := coalesce((p_batch.targets).plain, lease.names_of(c));
@@ -45,7 +56,7 @@ DECLARE
   t lease.taking;
 BEGIN
   IF p_is_required THEN
-    t.unguarded_types := lease.unguarded_among(v_names);
+    t.unguarded_types := lease.without(lease.unguarded_among(v_names), p_pinned);
   END IF;
   IF t.unguarded_types IS NOT NULL THEN
     t.refusal := 'unknown';
@@ -57,7 +68,7 @@ BEGIN
   FOR v_type IN SELECT left(u, -2) FROM unnest(v_names) u WHERE lease.is_whole_type(u) AND u = ANY (c.resources) LOOP
     IF v_type = ANY (c.tables) THEN
       t.detail := format('%s is named both as a whole table and in tables', v_type);
-    ELSIF NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = v_type AND g.has_side_rows) THEN
+    ELSIF coalesce((SELECT g.has_side_rows FROM lease.guarded g WHERE g.type = v_type), v_type = ANY (p_pinned)) IS NOT TRUE THEN
       t.detail := format('%s/* needs a guard with side rows: see leasectl guard add or guard convert', v_type);
     END IF;
   END LOOP;

@@ -30,9 +30,10 @@ BEGIN
   INSERT INTO lease.lost_record
   SELECT r.number, r.kind, coalesce(item, r.lease), coalesce(r.generation, 1), n.state, CASE WHEN item IS NULL THEN r.fence END,
          r.min_fence, r.holder, CASE WHEN item IS NULL THEN r.claim_id END, r.since, r.attempt, r.step, n.command,
-         lease.message_key(r.command ->> 'source', r.command ->> 'id'), r.outcome IS NOT NULL
+         lease.message_key(r.command ->> 'source', r.command ->> 'id'), r.outcome IS NOT NULL, r.digest, r.committing
     FROM json_to_recordset(p_records) r (number bigint, outcome text, kind text, lease text, generation int, state text,
-           fence bigint, min_fence bigint, holder text, claim_id uuid, since timestamptz, attempt int, step text, command json, result json)
+           fence bigint, min_fence bigint, holder text, claim_id uuid, since timestamptz, attempt int, step text, command json, result json,
+           digest text, committing boolean)
    CROSS JOIN LATERAL (
          SELECT CASE WHEN r.min_fence IS NOT NULL THEN nullif(r.state, 'absent') END AS state,
                 split_part(r.command ->> 'type', '.', 2) AS command,
@@ -92,6 +93,22 @@ BEGIN
 END
 $$;
 
+-- Notes what the lost attempts of each run's last generation read and committed: their work in another database is not lost.
+CREATE OR REPLACE FUNCTION lease.note_evidence() RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  UPDATE lease.recovered x
+     SET evidence_generation = q.generation,
+         evidence = lease.add_earlier(CASE WHEN x.evidence_generation = q.generation THEN x.evidence END,
+                                      ROW(NULL, NULL, NULL, q.digests, q.has_commits, NULL)::lease.evidence)
+    FROM (SELECT DISTINCT ON (r.lease, r.kind) r.lease, r.kind, r.generation,
+                 array_agg(DISTINCT r.digest) FILTER (WHERE r.digest IS NOT NULL) AS digests, bool_or(r.committing) AS has_commits
+            FROM lease.lost_record r WHERE r.digest IS NOT NULL OR r.committing
+           GROUP BY 1, 2, 3 ORDER BY r.lease, r.kind, r.generation DESC) q
+   WHERE x.lease = q.lease AND x.kind = q.kind;
+END
+$$;
+
 -- Ends the leases as the topics say, and journals each as `restated`: its result has been published already.
 CREATE OR REPLACE FUNCTION lease.recover(p_at timestamptz) RETURNS void
 LANGUAGE plpgsql SET work_mem = '64MB' AS $$
@@ -112,6 +129,7 @@ BEGIN
     PERFORM lease.append_events(lease.next_numbers(cardinality(v_events), p_at), p_at, v_events) WHERE v_events IS NOT NULL;
   END LOOP;
   PERFORM lease.note_replays();
+  PERFORM lease.note_evidence();
 
   v_last := lease.next_numbers((SELECT count(*) FROM lease.lost_endings)::int, p_at);
   WITH ending AS MATERIALIZED (SELECT * FROM lease.lost_endings),

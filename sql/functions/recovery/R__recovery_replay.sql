@@ -48,6 +48,19 @@ BEGIN
 END
 $$;
 
+-- What a new attempt inherits from lost ones. A replayed start came before them, so its `afresh` does not discard that.
+CREATE OR REPLACE FUNCTION lease.lost_evidence(l lease.lease, c lease.input) RETURNS lease.evidence
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF c.afresh AND c.replay IS NULL THEN
+    UPDATE lease.recovered x SET evidence_generation = NULL, evidence = NULL
+     WHERE x.lease = l.lease AND x.kind = l.kind AND x.evidence_generation = coalesce(l.generation, 1);
+  END IF;
+  RETURN (SELECT x.evidence FROM lease.recovered x
+           WHERE x.lease = l.lease AND x.kind = l.kind AND x.evidence_generation = coalesce(l.generation, 1));
+END
+$$;
+
 -- Part of lease.housekeep. Once the input topics no longer hold the commands, deletes up to p_limit rows of each table.
 -- What a stored lease still needs is purged with it. True if more may be due.
 CREATE OR REPLACE FUNCTION lease.forget_recovery(p_limit int, p_at timestamptz) RETURNS boolean
@@ -65,7 +78,8 @@ BEGIN
          DELETE FROM lease.recovered d WHERE d.ctid = ANY (ARRAY(
            SELECT r.ctid FROM lease.recovered r
             WHERE NOT EXISTS (SELECT FROM lease.lease l WHERE l.lease = r.lease AND l.kind = r.kind
-                                 AND (r.lacks_payload AND r.generation = l.generation OR r.open_generation > coalesce(l.generation, 1)))
+                                 AND (r.lacks_payload AND r.generation = l.generation OR r.open_generation > coalesce(l.generation, 1)
+                                      OR r.evidence_generation = coalesce(l.generation, 1) AND l.state <> 'finished'))
             LIMIT p_limit FOR UPDATE SKIP LOCKED))
          RETURNING d.kind, d.lease, d.open_generation),
        generations AS (

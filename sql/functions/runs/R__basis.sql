@@ -2,7 +2,7 @@ SET LOCAL ROLE lease_owner;
 
 -- The basis of a generation: whether the guarded rows under its attempts have changed since the first one. Each such
 -- grant has a row in lease.basis_grant. Its fence stays on the rows after the grant ends, and edits that meet it are
--- recorded in lease.admitted_edit.
+-- recorded in lease.admitted_edit. R__evidence.sql adds what the holders report.
 
 CREATE OR REPLACE FUNCTION lease.is_watched(p_fence bigint) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
@@ -40,6 +40,7 @@ BEGIN
   IF l.attempt = 1 THEN
     l.unguarded_types := NULL;
   END IF;
+  l.evidence := lease.earlier_evidence(l.evidence);
   RETURN l;
 END
 $$;
@@ -65,14 +66,27 @@ BEGIN
 END
 $$;
 
--- For a grant: NULL on the first attempt, whose basis begins now.
+-- The fields `basis` and `earlier_commits` for an attempt in progress. There is no basis while nothing has been compared:
+-- in the grant of a first attempt, or before the digest of a later one.
 CREATE OR REPLACE FUNCTION lease.basis_so_far(l lease.lease) RETURNS jsonb
 LANGUAGE plpgsql AS $$
 DECLARE
   v_own constant bigint[] := lease.basis_fences(l);
+  v_compared constant text := lease.compare_digests(l.evidence);
 BEGIN
-  RETURN CASE WHEN EXISTS (SELECT FROM lease.admitted_edit e WHERE e.fence = ANY (v_own)) THEN '{"basis": "changed"}'
-              WHEN cardinality(v_own) > 1 THEN '{"basis": "unchanged"}' END::jsonb;
+  RETURN nullif(jsonb_strip_nulls(jsonb_build_object(
+    'basis', CASE WHEN EXISTS (SELECT FROM lease.admitted_edit e WHERE e.fence = ANY (v_own)) THEN 'changed'
+                  WHEN v_compared IS NOT NULL THEN nullif(v_compared, 'unknown')
+                  WHEN l.guarded AND (cardinality(v_own) > 1 OR (l.evidence).has_commits) THEN 'unchanged' END,
+    'earlier_commits', (l.evidence).earlier_commits)), '{}');
+END
+$$;
+
+-- What a grant, or the result of `begin`, says about the run's basis and resources.
+CREATE OR REPLACE FUNCTION lease.granted_basis(l lease.lease) RETURNS jsonb
+LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN lease.with_unguarded(CASE WHEN l.guarded OR NOT l.evidence IS NULL THEN lease.basis_so_far(l) END, l.unguarded_types);
 END
 $$;
 
@@ -97,16 +111,20 @@ BEGIN
 END
 $$;
 
--- What the result of a finished run says about its resources.
-CREATE OR REPLACE FUNCTION lease.final_basis(l lease.lease) RETURNS jsonb
+-- What the result of a finished run says about its basis and resources. p_found is the finish's `basis`.
+CREATE OR REPLACE FUNCTION lease.final_basis(l lease.lease, p_found text) RETURNS jsonb
 LANGUAGE plpgsql AS $$
 DECLARE
+  v_verdict constant text := lease.final_verdict(l.evidence, p_found);
   v_basis jsonb;
 BEGIN
   IF l.guarded AND l.covered > 0 THEN
     PERFORM lease.record_damage(u, ARRAY[l.fence]) FROM unnest(lease.as_set(l.guarded_types)) u;
     v_basis := lease.basis_of(l);
     DELETE FROM lease.basis_grant b WHERE b.lease = l.lease AND b.kind = l.kind;
+  END IF;
+  IF v_verdict IS NOT NULL AND v_basis ->> 'basis' IS DISTINCT FROM 'changed' THEN
+    v_basis := jsonb_build_object('basis', v_verdict);
   END IF;
   RETURN lease.with_unguarded(v_basis, l.unguarded_types);
 END

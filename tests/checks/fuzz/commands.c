@@ -169,6 +169,7 @@ static void check_accepted(const struct command *command) {
         check_object_text(command->payload, command->command == LEASE_COMMAND_EDIT ? 2 * LEASE_PAYLOAD_MAX + 20 : LEASE_PAYLOAD_MAX);
     check_names(command->resources, command->resource_count, LEASE_RESOURCES_MAX,
                 command->command == LEASE_COMMAND_START ? event_text_start_resource : event_text_resource);
+    check_names(command->pinned, command->pinned_count, LEASE_TABLES_MAX, event_text_table);
     check_names(command->tables, command->table_count, LEASE_TABLES_MAX, event_text_table);
     if (is_over_many)
         check_items(command);
@@ -235,6 +236,8 @@ void commands_check_same(const struct command *left, const struct command *right
     CHECK(left->wait_ms == right->wait_ms && left->retry == right->retry && fuzz_same_text(left->why, right->why));
     CHECK(fuzz_same_text(left->payload, right->payload) && strcmp(left->token, right->token) == 0);
     check_same_names(left->resources, left->resource_count, right->resources, right->resource_count);
+    CHECK(fuzz_same_text(left->read_digest, right->read_digest) && fuzz_same_text(left->basis, right->basis));
+    check_same_names(left->pinned, left->pinned_count, right->pinned, right->pinned_count);
     check_same_names(left->tables, left->table_count, right->tables, right->table_count);
     CHECK(left->item_count == right->item_count);
     for (size_t i = 0; i < left->item_count; i++)
@@ -380,6 +383,10 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_boolean(json, "recurring", command->recurring);
         write_boolean(json, "afresh", command->afresh);
         write_boolean(json, "rolled_back", command->rolled_back);
+        write_boolean(json, "committing", command->committing);
+        write_text(json, "digest", command->read_digest);
+        write_text(json, "basis", command->basis);
+        write_names(json, "pinned", command->pinned, command->pinned_count);
         write_boolean(json, "bundles", command->bundles);
         write_number(json, "min_hold_ms", command->min_hold_ms);
         write_number(json, "wait_ms", command->wait_ms);

@@ -174,6 +174,10 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "recurring", number_or_null(command->recurring));
     json_object_set_new(object, "afresh", number_or_null(command->afresh));
     json_object_set_new(object, "rolled_back", number_or_null(command->rolled_back));
+    json_object_set_new(object, "committing", number_or_null(command->committing));
+    json_object_set_new(object, "read_digest", text_or_null(command->read_digest));
+    json_object_set_new(object, "basis", text_or_null(command->basis));
+    json_object_set_new(object, "pinned", list_of(command->pinned, command->pinned_count));
     json_object_set_new(object, "bundles", number_or_null(command->bundles));
     json_object_set_new(object, "step", text_or_null(command->step));
     json_object_set_new(object, "resolution", text_or_null(command->resolution));

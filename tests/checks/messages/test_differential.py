@@ -123,7 +123,7 @@ def _is_long(name):
 
 
 def _has_long_name(case):
-    lists = [names for names in map(case.data.get, ("resources", "tables")) if isinstance(names, list)]
+    lists = [names for names in map(case.data.get, ("resources", "tables", "pinned")) if isinstance(names, list)]
     fields = [part.get(name) for part in (case.data, *case.items) for name in ("holder", "lease", "actor", "editor", "follows", "edit")]
     return any(map(_is_long, sum(lists, fields)))
 
