@@ -1,8 +1,9 @@
-/* leasectl request: packs the lines of a file into bulk requests. */
+/* leasectl request: packs the items of a file into bulk requests. */
 #include "common/event.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/exchange.h"
 #include "coordinator/cli/item_file.h"
+#include "coordinator/cli/item_spool.h"
 #include "coordinator/cli/tally.h"
 #include "coordinator/cli/word.h"
 
@@ -18,7 +19,13 @@ enum { BYTES_MAX = EVENT_VALUE_MAX - 2048, ELEMENTS_MAX = EVENT_ELEMENTS_MAX - 1
 static const struct argument_option options[] = {
     {"again", 0, NULL, "start a new generation of names that have ended"},
     {"delay", 0, "DURATION", "make the items ready after this time, up to 30 days"},
-    {"format", 0, "names|jsonl", "the input's format (default: detected from the first line)"},
+    {"dry-run", 0, NULL, "list the names and payloads; send nothing"},
+    {"format", 0, "names|jsonl|csv|tsv", "the input's format (default: detected)"},
+    {"null", '0', NULL, "the input is names that end in NUL, as from find -print0"},
+    {"column", 0, "TITLE|NUMBER", "table: the column of names; a number, from 1, if there is no header"},
+    {"payload", 0, "COLUMNS", "table: [FIELD=]COLUMN,... or '' (default: all others with a title)"},
+    {"url-decode", 0, NULL, "the names are URL-encoded, as in an S3 inventory"},
+    {"encoding", 0, "NAME", "the input's encoding (default: UTF-8, UTF-16 or CP949, detected)"},
     WORD_WAIT,
     {0},
 };
@@ -26,7 +33,9 @@ static const struct argument_option options[] = {
 struct request {
     struct cli *cli;
     struct item_file file;
-    struct exchange *exchange;
+    struct item_spool spool;
+    struct exchange *exchange; /* NULL in a dry run */
+    struct output listing;     /* of a dry run */
     struct tally tally;
     char subject[COMPOSE_ID_SIZE];
     int64_t delay_ms;
@@ -100,38 +109,50 @@ static size_t count_elements(const char *payload) {
     return count;
 }
 
-static bool add_item(struct request *request, struct error *error) {
-    const struct item_file *file = &request->file;
-    size_t elements = count_elements(buf_text(&file->payload));
-    size_t bytes = buf_json_string_size(buf_text(&file->name)) + file->payload.size;
+static bool add_item(void *context, const struct item *item, struct error *error) {
+    struct request *request = context;
+    if (request->exchange == NULL) {
+        output_row(&request->listing, (const char *const[]){item->name, *item->payload ? item->payload : NULL});
+        return true;
+    }
+    size_t elements = count_elements(item->payload);
+    size_t bytes = buf_json_string_size(item->name) + strlen(item->payload);
     bool is_full = request->count == LEASE_ITEMS_MAX || request->data.size + bytes > BYTES_MAX ||
                    request->elements + elements > ELEMENTS_MAX;
     if (is_full && !flush(request, error))
         return false;
     buf_append_text(&request->data, request->count == 0 ? "{\"items\":[{\"lease\":" : ",{\"lease\":");
-    buf_json_string(&request->data, file->name.data, file->name.size);
-    if (file->payload.size > 0)
-        buf_appendf(&request->data, ",\"payload\":%s", buf_text(&file->payload));
+    buf_json_string(&request->data, item->name, strlen(item->name));
+    if (*item->payload != '\0')
+        buf_appendf(&request->data, ",\"payload\":%s", item->payload);
     buf_append_byte(&request->data, '}');
     request->elements += elements;
-    request->lines[request->count] = file->number;
-    request->names[request->count++] = memory_copy_text(buf_text(&file->name));
+    request->lines[request->count] = item->line;
+    request->names[request->count++] = memory_copy_text(item->name);
     return true;
+}
+
+static bool take_item(struct request *request, struct error *error) {
+    const struct item_file *file = &request->file;
+    const struct item item = {file->number, buf_text(&file->name), buf_text(&file->payload)};
+    return file->table != NULL ? item_spool_add(&request->spool, &item, error) : add_item(request, &item, error);
 }
 
 static bool send_file(struct request *request, struct error *error) {
     for (bool is_ok = true; is_ok;)
         switch (item_file_next(&request->file, error)) {
         case ITEM_READ:
-            is_ok = add_item(request, error);
+            is_ok = take_item(request, error);
             break;
+        case ITEM_SKIPPED:
         case ITEM_IDLE:
             is_ok = flush(request, error);
             break;
         case ITEM_END:
-            return flush(request, error);
+            return item_spool_replay(&request->spool, add_item, request, error) && flush(request, error);
         case ITEM_ERROR:
-            return flush(request, error) && error_prefix(error, "stopped at line %zu", request->file.number + 1);
+            return flush(request, error) &&
+                   error_prefix(error, request->file.table != NULL ? "nothing was requested" : "stopped");
         case ITEM_INVALID:
             cli_note(request->cli, "line %zu: %s", request->file.number, error->message);
             tally_add(&request->tally, LEASE_OUTCOME_MALFORMED, 1);
@@ -140,13 +161,41 @@ static bool send_file(struct request *request, struct error *error) {
     return false;
 }
 
+static bool read_format(const struct arguments *arguments, struct item_file *file, struct error *error) {
+    static const struct {
+        const char *name;
+        enum item_format format;
+    } formats[] = {{"names", ITEM_VERBATIM}, {"jsonl", ITEM_JSON}, {"csv", ITEM_CSV}, {"tsv", ITEM_TSV}};
+    const char *name = arguments_text(arguments, "format");
+    for (size_t i = 0; name != NULL && i < sizeof formats / sizeof *formats; i++)
+        if (strcmp(name, formats[i].name) == 0)
+            file->format = formats[i].format;
+    if (name != NULL && file->format == ITEM_DETECT)
+        return error_set(error, ERROR_REJECT, "usage", "--format must be names, jsonl, csv or tsv, not '%s'", name);
+    if (!arguments_has(arguments, "null"))
+        return true;
+    if (name != NULL && file->format != ITEM_VERBATIM)
+        return error_set(error, ERROR_REJECT, "usage", "--null applies only to names, not to %s", name);
+    file->format = ITEM_NUL;
+    return true;
+}
+
 static bool read_options(struct request *request, struct error *error) {
-    const char *format = arguments_text(&request->cli->arguments, "format");
-    if (format != NULL && strcmp(format, "names") != 0 && strcmp(format, "jsonl") != 0)
-        return error_set(error, ERROR_REJECT, "usage", "--format must be names or jsonl, not '%s'", format);
-    if (format != NULL)
-        request->file.format = strcmp(format, "names") == 0 ? ITEM_VERBATIM : ITEM_JSON;
-    return arguments_duration_ms(&request->cli->arguments, "delay", &request->delay_ms, error) &&
+    const struct arguments *arguments = &request->cli->arguments;
+    struct item_file *file = &request->file;
+    file->columns.column = arguments_text(arguments, "column");
+    file->columns.payload = arguments_text(arguments, "payload");
+    file->is_url_encoded = arguments_has(arguments, "url-decode");
+    if (!read_format(arguments, file, error))
+        return false;
+    bool has_columns = file->columns.column != NULL || file->columns.payload != NULL;
+    if (has_columns && file->format == ITEM_DETECT)
+        file->format = ITEM_CSV;
+    if (has_columns && file->format != ITEM_CSV && file->format != ITEM_TSV)
+        return error_set(error, ERROR_REJECT, "usage", "--column and --payload apply only to csv and tsv");
+    if (file->columns.column != NULL && *file->columns.column == '\0')
+        return error_set(error, ERROR_REJECT, "usage", "--column is empty");
+    return arguments_duration_ms(arguments, "delay", &request->delay_ms, error) &&
            (request->delay_ms <= LEASE_DELAY_MS_MAX ||
             error_set(error, ERROR_REJECT, "usage", "--delay must be at most 30 days"));
 }
@@ -158,41 +207,71 @@ static enum cli_exit summarize(const struct tally *tally) {
     return tally->counts[LEASE_OUTCOME_MALFORMED] > 0 ? CLI_DATA : code;
 }
 
+static enum cli_exit send_all(struct request *request, int64_t wait_ms) {
+    struct cli *cli = request->cli;
+    const struct exchange_options settings = {.kind = cli->arguments.words[0],
+                                              .command = LEASE_COMMAND_REQUEST,
+                                              .wait_ms = wait_ms,
+                                              .on_result = count_result,
+                                              .context = request};
+    struct error error;
+    compose_make_id(request->subject);
+    bool is_ok = exchange_open(cli, &settings, &request->exchange, &error) && send_file(request, &error);
+    if (is_ok && request->tally.total == 0)
+        cli_note(cli, "the input has no items");
+    enum cli_exit code = summarize(&request->tally);
+    exchange_free(request->exchange);
+    return is_ok ? code : cli_fail_with(cli, &error);
+}
+
+static enum cli_exit list_all(struct request *request) {
+    static const struct output_column columns[] = {
+        {"lease", "NAME", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+        {"payload", "PAYLOAD", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
+    };
+    struct cli *cli = request->cli;
+    struct error error;
+    output_begin(&request->listing, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    bool is_ok = send_file(request, &error);
+    size_t count = output_end(&request->listing);
+    if (!is_ok)
+        return cli_fail_with(cli, &error);
+    cli_note(cli, "%zu to request, %zu invalid; nothing was sent", count, request->tally.total);
+    return request->tally.total > 0 ? CLI_DATA : CLI_YES;
+}
+
 static enum cli_exit run(struct cli *cli) {
     const char *path = cli->arguments.word_count > 1 ? cli->arguments.words[1] : "-";
-    struct request request = {.cli = cli, .tally = {.cli = cli}};
-    struct exchange_options settings = {.kind = cli->arguments.words[0],
-                                        .command = LEASE_COMMAND_REQUEST,
-                                        .on_result = count_result,
-                                        .context = &request};
+    struct request request = {.cli = cli, .file = {.cli = cli, .path = path}, .tally = {.cli = cli}};
     struct error error;
-    if (!read_options(&request, &error) || !word_read_wait(&cli->arguments, &settings.wait_ms, &error))
+    int64_t wait_ms = 0;
+    enum cli_exit code;
+    if (!read_options(&request, &error) || !word_read_wait(&cli->arguments, &wait_ms, &error))
         return cli_fail_usage(cli, &error);
-    request.file.descriptor = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
-    if (request.file.descriptor < 0)
+    int descriptor = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0)
         return cli_fail(cli, CLI_DATA, NULL, "cannot open %s: %s", path, strerror(errno));
     event_prepare();
-    compose_make_id(request.subject);
-    bool is_ok = exchange_open(cli, &settings, &request.exchange, &error) && send_file(&request, &error);
-    if (is_ok && request.tally.total == 0)
-        cli_note(cli, "the input has no items");
-    enum cli_exit code = summarize(&request.tally);
-    exchange_free(request.exchange);
+    if (item_text_open(cli, descriptor, arguments_text(&cli->arguments, "encoding"), &request.file.source, &error))
+        code = arguments_has(&cli->arguments, "dry-run") ? list_all(&request) : send_all(&request, wait_ms);
+    else
+        code = cli_fail_usage(cli, &error);
     buf_release(&request.data);
+    item_spool_release(&request.spool);
     item_file_release(&request.file);
-    close(request.file.descriptor);
-    return is_ok ? code : cli_fail_with(cli, &error);
+    close(descriptor);
+    return code;
 }
 
 const struct cli_command command_request = {
     .name = "request",
-    .usage = "KIND [FILE|-] [--again] [--delay DURATION]",
+    .usage = "KIND [FILE|-] [--dry-run] [--column TITLE] [--again] [--delay DURATION]",
     .summary = "add items to a pool from a file or standard input",
-    .help = "Reads UTF-8 text without a header: either one name per line, or one JSON object per line, such as\n"
-            "{\"lease\": \"logs/a.gz\", \"payload\": {\"version\": \"7\"}}. Blank lines are skipped. Prints a count by "
-            "outcome.\n"
+    .help = "Reads one name per line; or one JSON object per line, such as {\"lease\": \"logs/a.gz\", \"payload\":\n"
+            "{\"version\": \"7\"}}; or a CSV or TSV table. The input may be gzipped. Prints a count by outcome.\n"
             "\n"
-            "An invalid line is reported with its number and counted as `malformed`; the others are still sent.\n"
+            "An invalid line, or a second payload for a name, is reported with its number and counted as `malformed`;\n"
+            "the others are still sent. A table whose rows do not fit its columns is refused before anything is sent.\n"
             "Names with surrounding white space, or that start with { \" # ` or //, need --format names.\n"
             "A name is one item, so sending a file twice is safe unless you use --again.\n"
             "\n"
@@ -200,6 +279,8 @@ const struct cli_command command_request = {
             "(`held`) or has ended (`final`). Needs write access to the kind's topic.\n",
     .examples = "$ leasectl request cleanup expired-files.txt\n"
                 "  requests a cleanup for each line\n"
+                "$ leasectl request cleanup inventory.csv.gz --column 2 --url-decode --payload version=3 --dry-run\n"
+                "  shows the items that an S3 inventory would give\n"
                 "$ leasectl request delivery --again --delay 1h < messages.jsonl\n"
                 "  delivers the messages again in an hour\n",
     .options = options,

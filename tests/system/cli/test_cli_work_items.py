@@ -187,11 +187,17 @@ def test_bad_names_are_reported_and_lose_no_other(stage: Stage, ctl: Leasectl) -
         unicodedata.normalize("NFD", "음원").encode(),
         b"x" * 300000,
     ]
-    done = ctl("request", "cleanup", "-", *SEND, given=b"\r\n".join(["\ufeff음원 1".encode(), b"", *bad, b"mac\rlast"]))
-    assert bad_lines(done) == [3, 4, 5, 6, 7, 8]
-    assert counts(done, DATA) == {"requested": 3, "malformed": 6}
+    done = ctl(
+        "request",
+        "cleanup",
+        "-",
+        *SEND,
+        given=b"\r\n".join(["\ufeff음원 1".encode(), b"", *bad, b"two\rhalves", b"last"]),
+    )
+    assert bad_lines(done) == [3, 4, 5, 6, 7, 8, 9]
+    assert counts(done, DATA) == {"requested": 2, "malformed": 7}
     request(ctl, "cleanup", ["{verbatim} "], "--format", "names").check(YES)
-    assert set(stored(stage)) == {"음원 1", "mac", "last", "{verbatim} "}
+    assert set(stored(stage)) == {"음원 1", "last", "{verbatim} "}
 
 
 def test_bad_json_is_reported_and_numbers_stay_exact(stage: Stage, ctl: Leasectl) -> None:
@@ -207,6 +213,12 @@ def test_the_first_usable_line_decides_the_format(stage: Stage, ctl: Leasectl) -
     assert bad_lines(request(ctl, "cleanup", ["[", '"b"', "]"])) == [1, 2, 3]
     request(ctl, "cleanup", ["[MV] c.mp4"]).check(YES)
     assert set(stored(stage)) == {"a", "[MV] c.mp4"}
+
+
+def test_a_table_gives_names_and_payloads(stage: Stage, ctl: Leasectl) -> None:
+    done = request(ctl, "cleanup", ["\ufeffkey,version\r", "c/1.gz,007\r", '"c/2,3.gz",\r', "c/1.gz,8\r"])
+    assert (bad_lines(done), counts(done, DATA)) == ([4], {"requested": 2, "malformed": 1})
+    assert stored(stage, "payload::text") == {"c/1.gz": '{"version":"007"}', "c/2,3.gz": None}
 
 
 def test_messages_stay_within_every_limit(ctl: Leasectl) -> None:
@@ -227,7 +239,10 @@ def test_a_slow_pipe_is_sent_as_it_arrives(stage: Stage, ctl: Leasectl) -> None:
 
 
 def test_unusable_input_requests_nothing(stage: Stage, ctl: Leasectl) -> None:
-    assert "UTF-16" in ctl("request", "cleanup", given="a\n".encode("utf-16")).check(DATA).err
+    assert "UTF-16" in ctl("request", "cleanup", given="a\n".encode("utf-16-le")).check(DATA).err
+    rows = ["key,size", *(f"f{n},1" for n in range(9000))]
+    assert "nothing was requested: line 9002" in request(ctl, "cleanup", [*rows, "f90"]).check(DATA).err
+    assert len(request(ctl, "cleanup", rows, "--dry-run").check(YES).json) == 9000
     assert "only pool kinds" in request(ctl, "settlement", ["a"]).check(DATA).err
     assert stored(stage) == {}
 
