@@ -131,25 +131,6 @@ BEGIN
 END
 $$;
 
--- Moves the fences of a table guarded by lease.guard_table to side rows and drops its column lease_fence. Live runs,
--- parked edits and exceptions carry over. It does nothing if the guard has side rows.
-CREATE OR REPLACE FUNCTION lease.convert_guard(p_type text) RETURNS void
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  g constant lease.guarded := lease.registered(p_type);
-BEGIN
-  IF NOT g.has_side_rows THEN
-    PERFORM lease.repair_guard(p_type);   -- follows renamed columns, and locks the table
-    PERFORM lease.register_side_rows(p_type);
-    PERFORM lease.build_side_guard(p_type, 'lease_fence');
-    PERFORM lease.drop_guard_triggers(g.relation);
-    PERFORM lease.drop_stamp_column(g.relation);
-    PERFORM lease.revoke_stamping(g.relation);
-    PERFORM lease.give_advice(p_type);
-  END IF;
-END
-$$;
-
 -- Raises LE021 if one of the fences is that of a live lease.
 CREATE OR REPLACE FUNCTION lease.refuse_in_use(p_table regclass, p_fences bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$

@@ -2,10 +2,32 @@ SET LOCAL ROLE lease_owner;
 
 -- Who may edit a covered row. Both forms of the guard decide by these functions.
 
--- IS TRUE keeps the planner from scanning an index on the state.
-CREATE OR REPLACE FUNCTION lease.can_finish(p_state text, p_claim_id uuid, p_is_overtaken boolean) RETURNS boolean
-LANGUAGE sql IMMUTABLE AS $$
-  SELECT (p_state = 'held' OR p_state IN ('free', 'ready') AND p_claim_id IS NOT NULL AND NOT p_is_overtaken) IS TRUE
+-- Whether a stamp's lease, which a plain read shows as held until p_lease_until, covers its rows now.
+--
+-- Under READ COMMITTED an unexpired lease needs no second look. Any other one is looked at FOR SHARE SKIP LOCKED in a
+-- subtransaction that is rolled back, so that no lock stays: an expiry that was read may be about to move (whoever renews has the
+-- lease locked: it counts as live), or have moved since an old snapshot was taken (the look fails with 40001, which is passed on:
+-- nobody is refused, or let in, by an old snapshot's word).
+-- Locks: the lease's row, FOR SHARE, for a moment. Errors: 40001 under REPEATABLE READ and SERIALIZABLE.
+CREATE OR REPLACE FUNCTION lease.stamp_is_live(p_fence bigint, p_lease_until timestamptz) RETURNS boolean
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_state text; v_until timestamptz; is_ours boolean;
+BEGIN
+  IF (p_lease_until IS NULL OR p_lease_until > clock_timestamp()) AND current_setting('transaction_isolation') = 'read committed' THEN
+    RETURN true;
+  END IF;
+  BEGIN
+    SELECT l.state, l.lease_until INTO v_state, v_until FROM lease.lease l WHERE l.fence = p_fence FOR SHARE SKIP LOCKED;
+    is_ours := FOUND;
+    RAISE EXCEPTION USING ERRCODE = 'LE000', MESSAGE = 'takes the lock back';
+  EXCEPTION WHEN SQLSTATE 'LE000' THEN NULL;
+  END;
+  IF NOT is_ours THEN   -- somebody has it in hand; or it was granted anew a moment ago, and this fence has no lease any more
+    SELECT l.state, NULL INTO v_state, v_until FROM lease.lease l WHERE l.fence = p_fence;
+  END IF;
+  RETURN coalesce(v_state = 'held' AND (v_until IS NULL OR v_until > clock_timestamp()), false);
+END
 $$;
 
 -- Raises LE010, naming the lease in the way. p_may_edit: the session may edit the row, but tried to remove it.
@@ -78,17 +100,6 @@ BEGIN
     MESSAGE = format('%I.%I cannot be truncated: it is guarded as %s', p_schema, p_table, p_type),
     HINT = format('Use DELETE, or remove the guard first: SELECT lease.unguard_table(%L)', p_type);
 END
-$$;
-
--- Explains an error from a guarded table, for people. It names the triggers whose functions the context mentions.
-CREATE OR REPLACE FUNCTION lease.describe_table_error(p_rows lease.named_rows[], p_code text, p_message text,
-  p_context text)
-RETURNS text LANGUAGE sql STABLE AS $$
-  SELECT left(concat(string_agg(format('trigger %I on %s', t.tgname, g.relation), ', ') || ' failed: ',
-                     left(p_message, 300), ' (SQLSTATE ', p_code, ')'), 600)
-    FROM unnest(p_rows) r JOIN lease.guarded g ON g.type = r.type
-    JOIN pg_trigger t ON t.tgrelid = g.relation JOIN pg_proc p ON p.oid = t.tgfoid
-   WHERE strpos(translate(p_context, '.', ' '), ' ' || quote_ident(p.proname) || '()') > 0
 $$;
 
 RESET ROLE;

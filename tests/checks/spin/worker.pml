@@ -168,7 +168,7 @@ end_idle:
     od
 }
 
-/* Somebody edits the covered row: sql/functions/R__guard.sql, lease.stamp_is_live. */
+/* Somebody edits the covered row: sql/functions/guard/R__guard_rules.sql, lease.stamp_is_live. */
 proctype Editor() {
 end_idle:
     do

@@ -4,17 +4,6 @@ SET LOCAL ROLE lease_owner;
 -- still as their author saw them. Parts of lease.apply, which has pinned the search_path, but for lease.allow_edits and lease.ask_edit, which people call, and
 -- lease.serve_edits, which the reaper calls.
 
--- The type below domains, and the length or scale that values get on the way there (-1: none). Of an array, those of its elements.
-CREATE OR REPLACE FUNCTION lease.base_of(p_type oid, p_typmod int, OUT name text, OUT typmod int)
-LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
-  WITH RECURSIVE step AS (
-    SELECT p_type AS type, p_typmod AS typmod, false AS is_array, 0 AS n
-    UNION ALL
-    SELECT CASE WHEN t.typtype = 'd' THEN t.typbasetype ELSE t.typelem END, CASE WHEN t.typtype = 'd' THEN t.typtypmod ELSE s.typmod END, s.is_array OR t.typtype <> 'd', s.n + 1
-      FROM step s JOIN pg_type t ON t.oid = s.type WHERE t.typtype = 'd' OR t.typcategory = 'A' AND t.typelem <> 0)
-  SELECT format_type(s.type, -1) || CASE WHEN s.is_array THEN '[]' ELSE '' END, s.typmod FROM step s ORDER BY s.n DESC LIMIT 1
-$$;
-
 -- Raises LE020 unless each guarded column can be edited: it is there, takes values, and can be compared with what an author saw.
 CREATE OR REPLACE FUNCTION lease.assert_editable(p_guarded lease.guarded) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$

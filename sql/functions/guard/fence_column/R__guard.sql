@@ -6,141 +6,6 @@ SET LOCAL ROLE lease_owner;
 -- may run a stranger's code with those rights: values become text by their types' output functions (format, concat_ws), which only a
 -- superuser can make, and never by a cast, which anybody can.
 
--- A guarded table is touched by functions made for it (lease_stamp), which belong to lease_stamper or lease_editor: triggers, checks and types of
--- strangers run in them with those roles' rights. They could alter such a function's attributes, never its text. But what they set without LOCAL
--- outlives the SET clauses of every function around them; a cursor WITH HOLD is run at the commit, with the session's rights; and a statement that they
--- prepare under a name of ours would be ours. So each of these functions begins with settings_as and ends with assert_settings_kept,
--- in whose texts every name is qualified: the search_path is what is in doubt.
-CREATE OR REPLACE FUNCTION lease.session_settings() RETURNS text[]
-LANGUAGE plpgsql AS $$
-BEGIN
-  RETURN ARRAY[pg_catalog.current_setting('search_path'), pg_catalog.current_setting('role'), pg_catalog.current_setting('synchronous_commit'),
-    pg_catalog.current_setting('lock_timeout'), pg_catalog.current_setting('statement_timeout'), pg_catalog.current_setting('idle_in_transaction_session_timeout'),
-    pg_catalog.current_setting('transaction_timeout', true), pg_catalog.current_setting('transaction_read_only'), pg_catalog.current_setting('default_transaction_read_only'),
-    pg_catalog.current_setting('default_transaction_isolation'), pg_catalog.current_setting('client_encoding'), pg_catalog.current_setting('DateStyle'),
-    pg_catalog.current_setting('IntervalStyle'), pg_catalog.current_setting('TimeZone'), pg_catalog.current_setting('bytea_output'),
-    pg_catalog.current_setting('extra_float_digits'), pg_catalog.current_setting('standard_conforming_strings'), pg_catalog.current_setting('lease.stamping', true),
-    pg_catalog.current_setting('client_min_messages'), pg_catalog.current_setting('idle_session_timeout'), pg_catalog.current_setting('client_connection_check_interval'),
-    pg_catalog.current_setting('array_nulls'), pg_catalog.current_setting('row_security'), pg_catalog.current_setting('work_mem'),
-    pg_catalog.current_setting('enable_indexscan'), pg_catalog.current_setting('enable_bitmapscan'), pg_catalog.current_setting('enable_nestloop'),
-    (SELECT pg_catalog.count(*) FROM pg_catalog.pg_cursor() c WHERE c.is_holdable)::pg_catalog.text,
-    -- How many prepared statements there are, and when the newest one was prepared. Nobody can take one away, or put his own in its place,
-    -- without changing one of the two.
-    (SELECT pg_catalog.concat_ws('/', pg_catalog.count(*), pg_catalog.max(p.prepare_time)) FROM pg_catalog.pg_prepared_statement() p)];
-END
-$$;
-
--- No rollback brings back what was prepared, and no function of ours stands around what runs in the commit. Whoever hears this notice sets the session up anew behind
--- the transaction, before all else (common/db.h).
-CREATE OR REPLACE FUNCTION lease.distrust_session() RETURNS void
-LANGUAGE plpgsql SET client_min_messages = notice AS $$
-BEGIN
-  RAISE NOTICE 'user-defined code may have changed the session' USING ERRCODE = 'LE016';
-END
-$$;
-
-DROP FUNCTION IF EXISTS lease.give_session_up();   -- its name before
-
--- The settings now, for assert_settings_kept. LE012 unless it is that role who runs, and under the search_path that the function was made with:
--- the first thing in such a function, before anything of the table.
-CREATE OR REPLACE FUNCTION lease.settings_as(p_role text) RETURNS text[]
-LANGUAGE plpgsql AS $$
-BEGIN
-  IF CURRENT_USER OPERATOR(pg_catalog.<>) p_role::pg_catalog.name OR pg_catalog.current_setting('search_path') OPERATOR(pg_catalog.<>) 'pg_catalog, pg_temp'::pg_catalog.text THEN
-    RAISE EXCEPTION 'a function of a guarded table was altered' USING ERRCODE = 'LE012', HINT = 'lease.guard_findings names it, and lease.repair_guard restores it.';
-  END IF;
-  RETURN lease.session_settings();
-END
-$$;
-
--- LE015 if a stranger's code has changed them. The rollback of the caller's subtransaction puts them back.
-CREATE OR REPLACE FUNCTION lease.assert_settings_kept(p_before text[]) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-  v_now constant pg_catalog.text[] := lease.session_settings();
-BEGIN
-  IF p_before OPERATOR(pg_catalog.<>) v_now THEN
-    PERFORM lease.distrust_session();
-    RAISE EXCEPTION 'code on the guarded table changed the session' USING ERRCODE = 'LE015',
-      HINT = 'One of its triggers, checks or types calls SET or set_config (give that function a SET clause instead), prepares a statement, or leaves a cursor WITH HOLD.';
-  END IF;
-END
-$$;
-
--- The last thing in a transaction in which a stranger's code has run. What that has left for the commit runs there with the session's own rights: it writes to no table any
--- more. It can still set, prepare and lock what outlives the commit.
-CREATE OR REPLACE FUNCTION lease.distrust_commit() RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-  PERFORM pg_catalog.pg_advisory_unlock_all();
-  PERFORM pg_catalog.set_config('transaction_read_only', 'on', true);
-  PERFORM lease.distrust_session();
-END
-$$;
-
--- Whether a stamp's lease, which a plain read shows as held until p_lease_until, covers its rows now.
---
--- Under READ COMMITTED an unexpired lease needs no second look. Any other one is looked at FOR SHARE SKIP LOCKED in a
--- subtransaction that is rolled back, so that no lock stays: an expiry that was read may be about to move (whoever renews has the
--- lease locked: it counts as live), or have moved since an old snapshot was taken (the look fails with 40001, which is passed on:
--- nobody is refused, or let in, by an old snapshot's word).
--- Locks: the lease's row, FOR SHARE, for a moment. Errors: 40001 under REPEATABLE READ and SERIALIZABLE.
-CREATE OR REPLACE FUNCTION lease.stamp_is_live(p_fence bigint, p_lease_until timestamptz) RETURNS boolean
-LANGUAGE plpgsql AS $$
-DECLARE
-  v_state text; v_until timestamptz; is_ours boolean;
-BEGIN
-  IF (p_lease_until IS NULL OR p_lease_until > clock_timestamp()) AND current_setting('transaction_isolation') = 'read committed' THEN
-    RETURN true;
-  END IF;
-  BEGIN
-    SELECT l.state, l.lease_until INTO v_state, v_until FROM lease.lease l WHERE l.fence = p_fence FOR SHARE SKIP LOCKED;
-    is_ours := FOUND;
-    RAISE EXCEPTION USING ERRCODE = 'LE000', MESSAGE = 'takes the lock back';
-  EXCEPTION WHEN SQLSTATE 'LE000' THEN NULL;
-  END;
-  IF NOT is_ours THEN   -- somebody has it in hand; or it was granted anew a moment ago, and this fence has no lease any more
-    SELECT l.state, NULL INTO v_state, v_until FROM lease.lease l WHERE l.fence = p_fence;
-  END IF;
-  RETURN coalesce(v_state = 'held' AND (v_until IS NULL OR v_until > clock_timestamp()), false);
-END
-$$;
-
--- Whether this session writes for the lease's holder: it presents fence and claim id in the settings lease.fence and lease.claim_id
--- (SET LOCAL), under a login that was granted lease_holder. Neither number is a secret; the role is what counts.
-CREATE OR REPLACE FUNCTION lease.is_presented(p_fence bigint, p_claim_id uuid) RETURNS boolean
-LANGUAGE sql STABLE AS $$
-  SELECT coalesce(current_setting('lease.fence', true) = p_fence::text AND lower(current_setting('lease.claim_id', true)) = p_claim_id::text, false)
-     AND pg_has_role(session_user, 'lease_holder', 'MEMBER')
-$$;
-
--- Columns of a row as text, the same in every session. An id is the text of the key, joined by colons.
-CREATE OR REPLACE FUNCTION lease.row_text(p_row record, p_columns text[]) RETURNS jsonb
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET datestyle = 'ISO, YMD' SET timezone = 'UTC' SET intervalstyle = 'postgres'
-SET extra_float_digits = 1 SET bytea_output = 'hex' AS $$
-DECLARE
-  v_text jsonb;
-BEGIN
-  EXECUTE 'SELECT jsonb_object(ARRAY[' || (SELECT string_agg(format(
-    '%1$L, CASE WHEN num_nulls(($1).%1$I) > 0 THEN NULL WHEN pg_typeof(($1).%1$I) = ''bpchar''::regtype THEN rtrim(format(''%%s'', ($1).%1$I)) ELSE format(''%%s'', ($1).%1$I) END COLLATE "C"', c), ', ')
-                                             FROM unnest(p_columns) AS c) || '])'
-    INTO v_text USING p_row;
-  RETURN v_text;
-END
-$$;
-
--- The columns of a table's primary key, in its order (an index may include others).
-CREATE OR REPLACE FUNCTION lease.key_names(p_relation oid) RETURNS text[]
-LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan AS $$
-BEGIN
-  RETURN (SELECT array_agg(a.attname::text ORDER BY k.n)
-    FROM pg_catalog.pg_index i
-    CROSS JOIN LATERAL unnest(i.indkey::int2[]) WITH ORDINALITY AS k (attnum, n)
-    JOIN pg_catalog.pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k.attnum
-   WHERE i.indrelid = p_relation AND i.indisprimary AND k.n <= i.indnkeyatts);
-END
-$$;
-
 -- A guarded table by the relation that a trigger fired on (itself or one of its partitions). columns: key and guarded columns by the names that
 -- they have now, for somebody may have renamed them; the trigger lease_guard_columns, which never fires, has followed. All columns if it is gone.
 -- The type is the table's name where it is not registered.
@@ -176,11 +41,6 @@ BEGIN
                  (SELECT string_agg(format('($2).%I', c), ', ') FROM unnest(v_columns) c)) INTO is_changed USING p_old, p_new;
   RETURN is_changed;
 END
-$$;
-
-CREATE OR REPLACE FUNCTION lease.utc(p_at timestamptz) RETURNS text
-LANGUAGE sql STABLE AS $$
-  SELECT to_char(p_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
 $$;
 
 -- Tells the person whose edit meets a live lease what is in the way, until when, and where to find out more. Always raises LE010.
@@ -297,25 +157,6 @@ BEGIN
 END
 $$;
 
--- The word that lease.apply says before it stamps rows of a table, or edits one: good for that table, in this transaction.
-CREATE OR REPLACE FUNCTION lease.stamping_token(p_relation oid) RETURNS text
-LANGUAGE sql AS $$
-  SELECT encode(sha256(convert_to(s.secret || ' ' || p_relation || ' ' || pg_current_xact_id()::text, 'UTF8')), 'hex') FROM lease.stamping_secret s
-$$;
-
--- Of lease_guard_stamper, and of lease_guard_editor where a table takes edits, of which all the same is true. Whatever a stamp runs in a stranger's table has the stamper's rights on every guarded table: triggers, and at no depth
--- of triggers checks, domains, generated columns and index expressions. It has not his word, and what a trigger does is never a start's.
-CREATE OR REPLACE FUNCTION lease.guard_stamper() RETURNS trigger
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  IF pg_trigger_depth() <> 1 OR current_setting('lease.stamping', true) IS DISTINCT FROM lease.stamping_token(TG_RELID) THEN
-    RAISE EXCEPTION 'only lease.apply may update %.% as %', TG_TABLE_SCHEMA, TG_TABLE_NAME, CASE TG_NAME WHEN 'lease_guard_editor' THEN 'lease_editor' ELSE 'lease_stamper' END
-      USING ERRCODE = 'LE013';
-  END IF;
-  RETURN NULL;
-END
-$$;
-
 -- TRUNCATE fires no row's trigger, so that nobody could tell whether a lease covers one: it is always refused.
 CREATE OR REPLACE FUNCTION lease.guard_truncate() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
@@ -337,7 +178,5 @@ END
 $$;
 
 -- Whoever makes a partition of a guarded table puts these triggers on it, and whoever edits it evaluates their WHEN.
-GRANT EXECUTE ON FUNCTION lease.guard_row, lease.guard_truncate, lease.guard_columns, lease.guard_stamper TO PUBLIC;
-GRANT USAGE ON SCHEMA lease TO lease_editor;
-GRANT EXECUTE ON FUNCTION lease.session_settings, lease.distrust_session, lease.settings_as, lease.assert_settings_kept TO lease_stamper, lease_editor;
+GRANT EXECUTE ON FUNCTION lease.guard_row, lease.guard_truncate, lease.guard_columns TO PUBLIC;
 RESET ROLE;

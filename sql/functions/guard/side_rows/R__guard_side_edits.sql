@@ -39,23 +39,6 @@ BEGIN
 END
 $$;
 
--- Overlapping transactions could starve a queued start over the whole table. While only they are in its way, later
--- ones are refused. Parked edits keep their turn.
-CREATE OR REPLACE FUNCTION lease.yield_to_queued_start(p_type text) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-  queued record;
-BEGIN
-  SELECT w.kind, w.lease INTO queued FROM lease.waiting_for f JOIN lease.waiter w USING (ticket)
-   WHERE f.resource = p_type || '/*' AND p_type <> ALL (w.tables) AND w.blocked_by IS NULL AND w.behind IS NULL
-     AND w.since < transaction_timestamp() AND w.open_until >= clock_timestamp();
-  IF FOUND AND coalesce(current_setting('lease.stamping', true), '') = '' THEN
-    RAISE EXCEPTION 'no % can be changed while % % is starting over the whole table', p_type, queued.kind, queued.lease
-      USING ERRCODE = 'LE010', HINT = 'It waits for older transactions to end. More: leasectl line';
-  END IF;
-END
-$$;
-
 -- Locks a resource against starts. Returns the fences on it and on its table whose runs can still finish.
 -- p_is_new: the edit creates the resource. Reading its side row back would make SERIALIZABLE inserts conflict.
 CREATE OR REPLACE FUNCTION lease.lock_for_edit(p_type text, p_id text, p_is_new boolean) RETURNS bigint[]

@@ -113,4 +113,22 @@ BEGIN
 END
 $$;
 
+-- Unlike a row lock, the advisory lock is fair: new edits queue behind a start that waits for the open ones. Only the
+-- first moments of a batch are spent on that.
+CREATE OR REPLACE FUNCTION lease.stamp_table(p_type text, p_fence bigint, p_dead bigint[]) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM lease.assert_side_guard(p_type);
+  IF clock_timestamp() < statement_timestamp() + interval '100 ms' THEN
+    PERFORM set_config('lock_timeout', '50ms', true);
+  END IF;
+  PERFORM pg_advisory_xact_lock(lease.table_lock_class(), hashtext(p_type));
+  PERFORM set_config('lock_timeout', '1ms', true);
+  UPDATE lease.guard_stripe s SET fence = p_fence, wanted_until = NULL WHERE s.type = p_type;
+  IF NOT FOUND OR NOT lease.runs_over(ARRAY[p_type]) <@ coalesce(p_dead, '{}') THEN
+    RAISE EXCEPTION 'a run started, or the guard was removed, in between' USING ERRCODE = 'object_in_use';
+  END IF;
+END
+$$;
+
 RESET ROLE;

@@ -1,0 +1,47 @@
+SET LOCAL ROLE lease_owner;
+
+-- What the guard asks about runs, answered from the coordinator's tables.
+
+-- IS TRUE keeps the planner from scanning an index on the state.
+CREATE OR REPLACE FUNCTION lease.can_finish(p_state text, p_claim_id uuid, p_is_overtaken boolean) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT (p_state = 'held' OR p_state IN ('free', 'ready') AND p_claim_id IS NOT NULL AND NOT p_is_overtaken) IS TRUE
+$$;
+
+-- Whether this session writes for the lease's holder: it presents fence and claim id in the settings lease.fence and lease.claim_id
+-- (SET LOCAL), under a login that was granted lease_holder. Neither number is a secret; the role is what counts.
+CREATE OR REPLACE FUNCTION lease.is_presented(p_fence bigint, p_claim_id uuid) RETURNS boolean
+LANGUAGE sql STABLE AS $$
+  SELECT coalesce(current_setting('lease.fence', true) = p_fence::text AND lower(current_setting('lease.claim_id', true)) = p_claim_id::text, false)
+     AND pg_has_role(session_user, 'lease_holder', 'MEMBER')
+$$;
+
+-- Overlapping transactions could starve a queued start over the whole table. While only they are in its way, later
+-- ones are refused. Parked edits keep their turn.
+CREATE OR REPLACE FUNCTION lease.yield_to_queued_start(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+  queued record;
+BEGIN
+  SELECT w.kind, w.lease INTO queued FROM lease.waiting_for f JOIN lease.waiter w USING (ticket)
+   WHERE f.resource = p_type || '/*' AND p_type <> ALL (w.tables) AND w.blocked_by IS NULL AND w.behind IS NULL
+     AND w.since < transaction_timestamp() AND w.open_until >= clock_timestamp();
+  IF FOUND AND coalesce(current_setting('lease.stamping', true), '') = '' THEN
+    RAISE EXCEPTION 'no % can be changed while % % is starting over the whole table', p_type, queued.kind, queued.lease
+      USING ERRCODE = 'LE010', HINT = 'It waits for older transactions to end. More: leasectl line';
+  END IF;
+END
+$$;
+
+-- Explains an error from a guarded table, for people. It names the triggers whose functions the context mentions.
+CREATE OR REPLACE FUNCTION lease.describe_table_error(p_rows lease.named_rows[], p_code text, p_message text,
+  p_context text)
+RETURNS text LANGUAGE sql STABLE AS $$
+  SELECT left(concat(string_agg(format('trigger %I on %s', t.tgname, g.relation), ', ') || ' failed: ',
+                     left(p_message, 300), ' (SQLSTATE ', p_code, ')'), 600)
+    FROM unnest(p_rows) r JOIN lease.guarded g ON g.type = r.type
+    JOIN pg_trigger t ON t.tgrelid = g.relation JOIN pg_proc p ON p.oid = t.tgfoid
+   WHERE strpos(translate(p_context, '.', ' '), ' ' || quote_ident(p.proname) || '()') > 0
+$$;
+
+RESET ROLE;
