@@ -17,6 +17,7 @@ A script is a sequence of steps, and some steps enclose others: "run(tx(once pay
     stop_if_changed       fails the run for good if its basis has changed
 """
 
+import contextlib
 import hashlib
 import itertools
 import json
@@ -118,6 +119,17 @@ class Application(Probes):
 
     def call(self, name, script, **options):
         return self.answer(self.begin(name, script, **options))
+
+    @contextlib.contextmanager
+    def waiting(self, name, script, **options):
+        """The block runs while a Spring script is at its step `wait`. Afterwards the yielded dict has the answer."""
+        number, answer = self.begin(name, script, **options), {}
+        self.process.wait_for("waits", 120, number=number)
+        try:
+            yield answer
+        finally:
+            self.process.say("go")
+        answer |= self.answer(number)
 
     def rates(self, name):
         return [rate for (rate,) in self.query("SELECT rate FROM payout WHERE name = %s ORDER BY part, rate", [name])]

@@ -7,7 +7,7 @@ from decimal import Decimal
 import pytest
 
 from applications import Application
-from services import state_of, wait_for_state
+from services import result_of, state_of, wait_for_state
 
 # The script, then the call's error, the lease's state, and the committed payouts and effect keys.
 ENDINGS = {
@@ -141,12 +141,51 @@ def test_restart__is_refused_otherwise(place, app, name, cause):
     assert 10 not in app.rates(name) and state_of(place, name) == "free"
 
 
-def test_basis__a_later_attempt_learns_of_an_edit_and_cannot_end_unchanged(app, name):
-    app.call(name, "leased(tx(once:a pay) throw)")
+@pytest.mark.parametrize(
+    "first",
+    [
+        "leased(tx(once:a pay) throw)",
+        "run(helper(once:a pay) throw)",
+        "connection(run(plain(once:a pay) throw))",
+        "job:listener(chunk(once:a pay) chunk(throw))",
+    ],
+)
+def test_basis__committed_work_is_never_continued_at_another_rate(place, app, name, first):
+    app.call(name, first)
     assert app.call(name, "leased(throw)")["basis"] == "unchanged"
     app.set_rate(name, 10)
-    answer = app.call(name, "leased(tx(once:a pay) tx(once:b pay))")
-    assert (answer["basis"], answer["error"], app.rates(name)) == ("changed", "BasisChanged", [10, 70])
+    for _ in range(2):
+        answer = app.call(name, "leased(tx(once:a pay) tx(once:b pay))")
+        assert (answer["error"], app.rates(name), state_of(place, name)) == ("BasisChanged", [70], "free")
+        assert "afresh" in answer["message"]
+    assert app.call(name, "leased(tx(gate clear pay))", afresh=True)["error"] is None
+    assert app.rates(name) == [10]
+
+
+@pytest.mark.parametrize("loss", ["cancel", "expire"])
+def test_basis__a_retry_is_not_blocked_by_an_attempt_that_committed_nothing(place, app, name, loss):
+    assert app.call(name, f"own(once pay {loss})")["error"] == "LeaseLost"
+    if loss == "cancel":
+        place.ctl("retry", f"settlement/{name}", "--actor", "test", "--reason", "test")
+    wait_for_state(place, name, "free")
+    app.set_rate(name, 10)
+    app.call(name, "own(once pay)")
+    assert (app.rates(name), state_of(place, name)) == ([10], "finished")
+
+
+def test_cancel__that_the_holder_has_not_heard_of_stops_its_first_commit(place, app, name):
+    with app.waiting(name, "own(pay wait)") as answer:
+        place.ctl("cancel", f"settlement/{name}", "--actor", "test", "--reason", "test")
+        wait_for_state(place, name, "cancelled")
+    assert (answer["error"], app.rates(name)) == ("LeaseLost", [])
+
+
+def test_watch__rolls_back_over_an_edit_and_the_retry_pays_the_new_rate(place, app, name):
+    with app.waiting(name, "watching(pay wait)") as answer:
+        app.set_rate(name, 10)
+    assert (answer["error"], app.rates(name), state_of(place, name)) == ("BasisChanged", [], "free")
+    assert app.call(name, "watching(pay raise)")["error"] is None  # its own write comes after the last digest
+    assert (app.rates(name), result_of(place, name, "finished")["basis"]) == ([10], "unchanged")
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@ package payouts;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.zaxxer.hikari.HikariDataSource;
 import jakarta.persistence.EntityManagerFactory;
 import java.io.IOException;
 import java.math.BigDecimal;
@@ -18,6 +19,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.Item;
@@ -27,6 +29,7 @@ import leasehold.Permit;
 import leasehold.Run;
 import leasehold.RunBuilder;
 import leasehold.spring.CurrentRun;
+import leasehold.spring.RowLeasedException;
 import org.springframework.context.ApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -44,6 +47,7 @@ import org.springframework.util.SerializationUtils;
 /**
  * One script. Beyond the common steps: own(...) is a method with @Leased and @Transactional, and leased(...) one with
  * only the first. Without Spring's transactions, helper(...) is the client's, and plain(...) commits by itself.
+ * watching(...) is like own(...), but watches the rate instead of covering it. The step wait blocks until the line go.
  */
 final class Call implements Runnable {
     private static final DataSource OTHER = new DriverManagerDataSource(System.getenv("DATABASE"));
@@ -74,6 +78,7 @@ final class Call implements Runnable {
             answer.put("error", error.getClass().getSimpleName().replace("Exception", ""));
             answer.put("message", error.getMessage());
         }
+        answer.putPOJO("unguarded", lease instanceof Run run ? run.unguarded() : null);
         Payouts.say("answer", answer.put("basis", lease instanceof Run run ? run.basis() : null));
     }
 
@@ -95,6 +100,16 @@ final class Call implements Runnable {
         var options = client.run("settlement", name).ttl(Duration.ofSeconds(call.get("ttl").asInt()))
                 .afresh(call.get("afresh").asBoolean());
         call.get("resources").forEach(resource -> options.resources(resource.asText()));
+        call.path("watch").forEach(query -> options.watch(query.asText()));
+        if (call.has("database")) {
+            options.database(new DriverManagerDataSource(call.get("database").asText()));
+        }
+        if (call.has("replica")) {
+            options.replica(new DriverManagerDataSource(call.get("replica").asText()));
+        }
+        call.path("numbered").properties().forEach(type -> IntStream.rangeClosed(1, type.getValue().asInt())
+                .forEach(id -> options.resources(type.getKey() + "/" + id)));
+        options.requireGuarded(call.path("require_guarded").asBoolean());
         return call.get("stalls").asBoolean() ? options.timeout(Duration.ofMillis(1)) : options;
     }
 
@@ -109,6 +124,8 @@ final class Call implements Runnable {
             case "leased":
                 return call.get("afresh").asBoolean() ? billing.leasedAfresh(name, leased)
                         : isBrief ? billing.leasedBriefly(name, leased) : billing.leased(name, leased);
+            case "watching":
+                return billing.watching(name, List.of(name, "'"), leased);
             case "lenient":
                 return billing.lenient(name, leased);
             case "tx":
@@ -183,6 +200,13 @@ final class Call implements Runnable {
                 Payouts.say("hangs", answer.deepCopy().set("number", call.get("number")));
                 Thread.sleep(Long.MAX_VALUE);
             }
+            case "wait" -> {
+                Payouts.say("waits", answer.deepCopy().set("number", call.get("number")));
+                Payouts.GO.acquire();
+            }
+            case "edit" -> edit();
+            case "raise" -> jdbc().update("UPDATE contract SET rate = rate + 1 WHERE name = ?", name);
+            case "drain" -> drain();
             case "finish" -> finish(argument);
             case "fail" -> fail(true);
             case "stop_if_changed" -> {
@@ -268,6 +292,28 @@ final class Call implements Runnable {
         Runnable edit = () -> editor.update("UPDATE contract SET rate = rate + 1 WHERE name = ?", name);
         while (lease.isHeld() || how.equals("expire") && !succeeds(edit)) {
             Thread.sleep(50);
+        }
+    }
+
+    private void edit() {
+        try {
+            beans.getBean(JdbcTemplate.class).update("UPDATE contract SET rate = 10 WHERE name = ?", name);
+        } catch (RowLeasedException leased) {
+            answer.putArray("leased").add(leased.resource()).add(leased.kind()).add(leased.run()).add(leased.holder())
+                    .add(leased.until().isAfter(Instant.now()));
+        }
+    }
+
+    /** Waits while the application has every connection of its pool. */
+    private void drain() throws Exception {
+        var pool = beans.getBean(HikariDataSource.class);
+        List<Connection> taken = new ArrayList<>();
+        while (pool.getHikariPoolMXBean().getActiveConnections() < pool.getMaximumPoolSize()) {
+            taken.add(pool.getConnection());
+        }
+        step("wait", "");
+        for (Connection connection : taken) {
+            connection.close();
         }
     }
 

@@ -22,6 +22,9 @@ import org.springframework.transaction.PlatformTransactionManager;
  * listener (the job is a run), notifier (another listener throws), skip, threads, async, and other (another instance).
  */
 record Jobs(Call call, List<String> features) {
+    static final String JPA_CONFIGURATION =
+            "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration";
+
     Jobs(Call call, String features) {
         this(call, List.of(features.split("\\.")));
     }

@@ -9,16 +9,18 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.stream.Stream;
 import leasehold.Item;
 import leasehold.Leasehold;
 import leasehold.spring.ItemHandler;
 import leasehold.spring.Leased;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
-import org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
@@ -28,6 +30,7 @@ import org.springframework.transaction.annotation.Transactional;
 public class Payouts {
     static final ObjectMapper JSON = new ObjectMapper();
     static final Map<String, Handling> ITEMS = new ConcurrentHashMap<>();
+    static final Semaphore GO = new Semaphore(0);
     private static final PrintStream OUTPUT = System.out;
 
     interface Handling {
@@ -63,6 +66,13 @@ public class Payouts {
         @Leased(kind = KIND, name = NAME, resources = CONTRACT, ttl = "6s", timeout = "1ms")
         @Transactional
         public Object ownStalling(String name, Callable<?> work) throws Exception {
+            return work.call();
+        }
+
+        @Leased(kind = KIND, name = NAME, database = "dataSource",
+                watch = "SELECT rate FROM contract WHERE name IN (#{#names}) AND name = #{#name}")
+        @Transactional
+        public Object watching(String name, List<String> names, Callable<?> work) throws Exception {
             return work.call();
         }
 
@@ -116,13 +126,17 @@ public class Payouts {
                 "spring.data.jpa.repositories.enabled=false", "logging.level.root=WARN",
                 "leasehold.answer-timeout=90s");
         if (words[0].equals("jdbc")) {
-            application.properties("spring.autoconfigure.exclude=" + HibernateJpaAutoConfiguration.class.getName());
+            application.properties("spring.autoconfigure.exclude=" + Jobs.JPA_CONFIGURATION);
         }
-        try (var beans = application.run()) {
+        try (var beans = application.run(Stream.of(words).skip(2).map(word -> "--" + word).toArray(String[]::new))) {
             say("started", JSON.createObjectNode().put("holder", beans.getBean(Leasehold.class).holder()));
             var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
             for (String line = input.readLine(); line != null && !line.equals("end"); line = input.readLine()) {
-                new Thread(new Call(beans, JSON.readTree(line))).start();
+                if (line.equals("go")) {
+                    GO.release();
+                } else {
+                    new Thread(new Call(beans, JSON.readTree(line))).start();
+                }
             }
         }
         System.exit(0);

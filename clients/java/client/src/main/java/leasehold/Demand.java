@@ -8,7 +8,7 @@ import java.util.Map;
 /** A worker's claims. Used under the link's monitor. */
 final class Demand {
     private static final int CLAIMS_KEPT = 4096; // a grant that names an older claim is released
-    private static final long SILENCE_MS = 3600000; // the coordinator forgets a worker that is silent for a day
+    private static final long SILENCE_MS = 3600000; // the coordinator forgets a worker that is silent for 30 days
     private static final long GRACE_MS = 300; // grants are on another topic, so they may follow the last claim's result
 
     private final Link link;

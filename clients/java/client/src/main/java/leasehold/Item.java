@@ -21,8 +21,8 @@ public final class Item extends Lease {
     volatile Verdict verdict;
     private volatile boolean isRecorded;
 
-    Item(JsonNode grant, long asked, Terms terms) {
-        super(grant, asked, terms);
+    Item(Leasehold client, JsonNode grant, long asked, Terms terms) {
+        super(client, grant, asked, terms);
     }
 
     @Override

@@ -3,6 +3,7 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
@@ -20,6 +21,7 @@ public abstract class Lease {
         }
     }
 
+    final Leasehold client;
     final JsonNode grant;
     final Terms terms;
     final Ledger ledger = new Ledger(this);
@@ -28,8 +30,11 @@ public abstract class Lease {
     volatile long progressed = Link.now();
     volatile boolean isOver;
     volatile boolean isEnding;
+    /** Whether the coordinator ended it before its deadline. */
+    volatile boolean isRevoked;
 
-    Lease(JsonNode grant, long asked, Terms terms) {
+    Lease(Leasehold client, JsonNode grant, long asked, Terms terms) {
+        this.client = client;
         this.grant = grant;
         this.terms = terms;
         extend(asked);
@@ -90,6 +95,10 @@ public abstract class Lease {
 
     /** For another process that writes under this lease. */
     public Permit permit() {
+        return credentials();
+    }
+
+    private Permit credentials() {
         return new Permit(kind(), name(), fence(), claimId(), generation());
     }
 
@@ -136,9 +145,18 @@ public abstract class Lease {
         renewAt = Math.max(renewAt, asked + terms.ttlMs / 3);
     }
 
+    /** Throws unless a managed transaction may commit. */
+    void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {}
+
+    /** Called at the gate, in a transaction that the application commits itself. */
+    void beforeUnseenCommit(Connection connection) throws SQLException {}
+
     Boolean[] require(Connection connection, List<String> resources, String effect) throws SQLException {
         check();
-        Permit permit = permit();
+        Permit permit = credentials();
+        if (ledger.find(connection) == null && !connection.getAutoCommit()) {
+            beforeUnseenCommit(connection);
+        }
         Permit.Admission admission;
         try {
             admission = permit.require(connection, resources, effect);

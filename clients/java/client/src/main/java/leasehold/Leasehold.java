@@ -7,7 +7,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import javax.sql.DataSource;
 
 /** A thread-safe connection to Leasehold, opened on first use. */
 public final class Leasehold implements AutoCloseable {
@@ -17,6 +19,7 @@ public final class Leasehold implements AutoCloseable {
         private String topicPrefix = System.getenv().getOrDefault("LEASE_TOPIC_PREFIX", "");
         private String name = "java";
         private Duration answerTimeout = Duration.ofSeconds(30);
+        private DataSource database;
 
         private Builder() {
             brokers(System.getenv().getOrDefault("LEASE_BROKERS", "localhost:9092"));
@@ -49,12 +52,20 @@ public final class Leasehold implements AutoCloseable {
             return this;
         }
 
+        /** The default for {@link RunBuilder#database}. */
+        public Builder database(DataSource database) {
+            this.database = database;
+            return this;
+        }
+
         public Leasehold build() {
             return new Leasehold(this);
         }
     }
 
     final List<Worker> workers = new CopyOnWriteArrayList<>();
+    final Map<DataSource, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
+    final DataSource database;
     private final Kafka kafka;
     private final String service;
     private final Duration answerTimeout;
@@ -65,6 +76,7 @@ public final class Leasehold implements AutoCloseable {
     private Leasehold(Builder options) {
         kafka = new Kafka(options.properties, options.topicPrefix);
         service = options.name;
+        database = options.database;
         answerTimeout = options.answerTimeout;
     }
 

@@ -1,6 +1,7 @@
 package leasehold;
 
 import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.IdentityHashMap;
@@ -47,7 +48,12 @@ final class Ledger {
                 .filter(Objects::nonNull).findFirst().orElse(null);
     }
 
-    void record(Connection connection, String xid, List<Pass> admitted, boolean hasDuplicate) {
+    /** Whether this thread is in a framework's transaction that has the connection, or in any for null. */
+    static boolean isManaged(Connection connection) {
+        return FINDERS.stream().anyMatch(finder -> finder.isOpen(connection));
+    }
+
+    void record(Connection connection, String xid, List<Pass> admitted, boolean hasDuplicate) throws SQLException {
         Transaction transaction = find(connection);
         if (transaction != null) {
             transaction.record(connection, admitted, hasDuplicate);
@@ -110,6 +116,11 @@ final class Ledger {
     /** Whether one transaction enclosed the whole work, and committed. */
     synchronized boolean isComplete() {
         return isComplete;
+    }
+
+    /** Whether the checks before a commit come after all of the work. */
+    synchronized boolean endsWithCommit() {
+        return isComplete || !open.isEmpty() && open.stream().noneMatch(transaction -> transaction.isJob);
     }
 
     void assumeOutput() {

@@ -101,8 +101,8 @@ final class Link {
         return command;
     }
 
-    void giveBack(JsonNode grant) {
-        tell(grant.path("kind").asText(), "release", grant.path("lease").asText(),
+    Command giveBack(JsonNode grant) {
+        return tell(grant.path("kind").asText(), "release", grant.path("lease").asText(),
                 Wire.credentials(grant).put("rolled_back", true));
     }
 

@@ -15,6 +15,15 @@ record Pass(String resource, String effect) {
         if (effects.isEmpty()) {
             return missing;
         }
+        if (Dialect.of(connection) == Dialect.MYSQL) {
+            String query = "SELECT 1 FROM lease_gate.effect WHERE resource = ? AND effect = ?";
+            for (Pass pass : effects) {
+                if (Dialect.query(connection, query, pass.resource, pass.effect).isEmpty()) {
+                    missing.add(pass);
+                }
+            }
+            return missing;
+        }
         try (var query = connection.prepareStatement("""
                 SELECT p.ord FROM unnest(?::text[], ?::text[]) WITH ORDINALITY p (resource, effect, ord)
                  WHERE NOT EXISTS (SELECT FROM lease_gate.effect e

@@ -13,7 +13,7 @@ import java.util.UUID;
  * gate checks it, and the holder does not see its transactions: wait for their commits before the lease finishes.
  */
 public record Permit(String kind, String name, long fence, UUID claimId, long generation) implements Serializable {
-    /** Whether each resource was admitted, and PostgreSQL's id of the transaction. */
+    /** Whether each resource was admitted, and PostgreSQL's id of the transaction, which is null on MySQL. */
     record Admission(Boolean[] isNew, String xid) {}
 
     /** See {@link Lease#gate(Connection)}. */
@@ -39,6 +39,27 @@ public record Permit(String kind, String name, long fence, UUID claimId, long ge
         if (connection.getAutoCommit()) {
             throw new IllegalStateException("the gate must share a transaction with the effect, but autocommit is on");
         }
+        try {
+            return Dialect.of(connection) == Dialect.MYSQL ? requireOfMysql(connection, resources, effect)
+                    : requireOfPostgresql(connection, resources, effect);
+        } catch (SQLException error) {
+            if (!"LE101".equals(error.getSQLState())) {
+                throw error;
+            }
+            throw new LeaseLostException(kind + "/" + name + " (fence " + fence + ") is stale at the gate", error);
+        }
+    }
+
+    private Admission requireOfMysql(Connection connection, List<String> resources, String effect) throws SQLException {
+        var isNew = new Boolean[resources.size()];
+        String names = Wire.JSON.valueToTree(resources).toString();
+        Dialect.call(connection, "lease_gate.require_each", names, fence, claimId.toString(), keyOf(effect))
+                .forEach(row -> isNew[Integer.parseInt(row.get(0)) - 1] = row.get(2).equals("admit"));
+        return new Admission(isNew, null);
+    }
+
+    private Admission requireOfPostgresql(Connection connection, List<String> resources, String effect)
+            throws SQLException {
         try (var query = connection.prepareStatement("""
                 SELECT array_agg(verdict = 'admit' ORDER BY ord), pg_current_xact_id()::text
                   FROM lease_gate.require_each(?, ?, ?, ?::text)""")) {
@@ -49,11 +70,6 @@ public record Permit(String kind, String name, long fence, UUID claimId, long ge
             ResultSet row = query.executeQuery();
             row.next();
             return new Admission((Boolean[]) row.getArray(1).getArray(), row.getString(2));
-        } catch (SQLException error) {
-            if (!"LE101".equals(error.getSQLState())) {
-                throw error;
-            }
-            throw new LeaseLostException(kind + "/" + name + " (fence " + fence + ") is stale at the gate", error);
         }
     }
 }

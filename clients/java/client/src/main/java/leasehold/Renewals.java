@@ -46,7 +46,13 @@ final class Renewals<L extends Lease> {
         List.copyOf(leases).forEach(this::lose);
     }
 
-    private void lose(L lease) {
+    /** The coordinator has ended the lease. */
+    void refuse(L lease) {
+        lease.isRevoked |= lease.isHeld();
+        lose(lease);
+    }
+
+    void lose(L lease) {
         if (remove(lease) && !lease.isEnding) {
             Link.LOG.warn("lost {}", lease);
             link.later(() -> lease.terms.onLost().accept(lease));
@@ -87,7 +93,7 @@ final class Renewals<L extends Lease> {
             if (outcome.equals("renewed") && part.get(i).isHeld()) {
                 part.get(i).extend(command.firstSent);
             } else if (!outcome.equals("busy")) {
-                lose(part.get(i));
+                refuse(part.get(i));
             }
         }
     }

@@ -2,6 +2,9 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
@@ -11,23 +14,26 @@ import java.util.concurrent.ConcurrentSkipListSet;
  * its managed transactions is open, the ending is sent when that transaction ends.
  */
 public final class Run extends Lease implements AutoCloseable {
-    private final Leasehold client;
+    private static final long GIVE_BACK_MS = 2000;
+
+    final Basis reads;
     private final Renewals<Run> renewals;
-    private final boolean hasResources;
+    private final Set<String> types;
     private final boolean isRecurring;
     private final Set<String> unguarded = new ConcurrentSkipListSet<>();
     private volatile String step;
     private volatile String basis;
+    private volatile boolean hasEarlierCommits;
     private volatile boolean hasEnding;
+    private volatile boolean isLostToDatabase;
 
-    Run(Leasehold client, Renewals<Run> renewals, Command start, Terms terms, boolean hasResources,
-            boolean isRecurring) {
-        super(start.grant, start.firstSent, terms);
-        this.client = client;
-        this.renewals = renewals;
-        this.hasResources = hasResources;
-        this.isRecurring = isRecurring;
-        basis = grant.path("basis").textValue();
+    Run(RunBuilder options, Command start, Terms terms, Basis.Plan plan) {
+        super(options.client, start.grant, start.firstSent, terms);
+        renewals = options.renewals;
+        types = options.types();
+        isRecurring = options.isRecurring();
+        reads = new Basis(this, plan);
+        note(grant);
         note(start.result);
     }
 
@@ -37,8 +43,8 @@ public final class Run extends Lease implements AutoCloseable {
     }
 
     /**
-     * Whether covered rows were edited since the generation's first attempt: "unchanged" or "changed". Null if no
-     * earlier attempt left work over guarded rows. After "changed", the finish will report that too.
+     * Whether covered rows were edited since the generation's first attempt: "unchanged" or "changed". Null if there
+     * is nothing to compare. After "changed", the finish will report that too.
      */
     public String basis() {
         return basis;
@@ -47,6 +53,13 @@ public final class Run extends Lease implements AutoCloseable {
     /** The last recorded step, which may be a predecessor's, or null. */
     public String step() {
         return step;
+    }
+
+    /** The other process is assumed to commit, so the coordinator is told first. */
+    @Override
+    public Permit permit() {
+        reads.announce();
+        return super.permit();
     }
 
     /** Records the kind's next step. */
@@ -60,7 +73,7 @@ public final class Run extends Lease implements AutoCloseable {
     }
 
     /**
-     * Reports success, even after an expiry. Throws BasisChangedException if guarded rows changed since the
+     * Reports success, even after an expiry. Throws BasisChangedException if guarded or watched rows changed since the
      * first attempt. If the work did not commit, fails the run and throws NotCommittedException.
      */
     public void finish(Object result) {
@@ -114,14 +127,18 @@ public final class Run extends Lease implements AutoCloseable {
 
     private void finishWith(ObjectNode data) {
         ledger.find(null);
+        boolean isFinalCommit = ledger.endsWithCommit();
         afterTransactions(() -> {
             String objection = ledger.objection();
             if (objection != null) {
                 abort(objection);
                 throw new NotCommittedException(this + " has not finished: " + objection, null);
             }
+            progressed = Link.now();
+            reads.conclude(data, !isFinalCommit);
             JsonNode answer = sendFinish(data);
-            boolean isUnknown = hasResources && answer.has("original") && !answer.has("basis");
+            boolean isUnknown = reads.isHolders() ? !answer.path("basis").asText().equals("unchanged")
+                    : !types.isEmpty() && answer.has("original") && !answer.has("basis");
             if (isUnknown || answer.path("basis").asText().equals("changed")) {
                 throw new BasisChangedException(answer);
             }
@@ -154,7 +171,11 @@ public final class Run extends Lease implements AutoCloseable {
 
     private void checkOrGiveUp() {
         if (!isHeld()) {
-            giveUp();
+            try {
+                abort("its pin was lost");
+            } catch (LeaseException refusal) {
+                Link.LOG.debug("{}", refusal.getMessage());
+            }
         }
         check();
     }
@@ -167,9 +188,75 @@ public final class Run extends Lease implements AutoCloseable {
     /** Fails the run at once, so that none of its open transactions can commit. A lost run has already failed. */
     private void abort(String reason) {
         giveUp();
-        if (isHeld()) {
+        if (isHeld() || isLostToDatabase) {
             hasEnding = true;
+            isLostToDatabase = false;
             end("fail", Wire.failure(reason, !isRecurring), "failed");
+        } else {
+            reads.abandon();
+        }
+    }
+
+    @Override
+    void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {
+        reads.beforeCommit(transaction, used, mayBeLast);
+    }
+
+    @Override
+    void beforeUnseenCommit(Connection connection) throws SQLException {
+        reads.atGate(connection);
+    }
+
+    boolean coversGuardedRows() {
+        return !unguarded.containsAll(types);
+    }
+
+    /** Whether its work would follow commits that were made over other rows. */
+    boolean wouldMix() {
+        return hasEarlierCommits && "changed".equals(basis);
+    }
+
+    /** The application's database has ended the run, and the coordinator may not know yet. */
+    void loseToDatabase(String cause) {
+        Link.LOG.warn("{}: {}", this, cause);
+        synchronized (renewals.link) {
+            isLostToDatabase |= isHeld();
+            renewals.lose(this);
+        }
+    }
+
+    /** A renewal that tells the coordinator something. Throws LeaseLostException if it is refused. */
+    void renew(ObjectNode data) {
+        check();
+        try {
+            call("renew", data.put("ttl_ms", terms.ttlMs()), "renewed");
+        } catch (LeaseLostException | FinalException refusal) {
+            synchronized (renewals.link) {
+                renewals.refuse(this);
+            }
+            throw new LeaseLostException(this + " is no longer held", refusal);
+        }
+    }
+
+    /** Between two tries. */
+    void pause() {
+        try {
+            Thread.sleep(Link.RETRY_MS);
+        } catch (InterruptedException interrupt) {
+            Thread.currentThread().interrupt();
+            throw new LeaseException("interrupted while waiting for the database of " + this, interrupt);
+        }
+    }
+
+    /** Returns a grant under which no work has begun. */
+    void giveBack() {
+        reads.abandon();
+        synchronized (renewals.link) {
+            renewals.remove(this);
+            Command release = renewals.link.giveBack(grant);
+            if (!Thread.currentThread().isInterrupted()) { // so that the caller can start again at once
+                renewals.link.await(() -> release.result != null, GIVE_BACK_MS);
+            }
         }
     }
 
@@ -181,6 +268,7 @@ public final class Run extends Lease implements AutoCloseable {
     private JsonNode note(JsonNode result) {
         result.path("unguarded").forEach(type -> unguarded.add(type.asText()));
         basis = result.has("basis") ? result.get("basis").asText() : basis;
+        hasEarlierCommits |= result.path("earlier_commits").asBoolean();
         step = result.has("step") ? result.get("step").asText() : step;
         return result;
     }
@@ -188,6 +276,9 @@ public final class Run extends Lease implements AutoCloseable {
     private JsonNode end(String verb, ObjectNode data, String expected) {
         Wire.flag(data, "rolled_back", !verb.equals("finish") && ledger.hasLeftNothing());
         boolean wasInterrupted = Thread.interrupted(); // interrupted work must still be able to end its run
+        if (!verb.equals("finish")) {
+            reads.abandon();
+        }
         synchronized (renewals.link) {
             renewals.beginEnding(this);
             try {

@@ -9,25 +9,32 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import javax.sql.DataSource;
 
 /** The options of a run. Nothing is sent before {@link #start} or {@link #execute}. */
 public final class RunBuilder {
     private static final long BUSY_MS = 2000; // how long a start that does not queue retries a locked row
     private static final long REPEAT_MAX_MS = 2000;
 
-    private final Leasehold client;
-    private final Renewals<Run> renewals;
+    final Leasehold client;
+    final Renewals<Run> renewals;
     private final Link link;
     private final String kind;
     private final String name;
     private final Set<String> resources = new LinkedHashSet<>();
     private final ObjectNode options = Wire.object();
+    private final List<Watch> watches = new ArrayList<>();
+    private DataSource database;
+    private DataSource replica;
     private Duration ttl = Duration.ofSeconds(30);
     private Duration timeout = Duration.ofHours(1);
     private Duration wait = Duration.ZERO;
     private boolean resume;
+    private boolean allowsMixing;
     private Consumer<Lease> onLost = lease -> { };
 
     RunBuilder(Leasehold client, Renewals<Run> renewals, String kind, String name) {
@@ -36,6 +43,7 @@ public final class RunBuilder {
         this.link = renewals.link;
         this.kind = kind;
         this.name = name;
+        database = client.database;
     }
 
     /** Adds resources, named {@code type/id}. The run gets all of them or none. */
@@ -45,6 +53,33 @@ public final class RunBuilder {
 
     public RunBuilder resources(Iterable<String> names) {
         names.forEach(resource -> resources.add(Wire.checkName(resource, Wire.NAME_BYTES)));
+        return this;
+    }
+
+    /**
+     * The application's database. Resources that are guarded there are pinned after the grant, and verified before each
+     * commit. Pass the pool of the primary server.
+     */
+    public RunBuilder database(DataSource database) {
+        this.database = database;
+        return this;
+    }
+
+    /** Refuses commits, and reports a changed basis, once the query's rows in the run's database have changed. */
+    public RunBuilder watch(String sql, Object... parameters) {
+        watches.add(new Watch(null, sql, parameters.clone()));
+        return this;
+    }
+
+    /** The same, in any database. */
+    public RunBuilder watch(DataSource source, String sql, Object... parameters) {
+        watches.add(new Watch(Objects.requireNonNull(source), sql, parameters.clone()));
+        return this;
+    }
+
+    /** Says that the work reads this replica of the run's database. Watched queries must give the same rows on both. */
+    public RunBuilder replica(DataSource replica) {
+        this.replica = replica;
         return this;
     }
 
@@ -68,6 +103,12 @@ public final class RunBuilder {
     /** Declares that the work discards or redoes all that earlier attempts wrote, so the basis counts from here. */
     public RunBuilder afresh(boolean afresh) {
         Wire.flag(options, "afresh", afresh);
+        return this;
+    }
+
+    /** Runs the work even if rows have changed since an earlier attempt committed. The finish then reports that. */
+    public RunBuilder allowMixing(boolean allowed) {
+        allowsMixing = allowed;
         return this;
     }
 
@@ -111,6 +152,10 @@ public final class RunBuilder {
         return !resources.isEmpty();
     }
 
+    public boolean hasWatches() {
+        return !watches.isEmpty();
+    }
+
     /** Whether each start is a new generation. */
     public boolean isRecurring() {
         return options.has("again") && !resume;
@@ -130,8 +175,13 @@ public final class RunBuilder {
         run.complete(null);
     }
 
-    /** Returns once the lease is granted, or throws RefusedException. */
+    /**
+     * Returns once the lease is granted, or throws RefusedException. Throws BasisChangedException if an earlier attempt
+     * committed part of the work, and rows have changed since.
+     */
     public Run start() {
+        Basis.Plan plan = plan();
+        long until = Link.now() + wait.toMillis();
         var terms = new Lease.Terms(ttl.toMillis(), timeout.toMillis(), onLost);
         List<ArrayNode> parts = new ArrayList<>();
         Wire.split(resources, Wire.VALUES / 2, TextNode::new, (names, part) -> parts.add(part));
@@ -141,42 +191,76 @@ public final class RunBuilder {
         if (!parts.isEmpty()) {
             data.set("resources", parts.remove(0));
         }
-        synchronized (link) {
-            Run run = obtain(data, terms, Link.now() + wait.toMillis());
-            cover(run, parts);
-            if (!run.unguarded().isEmpty()) {
-                Link.LOG.warn("{}: no guard blocks edits of {}", run, String.join(", ", run.unguarded()));
-            }
-            return run;
+        if (plan.guards() != null && !plan.guards().pinned().isEmpty()) {
+            plan.guards().pinned().keySet().forEach(data.putArray("pinned")::add);
         }
+        Run run;
+        synchronized (link) {
+            run = obtain(data, terms, plan, until);
+            renewals.add(run);
+        }
+        try {
+            cover(run, parts);
+            run.reads.fix(Math.max(0, until - Link.now()));
+            refuseMixing(run);
+            run.check();
+        } catch (RuntimeException error) {
+            run.giveBack();
+            throw error;
+        }
+        if (!run.unguarded().isEmpty()) {
+            Link.LOG.warn("{}: no guard blocks edits of {}", run, String.join(", ", run.unguarded()));
+        }
+        return run;
+    }
+
+    Set<String> types() {
+        return resources.stream().map(resource -> resource.split("/", 2)[0]).collect(Collectors.toSet());
+    }
+
+    private Basis.Plan plan() {
+        List<Watch> placed = watches.stream().map(watch -> watch.source() != null ? watch
+                : new Watch(database, watch.sql(), watch.parameters())).toList();
+        if (placed.stream().anyMatch(watch -> watch.source() == null)) {
+            throw new IllegalStateException("watch(sql) needs a database: set database(dataSource) on the run or the "
+                    + "client, or leasehold.database in Spring");
+        }
+        if (replica != null && placed.stream().noneMatch(watch -> watch.source() == database)) {
+            throw new IllegalStateException("a replica is checked through watched queries, and the run has none on "
+                    + "its database");
+        }
+        if (hasWatches() && Ledger.isManaged(null)) {
+            throw new IllegalStateException("start a run that watches a query before its transaction, which could "
+                    + "otherwise read older rows than the watch does");
+        }
+        return new Basis.Plan(Guards.find(database, resources), placed, database, replica);
     }
 
     private void cover(Run run, List<ArrayNode> parts) {
-        renewals.add(run);
-        try {
-            for (ArrayNode part : parts) {
-                run.check();
-                run.call("cover", Wire.object().set("resources", part), "covered");
-            }
-            if (!parts.isEmpty()) {
-                run.call("begin", Wire.object().put("count", resources.size()), "granted");
-            }
+        for (ArrayNode part : parts) {
             run.check();
-        } catch (RuntimeException error) {
-            renewals.remove(run);
-            link.giveBack(run.grant);
-            throw error;
+            run.call("cover", Wire.object().set("resources", part), "covered");
+        }
+        if (!parts.isEmpty()) {
+            run.call("begin", Wire.object().put("count", resources.size()), "granted");
         }
     }
 
-    private Run obtain(ObjectNode data, Lease.Terms terms, long until) {
+    private void refuseMixing(Run run) {
+        if (run.wouldMix() && !allowsMixing) {
+            throw new BasisChangedException(run + " did not begin: an earlier attempt committed part of the work, and "
+                    + "its rows have changed since. Discard or redo that output in an attempt with afresh", null);
+        }
+    }
+
+    private Run obtain(ObjectNode data, Lease.Terms terms, Basis.Plan plan, long until) {
         Deque<Command> starts = new ArrayDeque<>();
         long interval = Math.min(terms.ttlMs() / 6, REPEAT_MAX_MS);
         try {
             Command winner = queue(starts, data, interval, until);
             link.require(winner, () -> winner.grant != null);
             link.await(() -> winner.is("granted"), interval); // only the result has `unguarded`
-            var run = new Run(client, renewals, winner, terms, hasResources(), isRecurring());
+            var run = new Run(this, winner, terms, plan);
             winner.grant = null;
             return run;
         } finally {

@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import javax.sql.DataSource;
 
 /**
  * For framework integrations: one open transaction of a lease's work. The lease does not finish before it has ended.
@@ -19,6 +20,9 @@ public final class Transaction {
     public interface Finder {
         /** Joins the thread's open transaction to the lease. Null if there is none, or it lacks a given connection. */
         Transaction join(Lease lease, Connection connection);
+
+        /** Whether the thread has an open transaction, with the connection unless that is null. */
+        boolean isOpen(Connection connection);
     }
 
     public enum Outcome {
@@ -40,16 +44,28 @@ public final class Transaction {
     }
 
     final String name;
+    final boolean isJob;
     final Set<Pass> passes = new HashSet<>();
     final Set<Pass> undone = new HashSet<>();
     private final Lease lease;
     private final Map<Connection, List<Pass>> connections = new IdentityHashMap<>();
     private boolean hasDuplicate;
+    private Borrowed verdict;
 
     public Transaction(Lease lease, String name) {
+        this(lease, name, false);
+    }
+
+    private Transaction(Lease lease, String name, boolean isJob) {
         this.lease = lease;
         this.name = name;
+        this.isJob = isJob;
         lease.ledger.begin(this);
+    }
+
+    /** Stands for work that has transactions of its own, and that the lease must wait for. */
+    public static Transaction ofJob(Lease lease, String name) {
+        return new Transaction(lease, name, true);
     }
 
     /** Whether the lease has reported its ending, so that later transactions are not its work. */
@@ -71,8 +87,11 @@ public final class Transaction {
         return passes.stream().anyMatch(pass -> pass.effect() != null);
     }
 
-    /** Call it last before the commit, with the transaction's connections. If it throws, roll back. */
-    public void beforeCommit(Collection<Connection> used) {
+    /**
+     * Call it last before the commit, with the transaction's connections. If it throws, roll back. For one chunk of
+     * many, pinned rows are not read again; the finish does that.
+     */
+    public void beforeCommit(Collection<Connection> used, boolean isChunk) {
         try {
             for (Connection connection : used) {
                 requireIntact(connection);
@@ -89,11 +108,23 @@ public final class Transaction {
                     : new NotCommittedException(lease + " was given up after once(), so it rolls back", null);
         }
         lease.check();
+        lease.beforeCommit(this, used, !isChunk);
+        lease.check();
     }
 
     /** Sends a run's ending if that waited for this transaction, and may then throw after a commit. Idempotent. */
     public void end(Outcome outcome) {
+        if (verdict != null) {
+            verdict.close();
+            verdict = null;
+        }
         lease.ledger.end(this, outcome);
+    }
+
+    /** A connection whose locks last until this transaction has ended. */
+    Connection borrow(DataSource source) throws SQLException {
+        verdict = verdict != null ? verdict : new Borrowed(source, false);
+        return verdict.connection;
     }
 
     void record(Connection connection, List<Pass> admitted, boolean hasSeenDuplicate) {
@@ -121,7 +152,7 @@ public final class Transaction {
         lease.ledger.own.put(connection, transaction);
         try {
             work.handle(connection);
-            transaction.beforeCommit(List.of(connection));
+            transaction.beforeCommit(List.of(connection), false);
             connection.commit();
         } catch (Throwable error) {
             try {
@@ -145,7 +176,7 @@ public final class Transaction {
 
     /** After a failed statement, PostgreSQL turns a commit into a rollback, and its driver reports success. */
     private static void requireIntact(Connection connection) throws SQLException {
-        if (connection.getMetaData().getDatabaseProductName().equals("PostgreSQL")) {
+        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
             try (var probe = connection.createStatement()) {
                 probe.execute("SELECT 1");
             }

@@ -11,9 +11,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
-/** Gated transactions that the application ends itself. PostgreSQL tells their outcome while the connection is open. */
+/**
+ * Gated transactions that the application ends itself. While the connection is open, PostgreSQL tells their outcome. On
+ * MySQL the effect keys do, and a savepoint shows whether the transaction is still the same.
+ */
 final class Unmanaged {
     private static final Set<String> WARNED_KINDS = ConcurrentHashMap.newKeySet();
+    private static final String MYSQL = ""; // in place of a transaction's id
 
     /** The passes on one connection, each with the id of the last transaction that made it. */
     private static final class Use {
@@ -33,11 +37,15 @@ final class Unmanaged {
         this.lease = lease;
     }
 
-    synchronized void record(Connection connection, String xid, List<Pass> admitted) {
+    synchronized void record(Connection connection, String id, List<Pass> admitted) throws SQLException {
         if (admitted.isEmpty()) {
             return;
         }
-        hasClosed |= uses.keySet().removeIf(other -> stateOf(other) == null);
+        if (id == null && admitted.get(0).effect() != null) {
+            Dialect.query(connection, "SAVEPOINT leasehold_" + lease.fence());
+        }
+        String xid = id == null ? MYSQL : id;
+        hasClosed |= uses.keySet().removeIf(Unmanaged::isClosed);
         Use use = uses.computeIfAbsent(connection, key -> new Use());
         admitted.forEach(pass -> use.xids.put(pass, xid));
         use.lastXid = xid;
@@ -64,8 +72,7 @@ final class Unmanaged {
     synchronized void rollBack() {
         uses.forEach((connection, use) -> {
             try {
-                if ("OPEN".equals(stateOf(connection)) && use.last().stream().anyMatch(pass -> pass.effect() != null)
-                        && "in progress".equals(statuses(connection, Set.of(use.lastXid)).get(use.lastXid))) {
+                if (use.last().stream().anyMatch(pass -> pass.effect() != null) && isOpen(connection, use.lastXid)) {
                     Link.LOG.warn("{} was given up after once(), so its transaction is rolled back", lease);
                     connection.rollback();
                 }
@@ -75,10 +82,37 @@ final class Unmanaged {
         });
     }
 
+    private boolean isOpen(Connection connection, String xid) throws SQLException {
+        if (!xid.equals(MYSQL)) {
+            return "OPEN".equals(stateOf(connection))
+                    && "in progress".equals(statuses(connection, Set.of(xid)).get(xid));
+        }
+        try {
+            Dialect.query(connection, "RELEASE SAVEPOINT leasehold_" + lease.fence());
+            return true;
+        } catch (SQLException ended) {
+            return false;
+        }
+    }
+
+    private static boolean isClosed(Connection connection) {
+        try {
+            return connection.isClosed();
+        } catch (SQLException broken) {
+            return true;
+        }
+    }
+
     private Map<Pass, Boolean> ask(Connection connection, Use use) throws SQLException {
         Map<Pass, Boolean> outcomes = new HashMap<>();
         String state = stateOf(connection);
-        if (state == null) {
+        if (use.lastXid.equals(MYSQL) && !isClosed(connection)) {
+            List<Pass> missing = Pass.missing(connection, List.copyOf(use.xids.keySet()));
+            use.xids.keySet().forEach(pass -> outcomes.put(pass, !missing.contains(pass)));
+            if (use.xids.keySet().stream().anyMatch(pass -> pass.effect() == null)) {
+                warn("MySQL does not tell without once()");
+            }
+        } else if (state == null) {
             warn("the connection is closed, or is not from the PostgreSQL driver");
         } else if (state.equals("FAILED")) {
             use.last().forEach(pass -> outcomes.put(pass, false));

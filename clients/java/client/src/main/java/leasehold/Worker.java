@@ -126,7 +126,7 @@ public final class Worker implements AutoCloseable {
     }
 
     private void take(JsonNode grant) {
-        var item = new Item(grant, demand.take(grant), terms);
+        var item = new Item(client, grant, demand.take(grant), terms);
         inHand.add(item);
         if (isDraining || !item.isHeld()) {
             giveBack(item);

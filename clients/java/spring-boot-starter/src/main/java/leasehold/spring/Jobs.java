@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.Lease;
+import leasehold.LeaseException;
 import leasehold.Transaction;
 import leasehold.Transaction.Outcome;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -16,8 +17,7 @@ import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvis
 import org.springframework.aop.support.NameMatchMethodPointcutAdvisor;
 import org.springframework.aop.support.RootClassFilter;
 import org.springframework.batch.core.BatchStatus;
-import org.springframework.batch.core.JobExecution;
-import org.springframework.batch.core.StepExecution;
+import org.springframework.batch.core.ExitStatus;
 import org.springframework.batch.core.repository.JobRepository;
 import org.springframework.batch.core.scope.context.StepContext;
 import org.springframework.batch.core.scope.context.StepSynchronizationManager;
@@ -34,7 +34,7 @@ final class Jobs {
     private record Holder(Lease lease, Runnable onEnd) {}
 
     // By identity, because the ids of two repositories may be equal.
-    private static final Map<JobExecution, List<Holder>> HOLDERS = Collections.synchronizedMap(new IdentityHashMap<>());
+    private static final Map<Object, List<Holder>> HOLDERS = Collections.synchronizedMap(new IdentityHashMap<>());
 
     private Jobs() {}
 
@@ -42,7 +42,7 @@ final class Jobs {
     static final class PostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
         PostProcessor() {
             var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) Jobs::watch);
-            watch.setMappedNames("createJobExecution", "add", "update");
+            watch.setMappedNames("createJobExecution", Execution.ADD_STEP, "update");
             watch.setClassFilter(new RootClassFilter(JobRepository.class));
             advisor = watch;
             setBeforeExistingAdvisors(true);
@@ -50,13 +50,13 @@ final class Jobs {
         }
     }
 
-    static void add(JobExecution job, Lease lease, Runnable onEnd) {
-        HOLDERS.computeIfAbsent(job, key -> new CopyOnWriteArrayList<>()).add(new Holder(lease, onEnd));
+    static void add(Execution execution, Lease lease, Runnable onEnd) {
+        HOLDERS.computeIfAbsent(execution.job(), key -> new CopyOnWriteArrayList<>()).add(new Holder(lease, onEnd));
     }
 
     /** Idempotent. The innermost lease ends first, because its ending may fail the job. */
-    static void end(JobExecution job) {
-        List<Holder> holders = HOLDERS.remove(job);
+    static void end(Execution execution) {
+        List<Holder> holders = HOLDERS.remove(execution.job());
         for (int i = holders == null ? 0 : holders.size(); i > 0; i--) {
             holders.get(i - 1).onEnd.run();
         }
@@ -81,31 +81,43 @@ final class Jobs {
     }
 
     static boolean isFailedJob(Object result) {
-        return result instanceof JobExecution job && job.getStatus() != BatchStatus.COMPLETED;
+        Execution execution = Execution.of(result);
+        return execution != null && execution.job().getStatus() != BatchStatus.COMPLETED;
+    }
+
+    static void failOnError(Execution execution, Runnable ending) {
+        try {
+            ending.run();
+        } catch (LeaseException error) { // Spring Batch would only log it
+            execution.job().addFailureException(error);
+            execution.job().setStatus(BatchStatus.FAILED);
+            execution.job().setExitStatus(ExitStatus.FAILED.addExitDescription(error));
+        }
     }
 
     private static Object watch(MethodInvocation call) throws Throwable {
-        if (call.getArguments()[0] instanceof JobExecution job && !job.isRunning()) {
-            end(job);
+        Execution updated = Execution.of(call.getArguments()[0]);
+        if (updated != null && !updated.job().isRunning()) {
+            end(updated);
         }
         // Spring Batch would save the job's context only after the first step, which a crash may prevent.
-        if (call.getArguments()[0] instanceof StepExecution step && call.getMethod().getName().equals("add")) {
-            JobExecution job = step.getJobExecution();
-            if (job.getStepExecutions().size() == 1 && job.getExecutionContext().containsKey(ATTEMPT)) {
-                ((JobRepository) ((ProxyMethodInvocation) call).getProxy()).updateExecutionContext(job);
-            }
+        Execution begun = call.getMethod().getName().equals(Execution.ADD_STEP) ? Execution.ofFirstStep(call) : null;
+        if (begun != null && begun.job().getExecutionContext().containsKey(ATTEMPT)) {
+            ((JobRepository) ((ProxyMethodInvocation) call).getProxy()).updateExecutionContext(begun.job());
         }
         Object result = call.proceed();
-        if (result instanceof JobExecution job) {
-            SpringTransactions.leases().forEach(lease -> launch(job, lease));
+        Execution created = Execution.of(result);
+        if (created != null) {
+            SpringTransactions.leases().forEach(lease -> launch(created, lease));
         }
         return result;
     }
 
-    private static void launch(JobExecution job, Lease lease) {
+    private static void launch(Execution execution, Lease lease) {
+        var job = execution.job();
         var instance = job.getJobInstance();
-        var work = new Transaction(lease, "instance " + instance.getId() + " of the job " + instance.getJobName());
-        add(job, lease, () -> LeasedJobListener.failOnError(job,
+        var work = Transaction.ofJob(lease, "instance " + instance.getId() + " of the job " + instance.getJobName());
+        add(execution, lease, () -> failOnError(execution,
                 () -> work.end(job.getStatus() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED)));
     }
 }

@@ -11,7 +11,7 @@ import java.lang.annotation.Target;
  * the method's transaction, which rolls back on any exception or a known loss of the lease. A refused start throws,
  * except that a {@code @Scheduled} method is skipped if its own name is held or final, or the kind is paused.
  *
- * <p>Text attributes take {@code ${properties}}. Name and resources also take {@code #{SpEL}} over the arguments.
+ * <p>Text attributes take {@code ${properties}}. Name, resources and watch also take {@code #{SpEL}} over the arguments.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -24,6 +24,18 @@ public @interface Leased {
 
     /** Each is a name, or one expression that gives a collection or array of names. */
     String[] resources() default {};
+
+    /**
+     * Queries whose rows must not change during the run. Each {@code #{expression}} is a bound parameter, or a list of
+     * them if it gives a collection.
+     */
+    String[] watch() default {};
+
+    /** The name of the DataSource bean with the guarded and watched tables. The default is {@code leasehold.database}. */
+    String database() default "";
+
+    /** The name of the DataSource bean that the method reads, if that is a replica of the database. */
+    String replica() default "";
 
     /** Makes each call a new generation. Implied for a scheduled method whose name has no expression. */
     boolean again() default false;

@@ -3,6 +3,9 @@ package leasehold.spring;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Method;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -30,6 +33,7 @@ import org.springframework.expression.Expression;
 import org.springframework.expression.ExpressionParser;
 import org.springframework.expression.ParserContext;
 import org.springframework.expression.common.CompositeStringExpression;
+import org.springframework.expression.common.LiteralExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -129,7 +133,37 @@ final class LeasedInterceptor implements MethodInterceptor {
                     : value instanceof Object[] array ? List.of(array) : List.of(value);
             names.forEach(one -> run.resources(one.toString()));
         }
+        if (!leased.database().isEmpty()) {
+            run.database(Databases.named(beans, beans.resolveEmbeddedValue(leased.database())));
+        }
+        if (!leased.replica().isEmpty()) {
+            run.replica(Databases.named(beans, beans.resolveEmbeddedValue(leased.replica())));
+        }
+        Stream.of(leased.watch()).forEach(query -> watch(run, query, context));
         return leased.minHold().isEmpty() ? run : run.minHold(duration(leased.minHold()));
+    }
+
+    /** Arguments are bound, so that they never become SQL. */
+    private void watch(RunBuilder run, String template, EvaluationContext context) {
+        var parsed = PARSER.parseExpression(beans.resolveEmbeddedValue(template), ParserContext.TEMPLATE_EXPRESSION);
+        var sql = new StringBuilder();
+        List<Object> parameters = new ArrayList<>();
+        for (Expression part : parsed instanceof CompositeStringExpression parts
+                ? List.of(parts.getExpressions()) : List.of(parsed)) {
+            if (part instanceof LiteralExpression) {
+                sql.append(part.getExpressionString());
+                continue;
+            }
+            Object value = value(part, context);
+            Collection<?> values = value instanceof Collection<?> many ? many : List.of(value);
+            if (values.isEmpty() && sql.toString().matches("(?is).*\\bNOT\\s+IN\\s*\\(\\s*")) {
+                throw new IllegalArgumentException("@Leased: NOT IN needs values, but " + part.getExpressionString()
+                        + " is empty");
+            }
+            sql.append(values.isEmpty() ? "NULL" : String.join(", ", Collections.nCopies(values.size(), "?")));
+            parameters.addAll(values);
+        }
+        run.watch(sql.toString(), parameters.toArray());
     }
 
     private Object evaluate(String template, EvaluationContext context) {

@@ -19,12 +19,16 @@ import org.springframework.orm.jpa.vendor.HibernateJpaDialect;
 
 /** Provides the client, the annotations, and the translation of LE010. */
 @AutoConfiguration
-@EnableConfigurationProperties(LeaseholdProperties.class)
+@EnableConfigurationProperties({LeaseholdProperties.class, BeanProperties.class})
 public class LeaseholdAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean
-    Leasehold leasehold(LeaseholdProperties properties) {
-        return properties.toClient();
+    Leasehold leasehold(ConfigurableListableBeanFactory beans, LeaseholdProperties properties, BeanProperties uses) {
+        Leasehold.Builder client = properties.toBuilder();
+        if (uses.database() != null) {
+            client.database(Databases.named(beans, uses.database()));
+        }
+        return client.build();
     }
 
     @Bean
@@ -44,7 +48,7 @@ public class LeaseholdAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = "org.springframework.batch.core.JobExecution")
+    @ConditionalOnClass(name = Execution.CLASS_NAME)
     static class Batch {
         @Bean
         static Jobs.PostProcessor leaseholdJobRepositories() {

@@ -19,11 +19,11 @@ public record LeaseholdProperties(
         @DefaultValue("30s") Duration drainTimeout,
         @DefaultValue("true") boolean workersEnabled) {
 
-    Leasehold toClient() {
+    Leasehold.Builder toBuilder() {
         var builder = Leasehold.builder().kafka(kafka).answerTimeout(answerTimeout);
         Optional.ofNullable(brokers).map(list -> String.join(",", list)).ifPresent(builder::brokers);
         Optional.ofNullable(topicPrefix).ifPresent(builder::topicPrefix);
         Optional.ofNullable(name).ifPresent(builder::name);
-        return builder.build();
+        return builder;
     }
 }

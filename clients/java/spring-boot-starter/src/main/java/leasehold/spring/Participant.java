@@ -56,7 +56,7 @@ final class Participant implements TransactionSynchronization {
             status.flush(); // JPA would write after the check, and may wait for locks
         }
         try {
-            transaction.beforeCommit(SpringTransactions.connections());
+            transaction.beforeCommit(SpringTransactions.connections(), isChunk());
         } catch (LeaseException refusal) {
             if (SpringTransactions.HAS_BATCH) {
                 Jobs.stopStep();
@@ -97,10 +97,14 @@ final class Participant implements TransactionSynchronization {
         if (!isMethodsOwn || status == STATUS_UNKNOWN) { // writes outside any transaction are not seen
             transaction.assumeOutput();
         }
-        if (isEmpty || SpringTransactions.HAS_BATCH && Jobs.leasesOfStep().contains(lease)) {
+        if (isEmpty || isChunk()) {
             return Outcome.HANDLED;
         }
         return isSilent() ? Outcome.DISCARDED : Outcome.THROWN;
+    }
+
+    private boolean isChunk() {
+        return SpringTransactions.HAS_BATCH && Jobs.leasesOfStep().contains(lease);
     }
 
     private boolean isSilent() {

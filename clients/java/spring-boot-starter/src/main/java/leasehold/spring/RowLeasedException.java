@@ -2,6 +2,7 @@ package leasehold.spring;
 
 import java.sql.SQLException;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
@@ -13,6 +14,10 @@ import org.springframework.dao.ConcurrencyFailureException;
 public final class RowLeasedException extends ConcurrencyFailureException {
     private static final Pattern DETAIL = Pattern.compile("Type (?<type>[^,]+), id (?<id>.*); kind (?<kind>[^,]+), "
             + "run (?<run>.*), holder (?<holder>.*); fence \\d+; since [^;]+; (until (?<until>[-\\d:.T]+Z))?");
+
+    // MySQL has no detail, and cuts the parts with "..." to fit 128 characters. MariaDB's driver adds the connection.
+    private static final Pattern MYSQL = Pattern.compile("^(\\(conn=\\d+\\) )?(?<type>[^/]+)/(?<id>.*) is in use by "
+            + "(?<kind>[^/]+)/(?<run>.*) \\((?<holder>.*)\\) until (?<until>[-\\d:.T]+Z)");
 
     private RowLeasedException(SQLException cause) {
         super(cause.getMessage(), cause);
@@ -48,7 +53,7 @@ public final class RowLeasedException extends ConcurrencyFailureException {
     }
 
     private String detail(String group) {
-        Matcher matcher = DETAIL.matcher(getMessage());
-        return matcher.find() ? matcher.group(group) : null;
+        return List.of(DETAIL, MYSQL).stream().map(form -> form.matcher(getMessage())).filter(Matcher::find)
+                .findFirst().map(matcher -> matcher.group(group)).orElse(null);
     }
 }

@@ -21,8 +21,8 @@ import org.springframework.util.ClassUtils;
  */
 public final class SpringTransactions implements Transaction.Finder, TransactionExecutionListener {
     static final SpringTransactions LISTENER = new SpringTransactions();
-    static final boolean HAS_BATCH = isPresent("org.springframework.batch.core.JobExecution");
-    private static final boolean HAS_JDBC = isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
+    static final boolean HAS_BATCH = isPresent(Execution.CLASS_NAME);
+    static final boolean HAS_JDBC = isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
     // The job repository must be able to record that a job failed for the loss of its lease.
     private static final String JOB_REPOSITORY = "org.springframework.batch.core.";
 
@@ -43,14 +43,19 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
 
     @Override
     public Transaction join(Lease lease, Connection connection) {
-        boolean isOpen = TransactionSynchronizationManager.isSynchronizationActive()
-                && TransactionSynchronizationManager.isActualTransactionActive();
-        if (!isOpen || (connection == null ? TransactionSynchronizationManager.isCurrentTransactionReadOnly()
-                : !HAS_JDBC || !Jdbc.isBound(connection))) {
+        if (!isOpen(connection)
+                || connection == null && TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
             return null;
         }
         return Participant.current().filter(one -> one.lease == lease).findFirst()
                 .orElseGet(() -> Participant.register(lease, null)).transaction;
+    }
+
+    @Override
+    public boolean isOpen(Connection connection) {
+        return TransactionSynchronizationManager.isSynchronizationActive()
+                && TransactionSynchronizationManager.isActualTransactionActive()
+                && (connection == null || HAS_JDBC && Jdbc.isBound(connection));
     }
 
     @Override

@@ -1,0 +1,174 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Collection;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import javax.sql.DataSource;
+
+/** What a run reads: fixes it after the grant, and keeps results from committing once it has changed. Thread-safe. */
+final class Basis {
+    /** The least time for which a locked row or a lagging replica is waited for. */
+    static final long PATIENCE_MS = 5000;
+    // Drivers put their own words before the database's message.
+    private static final Pattern CAUSE =
+            Pattern.compile("\\b(changed|expired|superseded|revoked|ended|lost|incomplete)\\b");
+
+    /** The guards and the replica may be null. Each watch has its source. */
+    record Plan(Guards guards, List<Watch> watches, DataSource database, DataSource replica) {}
+
+    private final Run run;
+    private final Plan plan;
+    private final Pin pin;
+    private final Object announcing = new Object();
+    private volatile List<String> digests = List.of();
+    private volatile String change;
+    private boolean isAnnounced;
+
+    Basis(Run run, Plan plan) {
+        this.run = run;
+        this.plan = plan;
+        boolean needsPin = plan.guards != null && !plan.guards.pinned().isEmpty();
+        pin = needsPin ? new Pin(run, plan.guards.source(), plan.guards.pinned()) : null;
+    }
+
+    /** Whether only the holder can tell if it changed. */
+    boolean isHolders() {
+        return pin != null || !plan.watches.isEmpty();
+    }
+
+    /** Pins, reads the watched queries, and lets the coordinator compare both with earlier attempts. */
+    void fix(long waitMs) {
+        if (!isHolders()) {
+            return;
+        }
+        String pinned = pin == null ? "" : pin.take(waitMs);
+        long until = Link.now() + Math.max(waitMs, PATIENCE_MS);
+        digests = plan.watches.stream().map(watch -> readOnceReplicated(watch, until)).toList();
+        byte[] digest = Watch.sha256().digest(Wire.utf8(digests + pinned));
+        run.renew(Wire.object().put("digest", HexFormat.of().formatHex(digest)));
+    }
+
+    /** Throws unless the transaction may commit. */
+    void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {
+        requireSameRows();
+        announce();
+        try {
+            if (plan.guards != null) {
+                verify(lockingConnection(transaction, used), mayBeLast);
+            }
+        } catch (SQLException error) {
+            throw new NotCommittedException(run + ": cannot verify its rows: " + error.getMessage(), error);
+        }
+    }
+
+    /** For a transaction whose commit the client will not see. */
+    void atGate(Connection connection) throws SQLException {
+        announce();
+        if (plan.guards != null && plan.guards.areBehind(connection)) {
+            verify(connection, false);
+        }
+    }
+
+    /** Tells the coordinator, once, that this attempt leaves output, which a later one must not mix with other rows. */
+    void announce() {
+        synchronized (announcing) {
+            if (!isAnnounced && (isHolders() || run.coversGuardedRows())) {
+                run.renew(Wire.object().put("committing", true));
+                isAnnounced = true;
+            }
+        }
+    }
+
+    /** Closes the pin, and adds what is known to the finish. Without {@code rereads}, the last commit's digest stands. */
+    void conclude(ObjectNode finish, boolean rereads) {
+        boolean isKnown = true;
+        try {
+            if (rereads) {
+                compare();
+            }
+        } catch (LeaseException error) {
+            Link.LOG.warn("{}: {}", run, error.getMessage());
+            isKnown = false;
+        }
+        String verdict = pin == null ? "unchanged" : pin.close();
+        if (change != null || "changed".equals(verdict)) {
+            finish.put("basis", "changed");
+        } else if (isHolders() && isKnown && verdict != null) {
+            finish.put("basis", verdict);
+        }
+    }
+
+    void abandon() {
+        if (pin != null) {
+            pin.abandon();
+        }
+    }
+
+    private String readOnceReplicated(Watch watch, long until) {
+        while (true) {
+            String digest = watch.digest(watch.source());
+            if (agreesWithReplica(watch, digest)) {
+                return digest;
+            }
+            if (Link.now() >= until) {
+                throw new BasisChangedException(run + " did not begin: the replica lags behind the primary in the "
+                        + "watched query " + watch + "; try again, or wait longer with waitUpTo", null);
+            }
+            run.check();
+            run.pause();
+        }
+    }
+
+    private boolean agreesWithReplica(Watch watch, String digest) {
+        return plan.replica == null || watch.source() != plan.database || digest.equals(watch.digest(plan.replica));
+    }
+
+    private void compare() {
+        for (int i = 0; i < digests.size() && change == null; i++) {
+            Watch watch = plan.watches.get(i);
+            if (!digests.get(i).equals(watch.digest(watch.source())) || !agreesWithReplica(watch, digests.get(i))) {
+                change = "the rows of the watched query " + watch + " changed";
+            }
+        }
+    }
+
+    private void requireSameRows() {
+        compare();
+        if (change != null) {
+            throw new BasisChangedException(run + " cannot commit: " + change, null);
+        }
+    }
+
+    /** If the results go to another database, a transaction of the client's holds the verdict until they commit. */
+    private Connection lockingConnection(Transaction transaction, Collection<Connection> used) throws SQLException {
+        for (Connection connection : used) {
+            if (!connection.getAutoCommit() && plan.guards.areBehind(connection)) {
+                return connection;
+            }
+        }
+        return transaction.borrow(plan.guards.source());
+    }
+
+    private void verify(Connection connection, boolean compares) throws SQLException {
+        try {
+            Dialect.call(connection, "lease_guard.verify", run.fence(), run.claimId().toString(), compares);
+        } catch (SQLException error) {
+            if (!"LE101".equals(error.getSQLState())) {
+                throw error;
+            }
+            Matcher words = CAUSE.matcher(error.getMessage());
+            String cause = words.find() ? words.group() : "lost";
+            if (cause.equals("changed")) {
+                change = "its guarded rows changed";
+                throw new BasisChangedException(run + " cannot commit: " + change, error);
+            }
+            run.loseToDatabase("the database says " + cause);
+            throw new LeaseLostException(run + " is no longer held: the database says " + cause, error);
+        }
+    }
+}
