@@ -1,0 +1,362 @@
+-- The SQL gate for MySQL and MariaDB: rejects a stale holder in the transaction of its effect. See docs/gates.md.
+--
+--   mysql < gate.sql
+--
+-- It stands alone in the database lease_gate, and loading it again upgrades it. Workers need EXECUTE on lease_gate.*.
+-- raise_floor, purge and expire run with the caller's privileges, so keepers also need SELECT, INSERT, UPDATE, DELETE.
+--
+-- Every read here is a locking read. A plain one would fix the caller's snapshot before the gate has waited for the
+-- previous holder, and the caller would then miss that holder's writes.
+
+DELIMITER //
+
+SET NAMES utf8mb4 //
+SET @lease_gate_sql_mode = @@sql_mode, sql_mode = 'NO_ENGINE_SUBSTITUTION' //
+
+CREATE DATABASE IF NOT EXISTS lease_gate CHARACTER SET utf8mb4 COLLATE utf8mb4_bin //
+
+CREATE TABLE IF NOT EXISTS lease_gate.version (version int PRIMARY KEY) ENGINE = InnoDB //
+
+DROP PROCEDURE IF EXISTS lease_gate.refuse_downgrade //
+CREATE PROCEDURE lease_gate.refuse_downgrade(p_version int) SQL SECURITY INVOKER
+BEGIN
+  IF EXISTS (SELECT 1 FROM version WHERE version > p_version) THEN
+    SIGNAL SQLSTATE 'LE102' SET MESSAGE_TEXT = 'a newer version of lease_gate is installed';
+  END IF;
+END //
+CALL lease_gate.refuse_downgrade(1) //
+
+-- Fence 0: nothing was admitted yet, and there is only a floor.
+CREATE TABLE IF NOT EXISTS lease_gate.resource (
+  resource  varbinary(1300) PRIMARY KEY,
+  fence     bigint NOT NULL DEFAULT 0,
+  claim_id  char(36),
+  min_fence bigint NOT NULL DEFAULT 0,
+  KEY (fence)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
+-- The first transaction of a fence inserts its row here, and locks the resource exclusively. Later ones find the row and
+-- share the lock, so the partitions of a run write in parallel. An insert tells them apart without a lock upgrade.
+CREATE TABLE IF NOT EXISTS lease_gate.passage (
+  fence    bigint,
+  resource varbinary(1300),
+  PRIMARY KEY (fence, resource)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
+CREATE TABLE IF NOT EXISTS lease_gate.effect (
+  resource    varbinary(1300),
+  effect      varbinary(1300),
+  fence       bigint NOT NULL,
+  claim_id    char(36) NOT NULL,
+  admitted_at datetime(6) NOT NULL COMMENT 'UTC',
+  PRIMARY KEY (resource, effect),
+  KEY (admitted_at)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
+-- Fences below fence_floor are stale for every resource, except those in the JSON array live_fences.
+CREATE TABLE IF NOT EXISTS lease_gate.fence_floor (
+  singleton   boolean PRIMARY KEY,
+  fence_floor bigint NOT NULL,
+  live_fences longtext NOT NULL
+) ENGINE = InnoDB //
+INSERT IGNORE INTO lease_gate.fence_floor VALUES (true, 0, '[]') //
+
+-- ---- internal ----
+
+-- A savepoint outlives its statement only in a transaction. MySQL has no variable that tells.
+DROP PROCEDURE IF EXISTS lease_gate.is_in_transaction //
+CREATE PROCEDURE lease_gate.is_in_transaction(OUT o_is_in boolean) SQL SECURITY INVOKER
+BEGIN
+  DECLARE EXIT HANDLER FOR 1305 SET o_is_in = false;
+  SAVEPOINT lease_gate_probe;
+  RELEASE SAVEPOINT lease_gate_probe;
+  SET o_is_in = true;
+END //
+
+DROP PROCEDURE IF EXISTS lease_gate.require_array //
+CREATE PROCEDURE lease_gate.require_array(p_json longtext) SQL SECURITY INVOKER
+BEGIN
+  IF IF(JSON_VALID(p_json), JSON_TYPE(p_json) = 'ARRAY' AND JSON_LENGTH(p_json) <= 10000, false) IS NOT TRUE THEN
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: expected a JSON array of at most 10000 entries';
+  END IF;
+END //
+
+-- Locks the resource, and remembers the fence if it is the highest so far.
+DROP PROCEDURE IF EXISTS lease_gate.enter //
+CREATE PROCEDURE lease_gate.enter(p_resource varbinary(1300), p_fence bigint, p_claim_id char(36),
+                                  OUT o_is_current boolean) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_first boolean DEFAULT true;
+  DECLARE CONTINUE HANDLER FOR 1062 SET v_is_first = false;
+
+  INSERT INTO passage VALUES (p_fence, p_resource);
+  IF v_is_first THEN
+    INSERT INTO resource (resource, fence, claim_id) VALUES (p_resource, p_fence, p_claim_id)
+    ON DUPLICATE KEY UPDATE claim_id = IF(fence < p_fence AND min_fence <= p_fence, p_claim_id, claim_id),
+                            fence = IF(fence < p_fence AND min_fence <= p_fence, p_fence, fence);
+  END IF;
+  SELECT COUNT(*) INTO o_is_current FROM resource
+   WHERE resource = p_resource AND fence = p_fence AND claim_id = p_claim_id AND min_fence <= p_fence
+    LOCK IN SHARE MODE;
+END //
+
+-- The verdict on one effect: stale, duplicate or admit, in this order. Locks: floor, passage, resource, effect.
+DROP PROCEDURE IF EXISTS lease_gate.judge //
+CREATE PROCEDURE lease_gate.judge(p_resource longblob, p_fence bigint, p_claim_id text, p_effect longblob,
+                                  OUT o_verdict varchar(9)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_current boolean;
+  DECLARE EXIT HANDLER FOR 1062 SET o_verdict = 'duplicate';
+
+  IF (LENGTH(p_resource) BETWEEN 1 AND 1300 AND COALESCE(LENGTH(p_effect), 1) BETWEEN 1 AND 1300) IS NOT TRUE THEN
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: a resource or effect has 1 to 1300 bytes';
+  END IF;
+  SET p_claim_id = LOWER(p_claim_id);
+  IF (p_fence BETWEEN 1 AND 9007199254740991
+      AND p_claim_id REGEXP '^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$') IS NOT TRUE THEN
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: a fence is 1 to 2^53 - 1, a claim id is a UUID';
+  END IF;
+
+  SELECT p_fence >= fence_floor OR JSON_CONTAINS(live_fences, CONCAT(p_fence)) INTO v_is_current
+    FROM fence_floor WHERE singleton = true LOCK IN SHARE MODE;
+  IF v_is_current IS NULL THEN
+    SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_gate.fence_floor is empty: load gate.sql again';
+  ELSEIF v_is_current THEN
+    CALL enter(p_resource, p_fence, p_claim_id, v_is_current);
+  END IF;
+  SET o_verdict = IF(v_is_current, 'admit', 'stale');
+  IF v_is_current AND p_effect IS NOT NULL THEN
+    INSERT INTO effect VALUES (p_resource, p_effect, p_fence, p_claim_id, UTC_TIMESTAMP(6));
+  END IF;
+END //
+
+DROP PROCEDURE IF EXISTS lease_gate.refuse_stale //
+CREATE PROCEDURE lease_gate.refuse_stale(p_resource longtext, p_fence bigint) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_message varchar(128) DEFAULT CONCAT('stale: fence ', p_fence, ' of ', LEFT(p_resource, 80), ' is outdated');
+  SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_message;
+END //
+
+-- Judges the resources in the order of their names, which prevents deadlocks, and returns them in the caller's order.
+DROP PROCEDURE IF EXISTS lease_gate.judge_each //
+CREATE PROCEDURE lease_gate.judge_each(p_resources longtext, p_fence bigint, p_claim_id text, p_effect longtext,
+                                       p_raises boolean) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_ord int;
+  DECLARE v_resource text;
+  DECLARE v_verdict varchar(9);
+  DECLARE v_initials blob DEFAULT REPEAT(' ', JSON_LENGTH(p_resources));
+  DECLARE entries CURSOR FOR
+    SELECT j.ord, j.name
+      FROM JSON_TABLE(p_resources, '$[*]' COLUMNS (ord FOR ORDINALITY, name text CHARSET utf8mb4 PATH '$')) j
+     ORDER BY CAST(j.name AS BINARY), j.ord;
+
+  OPEN entries;
+  WHILE LOCATE(' ', v_initials) > 0 DO
+    FETCH entries INTO v_ord, v_resource;
+    CALL judge(v_resource, p_fence, p_claim_id, p_effect, v_verdict);
+    IF p_raises AND v_verdict = 'stale' THEN
+      CALL refuse_stale(v_resource, p_fence);
+    END IF;
+    SET v_initials = INSERT(v_initials, v_ord, 1, LEFT(v_verdict, 1));
+  END WHILE;
+  SELECT j.ord, j.name AS resource,
+         CASE SUBSTRING(v_initials, j.ord, 1) WHEN 'a' THEN 'admit' WHEN 'd' THEN 'duplicate' ELSE 'stale' END AS verdict
+    FROM JSON_TABLE(p_resources, '$[*]' COLUMNS (ord FOR ORDINALITY, name text CHARSET utf8mb4 PATH '$')) j
+   ORDER BY j.ord;
+END //
+
+-- Runs in the caller's transaction, or else in its own. An error does not end a MySQL transaction, so with p_raises
+-- the handler does, and begins a read-only one: a caller that ignores the error still cannot write.
+DROP PROCEDURE IF EXISTS lease_gate.pass //
+CREATE PROCEDURE lease_gate.pass(p_resources longtext, p_fence bigint, p_claim_id text, p_effect longtext,
+                                 p_is_array boolean, p_raises boolean) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_callers boolean;
+  DECLARE v_verdict varchar(9);
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION
+  BEGIN
+    IF NOT v_is_callers THEN
+      ROLLBACK;
+    ELSEIF p_raises THEN
+      ROLLBACK;
+      START TRANSACTION READ ONLY;
+    END IF;
+    RESIGNAL;
+  END;
+
+  CALL is_in_transaction(v_is_callers);
+  IF NOT v_is_callers THEN
+    START TRANSACTION;
+  END IF;
+  IF p_is_array THEN
+    CALL require_array(p_resources);
+    CALL judge_each(p_resources, p_fence, p_claim_id, p_effect, p_raises);
+  ELSE
+    CALL judge(p_resources, p_fence, p_claim_id, p_effect, v_verdict);
+    IF p_raises AND v_verdict = 'stale' THEN
+      CALL refuse_stale(p_resources, p_fence);
+    END IF;
+    SELECT v_verdict AS verdict;
+  END IF;
+  IF NOT v_is_callers THEN
+    COMMIT;
+  END IF;
+END //
+
+-- Deletes what concerns only refused fences. Rows that an effect has locked stay for the next call.
+DROP PROCEDURE IF EXISTS lease_gate.forget //
+CREATE PROCEDURE lease_gate.forget(p_effects_before datetime(6), p_at_most int) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_floor, v_fence bigint;
+  DECLARE v_live longtext;
+  DECLARE v_resource, v_effect varbinary(1300);
+  DECLARE v_resources, v_passages, v_effects int DEFAULT 0;
+  DECLARE resources CURSOR FOR
+    SELECT resource FROM resource
+     WHERE fence < v_floor AND min_fence <= v_floor AND NOT JSON_CONTAINS(v_live, CONCAT(fence))
+     LIMIT p_at_most FOR UPDATE SKIP LOCKED;
+  DECLARE passages CURSOR FOR
+    SELECT fence, resource FROM passage WHERE fence < v_floor AND NOT JSON_CONTAINS(v_live, CONCAT(fence))
+     LIMIT p_at_most FOR UPDATE SKIP LOCKED;
+  DECLARE effects CURSOR FOR
+    SELECT resource, effect FROM effect
+     WHERE admitted_at < p_effects_before AND fence < v_floor AND NOT JSON_CONTAINS(v_live, CONCAT(fence))
+     LIMIT p_at_most FOR UPDATE SKIP LOCKED;
+
+  SELECT fence_floor, live_fences INTO v_floor, v_live FROM fence_floor;
+  BEGIN
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+    OPEN resources;
+    LOOP
+      FETCH resources INTO v_resource;
+      DELETE FROM resource WHERE resource = v_resource;
+      SET v_resources = v_resources + 1;
+    END LOOP;
+  END;
+  BEGIN
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+    OPEN passages;
+    LOOP
+      FETCH passages INTO v_fence, v_resource;
+      DELETE FROM passage WHERE fence = v_fence AND resource = v_resource;
+      SET v_passages = v_passages + 1;
+    END LOOP;
+  END;
+  BEGIN
+    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+    OPEN effects;
+    LOOP
+      FETCH effects INTO v_resource, v_effect;
+      DELETE FROM effect WHERE resource = v_resource AND effect = v_effect;
+      SET v_effects = v_effects + 1;
+    END LOOP;
+  END;
+  COMMIT;
+  SELECT GREATEST(v_resources, v_passages) AS resources, v_effects AS effects;
+END //
+
+-- ---- for workers ----
+
+DROP PROCEDURE IF EXISTS lease_gate.admit //
+CREATE PROCEDURE lease_gate.admit(p_resource longtext, p_fence bigint, p_claim_id text, p_effect longtext)
+  CALL pass(p_resource, p_fence, p_claim_id, p_effect, false, false) //
+
+DROP PROCEDURE IF EXISTS lease_gate.require //
+CREATE PROCEDURE lease_gate.require(p_resource longtext, p_fence bigint, p_claim_id text, p_effect longtext)
+  CALL pass(p_resource, p_fence, p_claim_id, p_effect, false, true) //
+
+DROP PROCEDURE IF EXISTS lease_gate.admit_each //
+CREATE PROCEDURE lease_gate.admit_each(p_resources longtext, p_fence bigint, p_claim_id text, p_effect longtext)
+  CALL pass(p_resources, p_fence, p_claim_id, p_effect, true, false) //
+
+DROP PROCEDURE IF EXISTS lease_gate.require_each //
+CREATE PROCEDURE lease_gate.require_each(p_resources longtext, p_fence bigint, p_claim_id text, p_effect longtext)
+  CALL pass(p_resources, p_fence, p_claim_id, p_effect, true, true) //
+
+-- ---- for keepers ----
+
+-- Returns how many floors rose. Locks: the resources, in the order of their names, so it waits for open effects.
+DROP PROCEDURE IF EXISTS lease_gate.raise_floor //
+CREATE PROCEDURE lease_gate.raise_floor(p_resources longtext, p_min_fences longtext) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_resource blob;
+  DECLARE v_floor bigint;
+  DECLARE v_invalid, v_raised int DEFAULT 0;
+  DECLARE floors CURSOR FOR
+    SELECT MAX(e.name), MAX(e.min_fence)
+      FROM (SELECT r.ord, CAST(r.name AS BINARY) AS name, NULL AS min_fence
+              FROM JSON_TABLE(p_resources, '$[*]' COLUMNS (ord FOR ORDINALITY, name text CHARSET utf8mb4 PATH '$')) r
+            UNION ALL
+            SELECT f.ord, NULL, f.min_fence
+              FROM JSON_TABLE(p_min_fences, '$[*]' COLUMNS (ord FOR ORDINALITY, min_fence bigint PATH '$')) f) e
+     GROUP BY e.ord HAVING MAX(e.min_fence) > 0 ORDER BY 1, 2 DESC;
+  DECLARE EXIT HANDLER FOR NOT FOUND SELECT v_raised AS raised;
+
+  CALL require_array(p_resources);
+  CALL require_array(p_min_fences);
+  SELECT (SELECT COUNT(*) FROM JSON_TABLE(p_resources, '$[*]' COLUMNS (name text CHARSET utf8mb4 PATH '$')) r
+           WHERE COALESCE(LENGTH(r.name), 0) NOT BETWEEN 1 AND 1300)
+       + (SELECT COUNT(*) FROM JSON_TABLE(p_min_fences, '$[*]' COLUMNS (min_fence text PATH '$')) f
+           WHERE f.min_fence NOT REGEXP '^[0-9]{1,16}$' OR CAST(f.min_fence AS DECIMAL(20)) > 9007199254740992)
+    INTO v_invalid;
+  IF v_invalid > 0 OR JSON_LENGTH(p_resources) <> JSON_LENGTH(p_min_fences) THEN
+    SIGNAL SQLSTATE '22023'
+       SET MESSAGE_TEXT = 'invalid gate arguments: each resource has 1 to 1300 bytes, and a floor of 0 to 2^53 or null';
+  END IF;
+  OPEN floors;
+  LOOP
+    FETCH floors INTO v_resource, v_floor;
+    INSERT INTO resource (resource) VALUES (v_resource) ON DUPLICATE KEY UPDATE fence = fence;
+    UPDATE resource SET min_fence = v_floor WHERE resource = v_resource AND min_fence < v_floor;
+    SET v_raised = v_raised + ROW_COUNT();
+  END LOOP;
+END //
+
+-- Raises the floor of all resources, and forgets what that makes needless. A fence stays live only if both the old and
+-- the new floor admit it. A transaction of its own. Raising the floor waits for open effects while new ones wait
+-- behind it, so it gives up after a second with error 1205.
+DROP PROCEDURE IF EXISTS lease_gate.expire //
+CREATE PROCEDURE lease_gate.expire(p_fence_floor bigint, p_live_fences longtext, p_effects_before datetime(6),
+                                   p_at_most int) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_timeout int DEFAULT @@innodb_lock_wait_timeout;
+  DECLARE v_floor, v_invalid bigint;
+  DECLARE v_live, v_kept longtext;
+
+  CALL require_array(p_live_fences);
+  SELECT COUNT(*) INTO v_invalid FROM JSON_TABLE(p_live_fences, '$[*]' COLUMNS (fence bigint PATH '$')) j
+   WHERE (j.fence BETWEEN 1 AND p_fence_floor - 1) IS NOT TRUE;
+  IF (p_fence_floor BETWEEN 0 AND 9007199254740991 AND v_invalid = 0 AND p_at_most > 0) IS NOT TRUE THEN
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT =
+      'invalid gate arguments: expected a floor of 0 to 2^53 - 1, lower live fences and a positive number of rows';
+  END IF;
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+  BEGIN
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; SET innodb_lock_wait_timeout = v_timeout; RESIGNAL; END;
+    SET innodb_lock_wait_timeout = 1;
+    START TRANSACTION;
+    SELECT fence_floor, live_fences INTO v_floor, v_live FROM fence_floor FOR UPDATE;
+    SELECT JSON_ARRAYAGG(u.fence) INTO v_kept
+      FROM (SELECT j.fence, SUM(j.is_old) > 0 AS is_old, SUM(NOT j.is_old) > 0 AS is_new
+              FROM (SELECT o.fence, true AS is_old FROM JSON_TABLE(v_live, '$[*]' COLUMNS (fence bigint PATH '$')) o
+                    UNION ALL
+                    SELECT n.fence, false FROM JSON_TABLE(p_live_fences, '$[*]' COLUMNS (fence bigint PATH '$')) n) j
+             GROUP BY j.fence) u
+     WHERE (u.is_old OR u.fence >= v_floor) AND (u.is_new OR u.fence >= p_fence_floor);
+    UPDATE fence_floor SET fence_floor = GREATEST(v_floor, p_fence_floor), live_fences = COALESCE(v_kept, '[]')
+     WHERE singleton = true;
+    COMMIT AND CHAIN;
+    CALL forget(p_effects_before, p_at_most);
+  END;
+  SET innodb_lock_wait_timeout = v_timeout;
+END //
+
+DROP PROCEDURE IF EXISTS lease_gate.purge //
+CREATE PROCEDURE lease_gate.purge(p_below bigint, p_effects_before datetime(6), p_at_most int) SQL SECURITY INVOKER
+  CALL expire(p_below, '[]', p_effects_before, p_at_most) //
+
+INSERT IGNORE INTO lease_gate.version VALUES (1) //
+SET sql_mode = @lease_gate_sql_mode //
+
+DELIMITER ;
