@@ -1,5 +1,6 @@
 /* leasectl guard: each subcommand is one SQL statement, and prints its rows. */
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/mysql_guard.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -85,9 +86,13 @@ static void param_repeated(struct db_params *params, const struct arguments *arg
 }
 
 static enum cli_exit run_add(struct cli *cli) {
+    if (mysql_guard_applies(cli))
+        return mysql_guard_add(cli, protection_columns);
     const struct arguments *arguments = &cli->arguments;
     if (!arguments_has(arguments, "type") || !arguments_has(arguments, "columns"))
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'", "--type and --columns are required");
+    if (arguments_has(arguments, "print-sql"))
+        return cli_fail(cli, CLI_USAGE, NULL, "--print-sql needs a MySQL --app-database");
     bool is_dry = arguments_has(arguments, "dry-run");
     struct db_params params;
     db_params_init(&params);
@@ -111,6 +116,8 @@ static enum cli_exit run_add(struct cli *cli) {
 }
 
 static enum cli_exit run_ls(struct cli *cli) {
+    if (mysql_guard_applies(cli))
+        return mysql_guard_ls(cli, protection_columns);
     const struct statement statement = {
         .sql = "SELECT type, table_name, is_protected::text, detail FROM lease.guard_protection",
         .columns = protection_columns,
@@ -120,6 +127,8 @@ static enum cli_exit run_ls(struct cli *cli) {
 }
 
 static enum cli_exit run_check(struct cli *cli) {
+    if (mysql_guard_applies(cli))
+        return mysql_guard_check(cli, finding_columns);
     const struct statement statement = {
         .sql = embedded_query("guard_check"),
         .columns = finding_columns,
@@ -143,6 +152,10 @@ static enum cli_exit run_convert(struct cli *cli) {
 }
 
 static enum cli_exit run_remove(struct cli *cli) {
+    if (mysql_guard_applies(cli))
+        return mysql_guard_remove(cli);
+    if (arguments_has(&cli->arguments, "print-sql"))
+        return cli_fail(cli, CLI_USAGE, NULL, "--print-sql needs a MySQL --app-database");
     return call_with_type(cli, "SELECT lease.unguard_table($1)", "the guard was removed");
 }
 
@@ -155,6 +168,11 @@ static const struct argument_option add_options[] = {
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
     {"label", 0, "TEXT", "what error messages call a row"},
     {"dry-run", 0, NULL, "show what would be protected, and change nothing"},
+    {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
+    {0},
+};
+static const struct argument_option remove_options[] = {
+    {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
 };
 
@@ -215,7 +233,7 @@ const struct cli_command command_guard_remove = {
     .help = "Removes the guard from the table and its related tables. While a live run covers a row, it changes\n"
             "nothing and exits with status 1. In SQL: lease.unguard_table.\n",
     .examples = "$ leasectl guard remove album-contract\n  leases no longer block edits of that table\n",
-    .options = no_options,
+    .options = remove_options,
     .words_least = 1,
     .words_most = 1,
     .run = run_remove,

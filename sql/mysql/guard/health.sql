@@ -1,0 +1,116 @@
+-- Finds what makes a guard unsafe. Names are declared as utf8mb3, so that the catalog's indexes apply.
+
+-- Row locks exclude only transactions on the same server.
+DROP PROCEDURE IF EXISTS lease_guard.find_server_fault //
+CREATE PROCEDURE lease_guard.find_server_fault(OUT o_finding text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE CONTINUE HANDLER FOR 1193 BEGIN END;   -- unknown variable: the server lacks that feature
+
+  SET @lease_guard_fault = IF(@@log_bin AND 'STATEMENT' IN (@@binlog_format, @@global.binlog_format),
+                              'binlog_format is STATEMENT; the guard needs ROW or MIXED', NULL);
+  CALL run_sql('SET @lease_guard_fault = IF(@@global.wsrep_on,
+    ''this is a Galera cluster, whose row locks do not hold on the other nodes'', @lease_guard_fault)');
+  CALL run_sql('SET @lease_guard_fault = IF(
+    @@group_replication_group_name <> '''' AND NOT @@group_replication_single_primary_mode,
+    ''this is a multi-primary group, whose row locks do not hold on the other members'', @lease_guard_fault)');
+  SET o_finding = @lease_guard_fault, @lease_guard_fault = NULL;
+END //
+
+DROP PROCEDURE IF EXISTS lease_guard.find_table_damage //
+CREATE PROCEDURE lease_guard.find_table_damage(
+  p_schema varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_table varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin,
+  p_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_column_names text, p_column_kinds text,
+  OUT o_code text, OUT o_finding text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_engine, v_column, v_kind, v_kinds text;
+  DECLARE v_triggers, v_index int DEFAULT 0;
+
+  SELECT MAX(engine) INTO v_engine FROM information_schema.tables
+   WHERE table_schema = p_schema AND table_name = p_table;
+  SELECT COUNT(*) INTO v_triggers FROM information_schema.triggers
+   WHERE event_object_schema = p_schema AND event_object_table = p_table
+     AND LEFT(trigger_name, CHAR_LENGTH(p_triggers)) = p_triggers;
+  IF v_engine IS NULL THEN
+    SET o_code = 'table_missing', o_finding = 'the table is missing, or the guard''s definer cannot see it';
+  ELSEIF v_engine <> 'InnoDB' THEN
+    SET o_code = 'not_innodb', o_finding = CONCAT('the table uses ', v_engine, ', not InnoDB');
+  ELSEIF v_triggers < 3 THEN
+    SET o_code = 'trigger_missing', o_finding = 'a trigger is missing, or the guard''s definer cannot see it';
+  END IF;
+
+  -- The same kinds as in queries/columns.sql.
+  SELECT JSON_OBJECTAGG(HEX(column_name), CASE
+           WHEN collation_name IS NOT NULL THEN CONCAT('text ', collation_name)
+           WHEN data_type IN ('tinyint', 'smallint', 'mediumint', 'int', 'bigint', 'decimal')
+             THEN CONCAT('number ', numeric_scale)
+           WHEN data_type IN ('binary', 'varbinary') THEN IF(column_type = 'binary(16)', 'binary(16)', 'binary')
+           ELSE CONVERT(data_type USING utf8mb3) END)
+    INTO v_kinds FROM information_schema.columns WHERE table_schema = p_schema AND table_name = p_table;
+  WHILE o_code IS NULL AND v_index < JSON_LENGTH(p_column_names) DO
+    SET v_column = JSON_UNQUOTE(JSON_EXTRACT(p_column_names, CONCAT('$[', v_index, ']')));
+    SET v_kind = JSON_UNQUOTE(JSON_EXTRACT(v_kinds, CONCAT('$."', HEX(v_column), '"')));
+    IF v_kind IS NULL THEN
+      SET o_code = 'column_missing', o_finding = CONCAT('column ', v_column, ' was renamed or dropped');
+    ELSEIF v_kind <> JSON_UNQUOTE(JSON_EXTRACT(p_column_kinds, CONCAT('$[', v_index, ']'))) THEN
+      SET o_code = 'key_changed', o_finding = CONCAT('key column ', v_column, ' has another type or collation');
+    END IF;
+    SET v_index = v_index + 1;
+  END WHILE;
+END //
+
+-- The first damage of a guard, or NULLs. It runs as its definer, because that is what pins can see.
+DROP PROCEDURE IF EXISTS lease_guard.find_damage //
+CREATE PROCEDURE lease_guard.find_damage(p_type varchar(64), OUT o_table text, OUT o_code text, OUT o_finding text)
+BEGIN
+  DECLARE v_schema, v_table, v_triggers, v_names, v_kinds text;
+  DECLARE v_is_complete boolean;
+  DECLARE nodes CURSOR FOR
+    SELECT table_schema, table_name, triggers, column_names, column_kinds FROM node WHERE type = p_type ORDER BY no;
+  DECLARE EXIT HANDLER FOR NOT FOUND SET o_table = NULL;
+
+  CALL find_server_fault(o_finding);
+  SELECT EXISTS (SELECT 1 FROM guard WHERE type = p_type AND definition IS NOT NULL)
+         AND EXISTS (SELECT 1 FROM slot WHERE type = CAST(p_type AS BINARY) AND no = 4096) INTO v_is_complete;
+  IF o_finding IS NOT NULL THEN
+    SET o_code = 'unsafe_server';
+  ELSEIF NOT v_is_complete THEN
+    SET o_code = 'incomplete', o_finding = 'adding or removing the guard was not completed';
+  END IF;
+  OPEN nodes;
+  WHILE o_code IS NULL DO
+    FETCH nodes INTO v_schema, v_table, v_triggers, v_names, v_kinds;
+    SET o_table = CONCAT(v_schema, '.', v_table);
+    CALL find_table_damage(v_schema, v_table, v_triggers, v_names, v_kinds, o_code, o_finding);
+  END WHILE;
+END //
+
+-- For `leasectl guard check`: a result set (type, table, code, stops_starts, finding, remedy) for each finding.
+DROP PROCEDURE IF EXISTS lease_guard.check_guards //
+CREATE PROCEDURE lease_guard.check_guards()
+BEGIN
+  DECLARE v_type, v_table, v_code, v_finding text;
+  DECLARE types CURSOR FOR SELECT type FROM guard ORDER BY type;
+  DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+  OPEN types;
+  LOOP
+    FETCH types INTO v_type;
+    CALL find_damage(v_type, v_table, v_code, v_finding);
+    IF v_code IS NOT NULL THEN
+      SELECT v_type, v_table, v_code, 'true', v_finding,
+             CASE v_code WHEN 'unsafe_server' THEN 'use a single primary with row-based logging'
+                         WHEN 'not_innodb' THEN CONCAT('ALTER TABLE ', v_table, ' ENGINE = InnoDB')
+                         ELSE 'run ''leasectl guard add'' again, with the present names' END;
+    ELSE
+      SELECT DISTINCT n.type, CONCAT(n.table_schema, '.', n.table_name), 'link_not_indexed', 'false',
+             'the link has no index, so a pin reads the table for each row',
+             CONCAT('add an index on ', JSON_UNQUOTE(JSON_EXTRACT(n.column_names, '$[0]')))
+        FROM node n
+       WHERE n.type = v_type AND n.no > 0 AND n.foreign_key = ''
+         AND NOT EXISTS (SELECT 1 FROM information_schema.statistics s
+                          WHERE s.table_schema = n.table_schema AND s.table_name = n.table_name
+                            AND s.seq_in_index <= n.key_size
+                            AND HEX(s.column_name) = HEX(JSON_UNQUOTE(JSON_EXTRACT(n.column_names, '$[0]'))));
+    END IF;
+  END LOOP;
+END //

@@ -1,0 +1,166 @@
+-- A pin's life, apart from pin_rows. These procedures run under READ COMMITTED, in the transaction of calls.sql.
+
+DROP PROCEDURE IF EXISTS lease_guard.read_server //
+CREATE PROCEDURE lease_guard.read_server(OUT o_server varchar(64)) SQL SECURITY INVOKER
+  SET o_server = CONCAT_WS('/', @@global.server_id /*!80000 , @@server_uuid */) //
+
+-- A plain read. The state is `lost` unless this server has opened the pin for this grant.
+DROP PROCEDURE IF EXISTS lease_guard.read_verdict //
+CREATE PROCEDURE lease_guard.read_verdict(p_fence bigint, p_claim_id text, OUT o_state text, OUT o_detail text,
+                                          OUT o_digest text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_server varchar(64);
+
+  CALL read_server(v_server);
+  SELECT COALESCE(MAX(v.state), 'lost'), IF(COUNT(*) = 0, 'this server has no such pin', MAX(v.detail)), MAX(v.digest)
+    INTO o_state, o_detail, o_digest
+    FROM pin p JOIN verdict v ON v.fence = p.fence
+   WHERE p.fence = p_fence AND p.claim_id = LOWER(p_claim_id) AND p.server = v_server;
+END //
+
+-- Gives a final state to those of the comma-separated pins that are intact. It does not wait, because the caller holds
+-- locks that other pins need, and a result's transaction may hold a verdict for long.
+DROP PROCEDURE IF EXISTS lease_guard.end_pins //
+CREATE PROCEDURE lease_guard.end_pins(p_fences mediumtext, p_state text, p_detail text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_fence bigint;
+  DECLARE v_is_locked boolean;
+
+  WHILE p_fences <> '' DO
+    SET v_fence = SUBSTRING_INDEX(p_fences, ',', 1), p_fences = SUBSTRING(p_fences, LENGTH(v_fence) + 2);
+    SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = v_fence FOR UPDATE SKIP LOCKED;
+    IF NOT v_is_locked THEN
+      SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'a transaction that has verified or met an earlier pin is still open';
+    END IF;
+    UPDATE verdict SET state = p_state, detail = p_detail, ended_at = UTC_TIMESTAMP(6)
+     WHERE fence = v_fence AND state = 'intact';
+  END WHILE;
+END //
+
+-- Outcomes: stale, intact. Supersedes the run's earlier pins. Locks: the floor, their verdicts.
+DROP PROCEDURE IF EXISTS lease_guard.begin_pin //
+CREATE PROCEDURE lease_guard.begin_pin(p_fence bigint, p_claim_id text, p_run varbinary(1300), p_holder text,
+                                       p_ttl_ms bigint, OUT o_outcome text, OUT o_detail text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_until datetime(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL p_ttl_ms * 1000 MICROSECOND;
+  DECLARE v_floor, v_highest bigint;
+  DECLARE v_is_taken boolean;
+  DECLARE v_state, v_detail, v_digest, v_earlier, v_server text;
+
+  SELECT fence INTO v_floor FROM fence_floor WHERE singleton = true FOR UPDATE;
+  IF v_floor IS NULL THEN
+    SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_guard.fence_floor is empty: run leasectl guard add again';
+  END IF;
+  CALL read_verdict(p_fence, p_claim_id, v_state, v_detail, v_digest);
+  SELECT COUNT(*) INTO v_is_taken FROM pin WHERE fence = p_fence;
+  SELECT MAX(fence) INTO v_highest FROM pin WHERE run = p_run;
+  SET o_detail = CASE WHEN v_state = 'intact' THEN NULL
+                      WHEN v_is_taken THEN CONCAT('fence ', p_fence, ' was used before')
+                      WHEN v_highest > p_fence THEN CONCAT('the run has the higher fence ', v_highest)
+                      WHEN v_floor >= p_fence THEN CONCAT('pins up to fence ', v_floor, ' were purged') END;
+  SET o_outcome = IF(o_detail IS NULL, 'intact', 'stale');
+  IF o_outcome = 'intact' AND NOT v_is_taken THEN
+    SELECT GROUP_CONCAT(p.fence) INTO v_earlier FROM pin p JOIN verdict v ON v.fence = p.fence
+     WHERE p.run = p_run AND v.ended_at IS NULL;
+    CALL end_pins(v_earlier, 'superseded', CONCAT('by fence ', p_fence));
+    CALL read_server(v_server);
+    INSERT INTO pin VALUES (p_fence, LOWER(p_claim_id), p_run, p_holder, v_server);
+    INSERT INTO verdict (fence, state) VALUES (p_fence, 'intact');
+    INSERT INTO term VALUES (p_fence, '1000-01-01'), (p_fence, v_until), (p_fence, '9999-12-31');
+    INSERT INTO last_term VALUES (p_fence, v_until);
+    INSERT INTO pinned_key VALUES (p_fence, REPEAT(0x00, 16), NULL, false), (p_fence, REPEAT(0xFF, 16), NULL, false);
+  END IF;
+END //
+
+-- Outcomes in order: a final state, incomplete, intact with the digest. Locks: the verdict.
+DROP PROCEDURE IF EXISTS lease_guard.seal //
+CREATE PROCEDURE lease_guard.seal(p_fence bigint, p_claim_id text, p_parts bigint, OUT o_outcome text, OUT o_detail text)
+SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_parts int;
+  DECLARE v_digest text;
+
+  CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  SELECT COUNT(digest_sql) INTO v_parts FROM part WHERE fence = p_fence;
+  IF o_outcome = 'intact' AND v_parts <> p_parts THEN
+    SET o_outcome = 'incomplete', o_detail = CONCAT(v_parts, ' parts are pinned, not ', p_parts);
+  ELSEIF o_outcome = 'intact' AND v_digest IS NULL THEN
+    CALL compute_digest(p_fence, v_digest);
+    UPDATE verdict SET digest = v_digest WHERE fence = p_fence AND digest IS NULL;
+    CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  END IF;
+  SET o_detail = IF(o_outcome = 'intact', v_digest, o_detail);
+END //
+
+-- Outcomes: a final state, intact. An expired pin continues if nothing was edited meanwhile. Locks: none that a
+-- rejected edit or a result's transaction holds.
+DROP PROCEDURE IF EXISTS lease_guard.renew //
+CREATE PROCEDURE lease_guard.renew(p_fence bigint, p_claim_id text, p_ttl_ms bigint, OUT o_outcome text,
+                                   OUT o_detail text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_wanted datetime(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL p_ttl_ms * 1000 MICROSECOND;
+  DECLARE v_until, v_oldest datetime(6);
+  DECLARE v_digest text;
+  DECLARE v_is_locked boolean;
+  DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
+
+  CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  SELECT MAX(until) INTO v_until FROM term WHERE fence = p_fence AND until < '9999-01-01';
+  IF o_outcome = 'intact' AND v_until <= UTC_TIMESTAMP(6) THEN
+    SELECT COUNT(state), MAX(state), MAX(detail) INTO v_is_locked, o_outcome, o_detail
+      FROM verdict WHERE fence = p_fence /*!80000 FOR SHARE */ /*M! LOCK IN SHARE MODE */ SKIP LOCKED;
+    IF NOT v_is_locked THEN
+      SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'the pin has expired, and an admitted edit is still open';
+    END IF;
+  END IF;
+  IF o_outcome = 'intact' AND v_wanted > v_until THEN
+    INSERT IGNORE INTO term VALUES (p_fence, v_wanted);
+    SELECT COUNT(until) INTO v_is_locked FROM last_term WHERE fence = p_fence FOR UPDATE SKIP LOCKED;
+    IF v_is_locked THEN
+      UPDATE last_term SET until = v_wanted WHERE fence = p_fence;
+    END IF;
+    SELECT until INTO v_oldest FROM term
+     WHERE fence = p_fence AND until BETWEEN '1000-01-02' AND UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE
+     ORDER BY until LIMIT 1 FOR UPDATE SKIP LOCKED;
+    IF v_oldest IS NOT NULL THEN
+      DELETE FROM term WHERE fence = p_fence AND until = v_oldest;
+    END IF;
+  END IF;
+END //
+
+-- Outcomes: unchanged, or another final state. A pin that was never sealed has no basis, so it is lost.
+-- Locks: the verdict, so it waits for open results and admitted edits.
+DROP PROCEDURE IF EXISTS lease_guard.end_pin //
+CREATE PROCEDURE lease_guard.end_pin(p_fence bigint, p_claim_id text, OUT o_outcome text, OUT o_detail text)
+SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_digest, v_change text;
+
+  CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  IF o_outcome = 'intact' THEN
+    IF v_digest IS NOT NULL THEN
+      CALL find_change(p_fence, v_digest, v_change);
+    END IF;
+    UPDATE verdict
+       SET state = CASE WHEN v_digest IS NULL THEN 'lost' WHEN v_change IS NULL THEN 'ended' ELSE 'changed' END,
+           detail = IF(v_digest IS NULL, 'the pin was closed before it was sealed', v_change),
+           ended_at = UTC_TIMESTAMP(6)
+     WHERE fence = p_fence AND state = 'intact';
+    CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  END IF;
+  SET o_outcome = IF(o_outcome = 'ended', 'unchanged', o_outcome);
+END //
+
+-- Outcomes: revoked, none. Locks: the verdict, so it waits for open results. A run has at most one intact pin.
+DROP PROCEDURE IF EXISTS lease_guard.revoke_run //
+CREATE PROCEDURE lease_guard.revoke_run(p_run varbinary(1300), OUT o_outcome text, OUT o_detail text)
+SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_fence bigint;
+
+  SELECT MAX(fence) INTO v_fence FROM pin WHERE run = p_run;
+  UPDATE verdict SET state = 'revoked', detail = CONCAT('by ', USER()), ended_at = UTC_TIMESTAMP(6)
+   WHERE fence = v_fence AND state = 'intact';
+  SET o_detail = NULLIF(ROW_COUNT(), 0);
+  SET o_outcome = IF(o_detail IS NULL, 'none', 'revoked');
+END //

@@ -1,0 +1,169 @@
+-- pin_rows: freezes one part of a pin's rows. The part's ids are in @lease_guard_ids.
+
+-- The first id that is not the exact spelling of a row's key, as a resource. The coordinator compares names byte for
+-- byte, so another spelling would not have excluded other runs.
+DROP PROCEDURE IF EXISTS lease_guard.find_unknown //
+CREATE PROCEDURE lease_guard.find_unknown(p_type varchar(64), p_id_sql text, OUT o_resource text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_roots text;
+
+  CALL build_roots_sql(p_type, false, 'LEFT JOIN', v_roots);
+  CALL run_sql(CONCAT('SELECT MIN(COALESCE(j.id, ''null'')) INTO @lease_guard_result FROM ', v_roots,
+                      ' WHERE (CAST(', p_id_sql, ' AS BINARY) = CAST(j.id AS BINARY)) IS NOT TRUE'));
+  SET o_resource = CONCAT(p_type, '/', @lease_guard_result);
+END //
+
+-- Stores the keys of a query with the columns (k, id), and returns their slots. The caller commits.
+DROP PROCEDURE IF EXISTS lease_guard.store_keys //
+CREATE PROCEDURE lease_guard.store_keys(p_fence bigint, p_type varchar(64), p_keys_sql mediumtext, p_is_root boolean,
+                                        OUT o_slots text, INOUT io_stored bigint) SQL SECURITY INVOKER
+BEGIN
+  CALL run_sql(CONCAT(
+    'INSERT IGNORE INTO pinned_key SELECT ', p_fence, ', UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)),',
+    ' CONCAT(''', p_type, '/'', s.id), ', p_is_root, ' FROM (', p_keys_sql, ') s WHERE s.k IS NOT NULL'));
+  CALL run_sql(CONCAT('SELECT GROUP_CONCAT(DISTINCT CRC32(s.k) % 4096), COUNT(*)',
+                      ' INTO @lease_guard_result, @lease_guard_count FROM (', p_keys_sql, ') s'));
+  SET o_slots = @lease_guard_result, io_stored = io_stored + @lease_guard_count;
+END //
+
+-- The coordinator knows no conflict between <type>/* and <type>/<id> of a table that it cannot see, so both runs may be
+-- valid. A live pin makes the other wait (held), whatever their fences, and an expired one is superseded.
+DROP PROCEDURE IF EXISTS lease_guard.meet_other_scope //
+CREATE PROCEDURE lease_guard.meet_other_scope(p_fence bigint, p_type varchar(64), p_is_whole boolean,
+                                              OUT o_holder text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_expired text;
+
+  SELECT MAX(IF(p.until > UTC_TIMESTAMP(6), CONCAT(p.run, ' (', p.holder, ')'), NULL)), GROUP_CONCAT(p.fence)
+    INTO o_holder, v_expired
+    FROM intact_pins p STRAIGHT_JOIN pinned_type t ON t.fence = p.fence AND t.type = p_type
+   WHERE p.fence <> p_fence AND t.is_whole <> p_is_whole;
+  IF o_holder IS NULL THEN
+    CALL end_pins(v_expired, 'superseded', CONCAT('by fence ', p_fence));
+  END IF;
+END //
+
+-- Among pins of the same resource the highest fence wins: returns a higher one, or supersedes the lower ones.
+DROP PROCEDURE IF EXISTS lease_guard.meet_rivals //
+CREATE PROCEDURE lease_guard.meet_rivals(p_fence bigint, p_type varchar(64), p_keys_sql mediumtext,
+                                         OUT o_higher bigint) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_candidates mediumtext;
+
+  SELECT GROUP_CONCAT(c.fence) INTO v_candidates
+    FROM (SELECT fence FROM pinned_type WHERE type = p_type AND fence > p_fence
+          UNION ALL
+          SELECT v.fence FROM verdict v STRAIGHT_JOIN pinned_type t ON t.fence = v.fence AND t.type = p_type
+           WHERE v.ended_at IS NULL AND v.fence < p_fence) c;
+  IF v_candidates IS NOT NULL THEN
+    CALL run_sql(CONCAT(
+      'SELECT MAX(k.fence), GROUP_CONCAT(DISTINCT k.fence) INTO @lease_guard_high, @lease_guard_result',
+      ' FROM (SELECT UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)) AS hash FROM (', p_keys_sql, ') s',
+      ' LIMIT 10000) h STRAIGHT_JOIN JSON_TABLE(''[', v_candidates, ']'', ''$[*]'' COLUMNS (fence bigint PATH ''$'')) c',
+      ' STRAIGHT_JOIN pinned_key k ON k.fence = c.fence AND k.hash = h.hash'));
+    IF @lease_guard_high > p_fence THEN
+      SET o_higher = @lease_guard_high;
+    ELSE
+      CALL end_pins(@lease_guard_result, 'superseded', CONCAT('by fence ', p_fence));
+    END IF;
+  END IF;
+END //
+
+-- Freezes the related rows, parents first: a node's keys are read from rows that can no longer change.
+DROP PROCEDURE IF EXISTS lease_guard.pin_related //
+CREATE PROCEDURE lease_guard.pin_related(p_fence bigint, p_type varchar(64), p_is_whole boolean, p_roots_sql text,
+                                         p_queues boolean, INOUT io_stored bigint) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_keys_sql mediumtext;
+  DECLARE v_slots text;
+  DECLARE nodes CURSOR FOR
+    SELECT CONCAT('SELECT ', n.key_sql, ' AS k, ', IF(p_is_whole, '''*''', 'j.id'), ' AS id',
+                  ' FROM ', p_roots_sql, p.joins_sql)
+      FROM node n JOIN node p ON p.type = n.type AND p.no = n.parent
+     WHERE n.type = p_type AND n.key_sql IS NOT NULL AND NOT (p_is_whole AND n.is_owned) ORDER BY n.no;
+  DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+  OPEN nodes;
+  LOOP
+    FETCH nodes INTO v_keys_sql;
+    CALL store_keys(p_fence, p_type, v_keys_sql, false, v_slots, io_stored);
+    COMMIT AND CHAIN;
+    CALL enter_slots(p_type, p_fence, v_slots, p_queues);
+  END LOOP;
+END //
+
+-- Outcomes in order: a final state, not_guarded, unknown, held, stale, pinned. After `busy`, some rows may be frozen
+-- already; a repeated call continues. Locks: the guard's row and the rivals' verdicts, then the slots.
+DROP PROCEDURE IF EXISTS lease_guard.pin_part //
+CREATE PROCEDURE lease_guard.pin_part(p_fence bigint, p_claim_id text, p_type text, p_ids longtext,
+                                      OUT o_outcome text, OUT o_detail text, INOUT io_stored bigint)
+SQL SECURITY INVOKER
+this: BEGIN
+  DECLARE v_hash binary(32) DEFAULT UNHEX(SHA2(CONCAT(p_type, '/', COALESCE(p_ids, '*')), 256));
+  DECLARE v_is_whole boolean DEFAULT p_ids IS NULL;
+  DECLARE v_is_done, v_queues boolean;
+  DECLARE v_higher bigint;
+  DECLARE v_digest, v_id_sql, v_roots_sql, v_slots, v_table, v_code text;
+  DECLARE v_keys_sql, v_digest_sql mediumtext;
+
+  CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  SELECT COUNT(digest_sql) > 0, COALESCE(MAX(begun_at) < UTC_TIMESTAMP(6) - INTERVAL 1 SECOND, false)
+    INTO v_is_done, v_queues FROM part WHERE fence = p_fence AND hash = v_hash;
+  IF o_outcome <> 'intact' OR v_is_done THEN
+    SET o_outcome = IF(o_outcome = 'intact', 'pinned', o_outcome);
+    LEAVE this;
+  ELSEIF v_digest IS NOT NULL THEN
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'the pin is sealed and takes no more rows';
+  END IF;
+
+  SET o_outcome = 'not_guarded', o_detail = CONCAT('no guard has the type ', LEFT(p_type, 200));
+  SELECT MAX(COALESCE(id_sql, '')) INTO v_id_sql FROM guard WHERE type = p_type AND LENGTH(type) = LENGTH(p_type)
+     FOR UPDATE;
+  IF v_id_sql IS NULL THEN LEAVE this; END IF;
+  CALL find_damage(p_type, v_table, v_code, o_detail);
+  SET o_detail = CONCAT_WS(': ', v_table, o_detail);
+  IF v_code IS NOT NULL THEN LEAVE this; END IF;
+
+  SET o_outcome = 'unknown', o_detail = NULL, @lease_guard_ids = COALESCE(p_ids, '[]');
+  CALL find_unknown(p_type, v_id_sql, o_detail);
+  IF o_detail IS NOT NULL THEN LEAVE this; END IF;
+
+  SET o_outcome = 'held';
+  CALL meet_other_scope(p_fence, p_type, v_is_whole, o_detail);
+  IF o_detail IS NOT NULL THEN LEAVE this; END IF;
+
+  SELECT IF(v_is_whole, 'SELECT ''*'' AS k, ''*'' AS id', CONCAT(
+           'SELECT ', key_sql, ' AS k, j.id',
+           ' FROM JSON_TABLE(@lease_guard_ids, ''$[*]'' COLUMNS (id text CHARSET utf8mb4 PATH ''$'')) j'))
+    INTO v_keys_sql FROM node WHERE type = p_type AND no = 0;
+  CALL meet_rivals(p_fence, p_type, v_keys_sql, v_higher);
+  SET o_outcome = 'stale', o_detail = CONCAT('fence ', v_higher, ' has pinned one of the rows');
+  IF v_higher IS NOT NULL THEN
+    ROLLBACK AND CHAIN;
+    LEAVE this;
+  END IF;
+
+  INSERT INTO pinned_type VALUES (p_fence, p_type, v_is_whole, true)
+  ON DUPLICATE KEY UPDATE is_whole = is_whole OR v_is_whole, is_in_slots = true;
+  INSERT IGNORE INTO part VALUES (p_fence, v_hash, p_type, p_ids, UTC_TIMESTAMP(6), NULL);
+  INSERT IGNORE INTO pinned_key
+  VALUES (p_fence, UNHEX(LEFT(SHA2(CONCAT(p_type, '/?'), 256), 32)), CONCAT(p_type, '/*'), false);
+  CALL store_keys(p_fence, p_type, v_keys_sql, true, v_slots, io_stored);
+  COMMIT AND CHAIN;
+  IF v_is_whole THEN
+    SELECT GROUP_CONCAT(no) INTO v_slots FROM slot WHERE type = CAST(p_type AS BINARY) AND no < 4096;
+  END IF;
+  CALL enter_slots(p_type, p_fence, CONCAT_WS(',', v_slots, 4096), v_queues);
+
+  -- An edit that was open until now may have deleted a row.
+  SET o_outcome = 'unknown';
+  CALL find_unknown(p_type, v_id_sql, o_detail);
+  IF o_detail IS NOT NULL THEN LEAVE this; END IF;
+
+  CALL build_roots_sql(p_type, v_is_whole, 'STRAIGHT_JOIN', v_roots_sql);
+  CALL pin_related(p_fence, p_type, v_is_whole, v_roots_sql, v_queues, io_stored);
+  CALL build_digest_sql(p_type, v_roots_sql, v_digest_sql);
+  UPDATE part SET digest_sql = v_digest_sql WHERE fence = p_fence AND hash = v_hash;
+  CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
+  SET o_outcome = IF(o_outcome = 'intact', 'pinned', o_outcome);
+END //

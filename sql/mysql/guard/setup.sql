@@ -1,0 +1,93 @@
+-- The steps around the triggers when a guard is added or removed. DDL commits by itself, so the type cannot be pinned
+-- from the first step to the last, and an interrupted script can be run again.
+
+DROP PROCEDURE IF EXISTS lease_guard.refuse //
+CREATE PROCEDURE lease_guard.refuse(p_cause text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_message varchar(128) DEFAULT LEFT(p_cause, 128);
+
+  IF p_cause IS NOT NULL THEN
+    SIGNAL SQLSTATE 'LE020' SET MESSAGE_TEXT = v_message;
+  END IF;
+END //
+
+-- Stops pins of the type. Raises LE021 while one is live; an expired one becomes `changed`, because edits could now go
+-- unseen. Locks: the guard's row, then the verdicts.
+DROP PROCEDURE IF EXISTS lease_guard.suspend_guard //
+CREATE PROCEDURE lease_guard.suspend_guard(p_type varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_message varchar(128);
+  DECLARE v_expired text;
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+
+  COMMIT;
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+  START TRANSACTION;
+  INSERT INTO guard (type) VALUES (p_type) ON DUPLICATE KEY UPDATE definition = NULL;
+  SELECT MAX(IF(p.until > UTC_TIMESTAMP(6), LEFT(CONCAT(p_type, ' is in use by ', p.run), 128), NULL))
+    INTO v_message FROM intact_pins p JOIN pinned_type t ON t.fence = p.fence AND t.type = p_type;
+  IF v_message IS NOT NULL THEN
+    SIGNAL SQLSTATE 'LE021' SET MESSAGE_TEXT = v_message;
+  END IF;
+  REPEAT
+    SELECT MAX(p.fence) INTO v_expired FROM intact_pins p JOIN pinned_type t ON t.fence = p.fence AND t.type = p_type;
+    CALL end_pins(v_expired, 'changed', CONCAT('the guard of ', p_type, ' was replaced or removed'));
+  UNTIL v_expired IS NULL END REPEAT;
+  DELETE FROM node WHERE type = p_type;
+  COMMIT;
+END //
+
+-- All databases of a server share the types, so a type is not taken from another database.
+DROP PROCEDURE IF EXISTS lease_guard.begin_guard //
+CREATE PROCEDURE lease_guard.begin_guard(p_type varchar(64), p_schema varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_cause text;
+
+  CALL find_server_fault(v_cause);
+  CALL refuse(v_cause);
+  CALL refuse(IF(p_schema IS NULL, 'no database is selected', NULL));
+  SELECT MAX(CONCAT('the type already guards ', n.table_schema, '.', n.table_name, ': remove it, or use another type'))
+    INTO v_cause FROM node n
+   WHERE n.type = p_type AND n.no = 0 AND n.table_schema <> p_schema;
+  CALL refuse(v_cause);
+  CALL suspend_guard(p_type);
+END //
+
+-- Follows the triggers and the nodes. Raises LE020 if the tables are not those that the script was written for.
+DROP PROCEDURE IF EXISTS lease_guard.complete_guard //
+CREATE PROCEDURE lease_guard.complete_guard(p_type varchar(64), p_definition char(8), p_id_sql text)
+SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_no int DEFAULT 0;
+  DECLARE v_table, v_code, v_finding text;
+
+  UPDATE node SET joins_sql = '' WHERE type = p_type AND no = 0;
+  REPEAT
+    SET v_no = v_no + 1;
+    UPDATE node n JOIN node p ON p.type = n.type AND p.no = n.parent
+       SET n.joins_sql = CONCAT(p.joins_sql, ' STRAIGHT_JOIN `', REPLACE(n.table_schema, '`', '``'), '`.`',
+                                REPLACE(n.table_name, '`', '``'), '` t', n.no, ' ON ', n.on_sql)
+     WHERE n.type = p_type AND n.no = v_no;
+  UNTIL ROW_COUNT() = 0 END REPEAT;
+  IF NOT EXISTS (SELECT 1 FROM slot WHERE type = CAST(p_type AS BINARY) AND no = 4096) THEN
+    INSERT IGNORE INTO slot
+    SELECT p_type, j.ord - 1, ''
+      FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', 4096), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j;
+  END IF;
+  UPDATE guard SET definition = p_definition, id_sql = p_id_sql WHERE type = p_type;
+  COMMIT;
+  CALL find_damage(p_type, v_table, v_code, v_finding);
+  COMMIT;
+  CALL refuse(IF(v_code IS NULL, NULL, CONCAT_WS(': ', v_table, v_finding)));
+END //
+
+-- Follows suspend_guard and the removal of the triggers.
+DROP PROCEDURE IF EXISTS lease_guard.forget_guard //
+CREATE PROCEDURE lease_guard.forget_guard(p_type varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DELETE FROM slot WHERE type = CAST(p_type AS BINARY);
+  DELETE FROM guard WHERE type = p_type;
+  COMMIT;
+END //
+
+INSERT IGNORE INTO lease_guard.version VALUES (1) //

@@ -1,0 +1,133 @@
+-- The guard for MySQL and MariaDB: its tables and public views. sql/mysql/README.md explains the locks.
+-- `leasectl guard add` loads the files of this folder. Each statement may be repeated.
+
+CREATE DATABASE IF NOT EXISTS lease_guard CHARACTER SET utf8mb4 COLLATE utf8mb4_bin //
+
+CREATE TABLE IF NOT EXISTS lease_guard.version (version int PRIMARY KEY) ENGINE = InnoDB //
+
+DROP PROCEDURE IF EXISTS lease_guard.refuse_downgrade //
+CREATE PROCEDURE lease_guard.refuse_downgrade(p_version int) SQL SECURITY INVOKER
+BEGIN
+  IF EXISTS (SELECT 1 FROM version WHERE version > p_version) THEN
+    SIGNAL SQLSTATE 'LE102' SET MESSAGE_TEXT = 'a newer version of lease_guard is installed';
+  END IF;
+END //
+CALL lease_guard.refuse_downgrade(1) //
+
+-- ---- what is guarded ----
+
+-- A pin locks this row while it looks for rivals. `definition` is a checksum, and NULL while the triggers are changed.
+CREATE TABLE IF NOT EXISTS lease_guard.guard (
+  type       varchar(64) PRIMARY KEY,
+  definition char(8),
+  id_sql     text COMMENT 'the id of the row t0'
+) ENGINE = InnoDB //
+
+-- The guarded table (no 0), and a node for each path to a related table. In the SQL fragments, t<no> is a node's row
+-- and j.id is a requested id.
+CREATE TABLE IF NOT EXISTS lease_guard.node (
+  type         varchar(64),
+  no           int,
+  parent       int,
+  role         varchar(9) NOT NULL COMMENT 'root, child or reference',
+  table_schema varchar(64) NOT NULL,
+  table_name   varchar(64) NOT NULL,
+  foreign_key  varchar(64) NOT NULL COMMENT 'empty for the root and for named links',
+  protects     text NOT NULL,
+  triggers     varchar(64) NOT NULL COMMENT 'their name without the event',
+  is_owned     boolean NOT NULL COMMENT 'a pin of the whole table covers all its rows',
+  column_names text NOT NULL COMMENT 'JSON: its own key, the keys of further nodes, and the guarded columns',
+  column_kinds text NOT NULL COMMENT 'JSON: how each of those keys is compared',
+  key_size     int NOT NULL COMMENT 'the number of columns in its own key',
+  key_sql      text COMMENT 'its key, from the parent or from j.id; NULL if an earlier node has the same',
+  on_sql       text NOT NULL COMMENT 'joins it to the parent, or to j',
+  joins_sql    mediumtext COMMENT 'all joins from t0 to it',
+  PRIMARY KEY (type, no)
+) ENGINE = InnoDB //
+
+-- Where edits and pins meet. A key belongs to slot CRC32(key) % 4096 of its type; slot 4096 is for the edits whose key
+-- a damaged trigger cannot compute. `fences` lists the pins that may have a key there, as '41,42,'.
+CREATE TABLE IF NOT EXISTS lease_guard.slot (
+  type   varbinary(64),
+  no     smallint,
+  fences blob NOT NULL,
+  PRIMARY KEY (type, no)
+) ENGINE = InnoDB //
+
+-- ---- pins ----
+
+-- The highest purged fence. open_pin locks this row.
+CREATE TABLE IF NOT EXISTS lease_guard.fence_floor (singleton boolean PRIMARY KEY, fence bigint NOT NULL) ENGINE = InnoDB //
+INSERT IGNORE INTO lease_guard.fence_floor VALUES (true, 0) //
+
+-- Never updated, so an edit may share-lock it. `server` makes a pin worthless after a failover.
+CREATE TABLE IF NOT EXISTS lease_guard.pin (
+  fence    bigint PRIMARY KEY,
+  claim_id char(36) NOT NULL,
+  run      varbinary(1300) NOT NULL,
+  holder   text NOT NULL,
+  server   varchar(64) NOT NULL,
+  KEY (run)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
+-- Whatever invalidates a run updates this row, and verify share-locks it. Every state but intact is final.
+CREATE TABLE IF NOT EXISTS lease_guard.verdict (
+  fence    bigint PRIMARY KEY,
+  state    varchar(10) NOT NULL COMMENT 'intact, changed, superseded, revoked, ended or lost',
+  detail   text,
+  digest   char(64) COMMENT 'of the covered values; NULL until the pin is sealed',
+  ended_at datetime(6),
+  KEY (ended_at)
+) ENGINE = InnoDB //
+
+-- The expiry, in UTC. A rejected edit keeps its lock on the first unexpired term until its transaction ends, so a
+-- renewal inserts a later term. The terms of the years 1000 and 9999 keep gap locks away from other pins.
+CREATE TABLE IF NOT EXISTS lease_guard.term (fence bigint, until datetime(6), PRIMARY KEY (fence, until)) ENGINE = InnoDB //
+
+-- The latest term, for error messages only. A renewal skips the row if it is locked.
+CREATE TABLE IF NOT EXISTS lease_guard.last_term (fence bigint PRIMARY KEY, until datetime(6) NOT NULL) ENGINE = InnoDB //
+
+CREATE TABLE IF NOT EXISTS lease_guard.pinned_type (
+  fence       bigint,
+  type        varchar(64),
+  is_whole    boolean NOT NULL,
+  is_in_slots boolean NOT NULL,
+  PRIMARY KEY (fence, type),
+  KEY (type, fence),
+  KEY (is_in_slots)
+) ENGINE = InnoDB //
+
+-- One call of pin_rows.
+CREATE TABLE IF NOT EXISTS lease_guard.part (
+  fence      bigint,
+  hash       binary(32),
+  type       varchar(64) NOT NULL,
+  ids        longtext COMMENT 'NULL: the whole table',
+  begun_at   datetime(6) NOT NULL,
+  digest_sql mediumtext COMMENT 'NULL until all its rows are frozen',
+  PRIMARY KEY (fence, hash)
+) ENGINE = InnoDB //
+
+-- The frozen keys. Each pin also has the lowest and the highest hash, which keep gap locks away from other pins.
+CREATE TABLE IF NOT EXISTS lease_guard.pinned_key (
+  fence    bigint,
+  hash     binary(16),
+  resource varchar(1400) COMMENT 'on whose behalf',
+  is_root  boolean NOT NULL,
+  PRIMARY KEY (fence, hash)
+) ENGINE = InnoDB //
+
+-- ---- views ----
+
+CREATE OR REPLACE VIEW lease_guard.types AS SELECT type, true AS needs_pin FROM lease_guard.guard //
+
+CREATE OR REPLACE VIEW lease_guard.intact_pins AS
+SELECT p.fence, CONVERT(p.run USING utf8mb4) COLLATE utf8mb4_bin AS run, p.holder,
+       (SELECT MAX(t.until) FROM lease_guard.term t WHERE t.fence = p.fence AND t.until < '9999-01-01') AS until
+  FROM lease_guard.verdict v JOIN lease_guard.pin p ON p.fence = v.fence
+ WHERE v.ended_at IS NULL //
+
+CREATE OR REPLACE VIEW lease_guard.pinned AS
+SELECT k.resource, p.run, p.holder, p.fence, p.until
+  FROM lease_guard.intact_pins p STRAIGHT_JOIN lease_guard.pinned_key k ON k.fence = p.fence
+ WHERE k.is_root AND p.until > UTC_TIMESTAMP(6) //
