@@ -35,6 +35,8 @@ static const struct command_row command_rows[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RETRY] = {"retry", RUN | POOL},
     [LEASE_COMMAND_PAUSE] = {"pause", RUN | POOL},
     [LEASE_COMMAND_RESUME] = {"resume", RUN | POOL},
+    [LEASE_COMMAND_DISMISS] = {"dismiss", RUN | POOL},
+    [LEASE_COMMAND_RETIRE] = {"retire", RUN},
 };
 
 static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
@@ -66,15 +68,13 @@ static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
     [LEASE_OUTCOME_RETRIED] = "retried",
     [LEASE_OUTCOME_PAUSED] = "paused",
     [LEASE_OUTCOME_RESUMED] = "resumed",
+    [LEASE_OUTCOME_DISMISSED] = "dismissed",
+    [LEASE_OUTCOME_RETIRED] = "retired",
 };
 
 static const char *const state_names[LEASE_STATE_COUNT] = {
-    [LEASE_STATE_FREE] = "free",
-    [LEASE_STATE_READY] = "ready",
-    [LEASE_STATE_HELD] = "held",
-    [LEASE_STATE_FINISHED] = "finished",
-    [LEASE_STATE_FAILED] = "failed",
-    [LEASE_STATE_DEAD] = "dead",
+    [LEASE_STATE_FREE] = "free",           [LEASE_STATE_READY] = "ready",   [LEASE_STATE_HELD] = "held",
+    [LEASE_STATE_FINISHED] = "finished",   [LEASE_STATE_FAILED] = "failed", [LEASE_STATE_DEAD] = "dead",
     [LEASE_STATE_CANCELLED] = "cancelled",
 };
 
@@ -144,7 +144,8 @@ bool lease_kind_is_well_formed(const char *text, size_t size) {
     if (size == 0 || size > LEASE_KIND_MAX || text[0] < 'a' || text[0] > 'z')
         return false;
     for (size_t i = 1; i < size; i++)
-        if (!((text[i] >= 'a' && text[i] <= 'z') || (text[i] >= '0' && text[i] <= '9') || text[i] == '_' || text[i] == '-'))
+        if (!((text[i] >= 'a' && text[i] <= 'z') || (text[i] >= '0' && text[i] <= '9') || text[i] == '_' ||
+              text[i] == '-'))
             return false;
     return true;
 }

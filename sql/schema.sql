@@ -322,7 +322,11 @@ CREATE TABLE lease.kind (
   is_paused boolean NOT NULL DEFAULT false,
   bundle_max integer,   -- pool: the most items under one lease. NULL: the kind has no bundles.
   require_guarded boolean NOT NULL DEFAULT false,   -- runs of this kind may cover only rows of guarded tables
+  max_held integer,   -- The most items or runs that are held at once. NULL: no cap.
+  capped_after bigint,   -- The journal number after which max_held has its value.
+  rerun boolean,   -- pool: a request with again is never dropped. false: turned off, but reruns may be pending.
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
+  CONSTRAINT cap_admits_work CHECK (max_held IS NULL OR max_held > 0 AND mode <> 'edit'::text),
   CONSTRAINT item_is_put_off_for_a_while CHECK (covers IS NULL OR backoff_base_ms > 0),
   CONSTRAINT kind_attempts_max_check CHECK (attempts_max > 0),
   CONSTRAINT kind_backoff_base_ms_check CHECK (backoff_base_ms >= 0),
@@ -332,6 +336,7 @@ CREATE TABLE lease.kind (
   CONSTRAINT kind_pkey PRIMARY KEY (kind),
   CONSTRAINT kind_ttl_ms_check CHECK (ttl_ms > 0),
   CONSTRAINT only_items_cover_by_name CHECK (covers IS NULL OR mode = 'pool'::text),
+  CONSTRAINT only_items_rerun CHECK (rerun IS NOT TRUE OR mode = 'pool'::text),
   CONSTRAINT only_runs_are_by_operators CHECK (mode = 'run'::text OR NOT by_operators),
   CONSTRAINT only_runs_finish_after_a_step CHECK (finish_after IS NULL OR mode = 'run'::text),
   CONSTRAINT ttl_within_maximum CHECK (ttl_ms <= ttl_max_ms AND ttl_max_ms <= 86400000)
@@ -375,6 +380,8 @@ CREATE TABLE lease.lease (
   freed_at timestamp with time zone,   -- of a free run: since when it has been free
   must_split boolean,   -- of a ready bundle: it expired, and is granted again only in parts
   evidence lease.evidence,
+  health lease.health,
+  dismissed_at timestamp with time zone,   -- of a dead item or a failed run: when an operator dismissed it
   CONSTRAINT ended_lease_has_end CHECK (state = ANY ( CASE WHEN ended_at IS NULL THEN '{free,ready,held}'::text[] ELSE '{finished,failed,dead,cancelled}'::text[] END)) NOT VALID,
   CONSTRAINT granted_lease_has_fence CHECK (state <> 'held'::text OR claim_id IS NULL OR fence IS NOT NULL),
   CONSTRAINT held_lease_has_holder CHECK (state <> 'held'::text OR holder IS NOT NULL),
@@ -389,6 +396,7 @@ CREATE INDEX lease_case ON lease.lease USING btree (since) WHERE state = 'held':
 CREATE INDEX lease_dead ON lease.lease USING btree (ended_at) WHERE state = 'dead'::text;
 CREATE INDEX lease_ended ON lease.lease USING btree (kind, ended_at) WHERE ended_at IS NOT NULL;
 CREATE INDEX lease_free ON lease.lease USING btree (kind, freed_at) WHERE state = 'free'::text;
+CREATE INDEX lease_job ON lease.lease USING btree (kind) WHERE (health).failed_at IS NOT NULL OR (health).expect_every_ms IS NOT NULL;
 CREATE INDEX lease_over_rows ON lease.lease USING btree (fence) WHERE (guarded OR covering IS NOT NULL) AND (state = 'held'::text OR state = 'free'::text AND claim_id IS NOT NULL AND NOT overtaken);
 CREATE INDEX lease_ready ON lease.lease USING btree (kind, ready_at, lease) WHERE state = 'ready'::text;
 CREATE INDEX lease_to_check ON lease.lease USING btree (check_at) WHERE check_at IS NOT NULL;
@@ -506,6 +514,15 @@ CREATE TABLE lease.partition (
   partitions integer NOT NULL,
   after_number bigint NOT NULL DEFAULT 0,
   CONSTRAINT partition_pkey PRIMARY KEY (topic, partition)
+);
+
+-- The newest request with again for an item that has not ended yet.
+CREATE TABLE lease.pending_rerun (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  payload text,
+  ready_at timestamp with time zone NOT NULL,
+  CONSTRAINT pending_rerun_pkey PRIMARY KEY (lease, kind)
 );
 
 -- The highest generation among the purged leases of each kind.
@@ -670,9 +687,12 @@ CREATE TABLE lease.waiter (
   recurring boolean,
   afresh boolean,
   pinned text[],
+  expect_every_ms bigint,
+  waits_for_room boolean NOT NULL DEFAULT false,   -- its last try met the max_held of its kind
   CONSTRAINT one_place_each UNIQUE (ticket),
   CONSTRAINT one_place_for_a_holder PRIMARY KEY (kind, lease, holder)
 );
+CREATE INDEX waiter_for_room ON lease.waiter USING btree (kind, ticket) WHERE waits_for_room;
 
 -- What each of them waits for, by name: a start passes only those with whom it shares nothing.
 CREATE TABLE lease.waiting_for (
@@ -700,7 +720,10 @@ CREATE TYPE lease.batch AS (
   dead_below bigint,
   has_bulk boolean,
   bundling text[],
-  has_recovered boolean
+  has_recovered boolean,
+  capped_pools text[],
+  capped_runs text[],
+  has_reruns boolean
 );
 
 CREATE TYPE lease.decision AS (
@@ -715,6 +738,14 @@ CREATE TYPE lease.evidence AS (
   earlier_digests text[],
   earlier_commits boolean,
   has_blind_work boolean
+);
+
+CREATE TYPE lease.health AS (
+  succeeded_at timestamp with time zone,
+  failures integer,
+  failed_at timestamp with time zone,
+  expect_every_ms bigint,
+  expected_since timestamp with time zone
 );
 
 CREATE TYPE lease.input AS (
@@ -781,7 +812,8 @@ CREATE TYPE lease.input AS (
   pinned text[],
   read_digest text,
   committing boolean,
-  basis text
+  basis text,
+  expect_every_ms bigint
 );
 
 CREATE TYPE lease.named_rows AS (

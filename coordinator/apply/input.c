@@ -93,6 +93,7 @@ static void put_data(struct buf *json, const struct command *command) {
     }
     put_boolean(json, "again", command->again);
     put_number(json, "min_hold_ms", command->min_hold_ms);
+    put_number(json, "expect_every_ms", command->expect_every_ms);
     put_boolean(json, "recurring", command->recurring);
     put_boolean(json, "afresh", command->afresh);
     put_boolean(json, "rolled_back", command->rolled_back);

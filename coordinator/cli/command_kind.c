@@ -16,6 +16,8 @@ static const struct argument_option options[] = {
     {"ttl", 0, "DURATION", "TTL of a grant that names none (initially 30s)"},
     {"ttl-max", 0, "DURATION", "the longest TTL allowed, up to 1d (initially 1h)"},
     {"keep", 0, "DURATION", "retention of ended leases (initially 30d)"},
+    {"max-held", 0, "N", "the most items or runs held at once; 0 for no cap (initially)"},
+    {"rerun", 0, "[false]", "pool: a request with `again` for an item in progress runs it once more"},
     {"attempts", 0, "N", "pool: attempts before an item is dead (initially 5)"},
     {"backoff", 0, "DURATION", "pool: the first retry delay, which then doubles (initially 1s)"},
     {"backoff-max", 0, "DURATION", "pool: the longest retry delay, up to 1d (initially 5m)"},
@@ -28,13 +30,15 @@ static const struct argument_option options[] = {
 
 static const struct setting {
     const char *option, *column;
-    enum { TEXT, NUMBER, MILLISECONDS, INTERVAL, FLAG } type;
+    enum { TEXT, NUMBER, CAP, MILLISECONDS, INTERVAL, FLAG } type;
     const char *mode; /* NULL: any */
 } settings[] = {
     {"summary", "summary", TEXT, NULL},
     {"ttl", "ttl_ms", MILLISECONDS, NULL},
     {"ttl-max", "ttl_max_ms", MILLISECONDS, NULL},
     {"keep", "keep_final", INTERVAL, NULL},
+    {"max-held", "max_held", CAP, NULL},
+    {"rerun", "rerun", FLAG, "pool"},
     {"attempts", "attempts_max", NUMBER, "pool"},
     {"backoff", "backoff_base_ms", MILLISECONDS, "pool"},
     {"backoff-max", "backoff_max_ms", MILLISECONDS, "pool"},
@@ -53,6 +57,8 @@ static const struct {
     {"backoff_within_maximum", "--backoff must not exceed --backoff-max, which must not exceed 1d"},
     {"kind_covers_check", "--covers must be " KIND_NAME_RULE},
     {"item_is_put_off_for_a_while", "--covers needs a --backoff above 0"},
+    {"cap_admits_work", "--max-held applies only to pool and run kinds"},
+    {"only_items_rerun", "--rerun applies only to pool kinds"},
     {"only_items_cover_by_name", "--covers applies only to pool kinds"},
     {"only_runs_finish_after_a_step", "--finish-after applies only to run kinds"},
 };
@@ -68,6 +74,8 @@ static const struct output_column kind_settings_columns[] = {
     {"backoff_max_ms", "BACKOFF MAX", OUTPUT_DURATION, OUTPUT_ONLY_JSON},
     {"keep_final_ms", "KEEP", OUTPUT_DURATION, OUTPUT_ONLY_JSON},
     {"bundle_max", "BUNDLE", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"max_held", "MAX HELD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"rerun", "RERUN", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"covers", "COVERS", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"finish_after", "FINISH AFTER", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"require_guarded", "REQUIRE GUARDED", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
@@ -96,8 +104,10 @@ static bool append_value(const struct arguments *arguments, const struct setting
             return error_set(error, ERROR_REJECT, "usage", "--%s must be true or false, not '%s'", setting->option,
                              text);
         buf_append_text(json, text != NULL ? text : "true");
-    } else if (setting->type == NUMBER ? !arguments_number(arguments, setting->option, 1, INT32_MAX, &number, error)
-                                       : !arguments_duration_ms(arguments, setting->option, &number, error)) {
+    } else if (setting->type == NUMBER || setting->type == CAP
+                   ? !arguments_number(arguments, setting->option, setting->type == CAP ? 0 : 1, INT32_MAX, &number,
+                                       error)
+                   : !arguments_duration_ms(arguments, setting->option, &number, error)) {
         return false;
     } else if (setting->type == INTERVAL) {
         buf_appendf(json, "\"%" PRId64 ".%03" PRId64 " seconds\"", number / 1000, number % 1000);

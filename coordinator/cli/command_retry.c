@@ -1,4 +1,4 @@
-/* leasectl retry, leasectl cancel: one lease, or all that match a filter. */
+/* leasectl retry, cancel and dismiss, for one lease or all that match a filter; leasectl retire. */
 #include "common/event_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/exchange.h"
@@ -10,20 +10,6 @@
 
 /* The names are read once and kept in memory, so an item that dies again meanwhile is not retried twice. */
 enum { SELECTION_MAX = 1000000 };
-enum { LEASE, STATE, BUNDLE, COLUMNS };
-
-static const struct output_column columns[COLUMNS] = {
-    {"lease", "NAME", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"bundle", "BUNDLE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-};
-
-static const struct report selection = {
-    .name = "selection",
-    .columns = columns,
-    .column_count = COLUMNS,
-    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "states"}, {.name = "prefix"}},
-};
 
 static const struct argument_option options[] = {
     {"kind", 'k', "KIND", "act on the matching leases of this kind"},
@@ -39,7 +25,8 @@ static const struct argument_option options[] = {
 struct action {
     enum lease_command command;
     const char *default_states;
-    const char *states[3]; /* that --state may name */
+    const char *states[4]; /* that --state may name; ends with NULL */
+    const char *wording;   /* of those */
 };
 
 static bool check_filter(const struct arguments *arguments, const struct action *action, struct error *error) {
@@ -48,11 +35,10 @@ static bool check_filter(const struct arguments *arguments, const struct action 
         return error_set(error, ERROR_REJECT, "usage", "give KIND/NAME for one lease, or --kind KIND for many");
     if (prefix != NULL && *prefix == '\0') /* an unset shell variable must not select everything */
         return error_set(error, ERROR_REJECT, "usage", "--prefix is empty; omit it to select all names");
-    for (size_t i = 0; i < sizeof action->states / sizeof action->states[0]; i++)
+    for (size_t i = 0; action->states[i] != NULL; i++)
         if (state == NULL || strcmp(state, action->states[i]) == 0)
             return true;
-    return error_set(error, ERROR_REJECT, "usage", "--state must be %s, %s or %s, not '%s'", action->states[0],
-                     action->states[1], action->states[2], state);
+    return error_set(error, ERROR_REJECT, "usage", "--state must be %s, not '%s'", action->wording, state);
 }
 
 static bool select_leases(struct cli *cli, const struct action *action, int64_t limit, struct report_rows *ret_rows,
@@ -61,16 +47,16 @@ static bool select_leases(struct cli *cli, const struct action *action, int64_t 
     const char *const parameters[] = {arguments_text(&cli->arguments, "kind"), state ? state : action->default_states,
                                       arguments_text(&cli->arguments, "prefix")};
     struct db *db = NULL;
-    bool is_ok =
-        cli_connect(cli, 0, CLI_QUERY_MS, &db, error) && report_ask(db, &selection, parameters, limit, ret_rows, error);
+    bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
+                 report_ask(db, &report_selection, parameters, limit, ret_rows, error);
     db_free(db);
     return is_ok;
 }
 
 static enum cli_exit list_matches(struct cli *cli, const struct report_rows *rows) {
-    const char *values[COLUMNS];
+    const char *values[SELECTION_COLUMNS];
     struct output output;
-    output_begin(&output, cli->out, cli->format, cli->colored, columns, COLUMNS);
+    output_begin(&output, cli->out, cli->format, cli->colored, report_selection.columns, SELECTION_COLUMNS);
     for (size_t i = 0; i < rows->count; i++) {
         report_read(rows, i, values);
         output_row(&output, values);
@@ -87,14 +73,15 @@ static bool count_result(void *context, const struct document *result, struct er
 
 /* A cancel rewrites the item's bundle, so a window touches only one. */
 static bool send_all(struct exchange *exchange, const struct report_rows *rows, const char *data, struct error *error) {
-    const char *values[COLUMNS], *bundle = NULL;
+    const char *values[SELECTION_COLUMNS], *bundle = NULL;
     for (size_t i = 0; i < rows->count; i++) {
         report_read(rows, i, values);
-        bool is_next_bundle = bundle != NULL && (values[BUNDLE] == NULL || strcmp(bundle, values[BUNDLE]) != 0);
+        bool is_next_bundle =
+            bundle != NULL && (values[SELECTION_BUNDLE] == NULL || strcmp(bundle, values[SELECTION_BUNDLE]) != 0);
         if ((is_next_bundle && !exchange_drain(exchange, error)) ||
-            !exchange_send(exchange, values[LEASE], data, error))
+            !exchange_send(exchange, values[SELECTION_LEASE], data, error))
             return false;
-        bundle = values[BUNDLE];
+        bundle = values[SELECTION_BUNDLE];
     }
     return exchange_drain(exchange, error);
 }
@@ -175,11 +162,23 @@ static enum cli_exit run(struct cli *cli, const struct action *action) {
 }
 
 static enum cli_exit run_retry(struct cli *cli) {
-    return run(cli, &(struct action){LEASE_COMMAND_RETRY, "dead,failed", {"dead", "failed", "cancelled"}});
+    return run(cli,
+               &(struct action){
+                   LEASE_COMMAND_RETRY, "dead,failed", {"dead", "failed", "cancelled"}, "dead, failed or cancelled"});
 }
 
 static enum cli_exit run_cancel(struct cli *cli) {
-    return run(cli, &(struct action){LEASE_COMMAND_CANCEL, "ready,free", {"ready", "free", "held"}});
+    return run(cli,
+               &(struct action){LEASE_COMMAND_CANCEL, "ready,free", {"ready", "free", "held"}, "ready, free or held"});
+}
+
+static enum cli_exit run_dismiss(struct cli *cli) {
+    return run(cli, &(struct action){
+                        LEASE_COMMAND_DISMISS, "dead,failed", {"dead", "failed", "free"}, "dead, failed or free"});
+}
+
+static enum cli_exit run_retire(struct cli *cli) {
+    return word_send_command(cli, LEASE_COMMAND_RETIRE, word_compose_who, NULL);
 }
 
 #define USAGE "[KIND/NAME] [--kind KIND [--state STATE] [--prefix TEXT] [--dry-run]] --actor NAME --reason TEXT"
@@ -193,7 +192,7 @@ const struct cli_command command_retry = {
     .usage = USAGE,
     .summary = "reopen dead, failed or cancelled work",
     .help = "Makes an item ready, or a run free, with fresh attempts. Its payload and generation are kept.\n"
-            "--kind selects dead and failed leases. Add --state cancelled to undo a cancel.\n"
+            "--kind selects dead and failed leases that were not dismissed. Add --state cancelled to undo a cancel.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl retry cleanup/file-18 --actor ann --reason 'the disk is mounted again'\n"
                 "  retries one item\n"
@@ -219,4 +218,33 @@ const struct cli_command command_cancel = {
     .options = options,
     .words_most = 1,
     .run = run_cancel,
+};
+
+const struct cli_command command_dismiss = {
+    .name = "dismiss",
+    .usage = USAGE,
+    .summary = "stop reporting a failed run or a dead item",
+    .help = "The lease keeps its state, but leaves 'leasectl stuck' and the alerts, and a retry with --kind skips it.\n"
+            "A run's next failure is reported again. --kind selects dead and failed leases; --state free selects\n"
+            "runs that may be tried again.\n"
+            "\n" FILTER_HELP,
+    .examples = "$ leasectl dismiss cleanup/file-18 --actor ann --reason 'deleted by hand'\n"
+                "  accepts that the item is dead\n",
+    .options = options,
+    .words_most = 1,
+    .run = run_dismiss,
+};
+
+const struct cli_command command_retire = {
+    .name = "retire",
+    .usage = "KIND/NAME --actor NAME --reason TEXT",
+    .summary = "stop expecting a recurring run",
+    .help = "The run is no longer overdue, and its failure is dismissed. A later start that says how often it must\n"
+            "succeed is expected again. Needs write access to the kind's topic.\n",
+    .examples = "$ leasectl retire settlement/nightly --actor ann --reason 'replaced by the hourly job'\n"
+                "  ends the alerts for a job that was removed\n",
+    .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), WORD_WAIT, {0}},
+    .words_least = 1,
+    .words_most = 1,
+    .run = run_retire,
 };

@@ -31,19 +31,20 @@ const struct cli_command command_stuck = {
         "  standby               a standby query that is a million transactions old, with the same effect\n"
         "  replication_slot      an inactive slot, which retains dead rows and write-ahead log\n"
         "  case                  unfenced work, or a run that began over 1 min ago, expired and was not restarted\n"
+        "  overdue               a recurring run that has not succeeded as often as it is expected to\n"
+        "  failed                a run that has failed since its last success, unless it was dismissed\n"
         "  waiting               a start that has been queued for 5 min\n"
         "  parked_edit           an edit that expires within 15 min unless the blocking lease ends\n"
         "  dead_letters          dead letters from the last day\n"
-        "  dead                  items that died in the last day\n"
+        "  dead                  items that died in the last day, unless they were dismissed\n"
         "  not_visible           checks that your role lacks a privilege for\n"
         "\n"
         "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT, GRANT or\n"
         "ROLLBACK in psql.\n",
-    .examples =
-        "$ leasectl stuck\n"
-        "  lists current problems\n"
-        "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
-        "  counts the entries by problem\n",
+    .examples = "$ leasectl stuck\n"
+                "  lists current problems\n"
+                "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
+                "  counts the entries by problem\n",
     .options = options,
     .run = run,
 };

@@ -128,6 +128,21 @@ groups:
           summary: '{{ $value }} leases need an operator ({{ $labels.what }})'
           description: Leases have needed an operator decision for 15 minutes. They do not resume automatically, and their resources may stay blocked.
           runbook: '"leasectl cases" lists them with evidence, and "leasectl resolve" records the decision.'
+      - alert: LeaseholdRunFailed
+        expr: max by (kind) (lease_runs_failed) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} {{ $labels.kind }} runs have failed'
+          description: A run failed more than five minutes ago and has not succeeded since.
+          runbook: '"leasectl jobs" shows the last error. Run it again, or accept the failure with "leasectl dismiss".'
+      - alert: LeaseholdRunOverdue
+        expr: max by (kind) (lease_runs_overdue) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} {{ $labels.kind }} runs are overdue'
+          description: A recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started.
+          runbook: '"leasectl jobs" shows its last success. Check its scheduler, or use "leasectl retire" if the job is gone for good.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_died) > 0
         labels: {severity: warning}
@@ -181,7 +196,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The metrics poll has failed for five minutes
-          description: The database metrics have not been updated for more than five minutes. Alerts on cases, dead and unclaimed items, queued starts, parked edits, unpublished decisions and vacuum cannot fire.
+          description: The database metrics have not been updated for more than five minutes. Alerts on cases, failed and overdue runs, dead and unclaimed items, queued starts, parked edits, unpublished decisions and vacuum cannot fire.
           runbook: The log line "the database's state is not known" gives the cause. "leasectl stuck" queries the database directly.
       - alert: LeaseholdLeasesUnknown
         # A count that takes the whole five seconds that it may is followed by the next one after eight minutes: three in a row came to nothing.

@@ -9,7 +9,7 @@ SET LOCAL ROLE lease_owner;
 -- Returns a row for each result, where ord is the command's position; a row with ord -1 for each expiry; and a row with
 -- ord 0 for each grant out of open demand. A row with ord 0 and no number asks the reaper to serve the queue now.
 --
--- Locks, in order: the deduplication slot (shared); bundles; named leases, by key; other leases (SKIP LOCKED); resources and
+-- Locks, in order: the deduplication slot (shared); bundles; runs with a cap; named leases, by key; other leases (SKIP LOCKED); resources and
 -- guarded rows (short lock_timeout); demand, by key; the journal, until the commit; demand and ready items (SKIP LOCKED).
 --
 -- A command's content never raises. LE001: these fences belong to another server. LE003: the clock went back. LE007: an
@@ -52,6 +52,9 @@ BEGIN
   IF v_batch.has_recovered THEN
     v_inputs := lease.mark_replays(v_inputs);
   END IF;
+  IF v_batch.capped_runs IS NOT NULL THEN
+    PERFORM lease.lock_capped_runs();
+  END IF;
 
   done := lease.lock_leases(v_batch, v_inputs, p_at);
   v_batch := done.batch;
@@ -73,6 +76,10 @@ BEGIN
     v_later := v_later || lease.split_expired(v_batch);
   END IF;
   v_matched := lease.kinds_to_match(v_batch, v_inputs, v_leases);
+  IF v_batch.has_reruns THEN
+    v_later := v_later || lease.begin_reruns(v_batch, v_leases);
+    v_matched := v_matched || ARRAY(SELECT DISTINCT (e.lease).kind FROM unnest(v_later) e);
+  END IF;
 
   PERFORM pg_advisory_xact_lock(1279611205, 1);   -- the journal: one transaction at a time from here
   PERFORM lease.rewind_scans(v_leases, v_events || v_later);

@@ -40,7 +40,7 @@ $$;
 
 -- Takes a place in the queue, or keeps it. Returns until when; NULL if the queue is full.
 DROP FUNCTION IF EXISTS lease.join_line(text, text, text, text[], boolean, text[], bigint, text, bigint, bigint, text, text, text, bigint, bigint, timestamptz);
-CREATE OR REPLACE FUNCTION lease.join_line(c lease.input, p_blocked_by bigint, p_behind bigint, p_at timestamptz)
+CREATE OR REPLACE FUNCTION lease.join_line(c lease.input, t lease.taking, p_at timestamptz)
 RETURNS timestamptz LANGUAGE plpgsql AS $$
 DECLARE
   waiters_max constant int := 10000;
@@ -55,7 +55,7 @@ BEGIN
     END IF;
     INSERT INTO lease.waiter (kind, lease, holder, ticket, resources, more, tables, refresh, open_until, asked_at, source, message_id, retry_at)
     VALUES (c.kind, c.subject, c.holder, nextval('lease.ticket'), coalesce(c.resources, '{}'), c.more IS TRUE, coalesce(c.tables, '{}'), 0,
-            p_at, p_at, c.source, c.message_id, CASE WHEN p_blocked_by IS NULL AND p_behind IS NULL THEN p_at END)
+            p_at, p_at, c.source, c.message_id, CASE WHEN t.blocked_by IS NULL AND t.behind IS NULL THEN p_at END)
     ON CONFLICT DO NOTHING RETURNING * INTO w;
     IF NOT FOUND THEN
       RAISE EXCEPTION 'another transaction queued the same start' USING ERRCODE = 'serialization_failure';
@@ -65,8 +65,9 @@ BEGIN
   UPDATE lease.waiter x
      SET refresh = greatest(x.refresh, c.refresh), open_until = greatest(x.open_until, p_at + c.wait_ms * interval '1 ms'), asked_at = p_at,
          ttl_ms = c.ttl_ms, payload = c.payload, again = c.again, min_hold_ms = c.min_hold_ms, require_guarded = c.require_guarded,
-         recurring = c.recurring, afresh = c.afresh, pinned = c.pinned,
-         source = c.source, message_id = c.message_id, traceparent = c.traceparent, blocked_by = p_blocked_by, behind = p_behind
+         recurring = c.recurring, afresh = c.afresh, pinned = c.pinned, expect_every_ms = c.expect_every_ms,
+         waits_for_room = t.reason IS NOT DISTINCT FROM 'max_held',
+         source = c.source, message_id = c.message_id, traceparent = c.traceparent, blocked_by = t.blocked_by, behind = t.behind
    WHERE x.ticket = w.ticket RETURNING x.open_until INTO w.open_until;
   RETURN w.open_until;
 END
@@ -83,11 +84,11 @@ LANGUAGE sql AS $$
 $$;
 
 -- Its turn came, and something is in the way still: who, or nobody who would tell when it is over. Then it is tried again at growing intervals.
-CREATE OR REPLACE FUNCTION lease.stay_in_line(p_ticket bigint, p_blocked_by bigint, p_behind bigint, p_at timestamptz) RETURNS void
+CREATE OR REPLACE FUNCTION lease.stay_in_line(p_ticket bigint, t lease.taking, p_at timestamptz) RETURNS void
 LANGUAGE sql AS $$
   UPDATE lease.waiter w
-     SET blocked_by = p_blocked_by, behind = p_behind, tries = w.tries + 1,
-         retry_at = CASE WHEN p_blocked_by IS NULL AND p_behind IS NULL THEN p_at + least(50 * 2 ^ least(w.tries, 10), 5000) * interval '1 ms' END
+     SET blocked_by = t.blocked_by, behind = t.behind, tries = w.tries + 1, waits_for_room = t.reason IS NOT DISTINCT FROM 'max_held',
+         retry_at = CASE WHEN t.blocked_by IS NULL AND t.behind IS NULL THEN p_at + least(50 * 2 ^ least(w.tries, 10), 5000) * interval '1 ms' END
    WHERE w.ticket = p_ticket
 $$;
 
@@ -106,13 +107,15 @@ BEGIN
   PERFORM lease.keep_schema();
   WITH due AS (
          SELECT w.* FROM lease.waiter w
-          WHERE w.ticket >= coalesce(p_refused, 0) AND w.open_until >= v_cut AND (w.retry_at IS NULL OR w.retry_at <= v_cut)
+          WHERE w.ticket >= coalesce(p_refused, 0) AND w.open_until >= v_cut
+            AND CASE WHEN w.waits_for_room THEN w.ticket IN (SELECT unnest(lease.next_for_room(v_cut)))
+                     ELSE w.retry_at IS NULL OR w.retry_at <= v_cut END
             AND NOT EXISTS (SELECT FROM lease.waiter x WHERE x.ticket = w.behind AND x.open_until >= v_cut)
             AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.fence = w.blocked_by AND l.state = 'held' AND (l.lease_until IS NULL OR l.lease_until > v_cut))
           ORDER BY w.ticket LIMIT p_limit)
   SELECT jsonb_agg(q ORDER BY q.ticket), count(*), CASE count(*) WHEN 1 THEN min(q.ticket) END INTO v_starts, tried, alone
     FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, again, min_hold_ms, refresh, payload, source, message_id, traceparent,
-                 resources, more, tables, require_guarded, recurring, afresh, pinned FROM due) q;
+                 resources, more, tables, require_guarded, recurring, afresh, pinned, expect_every_ms FROM due) q;
   IF alone = p_refused THEN
     v_starts[0] := v_starts[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);
   END IF;

@@ -4,7 +4,7 @@ SET LOCAL ROLE lease_owner;
 
 CREATE OR REPLACE VIEW lease.kinds AS
   SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators, require_guarded,
-         is_paused, bundle_max FROM lease.kind;
+         is_paused, bundle_max, max_held, capped_after, rerun IS TRUE AS rerun FROM lease.kind;
 
 CREATE OR REPLACE VIEW lease.outcomes AS
   SELECT precedence, outcome, is_refusal, meaning FROM lease.outcome;
@@ -30,7 +30,7 @@ CREATE OR REPLACE VIEW lease.leases AS
          l.holder, l.claim_id, l.fence, l.since, l.lease_until,
          floor(extract(epoch FROM l.lease_until - statement_timestamp()) * 1000)::bigint AS remaining_ms,
          l.attempt, l.step, coalesce(l.covered, 0) AS resources_covered, l.ready_at, l.overtaken, l.ended_at, l.check_at, l.guarded,
-         coalesce(l.generation, 1) AS generation, l.items
+         coalesce(l.generation, 1) AS generation, l.items, l.dismissed_at
     FROM lease.lease l;
 
 -- Items that are or were in a bundle. bundle and state are NULL once an item has its own lease.
@@ -55,7 +55,7 @@ CREATE OR REPLACE VIEW lease.timeline AS
          CASE WHEN envelope_ahead IS NULL THEN holder ELSE (SELECT e.holder FROM lease.journal e WHERE e.number = j.number + j.envelope_ahead) END AS holder,
          claim_id, fence, since, lease_until, min_fence, state, attempt, step, amount, refresh, reason, field, blocker, original,
          changes_lease, is_grant, previous_number, CASE WHEN basis ? 'basis' THEN basis END AS basis,
-         CASE WHEN command IN ('resolve', 'cancel', 'retry', 'pause', 'resume') OR event IN ('imported', 'topic_accepted', 'excepted', 'exception_ended') THEN payload::jsonb
+         CASE WHEN command IN ('resolve', 'cancel', 'retry', 'pause', 'resume', 'dismiss', 'retire') OR event IN ('imported', 'topic_accepted', 'excepted', 'exception_ended') THEN payload::jsonb
               WHEN is_grant AND kind IN (SELECT k.kind FROM lease.kind k WHERE k.by_operators)
               THEN jsonb_build_object('actor', holder, 'reason', payload::json ->> 'reason') END AS operator,
          coalesce(generation, 1) AS generation,
@@ -145,7 +145,7 @@ CREATE OR REPLACE VIEW lease.line AS
   SELECT row_number() OVER (ORDER BY ticket) AS place, kind, lease, holder, cardinality(resources) AS resources, asked_at, open_until, refresh,
          (SELECT l.kind || '/' || l.lease FROM lease.lease l WHERE l.fence = w.blocked_by) AS held_by,
          (SELECT x.kind || '/' || x.lease FROM lease.waiter x WHERE x.ticket = w.behind) AS behind, retry_at, tries,
-         w.resources || ARRAY(SELECT t || '/*' FROM unnest(w.tables) t) AS names, since
+         w.resources || ARRAY(SELECT t || '/*' FROM unnest(w.tables) t) AS names, since, waits_for_room
     FROM lease.waiter w WHERE open_until >= clock_timestamp();
 COMMENT ON VIEW lease.line IS 'Queued starts in serving order; held_by and behind show what blocked the last attempt.';
 

@@ -12,7 +12,10 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   ), cases AS MATERIALIZED (
     SELECT what, count(*) AS value FROM lease.open_cases GROUP BY what
   ), died AS MATERIALIZED (
-    SELECT kind, count(*) AS value FROM lease.lease WHERE state = 'dead' AND ended_at > statement_timestamp() - interval '1 hour' GROUP BY kind
+    SELECT kind, count(*) AS value FROM lease.lease WHERE state = 'dead' AND ended_at > statement_timestamp() - interval '1 hour'
+       AND dismissed_at IS NULL GROUP BY kind
+  ), jobs AS MATERIALIZED (
+    SELECT kind, count(failed_at) AS failed, count(*) FILTER (WHERE is_overdue) AS overdue FROM lease.jobs GROUP BY kind
   )
   SELECT 'lease_journal_unpublished_rows' AS metric, NULL::text AS first_label, NULL::text AS second_label,
          (SELECT count(*) FROM (SELECT FROM lease.journal j WHERE j.number > p.published ORDER BY j.number LIMIT 100000) AS first) AS value FROM progress p
@@ -33,6 +36,10 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   UNION ALL
   SELECT 'lease_items_unclaimed_seconds', k.kind, NULL, coalesce(extract(epoch FROM clock_timestamp() - s.since) * 1000, 0)::bigint
     FROM lease.kind k LEFT JOIN lease.stalls s ON s.problem = 'no_worker' AND s.subject = k.kind WHERE k.mode = 'pool'
+  UNION ALL
+  SELECT m.metric, k.kind, NULL, coalesce(m.value, 0)
+    FROM lease.kind k LEFT JOIN jobs n USING (kind), LATERAL (VALUES ('lease_runs_failed', n.failed), ('lease_runs_overdue', n.overdue)) m (metric, value)
+   WHERE k.mode = 'run'
   UNION ALL
   SELECT 'lease_items_died', k.kind, NULL, coalesce(n.value, 0) FROM lease.kind k LEFT JOIN died n USING (kind) WHERE k.mode = 'pool';
 COMMENT ON VIEW lease.watched_state IS 'Queue and case figures for /metrics, polled every few seconds.';

@@ -1,9 +1,10 @@
 -- $1 kind, $2 a JSON object of the columns to change.
 UPDATE lease.kind k
    SET (ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, bundle_max,
-        require_guarded, covers, finish_after)
+        require_guarded, covers, finish_after, max_held, rerun)
      = (SELECT n.ttl_ms, n.ttl_max_ms, n.attempts_max, n.backoff_base_ms, n.backoff_max_ms, justify_hours(n.keep_final),
-               n.summary, n.bundle_max, n.require_guarded, nullif(n.covers, ''), nullif(n.finish_after, '')
+               n.summary, n.bundle_max, n.require_guarded, nullif(n.covers, ''), nullif(n.finish_after, ''),
+               nullif(n.max_held, 0), n.rerun
           FROM jsonb_populate_record(k, $2::jsonb) n)
  WHERE k.kind = $1
 RETURNING k.mode

@@ -20,6 +20,11 @@ SELECT l.kind || '/' || $2::text,
        to_json(covered.names),
        l.generation,
        nullif(l.lease, $2::text),
+       to_char(l.dismissed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       (SELECT 'true' FROM lease.reruns AS r WHERE r.lease = $2::text AND r.kind = l.kind),
+       CASE WHEN k.mode = 'run' AND l.state = 'finished' THEN
+         (SELECT t.basis ->> 'basis' FROM lease.timeline AS t
+           WHERE t.subject = l.lease AND t.kind = l.kind AND t.event = 'finished' AND t.generation = l.generation ORDER BY t.number DESC LIMIT 1) END,
        errors.summary,
        errors.list,
        NULL,   -- payload and result: see payload.sql

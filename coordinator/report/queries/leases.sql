@@ -16,7 +16,10 @@ SELECT l.kind || '/' || l.name,
        greatest(l.resources_covered, (l.kind IN (SELECT k.kind FROM lease.kinds AS k WHERE k.covers IS NOT NULL))::int),
        to_char(l.ready_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN l.overtaken THEN 'true' ELSE 'false' END,
-       to_char(l.ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
+       to_char(l.ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       to_char(l.dismissed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       CASE WHEN l.state IN ('dead', 'failed') THEN
+         (SELECT e.error FROM lease.errors AS e WHERE e.lease = l.name AND e.kind = l.kind ORDER BY e.number DESC LIMIT 1) END
   FROM unnest(ARRAY['free', 'ready', 'held', 'finished', 'failed', 'dead', 'cancelled']) AS s (state)
  CROSS JOIN LATERAL (
        SELECT *

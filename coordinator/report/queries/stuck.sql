@@ -75,7 +75,20 @@ SELECT q.problem,
               WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
               ORDER BY claimed_at LIMIT 6) AS c)
     UNION ALL
-    (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', 'another session has locked a row')),
+    (SELECT 8.3, 'overdue', kind || '/' || lease, due_at,
+            coalesce('it last succeeded at ' || to_char(succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), 'it has never succeeded')
+              || ': check its scheduler, or ''leasectl retire'' it',
+            'leasectl timeline ' || lease.shell_word(kind || '/' || lease), 'leasectl jobs'
+       FROM lease.jobs WHERE is_overdue ORDER BY due_at LIMIT 6)
+    UNION ALL
+    (SELECT 8.6, 'failed', kind || '/' || lease, failed_at,
+            concat('it failed ', CASE failures WHEN 1 THEN 'once' ELSE failures || ' times' END,
+                   ' (' || (SELECT left(e.error, 100) FROM lease.errors AS e WHERE e.lease = j.lease AND e.kind = j.kind ORDER BY e.number DESC LIMIT 1) || ')',
+                   ': run it again, or ''leasectl dismiss'' it'),
+            'leasectl timeline ' || lease.shell_word(kind || '/' || lease), 'leasectl jobs'
+       FROM (SELECT * FROM lease.jobs WHERE failures > 0 ORDER BY failed_at DESC LIMIT 6) AS j)
+    UNION ALL
+    (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', CASE WHEN waits_for_room THEN 'its kind is at --max-held' END, 'another session has locked a row')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'
        FROM lease.line WHERE since < statement_timestamp() - interval '5 minutes' ORDER BY since LIMIT 6)
     UNION ALL
@@ -97,8 +110,9 @@ SELECT q.problem,
     (SELECT 12, 'dead', kind, min(ended_at), format('%s died, most recently %s/%s; ''leasectl show'' gives the errors', CASE count(*) WHEN 1 THEN 'an item' ELSE count(*) || ' items' END, kind,
                                                    (array_agg(lease ORDER BY ended_at DESC))[1]),
             format('leasectl retry --kind %s --dry-run', kind), 'leasectl ls --state dead'
-       FROM (SELECT * FROM lease.leases WHERE state = 'dead' ORDER BY ended_at DESC LIMIT 1000) AS last
-      WHERE ended_at > statement_timestamp() - interval '1 day' GROUP BY kind ORDER BY min(ended_at) LIMIT 6)
+       FROM (SELECT * FROM lease.leases WHERE state = 'dead' AND ended_at > statement_timestamp() - interval '1 day' AND dismissed_at IS NULL
+              ORDER BY ended_at DESC LIMIT 1000) AS last
+      GROUP BY kind ORDER BY min(ended_at) LIMIT 6)
     UNION ALL
     -- What was not looked at is told, too.
     (SELECT 13, 'not_visible', 'transactions', NULL, format('%s cannot see the age of other sessions'' transactions', current_user), format('GRANT pg_read_all_stats TO %I', current_user), NULL

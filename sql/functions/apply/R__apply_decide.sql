@@ -71,6 +71,7 @@ BEGIN
       WHEN c.command = 'leave'   THEN lease.decide_leave(l, c, v_usual, v_at)
       WHEN v_usual = 'renewed'   THEN lease.decide_renew(l, c, v_at)
       WHEN v_usual = 'finished'  THEN lease.decide_finish(l, c, k, v_at)
+      WHEN k.rerun AND c.again   THEN lease.decide_rerun(l, c, v_at)
       WHEN v_usual = 'requested' THEN lease.decide_request(l, c, v_at)
       WHEN v_usual = 'failed'    THEN lease.decide_fail(l, c, k, v_at)
       WHEN v_usual = 'released'  THEN lease.decide_release(l, c, k, v_at)
@@ -79,6 +80,7 @@ BEGIN
       WHEN v_usual = 'granted'   THEN lease.decide_begin(l, c)
       WHEN v_usual = 'cancelled' THEN lease.decide_cancel(l, c, v_at)
       WHEN v_usual = 'retried'   THEN lease.decide_retry(l, c, k, v_at)
+      WHEN v_usual IN ('dismissed', 'retired') THEN lease.decide_dismiss(l, c, k, v_usual, v_at)
       ELSE lease.refuse(l, c, v_usual, v_at)
     END;
     leases[v_slot] := d.lease;
@@ -141,7 +143,11 @@ BEGIN
       r.outcome := 'answered';
       r.count := c.bundled;
     WHEN c.bundle_state IS NOT NULL THEN
-      r.outcome := lease.usual_outcome('pool', c.bundle_state, c.command, false);
+      IF k.rerun AND c.again THEN
+        r := lease.defer_request(l, c, p_at);
+      ELSE
+        r.outcome := lease.usual_outcome('pool', c.bundle_state, c.command, false);
+      END IF;
       r.state := c.bundle_state;
     WHEN c.command IN ('pause', 'resume') THEN r := lease.decide_pause(c);
     WHEN c.command = 'claim' THEN r.outcome := 'waiting';   -- until lease.answer_claims knows better

@@ -1,8 +1,8 @@
 SET LOCAL ROLE lease_owner;
 
 -- Locks the leases that the batch names, in key order. One that does not exist gets a row with the state 'absent'.
--- Then locks, with SKIP LOCKED, the unfinished leases over the resources that it names, and expired items that a claim
--- could get. Any other lease behind a fence is dead by a plain read: fences are not reused, and an ended grant stays so.
+-- Then locks, with SKIP LOCKED, the unfinished leases over the resources that it names, and expired leases that a claim could
+-- get or that count against a cap. Any other lease behind a fence is dead by a plain read: fences are not reused, and an ended grant stays so.
 CREATE OR REPLACE FUNCTION lease.lock_leases(INOUT batch lease.batch, p_inputs lease.input[], p_at timestamptz,
   OUT leases lease.lease[], OUT slots int[])
 LANGUAGE plpgsql AS $$
@@ -44,7 +44,7 @@ BEGIN
   IF batch.stampers > 0 THEN
     batch := lease.survey_resources(batch, p_inputs);
   END IF;
-  IF batch.stamps IS NOT NULL OR batch.claimed_kinds IS NOT NULL THEN
+  IF batch.stamps IS NOT NULL OR batch.claimed_kinds IS NOT NULL OR batch.capped_runs IS NOT NULL THEN
     v_now := coalesce(p_at, clock_timestamp());
     leases := leases || ARRAY(
       SELECT l
@@ -52,7 +52,7 @@ BEGIN
                WHERE x.fence = ANY (batch.stamps)   -- IS TRUE keeps the planner from scanning the index on state
                  AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken) IS TRUE
               UNION (SELECT x.kind, x.lease FROM lease.lease x
-                      WHERE x.kind = ANY (batch.claimed_kinds) AND x.check_at BETWEEN (SELECT lease.scan_from('')) AND v_now
+                      WHERE x.kind = ANY (batch.claimed_kinds || batch.capped_runs) AND x.check_at BETWEEN (SELECT lease.scan_from('')) AND v_now
                       ORDER BY x.check_at LIMIT due_max)) u
         JOIN lease.lease l ON l.kind = u.kind AND l.lease = u.lease
        WHERE (l.kind, l.lease) NOT IN (SELECT o.kind, o.lease FROM unnest(leases) o)
@@ -99,7 +99,7 @@ BEGIN
            check_at = u.check_at, ended_at = u.ended_at, freed_at = u.freed_at, must_split = u.must_split,
            payload = CASE WHEN l.items IS NULL OR u.payload IS NULL THEN u.payload ELSE l.payload END,
            require_guarded = u.require_guarded, guarded_types = u.guarded_types, unguarded_types = u.unguarded_types,
-           evidence = u.evidence
+           evidence = u.evidence, health = u.health, dismissed_at = u.dismissed_at
       FROM unnest(v_changed) u
      WHERE l.kind = u.kind AND l.lease = u.lease;
   END IF;

@@ -1,11 +1,11 @@
 SET LOCAL ROLE lease_owner;
 
--- The pool kinds that this batch must match: those with a claim or a ready item in it. Other lanes match their own.
--- The reaper matches all, for what the passing of time has made ready.
+-- The pool kinds that this batch must match: those with a claim or a ready item in it, and those whose cap it may make room
+-- under. Other lanes match their own. The reaper matches all, for what the passing of time has made ready.
 CREATE OR REPLACE FUNCTION lease.kinds_to_match(p_batch lease.batch, p_inputs lease.input[], p_leases lease.lease[])
 RETURNS text[] LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
-  v_kinds text[] := coalesce(p_batch.claimed_kinds || p_batch.bundling, '{}');
+  v_kinds text[] := coalesce(p_batch.claimed_kinds || p_batch.bundling || p_batch.capped_pools, '{}');
 BEGIN
   IF cardinality(p_inputs) = 0 OR p_inputs[1].command = 'lapse' THEN
     RETURN p_batch.kind_names;
@@ -49,7 +49,9 @@ DECLARE
   v_free text[];
   v_items text[];
   v_wanted int;
+  v_item_room int;   -- under the cap; p_room counts leases
   demand lease.demand;
+  fitting record;
 BEGIN
   SELECT l.ready_at INTO v_first FROM lease.lease l
    WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN (SELECT lease.scan_from(k.kind)) AND p_at
@@ -59,6 +61,10 @@ BEGIN
    ORDER BY l.ready_at LIMIT 1;
   IF v_first IS NULL OR lease.is_granting_paused(p_at) THEN
     RETURN v_grants;
+  END IF;
+  IF k.max_held IS NOT NULL THEN
+    v_item_room := lease.room_of(k);
+    p_room := least(p_room, v_item_room);
   END IF;
   IF k.covers IS NOT NULL THEN   -- one search for all workers
     SELECT least(coalesce(sum(q.credit), 0), p_room)::int INTO v_wanted
@@ -76,7 +82,12 @@ BEGIN
     IF k.covers IS NOT NULL THEN
       v_items := v_free[cardinality(v_grants) + 1 : cardinality(v_grants) + v_wanted];
     ELSIF k.bundle_max IS NOT NULL THEN
-      v_items := lease.ready_for_batch_worker(demand, v_wanted, v_first, p_at);
+      v_items := lease.ready_for_batch_worker(demand, v_wanted, k.max_held, v_first, p_at);
+      IF k.max_held IS NOT NULL THEN
+        fitting := lease.first_that_fit(k.kind, v_items, v_item_room);
+        v_items := fitting.names;
+        v_item_room := v_item_room - fitting.items;
+      END IF;
       PERFORM lease.seal_bundles(k.kind, v_items);
     ELSE
       v_items := ARRAY(SELECT l.lease FROM lease.lease l

@@ -13,14 +13,14 @@ DECLARE
   is_same_server boolean;
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(1279611205, 2);
-  SELECT s.dedup_slot, EXISTS (SELECT FROM lease.waiter) OR EXISTS (SELECT FROM lease.parked_edit), q.kinds, q.names,
+  SELECT s.dedup_slot, EXISTS (SELECT FROM lease.waiter) OR EXISTS (SELECT FROM lease.parked_edit), q.kinds, q.names, q.has_reruns,
          EXISTS (SELECT FROM lease.recovered), (SELECT jsonb_object_agg(x.command, x.modes) FROM lease.command x),
          id.system_identifier = w.system_identifier AND id.timeline = w.timeline,
          ARRAY(SELECT json_populate_recordset(NULL::lease.input, p_commands))
-    INTO STRICT batch.dedup_slot, batch.has_queue, batch.kinds, batch.kind_names, batch.has_recovered, v_modes,
-                is_same_server, inputs
+    INTO STRICT batch.dedup_slot, batch.has_queue, batch.kinds, batch.kind_names, batch.has_reruns, batch.has_recovered,
+                v_modes, is_same_server, inputs
     FROM lease.setting s, lease.identity id, lease.this_server w,
-         (SELECT array_agg(o.x) AS kinds, array_agg(o.kind) AS names
+         (SELECT array_agg(o.x) AS kinds, array_agg(o.kind) AS names, count((o.x).rerun) > 0 AS has_reruns
             FROM (SELECT x, x.kind FROM lease.kind x ORDER BY x.kind) o) q;
   IF NOT is_same_server THEN
     PERFORM lease.assert_server();
@@ -35,6 +35,9 @@ BEGIN
       k := batch.kinds[array_position(batch.kind_names, c.kind)];
       IF k.bundle_max IS NOT NULL AND array_position(batch.bundling, k.kind) IS NULL THEN
         batch.bundling := batch.bundling || k.kind;
+      END IF;
+      IF k.max_held IS NOT NULL AND k.mode = 'pool' AND array_position(batch.capped_pools, k.kind) IS NULL THEN
+        batch.capped_pools := batch.capped_pools || k.kind;
       END IF;
     END IF;
     IF c.ttl_ms > k.ttl_max_ms OR k.kind IS NULL OR coalesce(v_modes -> c.command ? k.mode, c.is_internal) IS NOT TRUE THEN
@@ -62,6 +65,9 @@ BEGIN
     END IF;
     IF c.command <> ALL (batch.commands) THEN
       batch.commands := batch.commands || c.command;
+    END IF;
+    IF k.max_held IS NOT NULL AND c.command = 'start' AND array_position(batch.capped_runs, k.kind) IS NULL THEN
+      batch.capped_runs := batch.capped_runs || k.kind;
     END IF;
     IF c.items IS NOT NULL THEN
       v_heads := v_heads || i;

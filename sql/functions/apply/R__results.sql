@@ -60,6 +60,7 @@ BEGIN
   v_next.kind := l.kind;
   v_next.lease := l.lease;
   v_next.fence := l.fence;
+  v_next.health := l.health;
   v_next.generation := greatest(c.generation,
     1 + coalesce(l.generation, (SELECT p.generation FROM lease.purged_generation p WHERE p.kind = l.kind), 1));
   RETURN v_next;

@@ -32,8 +32,8 @@ CREATE OR REPLACE TRIGGER guard_bundling BEFORE INSERT OR UPDATE ON lease.kind
 FOR EACH ROW EXECUTE FUNCTION lease.guard_bundling();
 
 -- The ready leases to grant to one worker, locked. An item that expired may be the one that kills workers. So a worker gets
--- one of them at a time, and the others do not use up their attempts beside it.
-CREATE OR REPLACE FUNCTION lease.ready_for_batch_worker(p_demand lease.demand, p_limit int, p_first timestamptz, p_at timestamptz)
+-- one of them at a time, and the others do not use up their attempts beside it. A bundle of more than p_size items waits to be split.
+CREATE OR REPLACE FUNCTION lease.ready_for_batch_worker(p_demand lease.demand, p_limit int, p_size int, p_first timestamptz, p_at timestamptz)
 RETURNS text[] LANGUAGE plpgsql AS $$
 DECLARE
   look_max constant int := 200;   -- single items that wait behind so many expired ones keep their place in the queue
@@ -51,7 +51,7 @@ BEGIN
   v_names := ARRAY(
     (SELECT l.lease FROM lease.lease l
       WHERE l.kind = p_demand.kind AND l.state = 'ready' AND l.items IS NOT NULL AND (l.must_split IS TRUE) = false
-        AND l.ready_at BETWEEN p_first AND p_at ORDER BY l.ready_at, l.lease LIMIT p_limit + 1)
+        AND (l.items > p_size) IS NOT TRUE AND l.ready_at BETWEEN p_first AND p_at ORDER BY l.ready_at, l.lease LIMIT p_limit + 1)
     UNION ALL
     (SELECT q.lease FROM (SELECT l.lease, l.items, l.claim_id FROM lease.lease l
                            WHERE l.kind = p_demand.kind AND l.state = 'ready' AND l.ready_at BETWEEN p_first AND p_at

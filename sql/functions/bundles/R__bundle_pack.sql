@@ -47,6 +47,7 @@ DECLARE
   d lease.decision;
 BEGIN
   taken := '{}';
+  k.bundle_max := least(k.bundle_max, k.max_held);
   v_like.kind := k.kind;
   v_like.generation := (SELECT p.generation + 1 FROM lease.purged_generation p WHERE p.kind = k.kind);
   SELECT * INTO v_open

@@ -82,19 +82,42 @@ $$;
 
 -- Cancels an unfinished bundle, and gives its items to others: those in p_alone get their own leases. An expired bundle is
 -- split, which isolates one bad item among 1,000 in three rounds. The caller has locked it.
-CREATE OR REPLACE FUNCTION lease.replace_bundle(l lease.lease, p_alone text[], p_at timestamptz) RETURNS lease.decision[]
-LANGUAGE plpgsql AS $$
+CREATE OR REPLACE FUNCTION lease.replace_bundle(l lease.lease, p_alone text[], p_at timestamptz, p_parts int DEFAULT 1)
+RETURNS lease.decision[] LANGUAGE plpgsql AS $$
 DECLARE
   d lease.decision := lease.end_grant(lease.in_state(l, 'cancelled', p_at), 'cancelled', 'split');
 BEGIN
   d.lease.payload := NULL;
   PERFORM lease.write_leases(ARRAY[l], ARRAY[d.lease]);
   RETURN d || lease.split_bundle(l, lease.fate_of_items(l, NULL, NULL, p_at),
-                                 CASE WHEN l.must_split THEN lease.bundle_parts() ELSE 1 END, p_alone);
+                                 CASE WHEN l.must_split THEN lease.bundle_parts() ELSE p_parts END, p_alone);
 END
 $$;
 
 CREATE OR REPLACE FUNCTION lease.bundle_parts() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 10';
+
+-- Splits a bundle that is next in the queue and larger than the kind's cap. Its parts are enough to fill the cap.
+CREATE OR REPLACE FUNCTION lease.split_for_cap(k lease.kind, p_at timestamptz) RETURNS lease.decision[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  look_max constant int := 10;
+  l lease.lease;
+BEGIN
+  SELECT * INTO l FROM lease.lease x
+   WHERE x.kind = k.kind AND x.lease = (
+           SELECT q.lease FROM (SELECT y.lease, y.items, y.ready_at FROM lease.lease y
+                                 WHERE y.kind = k.kind AND y.state = 'ready' AND y.items IS NOT NULL AND (y.must_split IS TRUE) = false
+                                 ORDER BY y.ready_at, y.lease LIMIT look_max) q
+            WHERE q.items > k.max_held ORDER BY q.ready_at, q.lease LIMIT 1)
+     FOR NO KEY UPDATE SKIP LOCKED;
+  IF NOT FOUND THEN
+    RETURN NULL;
+  END IF;
+  l.payload := lease.whole_payload(l);
+  PERFORM lease.seal_bundles(k.kind, ARRAY[l.lease]);
+  RETURN lease.replace_bundle(l, '{}', p_at, (l.items - 1) / k.max_held + 1);
+END
+$$;
 
 -- The phase of lease.apply before the matching: splits as many expired bundles as workers wait for. Until then, the last
 -- holder can still finish a bundle. Locks: those bundles, with SKIP LOCKED.
@@ -119,6 +142,9 @@ BEGIN
     LOOP
       v_events := v_events || lease.replace_bundle(l, '{}', p_batch.at);
     END LOOP;
+    IF v_kind = ANY (p_batch.capped_pools) THEN
+      v_events := v_events || lease.split_for_cap(p_batch.kinds[array_position(p_batch.kind_names, v_kind)], p_batch.at);
+    END IF;
   END LOOP;
   RETURN v_events;
 END

@@ -6,6 +6,9 @@ LANGUAGE plpgsql AS $$
 DECLARE
   d lease.decision := lease.end_grant(lease.in_state(l, 'cancelled', p_at), 'cancelled');
 BEGIN
+  IF (l.health).failed_at IS NOT NULL THEN
+    d.lease.health := lease.health_after(l.health, 'cancelled', p_at);
+  END IF;
   d.result.payload := lease.operator_of(c);
   RETURN d;
 END

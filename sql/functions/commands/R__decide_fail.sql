@@ -10,6 +10,7 @@ BEGIN
       l := lease.discount_attempt(l);
     END IF;
     l := lease.in_state(l, CASE WHEN c.retry IS FALSE THEN 'failed' ELSE 'free' END, p_at);
+    l.health := lease.health_after(l.health, 'failed', p_at);
   ELSIF l.items IS NOT NULL THEN   -- lease.settle_bundles passes the failure on to the items
     l := lease.in_state(l, 'cancelled', p_at);
   ELSIF c.retry IS FALSE OR l.attempt >= k.attempts_max THEN

@@ -19,6 +19,9 @@ BEGIN
     WHEN 'finished' THEN
       l := lease.in_state(l, 'finished', p_at);
       l.covering := NULL;
+      IF k.mode = 'run' THEN
+        l.health := lease.health_after(l.health, 'finished', p_at);
+      END IF;
       d := (l, lease.applied(l, 'finished', p_changes_lease => true));
       d.result.basis := lease.final_basis(l, NULL);
     WHEN 'released' THEN

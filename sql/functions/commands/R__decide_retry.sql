@@ -14,6 +14,7 @@ BEGIN
   END IF;
   l := lease.in_state(l, CASE k.mode WHEN 'pool' THEN 'ready' ELSE 'free' END, p_at);
   l.attempt := 0;
+  l.dismissed_at := NULL;
   l.holder := NULL;
   l.claim_id := NULL;
   RETURN (l, lease.applied(l, 'retried', p_changes_lease => true, p_payload => lease.operator_of(c)));

@@ -27,6 +27,9 @@ BEGIN
     t.reason := 'min_hold';
     t.blocker := lease.held_by(l, NULL, p_batch.at)
       || jsonb_build_object('until', lease.utc(l.since + c.min_hold_ms * interval '1 ms'));
+  ELSIF t.refusal IS NULL AND k.max_held IS NOT NULL AND NOT lease.has_room(c, k, p_leases, p_batch.at) THEN
+    t.refusal := 'busy';
+    t.reason := 'max_held';
   END IF;
   IF t.refusal IS NULL AND (c.more OR c.resources <> '{}') THEN
     t := lease.take_resources(l, c, lease.names_of(c), p_batch, p_leases, p_fences);
@@ -66,6 +69,12 @@ DECLARE
   r lease.result;
   v_unguarded_before text[];
 BEGIN
+  IF lease.ends_predecessor(l, c) AND l.claim_id IS NOT NULL THEN   -- a failure that was reported has counted already
+    l.health := lease.health_after(l.health, 'failed', p_at);
+  END IF;
+  IF c.expect_every_ms IS NOT NULL THEN
+    l.health := lease.health_expecting(l.health, c.expect_every_ms, p_at);
+  END IF;
   IF lease.continues_generation(l, c) THEN
     v_unguarded_before := l.unguarded_types;
   ELSIF l.state = 'free' AND NOT lease.ends_predecessor(l, c) THEN   -- afresh
@@ -122,7 +131,7 @@ DECLARE
   missing lease.taking;
 BEGIN
   IF c.ticket IS NOT NULL THEN
-    PERFORM lease.stay_in_line(c.ticket, t.blocked_by, t.behind, p_batch.at);
+    PERFORM lease.stay_in_line(c.ticket, t, p_batch.at);
     RETURN NULL;
   ELSIF coalesce(c.wait_ms, 0) = 0 THEN
     r.wakes_queue := CASE WHEN p_batch.has_queue THEN lease.leave_line(c.kind, c.subject, c.holder) END;
@@ -137,7 +146,7 @@ BEGIN
       RETURN lease.not_taken(l, c, missing);
     END IF;
   END IF;
-  r.lease_until := lease.join_line(c, t.blocked_by, t.behind, p_batch.at);
+  r.lease_until := lease.join_line(c, t, p_batch.at);
   IF r.lease_until IS NOT NULL THEN
     r.outcome := 'waiting';
     r.field := NULL;

@@ -6,7 +6,7 @@ SET LOCAL ROLE lease_owner;
 
 -- The commands that need no grant, and so could act on a lease a second time.
 CREATE OR REPLACE FUNCTION lease.can_be_superseded(p_command text) RETURNS boolean
-LANGUAGE sql IMMUTABLE AS $$ SELECT p_command IN ('start', 'request', 'retry', 'cancel') $$;
+LANGUAGE sql IMMUTABLE AS $$ SELECT p_command IN ('start', 'request', 'retry', 'cancel', 'dismiss', 'retire') $$;
 
 -- Where to read: records numbered above `journal_number` lie at or after these offsets. Locks: bundles, the journal.
 CREATE OR REPLACE FUNCTION lease.begin_recovery()
@@ -116,6 +116,7 @@ DECLARE
   v_events lease.decision[];
   v_last bigint;
   part record;
+  pending lease.pending_rerun;
 BEGIN
   IF NOT EXISTS (SELECT FROM lease.lost_record) THEN
     RETURN;
@@ -130,6 +131,9 @@ BEGIN
   END LOOP;
   PERFORM lease.note_replays();
   PERFORM lease.note_evidence();
+
+  DELETE FROM lease.pending_rerun p USING lease.lost_endings e JOIN lease.lease l USING (lease, kind)
+   WHERE p.lease = e.lease AND p.kind = e.kind AND e.generation > coalesce(l.generation, 1);   -- it has run
 
   v_last := lease.next_numbers((SELECT count(*) FROM lease.lost_endings)::int, p_at);
   WITH ending AS MATERIALIZED (SELECT * FROM lease.lost_endings),
@@ -146,12 +150,18 @@ BEGIN
            generation = EXCLUDED.generation, state = EXCLUDED.state, fence = EXCLUDED.fence, holder = EXCLUDED.holder,
            claim_id = EXCLUDED.claim_id, since = EXCLUDED.since, attempt = EXCLUDED.attempt, step = EXCLUDED.step,
            ended_at = EXCLUDED.ended_at, lease_until = NULL, ttl_ms = NULL, covering = NULL, ready_at = NULL, check_at = NULL,
-           freed_at = NULL, payload = CASE WHEN coalesce(l.generation, 1) = EXCLUDED.generation THEN l.payload END)
+           freed_at = NULL, dismissed_at = NULL, payload = CASE WHEN coalesce(l.generation, 1) = EXCLUDED.generation THEN l.payload END)
   INSERT INTO lease.journal (number, at, event, reason, kind, subject, generation, state, fence, min_fence, holder, claim_id,
                              since, attempt, step, changes_lease, is_grant)
   SELECT v_last + row_number() OVER (ORDER BY e.number), p_at, 'restated', 'recovered', e.kind, e.lease, e.generation, e.state, e.fence,
          coalesce(e.min_fence, lease.last_fence() + 1), e.holder, e.claim_id, e.since, e.attempt, e.step, true, false
     FROM ending e;
+  UPDATE lease.lease l SET health = lease.health_after(l.health, e.state, coalesce(e.since, p_at))
+    FROM lease.lost_endings e JOIN lease.kind k USING (kind) WHERE k.mode = 'run' AND l.lease = e.lease AND l.kind = e.kind;
+  FOR pending IN SELECT p.* FROM lease.pending_rerun p JOIN lease.lost_endings e USING (lease, kind) LOOP
+    v_events := lease.begin_rerun(pending, p_at);
+    PERFORM lease.append_events(lease.next_numbers(1, p_at), p_at, v_events) WHERE v_events IS NOT NULL;
+  END LOOP;
   DELETE FROM lease.lost_record;
   DELETE FROM lease.scan_start;
 END

@@ -5,6 +5,7 @@ SET LOCAL ROLE lease_owner;
 -- A command is 'superseded' if it was decided before the lease's recovered end, and 'due' if it was decided after it.
 -- A generation that had begun is given to the command that began it, so that its effects stay duplicates. New work gets
 -- the next one. An enqueued request is never a replay: its id comes from a sequence that was restored too.
+-- A rerun is requested before the end of the generation that it follows, so it is due if a later one had begun.
 CREATE OR REPLACE FUNCTION lease.mark_replays(p_inputs lease.input[]) RETURNS lease.input[]
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -13,6 +14,7 @@ DECLARE
 BEGIN
   FOR known IN
     SELECT u.ordinality::int AS ord, r.ended_number, r.open_generation,
+           u.again AND r.open_generation IS NOT NULL AND (SELECT k.rerun FROM lease.kind k WHERE k.kind = u.kind) AS is_rerun,
            (SELECT x.number FROM lease.lost_command x
              WHERE x.message_key = lease.message_key(u.source, u.message_id) AND (u.origin_topic IS NOT NULL OR u.ticket IS NOT NULL)) AS number
       FROM unnest(p_inputs) WITH ORDINALITY u,
@@ -20,7 +22,7 @@ BEGIN
      WHERE lease.can_be_superseded(u.command) AND u.refusal IS NULL
   LOOP
     c := p_inputs[known.ord];
-    c.replay := CASE WHEN known.number <= known.ended_number THEN 'superseded' WHEN known.number IS NOT NULL THEN 'due' END;
+    c.replay := CASE WHEN known.number <= known.ended_number AND known.is_rerun IS NOT TRUE THEN 'superseded' WHEN known.number IS NOT NULL THEN 'due' END;
     c.generation := known.open_generation + ((c.again OR c.recurring) IS TRUE AND c.replay IS NULL)::int;
     p_inputs[known.ord] := c;
   END LOOP;
@@ -28,7 +30,8 @@ BEGIN
 END
 $$;
 
--- 'final'. A request still supplies the payload that the topics lack, for an operator's retry.
+-- 'final'. A request still supplies the payload that the topics lack, for an operator's retry, and a start or retire says
+-- whether the run is expected.
 CREATE OR REPLACE FUNCTION lease.decide_superseded(l lease.lease, c lease.input) RETURNS lease.decision
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -40,6 +43,9 @@ BEGIN
      AND coalesce(x.requested_by = lease.message_key(c.source, c.message_id), true);
   IF FOUND THEN
     l.payload := c.payload::json;
+  END IF;
+  IF c.expect_every_ms IS NOT NULL OR c.command = 'retire' THEN
+    l.health := lease.health_expecting(l.health, c.expect_every_ms, coalesce(l.since, l.ended_at));
   END IF;
   IF c.ticket IS NOT NULL THEN
     PERFORM lease.leave_line(c.kind, c.subject, c.holder);

@@ -13,7 +13,8 @@
  * lease or when its reaper comes by. That this makes no difference to any answer is one of the things that the
  * comparison shows. One thing does hang on it, and may: an item whose lapse nobody has met yet is not handed out
  * by somebody else's step. So the driver says with model_see() which lapses the database has met; a step with
- * a claim must meet all of that kind (within MODEL_DUE_MAX), or the claim's answer would depend on the reaper. */
+ * a claim must meet all of that kind (within MODEL_DUE_MAX), or the claim's answer would depend on the reaper.
+ * Likewise, a lapse makes room under a cap and begins a rerun only once it is met. */
 #ifndef TESTS_MODEL_MODEL_H
 #define TESTS_MODEL_MODEL_H
 
@@ -31,9 +32,24 @@
 enum model_mode { MODE_RUN, MODE_POOL };
 
 enum model_command {
-    COMMAND_START, COMMAND_COVER, COMMAND_BEGIN, COMMAND_RENEW, COMMAND_ADVANCE, COMMAND_FINISH,
-    COMMAND_FAIL, COMMAND_RELEASE, COMMAND_REQUEST, COMMAND_CLAIM, COMMAND_RESOLVE,
-    COMMAND_CANCEL, COMMAND_RETRY, COMMAND_PAUSE, COMMAND_RESUME, COMMAND_COUNT
+    COMMAND_START,
+    COMMAND_COVER,
+    COMMAND_BEGIN,
+    COMMAND_RENEW,
+    COMMAND_ADVANCE,
+    COMMAND_FINISH,
+    COMMAND_FAIL,
+    COMMAND_RELEASE,
+    COMMAND_REQUEST,
+    COMMAND_CLAIM,
+    COMMAND_RESOLVE,
+    COMMAND_CANCEL,
+    COMMAND_RETRY,
+    COMMAND_PAUSE,
+    COMMAND_RESUME,
+    COMMAND_DISMISS,
+    COMMAND_RETIRE,
+    COMMAND_COUNT
 };
 
 /* What an operator says became of it. */
@@ -41,17 +57,50 @@ enum model_verdict { VERDICT_DONE, VERDICT_NOT_DONE, VERDICT_EXTEND, VERDICT_REL
 
 /* In order of precedence: the first that applies is the answer. */
 enum model_outcome {
-    OUTCOME_MALFORMED, OUTCOME_DUPLICATE, OUTCOME_UNKNOWN, OUTCOME_FINAL, OUTCOME_STALE, OUTCOME_LAPSED,
-    OUTCOME_HELD, OUTCOME_BUSY, OUTCOME_INCOMPLETE, OUTCOME_OUT_OF_STEP,
-    OUTCOME_WAITING, OUTCOME_PARKED, OUTCOME_EMPTY, OUTCOME_GRANTED, OUTCOME_COVERED, OUTCOME_RENEWED,
-    OUTCOME_ADVANCED, OUTCOME_FINISHED, OUTCOME_FAILED, OUTCOME_RELEASED, OUTCOME_REQUESTED, OUTCOME_ANSWERED,
-    OUTCOME_CANCELLED, OUTCOME_RETRIED, OUTCOME_PAUSED, OUTCOME_RESUMED,
+    OUTCOME_MALFORMED,
+    OUTCOME_DUPLICATE,
+    OUTCOME_UNKNOWN,
+    OUTCOME_FINAL,
+    OUTCOME_STALE,
+    OUTCOME_LAPSED,
+    OUTCOME_HELD,
+    OUTCOME_BUSY,
+    OUTCOME_INCOMPLETE,
+    OUTCOME_OUT_OF_STEP,
+    OUTCOME_WAITING,
+    OUTCOME_PARKED,
+    OUTCOME_EMPTY,
+    OUTCOME_GRANTED,
+    OUTCOME_COVERED,
+    OUTCOME_RENEWED,
+    OUTCOME_ADVANCED,
+    OUTCOME_FINISHED,
+    OUTCOME_FAILED,
+    OUTCOME_RELEASED,
+    OUTCOME_REQUESTED,
+    OUTCOME_ANSWERED,
+    OUTCOME_CANCELLED,
+    OUTCOME_RETRIED,
+    OUTCOME_PAUSED,
+    OUTCOME_RESUMED,
+    OUTCOME_DISMISSED,
+    OUTCOME_RETIRED,
     EVENT_DEAD, /* an event that answers nothing, beside OUTCOME_LAPSED and OUTCOME_GRANTED */
     OUTCOME_COUNT,
     OUTCOME_NONE = OUTCOME_COUNT /* of an item whose command was refused as a whole */
 };
 
-enum model_state { STATE_ABSENT, STATE_FREE, STATE_READY, STATE_HELD, STATE_FINISHED, STATE_FAILED, STATE_DEAD, STATE_CANCELLED, STATE_COUNT };
+enum model_state {
+    STATE_ABSENT,
+    STATE_FREE,
+    STATE_READY,
+    STATE_HELD,
+    STATE_FINISHED,
+    STATE_FAILED,
+    STATE_DEAD,
+    STATE_CANCELLED,
+    STATE_COUNT
+};
 
 /* One kind of work: what a row of the table of kinds says, and its steps in order. */
 struct model_kind {
@@ -60,7 +109,9 @@ struct model_kind {
     int64_t ttl_default_ms, ttl_max_ms;
     int attempts_max;
     int64_t backoff_base_ms, backoff_max_ms;
-    int steps; /* how many; step n may only follow step n - 1; 0 is the beginning */
+    int steps;    /* how many; step n may only follow step n - 1; 0 is the beginning */
+    int max_held; /* 0: no cap */
+    bool rerun;
 };
 
 /* Resources: table * MODEL_TABLE_SIZE + row; the last row of a table stands for the whole of it. */
@@ -69,7 +120,8 @@ struct model_kind {
 #define MODEL_WHOLE_TABLE(table) ((table) * MODEL_TABLE_SIZE + MODEL_TABLE_SIZE - 1)
 #define MODEL_RESOURCES (MODEL_TABLES * MODEL_TABLE_SIZE)
 
-/* A command over many items is a head, whose subject is a worker and which is answered, and behind it a member for each item. */
+/* A command over many items is a head, whose subject is a worker and which is answered, and behind it a member for each
+ * item. */
 enum model_role { ROLE_ALONE, ROLE_HEAD, ROLE_MEMBER };
 
 /* One command as it reaches the rules. Absent numbers are MODEL_NONE. */
@@ -88,10 +140,11 @@ struct model_message {
     int64_t ttl_ms, amount, refresh, wait_ms;
     int step;
     enum model_verdict verdict; /* resolve; its fence is the one that the operator saw, or MODEL_NONE */
-    bool flag; /* start: more will follow; fail: retry */
-    bool again; /* start, request */
-    bool recurring;      /* start */
-    int64_t min_hold_ms; /* start; 0: none */
+    bool flag;                  /* start: more will follow; fail: retry */
+    bool again;                 /* start, request */
+    bool recurring;             /* start */
+    int64_t min_hold_ms;        /* start; 0: none */
+    int64_t expect_every_ms;    /* likewise */
     int resource_count;
     const int *resources;
     int table_count;
@@ -112,7 +165,8 @@ struct model_event {
     int kind, lease;
     enum model_outcome event;
     bool is_answer;
-    int64_t fence; /* of a grant, or the one that lapsed */
+    bool has_rerun;
+    int64_t fence;      /* of a grant, or the one that lapsed */
     int64_t last_grant; /* the lease's last fence, whoever has it */
     int holder;
     enum model_state state;
@@ -123,6 +177,13 @@ struct model_event {
     int64_t id;      /* the message answered; a grant out of demand: the claim that it answers */
 };
 
+/* Of a run, across its generations. */
+struct model_health {
+    int failures;
+    int64_t expect_every_ms; /* 0: not expected */
+    int64_t due_from;        /* the last success, or when it was first expected */
+};
+
 struct model_lease {
     enum model_state state;
     /* The last grant: kept after a lapse, for its late holder; forgotten after fail and release. */
@@ -131,7 +192,7 @@ struct model_lease {
     int64_t fence;
     int64_t since;
     int64_t until;
-    int64_t ttl_ms; /* of the grant: what a renewal without one asks for */
+    int64_t ttl_ms;    /* of the grant: what a renewal without one asks for */
     bool is_unfenced;  /* held since before fencing: nobody's */
     bool is_extended;  /* …and an operator gave it an expiry */
     bool has_lapsed;   /* the last grant lapsed */
@@ -143,11 +204,16 @@ struct model_lease {
     int step;
     int64_t ready_at;
     int64_t payload; /* the message whose payload it carries */
+    bool is_dismissed;
+    bool has_rerun;
+    int64_t rerun_payload, rerun_at;
+    struct model_health health;
     int grant_count;
     int64_t last_grant; /* index into grants, also when has_grant is false */
 };
 
-/* Every grant ever made, and between them what an operator took back: that has a fence of its own, which nobody holds. Its index is its fence. */
+/* Every grant ever made, and between them what an operator took back: that has a fence of its own, which nobody holds.
+ * Its index is its fence. */
 struct model_grant {
     int kind, lease, holder;
     int64_t previous; /* grant of the same lease */
@@ -168,7 +234,8 @@ struct model_seen {
 
 struct model;
 
-struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers, int64_t messages);
+struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers,
+                        int64_t messages);
 void model_free(struct model *model);
 
 #define FIRST_MOMENT (INT64_C(4102444800) * 1000000) /* the year 2100: no real clock interferes */
@@ -184,7 +251,8 @@ void model_move_to(struct model *model, int64_t at);
 void model_see(struct model *model, int kind, int lease);
 
 /* Applies messages in order at the moment moved to, then matches demand. */
-void model_apply(struct model *model, const struct model_message *messages, size_t count, struct model_answer *ret_answers);
+void model_apply(struct model *model, const struct model_message *messages, size_t count,
+                 struct model_answer *ret_answers);
 
 /* What the reaper does beside turning over: the demand is matched. */
 void model_reap(struct model *model);

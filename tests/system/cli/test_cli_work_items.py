@@ -270,3 +270,49 @@ def test_without_results_only_one_window_is_sent(stage: Stage, ctl: Leasectl) ->
     stage.place.wait_idle()
     assert "may still be applied: 200" in done.check(TEMPORARY).err
     assert list(stored(stage).values()).count("cancelled") == 200
+
+
+def test_a_failed_or_overdue_job_is_stuck_until_an_operator_acts(stage: Stage, ctl: Leasectl) -> None:
+    def problems() -> dict[str, str]:
+        return {row["problem"]: row["detail"] for row in ctl("stuck", *JSON).json if row["subject"] == "settlement/j"}
+
+    stage.ask("settlement", "start", "j", {"holder": "a", "expect_every_ms": 1, "ttl_ms": 1})
+    assert ctl("run", "settlement/j", "--", "false").code == 1
+    assert set(problems()) == {"failed", "overdue"}
+    assert "failed 2 times" in problems()["failed"]
+    (job,) = ctl("jobs", *JSON).json
+    assert (job["health"], job["failures"], "status 1" in job["last_error"]) == ("overdue", 2, True)
+    assert ctl("dismiss", "settlement/j", *BY, *SEND).check(YES).json["operator"]["actor"] == "ann"
+    assert set(problems()) == {"overdue"}
+    ctl("retire", "settlement/j", *BY, *SEND).check(YES)
+    assert problems() == {}
+
+
+def test_a_dismissed_item_is_neither_stuck_nor_retried_with_the_others(stage: Stage, ctl: Leasectl) -> None:
+    for name in ("tmp/1", "logs/1"):
+        request(ctl, "cleanup", [name]).check(YES)
+        end(stage, claim(stage, "cleanup"), "fail", reason=f"no {name}", retry=False)
+    assert [row["last_error"] for row in ctl("ls", "--state", "dead", *JSON).json] == ["no logs/1", "no tmp/1"]
+    assert counts(ctl("dismiss", "--kind", "cleanup", "--prefix", "tmp/", *BY, *SEND)) == {"dismissed": 1}
+    assert counts(ctl("retry", "--kind", "cleanup", *BY, *SEND)) == {"retried": 1}
+    assert stored(stage) == {"tmp/1": "dead", "logs/1": "ready"}
+    assert "dead" not in {row["problem"] for row in ctl("stuck", *JSON).json}
+
+
+def test_a_kind_gets_a_cap_and_reruns(stage: Stage, ctl: Leasectl) -> None:
+    owner = Leasectl.of(stage.place)
+    (row,) = owner("kind", "set", "cleanup", "--max-held", 1, "--rerun", *JSON).check(YES).json
+    assert (row["max_held"], row["rerun"]) == (1, True)
+    request(ctl, "cleanup", ["a", "b"]).check(YES)
+    grant = claim(stage, "cleanup")
+    assert stage.ask("cleanup", "claim", "second", {"credit_total": 1, "refresh": 1})["outcome"] == "empty"
+    assert [(row["worker"], row["credit"]) for row in ctl("workers", *JSON).json if row["held"]] == [
+        (grant["holder"], 0)
+    ]
+    assert stage.ask("cleanup", "request", "a", {"again": True})["reason"] == "rerun"
+    assert ctl("show", "cleanup/a", *JSON).json["rerun"]
+    end(stage, grant, "finish")
+    assert stored(stage) == {"a": "ready", "b": "ready"}
+    (row,) = owner("kind", "set", "cleanup", "--max-held", 0, "--rerun=false", *JSON).check(YES).json
+    assert (row.get("max_held"), row["rerun"]) == (None, False)
+    assert "only to pool kinds" in owner("kind", "set", "settlement", "--rerun").check(DATA).err
