@@ -98,8 +98,7 @@ struct event_limits {
      * any well-formed kind passes and SQL answers. Borrowed. */
     const struct event_kind *kinds;
     size_t kind_count;
-    /* Unless NULL, a command must come from <prefix><kind>.events, or be a renewal on <prefix>lease.renewals. Borrowed.
-     */
+    /* Unless NULL, a command must come from <prefix><kind>.events, or be a renewal on <prefix>lease.renewals. Borrowed. */
     const char *topic_prefix;
 };
 enum { EVENT_DEPTH_MAX = 32, EVENT_VALUE_MAX = 262144, EVENT_ELEMENTS_MAX = 20000 };
@@ -114,18 +113,17 @@ struct command_item {
     const char *lease;
     int64_t fence;
     struct claim_id claim_id;
-    bool token_fits;     /* false until command_check_token */
-    int64_t delay_ms;    /* fail */
-    const char *why;     /* fail: its reason */
-    int retry;           /* fail: 0 or 1, its default filled in; -1 for other commands */
+    bool token_fits; /* false until command_check_token */
+    int64_t delay_ms; /* fail */
+    const char *why;  /* fail: its reason */
+    int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result; request: payload */
 
     char token[LEASE_TOKEN_TEXT_SIZE]; /* private, as a command's */
 };
 
-/* One decoded record: one lease.input, or, over many items, one and one for each item. Text is NUL-terminated UTF-8
- * without NUL in it, or NULL when absent; all of it, and the arrays, belong to the command and live until
- * command_release. */
+/* One decoded record: one lease.input, or, over many items, one and one for each item. Text is NUL-terminated UTF-8 without NUL in it,
+ * or NULL when absent; all of it, and the arrays, belong to the command and live until command_release. */
 struct command {
     /* Where it came from; always there. */
     const char *topic;
@@ -158,23 +156,23 @@ struct command {
     int64_t delay_ms;     /* request, fail */
     int64_t refresh;
     int64_t wait_ms;
-    int64_t park_ms;         /* edit */
-    const char *step;        /* advance */
-    const char *why;         /* the sender's own reason */
-    const char *resolution;  /* resolve: its verdict */
-    const char *edit_id;     /* edit, cancel: the message id of the parked edit that it refers to */
-    const char *old;         /* edit: what its author saw, JSON text; part of the payload then */
-    int more;                /* start: 0 or 1, its default filled in; -1 for other commands */
-    int require_guarded;     /* start: 0 or 1; -1 if absent */
-    int retry;               /* fail: likewise */
-    int again;               /* start, request: 0 or 1; -1 if absent */
-    int bundles;             /* claim: likewise */
-    int recurring, afresh;   /* start: likewise */
-    int rolled_back;         /* fail, release: likewise */
-    int committing;          /* renew: likewise */
+    int64_t park_ms;        /* edit */
+    const char *step;       /* advance */
+    const char *why;        /* the sender's own reason */
+    const char *resolution; /* resolve: its verdict */
+    const char *edit_id;    /* edit, cancel: the message id of the parked edit that it refers to */
+    const char *old;        /* edit: what its author saw, JSON text; part of the payload then */
+    int more;               /* start: 0 or 1, its default filled in; -1 for other commands */
+    int require_guarded;    /* start: 0 or 1; -1 if absent */
+    int retry;              /* fail: likewise */
+    int again;              /* start, request: 0 or 1; -1 if absent */
+    int bundles;            /* claim: likewise */
+    int recurring, afresh;  /* start: likewise */
+    int rolled_back;        /* fail, release: likewise */
+    int committing;         /* renew: likewise */
     const char *read_digest; /* renew: its `digest` */
-    const char *basis;       /* finish */
-    int64_t min_hold_ms;     /* start */
+    const char *basis;      /* finish */
+    int64_t min_hold_ms;    /* start */
     int64_t expect_every_ms; /* start */
     const char **resources;
     size_t resource_count;
@@ -182,11 +180,9 @@ struct command {
     size_t table_count;
     const char **pinned;
     size_t pinned_count;
-    const char
-        *payload; /* payload or result: compact JSON text, numbers and order as they came; resolve: the whole data */
-    struct command_item
-        *items;        /* of a command over many, in its order; then fence, claim_id and token are the items' */
-    size_t item_count; /* 0: over the subject alone */
+    const char *payload; /* payload or result: compact JSON text, numbers and order as they came; resolve: the whole data */
+    struct command_item *items; /* of a command over many, in its order; then fence, claim_id and token are the items' */
+    size_t item_count;          /* 0: over the subject alone */
 
     /* Dead letters only: the record as it came. NULL for a null key or value; headers packed (headers_pack). */
     int64_t cut_from_bytes; /* if it was cut: the record's bytes, as far as they could be read */
@@ -202,22 +198,20 @@ struct command {
     struct command_block *blocks;
 };
 
-/* Once, before anything is decoded, in a process of our own: want of memory then ends it. The parser tells of it in the
- * words of its other errors, so that a good message would become a dead letter. */
+/* Once, before anything is decoded, in a process of our own: want of memory then ends it. The parser tells of it in the words of
+ * its other errors, so that a good message would become a dead letter. */
 void event_prepare(void);
 
 /* Always fills *ret_command (which need not be initialised) and returns true if the verdict is EVENT_ACCEPTED.
  * Release it in either case. */
 bool event_decode(const struct message *message, const struct event_limits *limits, struct command *ret_command);
 
-/* Sets token_fits for a command that carries a token, or of each of its items, and wipes the tokens. Call once, before
- * lease.apply. */
+/* Sets token_fits for a command that carries a token, or of each of its items, and wipes the tokens. Call once, before lease.apply. */
 void command_check_token(struct command *command, const struct token_keys *keys);
 
 /* Turns any decoded command into a dead letter of its record (killed_process, database_refused): clears what it says,
  * keeps where it came from, copies key, value and headers. `detail` may be NULL. Of a record that no output topic would
- * take, the beginnings are kept: cut_from_bytes tells programs, and the detail people ("cut ..."; another letter's may
- * begin likewise). */
+ * take, the beginnings are kept: cut_from_bytes tells programs, and the detail people ("cut ..."; another letter's may begin likewise). */
 void command_to_dead_letter(struct command *command, const struct message *message, enum event_reason reason,
                             const char *detail);
 

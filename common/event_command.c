@@ -88,8 +88,7 @@ void command_say_nothing(struct command *command) {
     command->has_claim_id = false;
     memset(&command->claim_id, 0, sizeof command->claim_id);
     command->ttl_ms = COMMAND_ABSENT;
-    command->count = command->credit_total = command->delay_ms = command->park_ms = command->cut_from_bytes =
-        COMMAND_ABSENT;
+    command->count = command->credit_total = command->delay_ms = command->park_ms = command->cut_from_bytes = COMMAND_ABSENT;
     command->refresh = COMMAND_ABSENT;
     command->wait_ms = command->min_hold_ms = command->expect_every_ms = COMMAND_ABSENT;
     command->step = command->why = command->resolution = command->edit_id = NULL;
@@ -160,8 +159,7 @@ static size_t at_most(size_t size, size_t limit) {
     return size < limit ? size : limit;
 }
 
-/* The key goes first, up to half of what the inputs take, then the headers, up to half of what is left, then the value.
- */
+/* The key goes first, up to half of what the inputs take, then the headers, up to half of what is left, then the value. */
 static bool cut_record(const struct message *message, struct cut *ret_cut) {
     size_t left = strtoul(topic_config_get(topic_get(TOPIC_SETTLEMENT_EVENTS), "max.message.bytes"), NULL, 10);
     size_t headers_size = headers_wire_size(message->headers, message->header_count);
@@ -208,8 +206,7 @@ void command_to_dead_letter(struct command *command, const struct message *messa
     };
     command_say_nothing(&letter);
     if (is_cut)
-        letter.cut_from_bytes = (int64_t)(message->key_size + message->value_size +
-                                          headers_wire_size(message->headers, message->header_count));
+        letter.cut_from_bytes = (int64_t)(message->key_size + message->value_size + headers_wire_size(message->headers, message->header_count));
     struct buf headers = BUF_INIT;
     headers_pack(message->headers, cut.header_count, &headers);
     letter.topic = command_copy(&letter, message->topic, strlen(message->topic));

@@ -26,9 +26,9 @@ bool event_take_text(const json_t *value, struct slice *ret) {
 
 struct reading {
     struct decoder *decoder;
-    struct slice text; /* of the data object, as it came; of the item's */
-    json_t *object;    /* the same, parsed */
-    void *target;      /* what the members are read into: the command, or the item */
+    struct slice text;   /* of the data object, as it came; of the item's */
+    json_t *object;      /* the same, parsed */
+    void *target;        /* what the members are read into: the command, or the item */
     bool is_item;
     size_t item;         /* its place among the items */
     const json_t *items; /* the list of them, until it is gone through */
@@ -59,8 +59,7 @@ static bool fault_of(struct reading *reading, const struct member *member, enum 
 }
 
 /* A fault of a member, with its detail. */
-#define REFUSE(reading, member, reason, ...)                                                                           \
-    (fault_of(reading, member, reason), event_explain((reading)->decoder, __VA_ARGS__))
+#define REFUSE(reading, member, reason, ...) (fault_of(reading, member, reason), event_explain((reading)->decoder, __VA_ARGS__))
 
 static void *destination(struct reading *reading, const struct member *member) {
     return (char *)reading->target + member->offset;
@@ -164,8 +163,7 @@ static const char *copy_clean_reason(struct command *command, struct slice text)
 static bool read_failure(struct reading *reading, const struct member *member, const json_t *value) {
     struct slice text = {0};
     struct json_member found;
-    if (!event_take_text(value, &text) &&
-        json_text_find_member(reading->text.data, reading->text.size, member->name, &found))
+    if (!event_take_text(value, &text) && json_text_find_member(reading->text.data, reading->text.size, member->name, &found))
         text = (struct slice){found.value, found.value_size};
     *(const char **)destination(reading, member) = copy_clean_reason(reading->decoder->command, text);
     return true;
@@ -174,8 +172,7 @@ static bool read_failure(struct reading *reading, const struct member *member, c
 static bool read_claim_id(struct reading *reading, const struct member *member, const json_t *value) {
     struct slice text;
     if (!event_take_text(value, &text) || !claim_id_parse(text.data, text.size, destination(reading, member)))
-        return REFUSE(reading, member, EVENT_WRONG_TYPE,
-                      "must be the grant's claim_id: a UUID of 36 characters, in lower case");
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be the grant's claim_id: a UUID of 36 characters, in lower case");
     if (!reading->is_item)
         reading->decoder->command->has_claim_id = true;
     return true;
@@ -184,8 +181,7 @@ static bool read_claim_id(struct reading *reading, const struct member *member, 
 static bool read_token(struct reading *reading, const struct member *member, const json_t *value) {
     struct slice text;
     if (!event_take_text(value, &text) || !token_is_well_formed(text.data, text.size))
-        return REFUSE(reading, member, EVENT_WRONG_TYPE,
-                      "must be the grant's token: 64 hexadecimal digits, in lower case");
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be the grant's token: 64 hexadecimal digits, in lower case");
     char *token = destination(reading, member);
     memcpy(token, text.data, text.size);
     token[text.size] = '\0';
@@ -195,8 +191,7 @@ static bool read_token(struct reading *reading, const struct member *member, con
 /* The object's own text, so that no number is changed by having been read. */
 static bool read_object(struct reading *reading, const struct member *member, const json_t *value) {
     if (!json_is_object(value))
-        return REFUSE(reading, member, EVENT_WRONG_TYPE,
-                      "must be a JSON object, not an array, a number or a string (JSON encoded twice)");
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be a JSON object, not an array, a number or a string (JSON encoded twice)");
     struct json_member found;
     if (!json_text_find_member(reading->text.data, reading->text.size, member->name, &found))
         return REFUSE(reading, member, EVENT_NOT_ALLOWED_CHARACTERS, EVENT_ESCAPED_NAME);
@@ -283,8 +278,7 @@ static bool read_list(struct reading *reading, const struct member *member, cons
 static bool read_resources(struct reading *reading, const struct member *member, const json_t *value) {
     struct list list = {0};
     bool is_start = reading->decoder->command->command == LEASE_COMMAND_START;
-    if (!read_list(reading, member, value, is_start ? event_text_start_resource : event_text_resource,
-                   EVENT_RULE_RESOURCE, &list))
+    if (!read_list(reading, member, value, is_start ? event_text_start_resource : event_text_resource, EVENT_RULE_RESOURCE, &list))
         return false;
     reading->decoder->command->resources = list.items;
     reading->decoder->command->resource_count = list.count;
@@ -334,8 +328,7 @@ static bool read_items(struct reading *reading, const struct member *member, con
 #define OBJECT(name) {name, read_object, false, AT(payload), 0, 0}
 
 static const struct member start_members[] = {
-    HOLDER,
-    TTL,
+    HOLDER, TTL,
     {"resources", read_resources, false, AT(resources), 1, LEASE_RESOURCES_MAX},
     {"more", read_boolean, false, AT(more), 0, 0},
     {"require_guarded", read_boolean, false, AT(require_guarded), 0, 0},
@@ -351,8 +344,7 @@ static const struct member start_members[] = {
     {"pinned", read_pinned, false, AT(pinned), 1, LEASE_TABLES_MAX},
 };
 static const struct member cover_members[] = {
-    GRANT,
-    {"resources", read_resources, true, AT(resources), 1, LEASE_RESOURCES_MAX},
+    GRANT, {"resources", read_resources, true, AT(resources), 1, LEASE_RESOURCES_MAX},
 };
 static const struct member begin_members[] = {GRANT, COUNT("count", count, true)};
 static const struct member request_members[] = {OBJECT("payload"), DELAY, AGAIN};
@@ -365,15 +357,12 @@ static const struct member claim_members[] = {
     {"bundles", read_boolean, false, AT(bundles), 0, 0},
 };
 static const struct member renew_members[] = {
-    GRANT,
-    TTL,
-    {"digest", read_digest, false, AT(read_digest), 0, 0},
-    {"committing", read_boolean, false, AT(committing), 0, 0},
+    GRANT, TTL, {"digest", read_digest, false, AT(read_digest), 0, 0}, {"committing", read_boolean, false, AT(committing), 0, 0},
 };
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
 static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}};
 static const struct member fail_members[] = {
-    GRANT,       {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
+    GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
     ROLLED_BACK,
 };
 static const struct member release_members[] = {GRANT, ROLLED_BACK};
@@ -395,8 +384,7 @@ static const struct member edit_members[] = {
 };
 static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, AT(edit_id), 0, 0}};
 static const struct member leave_members[] = {HOLDER};
-static const struct member action_members[] = {{"actor", read_id, false, AT(holder), 0, 0},
-                                               {"reason", read_reason, false, AT(why), 0, 0}};
+static const struct member action_members[] = {{"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}};
 
 /* What stands between members, and defaults. */
 static bool finish_start(struct reading *reading) {
@@ -429,7 +417,7 @@ static bool finish_fail(struct reading *reading) {
 static void write_resolve(const struct command *command, json_t *data, struct buf *json) {
     const char *name;
     const json_t *value;
-    json_object_foreach (data, name, value) {
+    json_object_foreach(data, name, value) {
         bool is_fence = strcmp(name, "fence") == 0;
         if (json_is_null(value) && !is_fence)
             continue;
@@ -521,15 +509,15 @@ static const struct members cancel_of_edit = {ROWS(cancel_members), NULL};
 #define ITEM_AT(member) offsetof(struct command_item, member)
 #define ITEMS {"items", read_items, true, 0, 1, LEASE_ITEMS_MAX}
 #define ITEM                                                                                                           \
-    {"lease", read_id, true, ITEM_AT(lease), 0, 0}, {"fence", read_integer, true, ITEM_AT(fence), 1, LEASE_FENCE_MAX}, \
+    {"lease", read_id, true, ITEM_AT(lease), 0, 0},                                                                    \
+        {"fence", read_integer, true, ITEM_AT(fence), 1, LEASE_FENCE_MAX},                                             \
         {"claim_id", read_claim_id, true, ITEM_AT(claim_id), 0, 0}, {"token", read_token, true, ITEM_AT(token), 0, 0}
 
 static const struct member many_members[] = {HOLDER, ITEMS};
 static const struct member renew_many_members[] = {HOLDER, ITEMS, TTL};
 static const struct member request_many_members[] = {ITEMS, DELAY, AGAIN};
 static const struct member request_item[] = {
-    {"lease", read_id, true, ITEM_AT(lease), 0, 0},
-    {"payload", read_object, false, ITEM_AT(payload), 0, 0},
+    {"lease", read_id, true, ITEM_AT(lease), 0, 0}, {"payload", read_object, false, ITEM_AT(payload), 0, 0},
 };
 static const struct member plain_item[] = {ITEM};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
@@ -598,8 +586,8 @@ static bool read_members(struct reading *reading, const struct members *members,
 
 /* ---- the items of a command over many ---- */
 
-/* Every item with `text` of its own; the command has them all, zeroed, before the first is read, so that no token is
- * left in one that is given up. */
+/* Every item with `text` of its own; the command has them all, zeroed, before the first is read, so that no token is left in one
+ * that is given up. */
 static bool read_each_item(struct reading *reading, const struct members *members, struct json_member *list) {
     struct command *command = reading->decoder->command;
     size_t count = json_array_size(reading->items);

@@ -73,8 +73,12 @@ static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
 };
 
 static const char *const state_names[LEASE_STATE_COUNT] = {
-    [LEASE_STATE_FREE] = "free",           [LEASE_STATE_READY] = "ready",   [LEASE_STATE_HELD] = "held",
-    [LEASE_STATE_FINISHED] = "finished",   [LEASE_STATE_FAILED] = "failed", [LEASE_STATE_DEAD] = "dead",
+    [LEASE_STATE_FREE] = "free",
+    [LEASE_STATE_READY] = "ready",
+    [LEASE_STATE_HELD] = "held",
+    [LEASE_STATE_FINISHED] = "finished",
+    [LEASE_STATE_FAILED] = "failed",
+    [LEASE_STATE_DEAD] = "dead",
     [LEASE_STATE_CANCELLED] = "cancelled",
 };
 
@@ -144,8 +148,7 @@ bool lease_kind_is_well_formed(const char *text, size_t size) {
     if (size == 0 || size > LEASE_KIND_MAX || text[0] < 'a' || text[0] > 'z')
         return false;
     for (size_t i = 1; i < size; i++)
-        if (!((text[i] >= 'a' && text[i] <= 'z') || (text[i] >= '0' && text[i] <= '9') || text[i] == '_' ||
-              text[i] == '-'))
+        if (!((text[i] >= 'a' && text[i] <= 'z') || (text[i] >= '0' && text[i] <= '9') || text[i] == '_' || text[i] == '-'))
             return false;
     return true;
 }

@@ -11,8 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* How a kind of work is given out: a run names what it takes, a pool item waits to be claimed; an edit is of a row, and
- * nobody's lease. */
+/* How a kind of work is given out: a run names what it takes, a pool item waits to be claimed; an edit is of a row, and nobody's lease. */
 enum lease_mode { LEASE_MODE_RUN, LEASE_MODE_POOL, LEASE_MODE_EDIT, LEASE_MODE_COUNT };
 
 /* What a message may ask, the part of its type behind the last dot. */
@@ -77,12 +76,12 @@ enum lease_outcome {
 
 /* What is stored of a lease. */
 enum lease_state {
-    LEASE_STATE_FREE,      /* run: unfinished, nobody has it */
-    LEASE_STATE_READY,     /* pool: waiting to be claimed */
-    LEASE_STATE_HELD,      /* somebody has it; past its expiry it is lapsed whether the reaper has been there or not */
-    LEASE_STATE_FINISHED,  /* final */
-    LEASE_STATE_FAILED,    /* final; run: gave up */
-    LEASE_STATE_DEAD,      /* final; pool: attempts spent, or failed for good */
+    LEASE_STATE_FREE,     /* run: unfinished, nobody has it */
+    LEASE_STATE_READY,    /* pool: waiting to be claimed */
+    LEASE_STATE_HELD,     /* somebody has it; past its expiry it is lapsed whether the reaper has been there or not */
+    LEASE_STATE_FINISHED, /* final */
+    LEASE_STATE_FAILED,   /* final; run: gave up */
+    LEASE_STATE_DEAD,     /* final; pool: attempts spent, or failed for good */
     LEASE_STATE_CANCELLED, /* final */
     LEASE_STATE_COUNT
 };
@@ -124,17 +123,18 @@ enum {
     LEASE_ID_MAX = 1200,
     LEASE_MESSAGE_ID_MAX = LEASE_ID_MAX,
     LEASE_STEP_MAX = 64,
-    LEASE_REASON_MAX = 500,      /* of a fail, in characters */
-    LEASE_RESOURCES_MAX = 10000, /* of one message */
+    LEASE_REASON_MAX = 500,           /* of a fail, in characters */
+    LEASE_RESOURCES_MAX = 10000,      /* of one message */
     LEASE_TABLES_MAX = 100,
-    LEASE_ITEMS_MAX = 1000,      /* of one command over many */
-    LEASE_PAYLOAD_MAX = 65536,   /* payload and result, bytes of their compact JSON */
-    LEASE_TTL_MS_MAX = 86400000, /* one day; a kind's own maximum is lower */
+    LEASE_ITEMS_MAX = 1000,           /* of one command over many */
+    LEASE_PAYLOAD_MAX = 65536,        /* payload and result, bytes of their compact JSON */
+    LEASE_TTL_MS_MAX = 86400000,      /* one day; a kind's own maximum is lower */
     LEASE_WAIT_MS_MAX = 86400000,
-    LEASE_TOKEN_TEXT_SIZE = 65, /* 64 hexadecimal digits and the NUL */
+    LEASE_TOKEN_TEXT_SIZE = 65,       /* 64 hexadecimal digits and the NUL */
 };
-#define LEASE_BUNDLE_PREFIX "~bundle/"           /* of the name of a lease over many items */
-#define LEASE_DELAY_MS_MAX INT64_C(2592000000)   /* 30 days */
+#define LEASE_BUNDLE_PREFIX "~bundle/" /* of the name of a lease over many items */
+#define LEASE_DELAY_MS_MAX INT64_C(2592000000) /* 30 days */
+
 #define LEASE_EXPECT_MS_MAX INT64_C(34560000000) /* 400 days: a yearly job fits */
 
 #endif

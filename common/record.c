@@ -317,8 +317,8 @@ static bool is_refusal(const struct journal_row *row) {
 
 /* What an operator said: who, why, and what he saw. */
 static bool is_operators(const struct journal_row *row) {
-    return is_event(row, "imported") || is_event(row, "cancelled") || is_event(row, "retried") ||
-           is_event(row, "paused") || is_event(row, "resumed") || is_event(row, "dismissed") ||
+    return is_event(row, "imported") || is_event(row, "cancelled") || is_event(row, "retried") || is_event(row, "paused") ||
+           is_event(row, "resumed") || is_event(row, "dismissed") ||
            is_event(row, "retired") || (row->command != NULL && strcmp(row->command, "resolve") == 0);
 }
 

@@ -41,10 +41,11 @@ const struct cli_command command_stuck = {
         "\n"
         "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT, GRANT or\n"
         "ROLLBACK in psql.\n",
-    .examples = "$ leasectl stuck\n"
-                "  lists current problems\n"
-                "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
-                "  counts the entries by problem\n",
+    .examples =
+        "$ leasectl stuck\n"
+        "  lists current problems\n"
+        "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
+        "  counts the entries by problem\n",
     .options = options,
     .run = run,
 };

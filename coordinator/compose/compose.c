@@ -13,10 +13,9 @@
 #include <sys/random.h>
 
 /* Members that are numbers in every command which has them. */
-static const char *const numbers[] = {"ttl_ms",  "fence",   "count",   "delay_ms",    "credit_total",
-                                      "refresh", "wait_ms", "park_ms", "min_hold_ms", "expect_every_ms"};
-static const char *const booleans[] = {"more",      "require_guarded", "retry",       "again",     "bundles",
-                                       "recurring", "afresh",          "rolled_back", "committing"};
+static const char *const numbers[] = {"ttl_ms", "fence", "count", "delay_ms", "credit_total", "refresh", "wait_ms", "park_ms", "min_hold_ms", "expect_every_ms"};
+static const char *const booleans[] = {"more", "require_guarded", "retry", "again", "bundles", "recurring", "afresh", "rolled_back",
+                                       "committing"};
 
 static bool is_among(const char *name, const char *const *names, size_t count) {
     for (size_t i = 0; i < count; i++)
@@ -54,8 +53,7 @@ static bool set_plain(struct document *data, const char *name, const char *text,
     bool is_number = is_among(name, numbers, sizeof numbers / sizeof numbers[0]);
     bool is_boolean = is_among(name, booleans, sizeof booleans / sizeof booleans[0]);
     if (is_number && text_parse_number(text, &number))
-        return document_set_number(data, name, number) ||
-               error_set(error, ERROR_REJECT, "usage", "%s is not UTF-8", name);
+        return document_set_number(data, name, number) || error_set(error, ERROR_REJECT, "usage", "%s is not UTF-8", name);
     if (is_boolean && (strcmp(text, "true") == 0 || strcmp(text, "false") == 0))
         return document_set_json(data, name, text, error);
     if (!document_set_text(data, name, text))
@@ -150,14 +148,10 @@ void compose_finish(struct compose *compose) {
 
 struct kafka_record compose_record(const struct compose *compose, const char *topic) {
     return (struct kafka_record){
-        .topic = topic,
-        .partition = KAFKA_PARTITION_BY_KEY,
-        .key = compose->subject,
-        .key_size = strlen(compose->subject),
-        .value = buf_text(&compose->value),
-        .value_size = compose->value.size,
-        .headers = compose->headers,
-        .header_count = compose->header_count,
+        .topic = topic, .partition = KAFKA_PARTITION_BY_KEY,
+        .key = compose->subject, .key_size = strlen(compose->subject),
+        .value = buf_text(&compose->value), .value_size = compose->value.size,
+        .headers = compose->headers, .header_count = compose->header_count,
     };
 }
 

@@ -16,8 +16,7 @@
 enum {
     STATEMENT_MS = 5 * 1000, /* a stop may have to wait for it */
     DEADLINE_MS = 6 * 1000,
-    SHARE = 100, /* a question that looks at everything waits a hundred times as long as it took: however large a table,
-                    it costs a hundredth of one connection */
+    SHARE = 100, /* a question that looks at everything waits a hundred times as long as it took: however large a table, it costs a hundredth of one connection */
     US = 1000000,
     MS = 1000,
 };
@@ -42,34 +41,17 @@ enum survey_row {
 };
 
 static const struct metric_row rows[ROWS] = {
-    [UNPUBLISHED] = {.name = "lease_journal_unpublished_rows",
-                     .type = METRIC_GAUGE,
+    [UNPUBLISHED] = {.name = "lease_journal_unpublished_rows", .type = METRIC_GAUGE,
                      .help = "Decisions not yet known to be published, capped at 100000"},
-    [UNPUBLISHED_AGE] = {.name = "lease_journal_unpublished_seconds",
-                         .type = METRIC_GAUGE,
-                         .per_unit = MS,
-                         .help = "Age of the oldest "
-                                 "unpublished "
-                                 "decision"},
-    [STARTS_WAITING] = {.name = "lease_starts_waiting",
-                        .type = METRIC_GAUGE,
-                        .labels = {"kind"},
-                        .help = "Starts in the wait queue"},
-    [STARTS_WAITING_AGE] = {.name = "lease_starts_waiting_seconds",
-                            .type = METRIC_GAUGE,
-                            .per_unit = MS,
+    [UNPUBLISHED_AGE] = {.name = "lease_journal_unpublished_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "Age of the oldest "
+                                                                                                                    "unpublished "
+                                                                                                                    "decision"},
+    [STARTS_WAITING] = {.name = "lease_starts_waiting", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Starts in the wait queue"},
+    [STARTS_WAITING_AGE] = {.name = "lease_starts_waiting_seconds", .type = METRIC_GAUGE, .per_unit = MS,
                             .help = "Age of the oldest queued start"},
-    [EDITS_PARKED] = {.name = "lease_edits_parked",
-                      .type = METRIC_GAUGE,
-                      .help = "Edits that wait for the end of a lease"},
-    [EDITS_PARKED_AGE] = {.name = "lease_edits_parked_seconds",
-                          .type = METRIC_GAUGE,
-                          .per_unit = MS,
-                          .help = "Age of the oldest parked edit"},
-    [CASES] = {.name = "lease_cases",
-               .type = METRIC_GAUGE,
-               .labels = {"what"},
-               .help = "Cases that need an operator (leasectl cases)"},
+    [EDITS_PARKED] = {.name = "lease_edits_parked", .type = METRIC_GAUGE, .help = "Edits that wait for the end of a lease"},
+    [EDITS_PARKED_AGE] = {.name = "lease_edits_parked_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "Age of the oldest parked edit"},
+    [CASES] = {.name = "lease_cases", .type = METRIC_GAUGE, .labels = {"what"}, .help = "Cases that need an operator (leasectl cases)"},
     [RUNS_FAILED] = {.name = "lease_runs_failed",
                      .type = METRIC_GAUGE,
                      .labels = {"kind"},
@@ -78,33 +60,15 @@ static const struct metric_row rows[ROWS] = {
                       .type = METRIC_GAUGE,
                       .labels = {"kind"},
                       .help = "Runs that have not succeeded as often as their start said (leasectl jobs)"},
-    [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds",
-                             .type = METRIC_GAUGE,
-                             .labels = {"kind"},
-                             .per_unit = MS,
-                             .help =
-                                 "How long items have been ready while no worker claims or holds any of their kind"},
-    [ITEMS_DIED] = {.name = "lease_items_died",
-                    .type = METRIC_GAUGE,
-                    .labels = {"kind"},
-                    .help = "Items that used up their attempts within the last hour and are not dismissed"},
-    [LEASES] = {.name = "lease_leases",
-                .type = METRIC_GAUGE,
-                .labels = {"kind", "condition"},
-                .help = "Leases, by kind and condition"},
-    [HORIZON_AGE] = {.name = "lease_database_horizon_seconds",
-                     .type = METRIC_GAUGE,
-                     .per_unit = MS,
+    [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds", .type = METRIC_GAUGE, .labels = {"kind"}, .per_unit = MS,
+                             .help = "How long items have been ready while no worker claims or holds any of their kind"},
+    [ITEMS_DIED] = {.name = "lease_items_died", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Items that used up their attempts within the last hour and are not dismissed"},
+    [LEASES] = {.name = "lease_leases", .type = METRIC_GAUGE, .labels = {"kind", "condition"}, .help = "Leases, by kind and condition"},
+    [HORIZON_AGE] = {.name = "lease_database_horizon_seconds", .type = METRIC_GAUGE, .per_unit = MS,
                      .help = "Seconds that the same transaction has been seen holding back vacuum; 0 if none"},
-    [HORIZON] = {.name = "lease_database_horizon_transactions",
-                 .type = METRIC_GAUGE,
-                 .help = "Age of the vacuum horizon, in transactions"},
-    [ASKED_AT] = {.name = "lease_survey_timestamp_seconds",
-                  .type = METRIC_GAUGE,
-                  .labels = {"part"},
-                  .per_unit = US,
-                  .help = "Unix time of the last successful metrics poll; 0 if none. Parts: state (queues), horizon "
-                          "(vacuum), leases (lease counts)"},
+    [HORIZON] = {.name = "lease_database_horizon_transactions", .type = METRIC_GAUGE, .help = "Age of the vacuum horizon, in transactions"},
+    [ASKED_AT] = {.name = "lease_survey_timestamp_seconds", .type = METRIC_GAUGE, .labels = {"part"}, .per_unit = US,
+                  .help = "Unix time of the last successful metrics poll; 0 if none. Parts: state (queues), horizon (vacuum), leases (lease counts)"},
 };
 
 enum part_name { STATE, VACUUM, ALL_LEASES, PARTS };
@@ -116,13 +80,9 @@ struct part {
     bool looks_at_everything;
 };
 static const struct part parts[PARTS] = {
-    [STATE] = {"state", "SELECT metric, first_label, second_label, value FROM lease.watched_state", UNPUBLISHED,
-               ITEMS_DIED, false},
-    [VACUUM] = {"horizon",
-                "SELECT 'lease_database_horizon_transactions', NULL, NULL, transactions, xid FROM lease.vacuum_horizon",
-                HORIZON_AGE, HORIZON, false},
-    [ALL_LEASES] = {"leases", "SELECT metric, first_label, second_label, value FROM lease.watched_leases", LEASES,
-                    LEASES, true},
+    [STATE] = {"state", "SELECT metric, first_label, second_label, value FROM lease.watched_state", UNPUBLISHED, ITEMS_DIED, false},
+    [VACUUM] = {"horizon", "SELECT 'lease_database_horizon_transactions', NULL, NULL, transactions, xid FROM lease.vacuum_horizon", HORIZON_AGE, HORIZON, false},
+    [ALL_LEASES] = {"leases", "SELECT metric, first_label, second_label, value FROM lease.watched_leases", LEASES, LEASES, true},
 };
 
 struct answer {
@@ -279,11 +239,9 @@ static void follow_horizon(struct horizon *horizon, const struct db_result *figu
 /* What is slow to tell, or is not told at all, keeps nothing else from being shown. */
 static void ask_all(struct survey *survey) {
     struct error error;
-    for (enum part_name part = 0; part < PARTS && db_is_usable(survey->db) && !atomic_load(&survey->is_stopping);
-         part++) {
+    for (enum part_name part = 0; part < PARTS && db_is_usable(survey->db) && !atomic_load(&survey->is_stopping); part++) {
         if (!ask(survey, part, &error))
-            log_error(survey->options.log, LOG_WARNING, "the database's state is not known", &error, "part",
-                      parts[part].name, NULL);
+            log_error(survey->options.log, LOG_WARNING, "the database's state is not known", &error, "part", parts[part].name, NULL);
         else if (part == VACUUM)
             follow_horizon(&survey->horizon, survey->answers[part].figures);
         show_what_is_known(survey);

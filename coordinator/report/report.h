@@ -1,5 +1,4 @@
-/* A report: a query whose columns are the output's columns. leasectl prints them, and the coordinator serves them; both
- * say the same.
+/* A report: a query whose columns are the output's columns. leasectl prints them, and the coordinator serves them; both say the same.
  *
  * Adding one: a file in queries/, its columns and its name in reports.c, and a command that shows it. */
 #ifndef LEASE_REPORT_REPORT_H
@@ -45,24 +44,18 @@ struct report {
     const char *summary; /* a line */
     const struct output_column *columns;
     size_t column_count;
-    struct report_parameter
-        parameters[REPORT_PARAMETERS_MAX]; /* the query's, in order, from the front; behind them comes the limit */
-    bool (*check)(const char *const *parameters,
-                  struct error *error); /* what holds of them together; NULL: nothing does */
-    bool is_tail;                       /* the query gives the last rows, oldest first: what is too much is in front */
-    bool is_made;                       /* no query alone tells it: not for report_ask; lag.h */
-    bool is_personal;         /* the answer hangs on the session's login: not for a connection that asks for others */
-    bool looks_at_everything; /* however many leases there are: whoever asks again and again keeps the answer for a
-                                 while */
+    struct report_parameter parameters[REPORT_PARAMETERS_MAX]; /* the query's, in order, from the front; behind them comes the limit */
+    bool (*check)(const char *const *parameters, struct error *error); /* what holds of them together; NULL: nothing does */
+    bool is_tail;        /* the query gives the last rows, oldest first: what is too much is in front */
+    bool is_made;        /* no query alone tells it: not for report_ask; lag.h */
+    bool is_personal;    /* the answer hangs on the session's login: not for a connection that asks for others */
+    bool looks_at_everything; /* however many leases there are: whoever asks again and again keeps the answer for a while */
 };
 
-extern const struct report report_leases, report_lease, report_timeline, report_line, report_edits, report_cases,
-    report_dead_letters;
-extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds,
-    report_jobs, report_workers;
+extern const struct report report_leases, report_lease, report_timeline, report_line, report_edits, report_cases, report_dead_letters;
+extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds, report_jobs, report_workers;
 extern const struct report *const reports[]; /* all of them; ends with NULL */
-/* The last two columns of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`.
- */
+/* The last two columns of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`. */
 extern const struct report report_payload;
 /* What a command over a filter acts on. Not in `reports` either. */
 extern const struct report report_selection;
@@ -84,14 +77,13 @@ enum report_extent {
 };
 enum { REPORT_BYTES_MAX = 4 << 20, REPORT_TEXT_SHOWN = 500 };
 
-/* Are these texts, one for each parameter (NULL: not asked for), what the report wants? The error's code is the name of
- * the one that is not. */
+/* Are these texts, one for each parameter (NULL: not asked for), what the report wants? The error's code is the name of the one that is not. */
 bool report_check(const struct report *report, const char *const *parameters, struct error *error) MUST_USE;
 /* Checks and asks. Release the rows in either case. */
-bool report_ask(struct db *db, const struct report *report, const char *const *parameters, int64_t limit,
-                struct report_rows *ret_rows, struct error *error) MUST_USE;
-bool report_ask_in(struct db *db, const struct report *report, enum report_extent extent, const char *const *parameters,
-                   int64_t limit, struct report_rows *ret_rows, struct error *error) MUST_USE;
+bool report_ask(struct db *db, const struct report *report, const char *const *parameters, int64_t limit, struct report_rows *ret_rows,
+                struct error *error) MUST_USE;
+bool report_ask_in(struct db *db, const struct report *report, enum report_extent extent, const char *const *parameters, int64_t limit,
+                   struct report_rows *ret_rows, struct error *error) MUST_USE;
 /* The texts of row 0 … count - 1, one for each column; borrowed from the rows. */
 void report_read(const struct report_rows *rows, size_t row, const char **ret_values);
 void report_release(struct report_rows *rows);

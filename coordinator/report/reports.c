@@ -1,10 +1,9 @@
-/* The reports: what people and programs may ask of the state of things, one row for each column; see report.h. The
- * queries are in queries/. */
+/* The reports: what people and programs may ask of the state of things, one row for each column; see report.h. The queries are in queries/. */
 #include "coordinator/report/report.h"
 
 #include "coordinator/report/text.h"
 
-#define COLUMNS(table) .columns = (table), .column_count = sizeof(table) / sizeof(table)[0]
+#define COLUMNS(table) .columns = (table), .column_count = sizeof (table) / sizeof (table)[0]
 
 static const struct output_column leases_columns[] = {
     {"id", "LEASE", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
@@ -32,13 +31,7 @@ const struct report report_leases = {
     .name = "leases",
     .summary = "leases and their remaining time",
     COLUMNS(leases_columns),
-    .parameters = {{.name = "kind", .type = REPORT_KIND},
-                   {.name = "state", .type = REPORT_STATE},
-                   {.name = "condition", .type = REPORT_CONDITION},
-                   {.name = "holder"},
-                   {.name = "expiring_ms", .type = REPORT_MS},
-                   {.name = "prefix"},
-                   {.name = "after"}},
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "state", .type = REPORT_STATE}, {.name = "condition", .type = REPORT_CONDITION}, {.name = "holder"}, {.name = "expiring_ms", .type = REPORT_MS}, {.name = "prefix"}, {.name = "after"}},
 };
 
 static const struct output_column lease_columns[] = {
@@ -87,18 +80,30 @@ const struct report report_payload = {
 };
 
 static const struct output_column timeline_columns[] = {
-    {"number", "NUMBER", OUTPUT_NUMBER, OUTPUT_EVERYWHERE}, {"at", "WHEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"command", "COMMAND", OUTPUT_TEXT, OUTPUT_EVERYWHERE}, {"event", "EVENT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"holder", "HOLDER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},   {"fence", "FENCE", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
-    {"claim_id", "CLAIM", OUTPUT_TEXT, OUTPUT_ONLY_JSON},   {"lease_until", "EXPIRY", OUTPUT_TIME, OUTPUT_EVERYWHERE},
-    {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},     {"attempt", "ATTEMPT", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
-    {"step", "STEP", OUTPUT_TEXT, OUTPUT_ONLY_JSON},        {"why", "WHY", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
-    {"reason", "REASON", OUTPUT_TEXT, OUTPUT_ONLY_JSON},    {"field", "FIELD", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
-    {"held_by", "HELD BY", OUTPUT_VALUE, OUTPUT_ONLY_JSON}, {"operator", "OPERATOR", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
-    {"basis", "BASIS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},     {"source", "SOURCE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
-    {"message_id", "ID", OUTPUT_TEXT, OUTPUT_ONLY_JSON},    {"place", "FROM", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
-    {"topic", "TOPIC", OUTPUT_TEXT, OUTPUT_ONLY_JSON},      {"partition", "PARTITION", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
-    {"offset", "OFFSET", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},  {"bundle", "BUNDLE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"number", "NUMBER", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"at", "WHEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"command", "COMMAND", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"event", "EVENT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"holder", "HOLDER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"fence", "FENCE", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"claim_id", "CLAIM", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"lease_until", "EXPIRY", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"attempt", "ATTEMPT", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"step", "STEP", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"why", "WHY", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"reason", "REASON", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"field", "FIELD", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"held_by", "HELD BY", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"operator", "OPERATOR", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"basis", "BASIS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"source", "SOURCE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"message_id", "ID", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"place", "FROM", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"topic", "TOPIC", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"partition", "PARTITION", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"offset", "OFFSET", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"bundle", "BUNDLE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_timeline = {
@@ -212,12 +217,7 @@ const struct report report_dead_letters = {
     .name = "dead_letters",
     .summary = "messages that could not be identified, and their status",
     COLUMNS(dead_letters_columns),
-    .parameters = {{.name = "reason"},
-                   {.name = "topic"},
-                   {.name = "state", .type = REPORT_LETTER_STATE},
-                   {.name = "since", .type = REPORT_MOMENT},
-                   {.name = "until", .type = REPORT_MOMENT},
-                   {.name = "numbers", .type = REPORT_NUMBERS}},
+    .parameters = {{.name = "reason"}, {.name = "topic"}, {.name = "state", .type = REPORT_LETTER_STATE}, {.name = "since", .type = REPORT_MOMENT}, {.name = "until", .type = REPORT_MOMENT}, {.name = "numbers", .type = REPORT_NUMBERS}},
     .is_tail = true,
 };
 
@@ -275,9 +275,12 @@ const struct report report_can_edit = {
 };
 
 static const struct output_column stuck_columns[] = {
-    {"problem", "PROBLEM", OUTPUT_TEXT, OUTPUT_EVERYWHERE}, {"subject", "SUBJECT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"since", "SINCE", OUTPUT_TIME, OUTPUT_ONLY_JSON},      {"age_ms", "FOR", OUTPUT_DURATION, OUTPUT_EVERYWHERE},
-    {"detail", "WHAT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},     {"command", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"problem", "PROBLEM", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"subject", "SUBJECT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"since", "SINCE", OUTPUT_TIME, OUTPUT_ONLY_JSON},
+    {"age_ms", "FOR", OUTPUT_DURATION, OUTPUT_EVERYWHERE},
+    {"detail", "WHAT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"command", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_stuck = {
@@ -319,8 +322,7 @@ static const struct output_column stats_columns[] = {
 static bool check_steps(const char *const *parameters, struct error *error) {
     enum { SINCE, EVERY, STEPS_MAX = REPORT_STEPS_MAX };
     int64_t since_ms = 0, every_ms = 0;
-    bool is_told = text_parse_number(parameters[SINCE], &since_ms) &&
-                   (parameters[EVERY] == NULL || text_parse_number(parameters[EVERY], &every_ms));
+    bool is_told = text_parse_number(parameters[SINCE], &since_ms) && (parameters[EVERY] == NULL || text_parse_number(parameters[EVERY], &every_ms));
     if (parameters[EVERY] == NULL)
         every_ms = since_ms; /* the query makes sixty of it at most */
     return (is_told && since_ms >= 1 && every_ms >= 1 && (since_ms - 1) / every_ms < STEPS_MAX) ||
@@ -332,9 +334,7 @@ const struct report report_stats = {
     .check = check_steps,
     .summary = "decisions in a period, by kind and outcome",
     COLUMNS(stats_columns),
-    .parameters = {{.name = "since_ms", .type = REPORT_MS, .initial = "3600000"},
-                   {.name = "every_ms", .type = REPORT_MS},
-                   {.name = "kind", .type = REPORT_KIND}},
+    .parameters = {{.name = "since_ms", .type = REPORT_MS, .initial = "3600000"}, {.name = "every_ms", .type = REPORT_MS}, {.name = "kind", .type = REPORT_KIND}},
 };
 
 static const struct output_column kinds_columns[] = {
@@ -382,9 +382,12 @@ const struct report report_jobs = {
 };
 
 static const struct output_column workers_columns[] = {
-    {"kind", "KIND", OUTPUT_TEXT, OUTPUT_EVERYWHERE},      {"worker", "WORKER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"held", "HELD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},    {"credit", "CREDIT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
-    {"seen_at", "SEEN AT", OUTPUT_TIME, OUTPUT_ONLY_JSON}, {"seen", "LAST SEEN", OUTPUT_REMAINING, OUTPUT_ONLY_TABLE},
+    {"kind", "KIND", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"worker", "WORKER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"held", "HELD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"credit", "CREDIT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"seen_at", "LAST SEEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"silent_ms", "AGO", OUTPUT_DURATION, OUTPUT_ONLY_TABLE},
 };
 
 const struct report report_workers = {
@@ -407,7 +410,6 @@ const struct report report_selection = {
 };
 
 const struct report *const reports[] = {
-    &report_leases,       &report_lease, &report_timeline, &report_line,  &report_edits, &report_cases,
-    &report_dead_letters, &report_who,   &report_can_edit, &report_stuck, &report_lag,   &report_stats,
-    &report_kinds,        &report_jobs,  &report_workers,  NULL,
+    &report_leases, &report_lease, &report_timeline, &report_line, &report_edits, &report_cases, &report_dead_letters,
+    &report_who, &report_can_edit, &report_stuck, &report_lag, &report_stats, &report_kinds, &report_jobs, &report_workers, NULL,
 };

@@ -5,7 +5,6 @@ transitions.txt is the table as people read it. The view lease.transitions must 
 played on a lease that was brought into that condition, once with everything right or, where `fits` is false, once for each way
 of being wrong. To accept a change of the rules: print the view with `pytest --print-transitions` and look at the difference.
 """
-
 import os
 import re
 
@@ -14,20 +13,14 @@ import pytest
 from rules import Grant, claim, command, moment, over, request, resolve, start
 
 GOLDEN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "transitions.txt")
-FOREIGN = Grant("settlement", "s1", "h1", 2**40, "11111111-2222-4333-8444-555555555555")
-TTL = 10_000  # ms; leases are granted at moment 0 …
-LIVE, LATE = 1, 100  # … and looked at while they live, or when their expiry and any backoff are past
+FOREIGN = Grant("settlement", "s1", "h1", 2 ** 40, "11111111-2222-4333-8444-555555555555")
+TTL = 10_000          # ms; leases are granted at moment 0 …
+LIVE, LATE = 1, 100   # … and looked at while they live, or when their expiry and any backoff are past
 
 
 def table_text(rows):
-    lines = [
-        f"{mode:<5}{condition:<10}{word:<9}{'fits' if fits else '-':<6}{outcome:<13}{after}"
-        for mode, condition, word, fits, outcome, after in rows
-    ]
-    return (
-        "\n".join([f"{'mode':<5}{'condition':<10}{'command':<9}{'fits':<6}{'outcome':<13}next condition"] + lines)
-        + "\n"
-    )
+    lines = [f"{mode:<5}{condition:<10}{word:<9}{'fits' if fits else '-':<6}{outcome:<13}{after}" for mode, condition, word, fits, outcome, after in rows]
+    return "\n".join([f"{'mode':<5}{'condition':<10}{'command':<9}{'fits':<6}{'outcome':<13}next condition"] + lines) + "\n"
 
 
 def golden_rows():
@@ -49,7 +42,6 @@ def test_the_view_says_what_the_golden_table_says(lane, pytestconfig):
 
 
 # ---- bringing a lease into a condition ----
-
 
 class Scene:
     """One lease of one mode, in one condition, and the last grant there was. Moments: granted at 0."""
@@ -84,10 +76,7 @@ class Scene:
         self.started()
 
     def unfenced(self):
-        self.lane.query(
-            "INSERT INTO lease.lease (kind, lease, state, holder) VALUES (%s, %s, 'held', 'h1')",
-            (self.kind, self.lease),
-        )
+        self.lane.query("INSERT INTO lease.lease (kind, lease, state, holder) VALUES (%s, %s, 'held', 'h1')", (self.kind, self.lease))
         self.lane.commit()
 
     def run_unfenced(self, _):
@@ -147,9 +136,7 @@ class Scene:
         if word == "resolve":
             seen = self.lane.lease(self.kind, self.lease)
             return resolve(self.kind, self.lease, "done", wrong.get("fence", seen and seen["fence"]))
-        extra = {"cover": {"resources": ["album/1"]}, "begin": {"count": 0}, "advance": {"step": "calculated"}}.get(
-            word, {}
-        )
+        extra = {"cover": {"resources": ["album/1"]}, "begin": {"count": 0}, "advance": {"step": "calculated"}}.get(word, {})
         return grant.says(word, **extra, **wrong)
 
     def condition(self):
@@ -161,38 +148,27 @@ class Scene:
         return row["condition"]
 
 
-WRONG = {
-    "token": {"token_fits": False},
-    "fence": {"fence": 2**41},
-    "lower fence": {"fence": 1},
-    "holder": {"holder": "h9"},
-    "claim id": {"claim_id": FOREIGN.claim_id},
-}
+WRONG = {"token": {"token_fits": False}, "fence": {"fence": 2 ** 41}, "lower fence": {"fence": 1}, "holder": {"holder": "h9"},
+         "claim id": {"claim_id": FOREIGN.claim_id}}
 BY_HOLDER = ("cover", "begin", "renew", "advance", "finish", "fail", "release")
 
 
 def voices(scene, word, fits):
     if word == "resolve" and not fits:
-        return [
-            (name, scene.voice(word, fence=fence))
-            for name, fence in (("fence", 2**41), ("lower fence", 1), ("no fence", None))
-            if scene.grant is None or fence != scene.grant.fence
-            if (scene.grant, fence) != (None, None)
-        ]
+        return [(name, scene.voice(word, fence=fence)) for name, fence in (("fence", 2 ** 41), ("lower fence", 1), ("no fence", None))
+                if scene.grant is None or fence != scene.grant.fence if (scene.grant, fence) != (None, None)]
     if fits or word not in BY_HOLDER:
         return [("", scene.voice(word))]
     if scene.grant is None or scene.reach.__name__ in ("run_free", "pool_ready") and scene.at == LIVE:
         return [("nobody's grant", scene.voice(word))]
-    return [
-        (name, scene.voice(word, **wrong)) for name, wrong in WRONG.items() if wrong != {"fence": scene.grant.fence}
-    ]
+    return [(name, scene.voice(word, **wrong)) for name, wrong in WRONG.items() if wrong != {"fence": scene.grant.fence}]
 
 
 @pytest.mark.parametrize("is_reaped", [False, True], ids=["met by the command", "reaped before"])
 def test_every_row_of_the_table_is_what_apply_answers(database, new_lane, is_reaped):
     """Each row plays in a transaction that is rolled back, so that all of them can share a database."""
     lane = new_lane()
-    lane.commit = lambda: None  # everything stays in one transaction, ended row by row
+    lane.commit = lambda: None      # everything stays in one transaction, ended row by row
     wrong = []
     lane.query("INSERT INTO lease.step (kind, step, after) VALUES ('cleanup', 'calculated', NULL)")
     lane.connection.commit()
@@ -219,61 +195,26 @@ def test_a_command_that_the_table_does_not_know_is_malformed(lane):
     for mode, kind in (("run", "settlement"), ("pool", "cleanup")):
         for word in BY_HOLDER + ("start", "request", "claim", "resolve", "leave", "retire"):
             if (mode, word) not in known:
-                assert (
-                    lane.decide(command(kind, word, "x", holder="h1", credit_total=1, refresh=1), at=0).outcome
-                    == "malformed"
-                )
+                assert lane.decide(command(kind, word, "x", holder="h1", credit_total=1, refresh=1), at=0).outcome == "malformed"
                 row = lane.journal()[-1]
                 assert (row["reason"], row["field"]) == ("wrong_kind", "type")
 
 
 def test_the_outcomes_stand_in_the_order_of_precedence(lane):
     outcomes = [row[0] for row in lane.query("SELECT outcome FROM lease.outcomes ORDER BY precedence")]
-    assert outcomes == [
-        "malformed",
-        "duplicate",
-        "unknown",
-        "final",
-        "stale",
-        "lapsed",
-        "held",
-        "busy",
-        "incomplete",
-        "out_of_step",
-        "waiting",
-        "parked",
-        "empty",
-        "granted",
-        "covered",
-        "renewed",
-        "advanced",
-        "finished",
-        "failed",
-        "released",
-        "requested",
-        "answered",
-        "applied",
-        "bounced",
-        "cancelled",
-        "retried",
-        "paused",
-        "resumed",
-        "dismissed",
-        "retired",
-    ]
+    assert outcomes == ["malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step",
+                        "waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released", "requested", "answered",
+                        "applied", "bounced", "cancelled", "retried", "paused", "resumed", "dismissed", "retired"]
 
 
 # ---- outcomes that hang on more than the table ----
-
 
 def grant_at_0(lane, lease="s1", **fields):
     return lane.grant_of(start(lease, ttl=TTL, **fields), at=0)
 
 
 def outcome_malformed(lane):
-    return lane.outcomes(
-        command("settlement", "start", None, refusal="malformed", reason="missing", field="holder"), at=0
-    )
+    return lane.outcomes(command("settlement", "start", None, refusal="malformed", reason="missing", field="holder"), at=0)
 
 
 def outcome_duplicate(lane):
@@ -363,7 +304,7 @@ def outcome_answered(lane):
 
 # `busy` needs a second connection: test_lanes.py. Edits need a guarded table: test_edits.py.
 ELSEWHERE = {"busy", "parked", "applied", "bounced", "cancelled"}
-MAKERS = {name[len("outcome_") :]: value for name, value in dict(globals()).items() if name.startswith("outcome_")}
+MAKERS = {name[len("outcome_"):]: value for name, value in dict(globals()).items() if name.startswith("outcome_")}
 
 
 @pytest.mark.parametrize("outcome", sorted(MAKERS))
@@ -372,12 +313,6 @@ def test_outcome(lane, outcome):
 
 
 def test_every_outcome_has_a_test(lane):
-    assert {row[0] for row in lane.query("SELECT outcome FROM lease.outcomes")} == set(MAKERS) | ELSEWHERE | {
-        "retried",
-        "paused",
-        "resumed",
-        "dismissed",
-        "retired",
-    }  # in test_everyday.py, test_jobs.py
+    assert {row[0] for row in lane.query("SELECT outcome FROM lease.outcomes")} == set(MAKERS) | ELSEWHERE | {"retried", "paused", "resumed", "dismissed", "retired"}      # in test_everyday.py, test_jobs.py
     source = open(os.path.join(os.path.dirname(GOLDEN), "test_lanes.py"), encoding="utf-8").read()
     assert re.search(r'"busy"', source)

@@ -25,12 +25,7 @@ def many(*items, **more):
 GOOD = {
     "start": [
         {"holder": "run-1"},
-        {
-            "holder": "run-1",
-            "ttl_ms": 30000,
-            "resources": ["album/1", "track/a:b@c+d=e-f_g.h/i"],
-            "payload": {"share": 0.7},
-        },
+        {"holder": "run-1", "ttl_ms": 30000, "resources": ["album/1", "track/a:b@c+d=e-f_g.h/i"], "payload": {"share": 0.7}},
         {"holder": "run-1", "resources": ["album/*"], "require_guarded": True},
         {"holder": "run-1", "more": True, "tables": ["album", "track"]},
         {"holder": "run-1", "more": False, "resources": ["album/%05d" % i for i in range(10000)]},
@@ -39,48 +34,23 @@ GOOD = {
         {"holder": "run-1", "resources": ["album/*"], "pinned": ["album", "track"]},
         {"holder": "h" * 1200, "ttl_ms": 86400000},
         {"holder": "run-1", "resources": ["album/1"], "wait_ms": 86400000, "refresh": 9007199254740991},
-        {
-            "holder": "정산팀 (1)",
-            "resources": [
-                "레이블/가 나",
-                "file//a/../b",
-                "file/uploads/*",
-                "x/'; drop -- <b>%00\u202e",
-                "x/caf\u00e9",
-                "x/cafe\u0301",
-            ],
-        },
+        {"holder": "정산팀 (1)", "resources": ["레이블/가 나", "file//a/../b", "file/uploads/*", "x/'; drop -- <b>%00\u202e", "x/caf\u00e9", "x/cafe\u0301"]},
     ],
     "cover": [{**GRANT, "resources": ["album/1"]}],
     "begin": [{**GRANT, "count": 0}, {**GRANT, "count": 1000000}],
-    "request": [
-        {},
-        {"payload": {}, "delay_ms": 2592000000},
-        {"payload": {"file": {"id": 7, "tags": ["a", None]}}},
-        {"again": True},
-        {"items": [{"lease": "a"}, {"lease": "b", "payload": {"n": 1}}, {"lease": "a"}], "delay_ms": 5, "again": False},
-    ],
+    "request": [{}, {"payload": {}, "delay_ms": 2592000000}, {"payload": {"file": {"id": 7, "tags": ["a", None]}}}, {"again": True},
+                {"items": [{"lease": "a"}, {"lease": "b", "payload": {"n": 1}}, {"lease": "a"}], "delay_ms": 5, "again": False}],
     "claim": [
         {"credit_total": 12, "refresh": 0},
         {"holder": SUBJECT, "credit_total": 1, "refresh": 9007199254740991, "wait_ms": 0, "ttl_ms": 1, "bundles": True},
     ],
     "renew": [
-        GRANT,
-        {**GRANT, "ttl_ms": 1},
-        {**GRANT, "fence": 9007199254740991},
-        {**GRANT, "fence": 1},
+        GRANT, {**GRANT, "ttl_ms": 1}, {**GRANT, "fence": 9007199254740991}, {**GRANT, "fence": 1},
         {**GRANT, "digest": "0aF9" * 32, "committing": True},
-        many(item()),
-        many(item("a"), item("b/c", fence=1), ttl_ms=1),
-        many(*(item("item-%04d" % i) for i in range(1000))),
+        many(item()), many(item("a"), item("b/c", fence=1), ttl_ms=1), many(*(item("item-%04d" % i) for i in range(1000))),
     ],
     "advance": [{**GRANT, "step": "calculated"}, {**GRANT, "step": "a" * 64}],
-    "finish": [
-        GRANT,
-        {**GRANT, "basis": "unchanged"},
-        {**GRANT, "result": {"bytes": 1, "cost": 1e-7}},
-        many(item("a", result={"bytes": 1, "cost": 1e-7}), item("b")),
-    ],
+    "finish": [GRANT, {**GRANT, "basis": "unchanged"}, {**GRANT, "result": {"bytes": 1, "cost": 1e-7}}, many(item("a", result={"bytes": 1, "cost": 1e-7}), item("b"))],
     "fail": [
         {**GRANT, "reason": "disk full"},
         {**GRANT, "reason": "\u00fc" * 500, "retry": False, "delay_ms": 0, "rolled_back": False},
@@ -97,13 +67,7 @@ GOOD = {
     "edit": [
         {"editor": "ann", "old": {"rate": "70"}, "new": {"rate": "60"}},
         {"editor": "ann", "follows": "m-1", "new": {"rate": None, "is_paid": True, "weeks": 3}, "park_ms": 2592000000},
-        {
-            "editor": "ann",
-            "follows": "m-1",
-            "old": {"note": ""},
-            "new": {"rate": "0.000000000000000000001"},
-            "park_ms": 1,
-        },
+        {"editor": "ann", "follows": "m-1", "old": {"note": ""}, "new": {"rate": "0.000000000000000000001"}, "park_ms": 1},
     ],
     "cancel": [{"editor": "ann", "edit": "m-1"}, WORD, {}],
     "leave": [{"holder": "run-1"}],
@@ -117,14 +81,7 @@ GOOD = {
 
 def as_many(*items):
     """The change that makes a command over many of one over its subject."""
-    return {
-        "fence": REMOVE,
-        "claim_id": REMOVE,
-        "token": REMOVE,
-        "reason": REMOVE,
-        "holder": SUBJECT,
-        "items": list(items),
-    }
+    return {"fence": REMOVE, "claim_id": REMOVE, "token": REMOVE, "reason": REMOVE, "holder": SUBJECT, "items": list(items)}
 
 
 def without(whole, name):
@@ -136,8 +93,8 @@ FAULTS = [
     ("fence in full width", "renew", {"fence": "\uff11\uff12"}, "wrong_type", "fence", True),
     ("fence 0", "renew", {"fence": 0}, "out_of_range", "fence", True),
     ("fence -1", "renew", {"fence": -1}, "out_of_range", "fence", True),
-    ("fence 2^53", "renew", {"fence": 2**53}, "out_of_range", "fence", True),
-    ("fence 2^63", "renew", {"fence": 2**63}, "out_of_range", "fence", True),
+    ("fence 2^53", "renew", {"fence": 2 ** 53}, "out_of_range", "fence", True),
+    ("fence 2^63", "renew", {"fence": 2 ** 63}, "out_of_range", "fence", True),
     ("fence 1.5", "renew", {"fence": 1.5}, "wrong_type", "fence", True),
     ("fence null", "renew", {"fence": None}, "missing", "fence", True),
     ("fence true", "renew", {"fence": True}, "wrong_type", "fence", True),
@@ -168,14 +125,7 @@ FAULTS = [
     ("10,001 resources", "cover", {"resources": ["album/%d" % i for i in range(10001)]}, "too_many", "resources", True),
     ("resource twice", "cover", {"resources": ["album/1", "album/2", "album/1"]}, "repeated", "resources[2]", True),
     ("resource a wildcard", "cover", {"resources": ["album/*"]}, "not_allowed_characters", "resources[0]", True),
-    (
-        "resource without id",
-        "cover",
-        {"resources": ["album/1", "album/"]},
-        "not_allowed_characters",
-        "resources[1]",
-        True,
-    ),
+    ("resource without id", "cover", {"resources": ["album/1", "album/"]}, "not_allowed_characters", "resources[1]", True),
     ("resource without type", "cover", {"resources": ["album"]}, "not_allowed_characters", "resources[0]", True),
     ("resource a number", "cover", {"resources": [1]}, "wrong_type", "resources[0]", True),
     ("tables without more", "start", {"tables": ["album"]}, "missing", "more", True),
@@ -223,31 +173,10 @@ FAULTS = [
     ("items of another", "renew", {**as_many(item()), "holder": "other"}, "key_mismatch", "holder", False),
     ("an item a text", "renew", as_many("file-1"), "wrong_type", "items[0]", True),
     ("an item twice", "renew", as_many(item("a"), item("b"), item("a")), "repeated", "items[2].lease", True),
-    (
-        "an item twice, in two ways",
-        "renew",
-        as_many(item("a"), item("a", fence=1)),
-        "repeated",
-        "items[1].lease",
-        False,
-    ),
-    (
-        "an item without a lease",
-        "renew",
-        as_many(item("a"), without(item("b"), "lease")),
-        "missing",
-        "items[1].lease",
-        True,
-    ),
+    ("an item twice, in two ways", "renew", as_many(item("a"), item("a", fence=1)), "repeated", "items[1].lease", False),
+    ("an item without a lease", "renew", as_many(item("a"), without(item("b"), "lease")), "missing", "items[1].lease", True),
     ("an item without a fence", "finish", as_many(without(item(), "fence")), "missing", "items[0].fence", True),
-    (
-        "an item without a claim id",
-        "fail",
-        as_many(without(item(reason="r"), "claim_id")),
-        "missing",
-        "items[0].claim_id",
-        True,
-    ),
+    ("an item without a claim id", "fail", as_many(without(item(reason="r"), "claim_id")), "missing", "items[0].claim_id", True),
     ("an item without a token", "release", as_many(without(item(), "token")), "missing", "items[0].token", True),
     ("an item of no name", "renew", as_many(item("")), "empty", "items[0].lease", True),
     ("an item with fence 0", "renew", as_many(item("a"), item("b", fence=0)), "out_of_range", "items[1].fence", True),
@@ -285,20 +214,12 @@ ENVELOPE_FAULTS = [
 
 
 def kind_of(command):
-    return {"request": "cleanup", "claim": "cleanup", "edit": "contract", "cancel": "contract"}.get(
-        command, "settlement"
-    )
+    return {"request": "cleanup", "claim": "cleanup", "edit": "contract", "cancel": "contract"}.get(command, "settlement")
 
 
 def event(command, data, subject=SUBJECT):
-    return {
-        "specversion": "1.0",
-        "id": "message-1",
-        "source": "/producers/royalty",
-        "type": f"{kind_of(command)}.{command}",
-        "subject": subject,
-        "data": data,
-    }
+    return {"specversion": "1.0", "id": "message-1", "source": "/producers/royalty",
+            "type": f"{kind_of(command)}.{command}", "subject": subject, "data": data}
 
 
 # What docs/events.md shows of a command, where its first row above is not what people would send.
@@ -308,14 +229,7 @@ SHOWN = {
     "request": {"payload": {"file": "file-17"}, "delay_ms": 60000},
     "claim": {"credit_total": 1, "refresh": 1, "wait_ms": 60000},
 }
-SUBJECTS = {
-    "pause": "settlement",
-    "resume": "settlement",
-    "request": "file-17",
-    "claim": "worker-1",
-    "edit": "album-contract/42",
-    "cancel": "album-contract/42",
-}
+SUBJECTS = {"pause": "settlement", "resume": "settlement", "request": "file-17", "claim": "worker-1", "edit": "album-contract/42", "cancel": "album-contract/42"}
 
 
 def shown(command):

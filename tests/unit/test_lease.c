@@ -1,5 +1,4 @@
-/* The words of the protocol: every value has a name that can be read back, in the order of precedence; and claim ids.
- */
+/* The words of the protocol: every value has a name that can be read back, in the order of precedence; and claim ids. */
 #include "common/lease.h"
 
 #include <setjmp.h>
@@ -15,10 +14,9 @@
 static void lease_outcomes__stand_in_their_order_of_precedence(void **state) {
     (void)state;
     static const char *const names[] = {
-        "malformed",  "duplicate",   "unknown", "final",    "stale",     "lapsed",   "held",    "busy",
-        "incomplete", "out_of_step", "waiting", "parked",   "empty",     "granted",  "covered", "renewed",
-        "advanced",   "finished",    "failed",  "released", "requested", "answered", "applied", "bounced",
-        "cancelled",  "retried",     "paused",  "resumed",  "dismissed", "retired",
+        "malformed", "duplicate",  "unknown", "final",  "stale",   "lapsed",  "held",    "busy",     "incomplete", "out_of_step",
+        "waiting",   "parked",     "empty",   "granted", "covered", "renewed", "advanced", "finished", "failed",     "released",
+        "requested", "answered",   "applied", "bounced", "cancelled", "retried", "paused", "resumed", "dismissed", "retired",
     };
     assert_int_equal(LENGTH(names), LEASE_OUTCOME_COUNT);
     for (unsigned i = 0; i < LEASE_OUTCOME_COUNT; i++) {
@@ -65,16 +63,15 @@ static void lease_commands__have_their_modes(void **state) {
         enum lease_command command;
         bool is_run, is_pool, is_edit;
     } rows[] = {
-        {LEASE_COMMAND_START, true, false, false},   {LEASE_COMMAND_COVER, true, false, false},
+        {LEASE_COMMAND_START, true, false, false},  {LEASE_COMMAND_COVER, true, false, false},
         {LEASE_COMMAND_BEGIN, true, false, false},   {LEASE_COMMAND_REQUEST, false, true, false},
-        {LEASE_COMMAND_CLAIM, false, true, false},   {LEASE_COMMAND_RENEW, true, true, false},
+        {LEASE_COMMAND_CLAIM, false, true, false},  {LEASE_COMMAND_RENEW, true, true, false},
         {LEASE_COMMAND_ADVANCE, true, false, false}, {LEASE_COMMAND_FINISH, true, true, false},
         {LEASE_COMMAND_FAIL, true, true, false},     {LEASE_COMMAND_RELEASE, true, true, false},
-        {LEASE_COMMAND_RESOLVE, true, true, false},  {LEASE_COMMAND_EDIT, false, false, true},
-        {LEASE_COMMAND_CANCEL, true, true, true},    {LEASE_COMMAND_RETRY, true, true, false},
-        {LEASE_COMMAND_PAUSE, true, true, false},    {LEASE_COMMAND_RESUME, true, true, false},
-        {LEASE_COMMAND_LEAVE, true, false, false},   {LEASE_COMMAND_DISMISS, true, true, false},
-        {LEASE_COMMAND_RETIRE, true, false, false},
+        {LEASE_COMMAND_RESOLVE, true, true, false},
+        {LEASE_COMMAND_EDIT, false, false, true}, {LEASE_COMMAND_CANCEL, true, true, true},
+        {LEASE_COMMAND_RETRY, true, true, false}, {LEASE_COMMAND_PAUSE, true, true, false}, {LEASE_COMMAND_RESUME, true, true, false},
+        {LEASE_COMMAND_LEAVE, true, false, false}, {LEASE_COMMAND_DISMISS, true, true, false}, {LEASE_COMMAND_RETIRE, true, false, false},
     };
     assert_int_equal(LENGTH(rows), LEASE_COMMAND_COUNT);
     for (size_t i = 0; i < LENGTH(rows); i++) {
@@ -90,20 +87,9 @@ static void lease_kind__names(void **state) {
         const char *name;
         bool is_well_formed;
     } rows[] = {
-        {"settlement", true},
-        {"share_ratio", true},
-        {"share-ratio", true},
-        {"-a", false},
-        {"a1", true},
-        {"", false},
-        {"1a", false},
-        {"_a", false},
-        {"Settlement", false},
-        {"a.b", false},
-        {"a b", false},
-        {"caf\xC3\xA9", false},
-        {"abcdefghijklmnopqrstuvwxyzabcdef", true},
-        {"abcdefghijklmnopqrstuvwxyzabcdefg", false},
+        {"settlement", true}, {"share_ratio", true}, {"share-ratio", true}, {"-a", false}, {"a1", true}, {"", false}, {"1a", false}, {"_a", false},
+        {"Settlement", false}, {"a.b", false}, {"a b", false}, {"caf\xC3\xA9", false},
+        {"abcdefghijklmnopqrstuvwxyzabcdef", true}, {"abcdefghijklmnopqrstuvwxyzabcdefg", false},
     };
     for (size_t i = 0; i < LENGTH(rows); i++)
         if (lease_kind_is_well_formed(rows[i].name, strlen(rows[i].name)) != rows[i].is_well_formed)
@@ -123,15 +109,9 @@ static void claim_id__canonical_text__is_read_and_written(void **state) {
 static void claim_id__other_texts__are_refused(void **state) {
     (void)state;
     static const char *const texts[] = {
-        "00000000-0000-0000-0000-000000000000",
-        "0198C0DE-1234-7abc-8def-0123456789ab",
-        "{0198c0de-1234-7abc-8def-0123456789a}",
-        "0198c0de-1234-7abc-8def-0123456789a",
-        "0198c0de-1234-7abc-8def-0123456789abc",
-        "0198c0de11234-7abc-8def-0123456789ab",
-        "0198c0de-1234-7abc-8def-0123456789ag",
-        "-198c0de-1234-7abc-8def-0123456789ab",
-        "",
+        "00000000-0000-0000-0000-000000000000", "0198C0DE-1234-7abc-8def-0123456789ab",
+        "{0198c0de-1234-7abc-8def-0123456789a}", "0198c0de-1234-7abc-8def-0123456789a", "0198c0de-1234-7abc-8def-0123456789abc",
+        "0198c0de11234-7abc-8def-0123456789ab", "0198c0de-1234-7abc-8def-0123456789ag", "-198c0de-1234-7abc-8def-0123456789ab", "",
     };
     for (size_t i = 0; i < LENGTH(texts); i++) {
         struct claim_id claim_id = {{7}};

@@ -1,5 +1,5 @@
-/* Properties of decoded commands; see commands.h. The bounds are stated anew, from the documentation, and not taken
- * from the decoder's tables. */
+/* Properties of decoded commands; see commands.h. The bounds are stated anew, from the documentation, and not taken from the decoder's
+ * tables. */
 #include "commands.h"
 
 #include "fuzz.h"
@@ -33,11 +33,9 @@ static void check_says_nothing(const struct command *command) {
     CHECK(command->fence == COMMAND_ABSENT && command->ttl_ms == COMMAND_ABSENT);
     CHECK(command->refresh == COMMAND_ABSENT && command->wait_ms == COMMAND_ABSENT && command->retry == -1);
     CHECK(command->step == NULL && command->resolution == NULL && command->edit_id == NULL && command->more == -1);
-    CHECK(command->count == COMMAND_ABSENT && command->credit_total == COMMAND_ABSENT &&
-          command->park_ms == COMMAND_ABSENT);
+    CHECK(command->count == COMMAND_ABSENT && command->credit_total == COMMAND_ABSENT && command->park_ms == COMMAND_ABSENT);
     CHECK(!command->has_claim_id && is_zeroed(&command->claim_id, sizeof command->claim_id));
-    CHECK(command->resources == NULL && command->resource_count == 0 && command->tables == NULL &&
-          command->table_count == 0);
+    CHECK(command->resources == NULL && command->resource_count == 0 && command->tables == NULL && command->table_count == 0);
     CHECK(command->items == NULL && command->item_count == 0);
     CHECK(!command->token_fits && is_zeroed(command->token, sizeof command->token));
 }
@@ -111,10 +109,8 @@ static bool is_grant_command(enum lease_command command) {
     case LEASE_COMMAND_ADVANCE:
     case LEASE_COMMAND_FINISH:
     case LEASE_COMMAND_FAIL:
-    case LEASE_COMMAND_RELEASE:
-        return true;
-    default:
-        return false;
+    case LEASE_COMMAND_RELEASE: return true;
+    default: return false;
     }
 }
 
@@ -161,10 +157,8 @@ static void check_accepted(const struct command *command) {
     CHECK(!has_grant || (command->holder != NULL && is_between(command->fence, 1, LEASE_FENCE_MAX)));
     CHECK(is_between(command->fence, COMMAND_ABSENT, LEASE_FENCE_MAX) && command->fence != 0);
     CHECK(is_between(command->ttl_ms, COMMAND_ABSENT, LEASE_TTL_MS_MAX) && command->ttl_ms != 0);
-    CHECK(is_between(command->count, COMMAND_ABSENT, LEASE_FENCE_MAX) &&
-          is_between(command->credit_total, COMMAND_ABSENT, LEASE_FENCE_MAX));
-    CHECK(is_between(command->delay_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX) &&
-          is_between(command->park_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX));
+    CHECK(is_between(command->count, COMMAND_ABSENT, LEASE_FENCE_MAX) && is_between(command->credit_total, COMMAND_ABSENT, LEASE_FENCE_MAX));
+    CHECK(is_between(command->delay_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX) && is_between(command->park_ms, COMMAND_ABSENT, LEASE_DELAY_MS_MAX));
     CHECK(is_between(command->refresh, COMMAND_ABSENT, LEASE_FENCE_MAX));
     CHECK(is_between(command->wait_ms, COMMAND_ABSENT, LEASE_WAIT_MS_MAX));
     CHECK(is_between(command->more, -1, 1) && is_between(command->retry, -1, 1));
@@ -172,8 +166,7 @@ static void check_accepted(const struct command *command) {
     if (has_grant)
         check_token(command->token);
     if (command->payload != NULL)
-        check_object_text(command->payload,
-                          command->command == LEASE_COMMAND_EDIT ? 2 * LEASE_PAYLOAD_MAX + 20 : LEASE_PAYLOAD_MAX);
+        check_object_text(command->payload, command->command == LEASE_COMMAND_EDIT ? 2 * LEASE_PAYLOAD_MAX + 20 : LEASE_PAYLOAD_MAX);
     check_names(command->resources, command->resource_count, LEASE_RESOURCES_MAX,
                 command->command == LEASE_COMMAND_START ? event_text_start_resource : event_text_resource);
     check_names(command->pinned, command->pinned_count, LEASE_TABLES_MAX, event_text_table);
@@ -195,8 +188,8 @@ void commands_check(const struct command *command, const struct message *message
     CHECK(strcmp(command->topic, message->topic) == 0 && command->partition == message->partition);
     CHECK(command->offset == message->offset);
     /* Items take their place before they are looked at; all else is a copy of the record, at most a few times. */
-    CHECK(command_size(command) <=
-          8192 + 8 * (message->value_size + message->key_size) + 16384 + LEASE_ITEMS_MAX * sizeof(struct command_item));
+    CHECK(command_size(command) <= 8192 + 8 * (message->value_size + message->key_size) + 16384 +
+                                       LEASE_ITEMS_MAX * sizeof(struct command_item));
     switch (command->verdict) {
     case EVENT_ACCEPTED:
         CHECK(command->field == NULL);
@@ -208,8 +201,7 @@ void commands_check(const struct command *command, const struct message *message
         check_identity(command, limits);
         check_says_nothing(command);
         break;
-    default:
-        check_dead_letter(command, message);
+    default: check_dead_letter(command, message);
     }
 }
 
@@ -229,8 +221,7 @@ static void check_same_item(const struct command_item *left, const struct comman
 }
 
 void commands_check_same(const struct command *left, const struct command *right, bool with_digest) {
-    CHECK(left->verdict == right->verdict && left->reason == right->reason &&
-          fuzz_same_text(left->field, right->field));
+    CHECK(left->verdict == right->verdict && left->reason == right->reason && fuzz_same_text(left->field, right->field));
     CHECK(fuzz_same_text(left->kind, right->kind) && left->command == right->command);
     CHECK(fuzz_same_text(left->subject, right->subject) && fuzz_same_text(left->source, right->source));
     CHECK(fuzz_same_text(left->message_id, right->message_id) && fuzz_same_text(left->traceparent, right->traceparent));
@@ -329,8 +320,7 @@ static void write_edit(const struct command *command, struct buf *json) {
     size_t position = 0;
     struct json_member member;
     while (json_text_next_member(command->payload, strlen(command->payload), &position, &member)) {
-        char *name = memory_copy_bytes(member.name, member.name_size),
-             *value = memory_copy_bytes(member.value, member.value_size);
+        char *name = memory_copy_bytes(member.name, member.name_size), *value = memory_copy_bytes(member.value, member.value_size);
         write_json(json, name, value);
         free(name);
         free(value);
@@ -347,29 +337,20 @@ static void write_members(const struct command *command, struct buf *json) {
         write_boolean(json, "require_guarded", command->require_guarded);
         write_json(json, "payload", command->payload);
         break;
-    case LEASE_COMMAND_BEGIN:
-        write_number(json, "count", command->count);
-        break;
+    case LEASE_COMMAND_BEGIN: write_number(json, "count", command->count); break;
     case LEASE_COMMAND_REQUEST:
         write_json(json, "payload", command->payload);
         write_number(json, "delay_ms", command->delay_ms);
         break;
-    case LEASE_COMMAND_CLAIM:
-        write_number(json, "credit_total", command->credit_total);
-        break;
-    case LEASE_COMMAND_ADVANCE:
-        write_text(json, "step", command->step);
-        break;
-    case LEASE_COMMAND_FINISH:
-        write_json(json, "result", command->payload);
-        break;
+    case LEASE_COMMAND_CLAIM: write_number(json, "credit_total", command->credit_total); break;
+    case LEASE_COMMAND_ADVANCE: write_text(json, "step", command->step); break;
+    case LEASE_COMMAND_FINISH: write_json(json, "result", command->payload); break;
     case LEASE_COMMAND_FAIL:
         write_text(json, "reason", command->why);
         write_boolean(json, "retry", command->retry);
         write_number(json, "delay_ms", command->delay_ms);
         break;
-    default:
-        break;
+    default: break;
     }
 }
 
@@ -381,8 +362,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
     buf_append_byte(json, '{');
     if (command->command == LEASE_COMMAND_EDIT) {
         write_edit(command, json);
-    } else if (command->command >= LEASE_COMMAND_RETRY ||
-               (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {
+    } else if (command->command >= LEASE_COMMAND_RETRY || (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {
         write_text(json, "actor", command->holder);
         write_text(json, "reason", command->why);
     } else if (command->command == LEASE_COMMAND_CANCEL) {

@@ -73,8 +73,7 @@ static json_t *list_of(const char *const *texts, size_t count) {
 static json_t *headers_of(const struct message_header *headers, size_t count) {
     json_t *list = json_array();
     for (size_t i = 0; i < count; i++)
-        json_array_append_new(list,
-                              json_pack("[so]", headers[i].name, to_hex(headers[i].value, headers[i].value_size)));
+        json_array_append_new(list, json_pack("[so]", headers[i].name, to_hex(headers[i].value, headers[i].value_size)));
     return list;
 }
 
@@ -117,12 +116,11 @@ static void print_names(void) {
     json_t *commands = json_array();
     for (unsigned i = 0; i < LEASE_COMMAND_COUNT; i++)
         json_array_append_new(commands, json_string(lease_command_name((enum lease_command)i)));
-    json_t *limits = json_pack("{sIsIsIsIsIsIsIsIsIsIsI}", "fence", (json_int_t)LEASE_FENCE_MAX, "id",
-                               (json_int_t)LEASE_ID_MAX, "message_id", (json_int_t)LEASE_MESSAGE_ID_MAX, "step",
-                               (json_int_t)LEASE_STEP_MAX, "reason", (json_int_t)LEASE_REASON_MAX, "resources",
-                               (json_int_t)LEASE_RESOURCES_MAX, "items", (json_int_t)LEASE_ITEMS_MAX, "tables",
-                               (json_int_t)LEASE_TABLES_MAX, "ttl_ms", (json_int_t)LEASE_TTL_MS_MAX, "wait_ms",
-                               (json_int_t)LEASE_WAIT_MS_MAX, "delay_ms", (json_int_t)LEASE_DELAY_MS_MAX);
+    json_t *limits = json_pack(
+        "{sIsIsIsIsIsIsIsIsIsIsI}", "fence", (json_int_t)LEASE_FENCE_MAX, "id", (json_int_t)LEASE_ID_MAX, "message_id",
+        (json_int_t)LEASE_MESSAGE_ID_MAX, "step", (json_int_t)LEASE_STEP_MAX, "reason", (json_int_t)LEASE_REASON_MAX,
+        "resources", (json_int_t)LEASE_RESOURCES_MAX, "items", (json_int_t)LEASE_ITEMS_MAX, "tables", (json_int_t)LEASE_TABLES_MAX, "ttl_ms",
+        (json_int_t)LEASE_TTL_MS_MAX, "wait_ms", (json_int_t)LEASE_WAIT_MS_MAX, "delay_ms", (json_int_t)LEASE_DELAY_MS_MAX);
     print(json_pack("{sosososososo}", "outcomes", outcomes, "states", states, "commands", commands, "dead_letter",
                     reasons_of(EVENT_DEAD_LETTER), "malformed", reasons_of(EVENT_MALFORMED), "limits", limits));
 }
@@ -163,8 +161,7 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "holder", text_or_null(command->holder));
     json_object_set_new(object, "fence", number_or_null(command->fence));
     json_object_set_new(object, "claim_id",
-                        command->has_claim_id ? json_string(claim_id_format(&command->claim_id, claim_id))
-                                              : json_null());
+                        command->has_claim_id ? json_string(claim_id_format(&command->claim_id, claim_id)) : json_null());
     json_object_set_new(object, "ttl_ms", number_or_null(command->ttl_ms));
     json_object_set_new(object, "count", number_or_null(command->count));
     json_object_set_new(object, "credit_total", number_or_null(command->credit_total));
@@ -243,14 +240,12 @@ struct text_field {
 };
 #define TEXT(member) {#member, offsetof(struct journal_row, member)}
 static const struct text_field text_fields[] = {
-    TEXT(event),       TEXT(kind),         TEXT(subject),  TEXT(command), TEXT(source), TEXT(message_id),
-    TEXT(traceparent), TEXT(origin_topic), TEXT(holder),   TEXT(state),   TEXT(step),   TEXT(reason),
-    TEXT(field),       TEXT(blocker),      TEXT(original), TEXT(payload),
+    TEXT(event),  TEXT(kind),   TEXT(subject), TEXT(command),      TEXT(source), TEXT(message_id), TEXT(traceparent), TEXT(origin_topic),
+    TEXT(holder), TEXT(state),  TEXT(step),    TEXT(reason),       TEXT(field),  TEXT(blocker),    TEXT(original),    TEXT(payload),
 };
 static const struct text_field number_fields[] = {
-    TEXT(number),  TEXT(at_us),    TEXT(origin_partition), TEXT(origin_offset),
-    TEXT(fence),   TEXT(since_us), TEXT(min_fence),        TEXT(lease_until_us),
-    TEXT(attempt), TEXT(amount),   TEXT(refresh),          TEXT(previous_number),
+    TEXT(number),   TEXT(at_us),          TEXT(origin_partition), TEXT(origin_offset), TEXT(fence),  TEXT(since_us),
+    TEXT(min_fence), TEXT(lease_until_us), TEXT(attempt),          TEXT(amount),        TEXT(refresh), TEXT(previous_number),
 };
 
 static struct journal_row read_row(const json_t *line) {
@@ -276,9 +271,9 @@ static struct journal_row read_row(const json_t *line) {
 static json_t *describe_record(const struct record *record, bool is_there) {
     if (!is_there)
         return json_null();
-    return json_pack("{sssososo}", "topic", topic_get(record->topic)->name, "key",
-                     to_hex(record->key, record->key_size), "value", to_hex(record->value, record->value_size),
-                     "headers", headers_of(record->headers, record->header_count));
+    return json_pack("{sssososo}", "topic", topic_get(record->topic)->name, "key", to_hex(record->key, record->key_size),
+                     "value", to_hex(record->value, record->value_size), "headers",
+                     headers_of(record->headers, record->header_count));
 }
 
 static void encode_line(const json_t *line, const struct token_keys *keys) {
@@ -293,8 +288,7 @@ static void encode_line(const json_t *line, const struct token_keys *keys) {
     row.raw_headers = raw_headers.data;
     row.raw_headers_size = raw_headers.size;
 
-    struct mark mark = {
-        .epoch = 7, .number = row.number, .fence = 3, .system_identifier = "7300000000000000001", .timeline = 1};
+    struct mark mark = {.epoch = 7, .number = row.number, .fence = 3, .system_identifier = "7300000000000000001", .timeline = 1};
     struct record record;
     record_init(&record);
     json_t *object = json_object();

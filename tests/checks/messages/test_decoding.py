@@ -1,5 +1,4 @@
 """Schema and event_decode say the same about every example, every fault and thousands of random changes."""
-
 import json
 import random
 
@@ -43,24 +42,13 @@ def _same_as(command, data, decoded):
     """What was sent is what was understood, member by member."""
     assert decoded["command"] == command
     assert decoded["subject"] == examples.SUBJECT
-    places = {
-        "reason": "why",
-        "result": "payload",
-        "editor": "holder",
-        "actor": "holder",
-        "follows": "edit_id",
-        "edit": "edit_id",
-        "verdict": "resolution",
-        "digest": "read_digest",
-    }
-    if command == "edit":  # what was seen and what is wanted stand together in the payload
+    places = {"reason": "why", "result": "payload", "editor": "holder", "actor": "holder", "follows": "edit_id", "edit": "edit_id", "verdict": "resolution", "digest": "read_digest"}
+    if command == "edit":      # what was seen and what is wanted stand together in the payload
         both = {name: data[name] for name in ("old", "new") if name in data}
         data = {**{name: value for name, value in data.items() if name not in both}, "payload": both}
-    if command == "resolve":  # all of it is the payload
+    if command == "resolve":        # all of it is the payload
         assert json.loads(decoded["payload"]) == data
-        data = {
-            name: value for name, value in data.items() if name in ("verdict", "fence", "ttl_ms") and value is not None
-        }
+        data = {name: value for name, value in data.items() if name in ("verdict", "fence", "ttl_ms") and value is not None}
     _members_same(data, decoded, places)
 
 
@@ -79,9 +67,8 @@ def _members_same(data, decoded, places):
         assert got == value, name
 
 
-@pytest.mark.parametrize(
-    "what,command,change,reason,field,schema_says", examples.FAULTS, ids=[row[0] for row in examples.FAULTS]
-)
+@pytest.mark.parametrize("what,command,change,reason,field,schema_says", examples.FAULTS,
+                         ids=[row[0] for row in examples.FAULTS])
 def test_fault_in_data__is_refused_by_both(what, command, change, reason, field, schema_says, schemas, probe):
     data = examples.changed(examples.GOOD[command][0], change)
     event = examples.event(command, data)
@@ -92,11 +79,8 @@ def test_fault_in_data__is_refused_by_both(what, command, change, reason, field,
         assert (decoded["verdict"], decoded["reason"], decoded["field"]) == ("malformed", reason, field)
 
 
-@pytest.mark.parametrize(
-    "what,change,verdict,reason,field,schema_says",
-    examples.ENVELOPE_FAULTS,
-    ids=[row[0] for row in examples.ENVELOPE_FAULTS],
-)
+@pytest.mark.parametrize("what,change,verdict,reason,field,schema_says", examples.ENVELOPE_FAULTS,
+                         ids=[row[0] for row in examples.ENVELOPE_FAULTS])
 def test_fault_in_the_envelope__is_refused_by_both(what, change, verdict, reason, field, schema_says, schemas, probe):
     event = examples.changed(examples.event("renew", examples.GRANT), change)
     assert (schemas.error("event.json", event) is not None) == schema_says
@@ -105,106 +89,14 @@ def test_fault_in_the_envelope__is_refused_by_both(what, change, verdict, reason
 
 
 # No holder of a claim or of many items (compared with the subject).
-VALUES = [
-    None,
-    True,
-    False,
-    0,
-    1,
-    -1,
-    7,
-    2**53 - 1,
-    2**53,
-    2**63,
-    2**70,
-    1.5,
-    -0.5,
-    "",
-    "a",
-    "A-1",
-    "..",
-    "a/b",
-    "a/../b",
-    "a//b",
-    "a/",
-    "/a",
-    "\u00e9",
-    "a\n",
-    "a b",
-    "x" * 64,
-    "x" * 65,
-    "x" * 1200,
-    "x" * 1201,
-    7.0,
-    "posted",
-    "done",
-    "extend",
-    "12",
-    [],
-    [[]],
-    {},
-    {"a": 1.25},
-    ["a/1"],
-    ["a/1", "a/2"],
-    ["a/1", "a/1"],
-    ["a"],
-    [1],
-    [None],
-    [{}],
-    ["a/1", "*"],
-    examples.CLAIM_ID,
-    [examples.item()],
-    [examples.item("a"), examples.item("b")],
-    [examples.item("a"), examples.item("a")],
-    [examples.item(reason="r")],
-    [examples.item(), {}],
-    [examples.item(fence=0)],
-    [examples.item(result={})],
-    examples.TOKEN,
-    examples.TOKEN[1:],
-    86400000,
-    86400001,
-    2592000000,
-    2592000001,
-]
-MEMBERS = [
-    "pinned",
-    "digest",
-    "committing",
-    "basis",
-    "recurring",
-    "afresh",
-    "rolled_back",
-    "again",
-    "min_hold_ms",
-    "expect_every_ms",
-    "bundles",
-    "holder",
-    "fence",
-    "claim_id",
-    "token",
-    "ttl_ms",
-    "resources",
-    "more",
-    "require_guarded",
-    "tables",
-    "payload",
-    "result",
-    "count",
-    "step",
-    "reason",
-    "retry",
-    "delay_ms",
-    "credit_total",
-    "refresh",
-    "wait_ms",
-    "items",
-    "actor",
-    "verdict",
-    "Holder",
-    "",
-    "unknown",
-]
+VALUES = [None, True, False, 0, 1, -1, 7, 2 ** 53 - 1, 2 ** 53, 2 ** 63, 2 ** 70, 1.5, -0.5, "", "a", "A-1", "..", "a/b", "a/../b",
+          "a//b", "a/", "/a", "\u00e9", "a\n", "a b", "x" * 64, "x" * 65, "x" * 1200, "x" * 1201, 7.0, "posted", "done", "extend", "12", [], [[]], {},
+          {"a": 1.25}, ["a/1"], ["a/1", "a/2"], ["a/1", "a/1"], ["a"], [1], [None], [{}], ["a/1", "*"], examples.CLAIM_ID,
+          [examples.item()], [examples.item("a"), examples.item("b")], [examples.item("a"), examples.item("a")],
+          [examples.item(reason="r")], [examples.item(), {}], [examples.item(fence=0)], [examples.item(result={})],
+          examples.TOKEN, examples.TOKEN[1:], 86400000, 86400001, 2592000000, 2592000001]
+MEMBERS = ["pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
+           "reason", "retry", "delay_ms", "credit_total", "refresh", "wait_ms", "items", "actor", "verdict", "Holder", "", "unknown"]
 ROUNDS = 4000
 
 
@@ -223,11 +115,7 @@ def test_random_changes__schema_and_decoder_agree(schemas, probe, request):
     seed = request.config.getoption("--seed")
     print(f"seed {seed}")
     chance = random.Random(seed)
-    small = [
-        (command, data)
-        for command, data in GOOD
-        if len(data.get("resources", ())) < 100 and len(data.get("items", ())) < 100
-    ]
+    small = [(command, data) for command, data in GOOD if len(data.get("resources", ())) < 100 and len(data.get("items", ())) < 100]
     cases = []
     for _ in range(ROUNDS):
         command, data = chance.choice(small)

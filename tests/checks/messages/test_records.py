@@ -1,5 +1,4 @@
 """What the encoders write is what the schemas promise, for a row of every outcome and event."""
-
 import json
 
 import pytest
@@ -10,62 +9,16 @@ from examples import CLAIM_ID
 
 AT = 1782864000123456
 COMMON = {"number": 4294967301, "at_us": AT, "kind": "settlement", "subject": "2026-06"}
-ASKED = {
-    "command": "start",
-    "source": "/producers/royalty",
-    "message_id": "message-1",
-    "origin_topic": "settlement.events",
-    "origin_partition": 3,
-    "origin_offset": 41,
-    "traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
-}
-HELD = {
-    "holder": "run-1",
-    "claim_id": CLAIM_ID,
-    "fence": 4294967297,
-    "since_us": AT,
-    "lease_until_us": AT + 30000000,
-    "state": "held",
-}
-BLOCKER = {
-    "blocker": json.dumps(
-        {
-            "kind": "settlement",
-            "lease": "2026-05",
-            "resource": "album-contract/42",
-            "holder": "run-0",
-            "fence": 7,
-            "since": "2026-07-01T00:00:00.000500Z",
-            "until": "2026-07-01T00:00:10.000500Z",
-            "remaining_ms": 9877,
-        }
-    )
-}
-ODD_BLOCKER = {
-    "blocker": json.dumps(
-        {
-            "kind": "settlement",
-            "lease": "settlement/2026-05",
-            "resource": "album/*",
-            "holder": "run-0",
-            "fence": 7,
-            "since": "2026-07-01T08:59:00.5+09:00",
-            "until": "2026-07-01T00:00:10+00:00",
-            "remaining_ms": -1,
-        }
-    )
-}
-ITEMS = [
-    {
-        "lease": "file-1",
-        "outcome": "renewed",
-        "fence": 5,
-        "claim_id": CLAIM_ID,
-        "until": "2026-07-01T00:00:30.123456Z",
-        "remaining_ms": 30000,
-    },
-    {"lease": "file-2", "outcome": "stale", "fence": 6, "claim_id": CLAIM_ID},
-]
+ASKED = {"command": "start", "source": "/producers/royalty", "message_id": "message-1", "origin_topic": "settlement.events",
+         "origin_partition": 3, "origin_offset": 41,
+         "traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}
+HELD = {"holder": "run-1", "claim_id": CLAIM_ID, "fence": 4294967297, "since_us": AT, "lease_until_us": AT + 30000000, "state": "held"}
+BLOCKER = {"blocker": json.dumps({"kind": "settlement", "lease": "2026-05", "resource": "album-contract/42", "holder": "run-0", "fence": 7,
+                                  "since": "2026-07-01T00:00:00.000500Z", "until": "2026-07-01T00:00:10.000500Z", "remaining_ms": 9877})}
+ODD_BLOCKER = {"blocker": json.dumps({"kind": "settlement", "lease": "settlement/2026-05", "resource": "album/*", "holder": "run-0", "fence": 7,
+                                      "since": "2026-07-01T08:59:00.5+09:00", "until": "2026-07-01T00:00:10+00:00", "remaining_ms": -1})}
+ITEMS = [{"lease": "file-1", "outcome": "renewed", "fence": 5, "claim_id": CLAIM_ID, "until": "2026-07-01T00:00:30.123456Z", "remaining_ms": 30000},
+         {"lease": "file-2", "outcome": "stale", "fence": 6, "claim_id": CLAIM_ID}]
 CHANGE = {"changes_lease": True}
 CLEANUP = {"kind": "cleanup", "subject": "file-17"}
 EDITED = {"kind": "contract", "subject": "album-contract/42", "holder": "ann"}
@@ -85,35 +38,21 @@ ROWS = {
     "stale": asked("renew", holder="run-1", state="held", fence=5),
     "lapsed": {**LATE, **CHANGE, "state": "free"},
     "held": {**ASKED, **BLOCKER},
-    "busy": {**ASKED, "blocker": '{"resource": "album-contract/42"}'},
+    "busy": {**ASKED, "blocker": "{\"resource\": \"album-contract/42\"}"},
     "incomplete": asked("begin", amount=12),
     "out_of_step": {**asked("advance", kind="share-ratio"), **HELD, "step": "deleting"},
     "waiting": {**ASKED, "refresh": 3, "amount": 0},
     "parked": asked("edit", **EDITED),
     "empty": asked("claim", **CLEANUP, refresh=3, amount=0),
-    "granted": {**ASKED, **HELD, **CHANGE, "is_grant": True, "attempt": 1, "refresh": 0, "payload": '{"share": 0.70}'},
+    "granted": {**ASKED, **HELD, **CHANGE, "is_grant": True, "attempt": 1, "refresh": 0, "payload": "{\"share\": 0.70}"},
     "covered": {**asked("cover", amount=10000), **HELD},
     "renewed": {**asked("renew"), **HELD},
     "advanced": {**asked("advance", kind="share-ratio"), **HELD, "step": "deleting"},
-    "finished": asked(
-        "finish", **CHANGE, holder="run-1", state="finished", fence=5, min_fence=5, payload='{"rows": 1000}'
-    ),
-    "failed": asked(
-        "fail",
-        **CLEANUP,
-        **CHANGE,
-        holder="worker-1",
-        fence=5,
-        min_fence=6,
-        state="ready",
-        reason="disk full",
-        attempt=2,
-    ),
+    "finished": asked("finish", **CHANGE, holder="run-1", state="finished", fence=5, min_fence=5, payload="{\"rows\": 1000}"),
+    "failed": asked("fail", **CLEANUP, **CHANGE, holder="worker-1", fence=5, min_fence=6, state="ready", reason="disk full", attempt=2),
     "released": asked("release", **CHANGE, holder="run-1", fence=5, min_fence=6, state="free"),
     "requested": asked("request", **CLEANUP, **CHANGE, state="ready", attempt=0),
-    "answered": asked(
-        "renew", kind="cleanup", subject="worker-1", holder="worker-1", payload=json.dumps(ITEMS, indent=1)
-    ),
+    "answered": asked("renew", kind="cleanup", subject="worker-1", holder="worker-1", payload=json.dumps(ITEMS, indent=1)),
     "applied": asked("edit", **EDITED),
     "bounced": asked("edit", **EDITED, reason="row_changed"),
     "cancelled": asked("cancel", **EDITED),
@@ -123,17 +62,8 @@ ROWS = {
     "dismissed": asked("dismiss", state="failed", payload='{"actor": "ann", "reason": "paid by hand"}'),
     "retired": asked("retire", state="finished", payload='{"actor": "ann", "reason": "the job was removed"}'),
     "dead": {**LATE, **CLEANUP, **CHANGE, "holder": "worker-1", "state": "dead", "attempt": 5},
-    "imported": {
-        **CLEANUP,
-        **CHANGE,
-        "holder": "host-3",
-        "fence": 4294967297,
-        "since_us": AT,
-        "state": "held",
-        "min_fence": 4294967297,
-        "attempt": 3,
-        "payload": json.dumps({"actor": "ann", "reason": "cut-over", "table": "old.cleanup"}),
-    },
+    "imported": {**CLEANUP, **CHANGE, "holder": "host-3", "fence": 4294967297, "since_us": AT, "state": "held", "min_fence": 4294967297, "attempt": 3,
+                 "payload": json.dumps({"actor": "ann", "reason": "cut-over", "table": "old.cleanup"})},
 }
 SCHEMA_OF = {"result": "result.json", "grant": "grant.json", "state": "state.json"}
 
@@ -149,11 +79,7 @@ def _value(record):
 @pytest.mark.parametrize("event", ROWS)
 def test_records_of_each_event__fit_their_schemas(event, schemas, probe):
     encoded = _encode(probe, event, ROWS[event])
-    wanted = (
-        {"result"}
-        | ({"state"} if "changes_lease" in ROWS[event] else set())
-        | ({"grant"} if "is_grant" in ROWS[event] else set())
-    )
+    wanted = {"result"} | ({"state"} if "changes_lease" in ROWS[event] else set()) | ({"grant"} if "is_grant" in ROWS[event] else set())
     assert {name for name in ("result", "grant", "state", "dead_letter") if encoded[name] is not None} == wanted
     for name in wanted:
         value = _value(encoded[name])
@@ -161,9 +87,7 @@ def test_records_of_each_event__fit_their_schemas(event, schemas, probe):
         assert schemas.undescribed(SCHEMA_OF[name], value) == []
 
 
-@pytest.mark.parametrize(
-    "event, odd", [("held", ODD_BLOCKER), ("malformed", {"reason": "unknown_member", "field": "a\x1b[2J\u00fc"})]
-)
+@pytest.mark.parametrize("event, odd", [("held", ODD_BLOCKER), ("malformed", {"reason": "unknown_member", "field": "a\x1b[2J\u00fc"})])
 def test_what_a_result_hands_on__fits_its_schema_whatever_it_is(event, odd, schemas, probe):
     value = _value(_encode(probe, event, {**ROWS[event], **odd})["result"])
     assert schemas.error("result.json", value) is None and schemas.undescribed("result.json", value) == []
@@ -198,26 +122,12 @@ def test_headers__are_those_of_asyncapi(probe):
     common = parts["headers"]
     result = parts["resultHeaders"]["allOf"][1]
     encoded = _encode(probe, "granted", ROWS["granted"])
-    assert {name for name, _ in encoded["result"]["headers"]} == common["properties"].keys() | result[
-        "properties"
-    ].keys()
+    assert {name for name, _ in encoded["result"]["headers"]} == common["properties"].keys() | result["properties"].keys()
     assert {name for name, _ in encoded["grant"]["headers"]} == common["properties"].keys()
     assert {name for name, _ in encoded["state"]["headers"]} == common["properties"].keys()
     assert {name for name, _ in encoded["mark"]["headers"]} == parts["markHeaders"]["properties"].keys()
-    letter = _encode(
-        probe,
-        "dead_letter",
-        {
-            **ASKED,
-            "kind": None,
-            "subject": None,
-            "reason": "invalid_json",
-            "field": "x",
-            "raw_value": "00ff",
-            "raw_key": None,
-            "raw_headers": "",
-        },
-    )["dead_letter"]
+    letter = _encode(probe, "dead_letter", {**ASKED, "kind": None, "subject": None, "reason": "invalid_json", "field": "x",
+                                            "raw_value": "00ff", "raw_key": None, "raw_headers": ""})["dead_letter"]
     assert {name for name, _ in letter["headers"]} == parts["deadLetterHeaders"]["properties"].keys()
     assert letter["value"] == "00ff" and letter["key"] is None
 

@@ -6,21 +6,18 @@
 #include <string.h>
 
 const char *const model_outcome_names[OUTCOME_COUNT] = {
-    "malformed",  "duplicate",   "unknown",   "final",    "stale",     "lapsed",   "held",      "busy",
-    "incomplete", "out_of_step", "waiting",   "parked",   "empty",     "granted",  "covered",   "renewed",
-    "advanced",   "finished",    "failed",    "released", "requested", "answered", "cancelled", "retried",
-    "paused",     "resumed",     "dismissed", "retired",  "dead"};
-const char *const model_command_names[COMMAND_COUNT] = {"start", "cover",   "begin",   "renew",   "advance", "finish",
-                                                        "fail",  "release", "request", "claim",   "resolve", "cancel",
-                                                        "retry", "pause",   "resume",  "dismiss", "retire"};
-const char *const model_state_names[STATE_COUNT] = {"absent",   "free",   "ready", "held",
-                                                    "finished", "failed", "dead",  "cancelled"};
+    "malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step",
+    "waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released",
+    "requested", "answered", "cancelled", "retried", "paused", "resumed", "dismissed", "retired", "dead"};
+const char *const model_command_names[COMMAND_COUNT] = {
+    "start", "cover", "begin", "renew", "advance", "finish", "fail", "release", "request", "claim", "resolve", "cancel", "retry", "pause", "resume", "dismiss", "retire"};
+const char *const model_state_names[STATE_COUNT] = {"absent", "free", "ready", "held", "finished", "failed", "dead", "cancelled"};
 
 struct model {
     const struct model_kind *kinds;
     int kind_count, leases_per_kind, workers;
     int64_t message_count;
-    struct model_lease *leases;   /* kind * leases_per_kind + lease */
+    struct model_lease *leases;  /* kind * leases_per_kind + lease */
     struct model_demand *demands; /* kind * workers + worker */
     struct model_seen *seen;
     int64_t *stamps;
@@ -31,17 +28,15 @@ struct model {
     size_t event_count, events_room;
     int64_t at;
     unsigned paused; /* a bit for each kind */
-    int may_be_due;  /* leases that a look at what is due may come across */
+    int may_be_due; /* leases that a look at what is due may come across */
 };
 
 static void *or_die(void *memory) {
-    if (!memory)
-        abort();
+    if (!memory) abort();
     return memory;
 }
 
-struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers,
-                        int64_t messages) {
+struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers, int64_t messages) {
     struct model *model = or_die(calloc(1, sizeof *model));
     model->kinds = kinds;
     model->kind_count = kind_count;
@@ -60,8 +55,7 @@ struct model *model_new(const struct model_kind *kinds, int kind_count, int leas
 }
 
 void model_free(struct model *model) {
-    if (!model)
-        return;
+    if (!model) return;
     free(model->leases);
     free(model->demands);
     free(model->seen);
@@ -76,9 +70,7 @@ static struct model_lease *lease_of(const struct model *model, int kind, int lea
     return &model->leases[kind * model->leases_per_kind + lease];
 }
 
-const struct model_lease *model_lease(const struct model *model, int kind, int lease) {
-    return lease_of(model, kind, lease);
-}
+const struct model_lease *model_lease(const struct model *model, int kind, int lease) { return lease_of(model, kind, lease); }
 
 const struct model_demand *model_demand(const struct model *model, int kind, int worker) {
     return &model->demands[kind * model->workers + worker];
@@ -93,23 +85,17 @@ const struct model_grant *model_grant(const struct model *model, int64_t fence) 
     return &model->grants[fence];
 }
 
-int64_t model_fence_last(const struct model *model) {
-    return model->fence_last;
-}
+int64_t model_fence_last(const struct model *model) { return model->fence_last; }
 
 int64_t model_grant_nth(const struct model *model, int kind, int lease, int nth) {
     const struct model_lease *l = lease_of(model, kind, lease);
-    if (nth < 1 || nth > l->grant_count)
-        return MODEL_NONE;
+    if (nth < 1 || nth > l->grant_count) return MODEL_NONE;
     int64_t fence = l->last_grant;
-    for (int n = l->grant_count; n > nth; n--)
-        fence = model->grants[fence].previous;
+    for (int n = l->grant_count; n > nth; n--) fence = model->grants[fence].previous;
     return fence;
 }
 
-int64_t model_stamp(const struct model *model, int resource) {
-    return model->stamps[resource];
-}
+int64_t model_stamp(const struct model *model, int resource) { return model->stamps[resource]; }
 
 const struct model_event *model_events(const struct model *model, size_t *ret_count) {
     *ret_count = model->event_count;
@@ -125,22 +111,16 @@ void model_insert_unfenced(struct model *model, int kind, int lease) {
 }
 
 static bool is_final(const struct model_lease *lease) {
-    return lease->state == STATE_FINISHED || lease->state == STATE_FAILED || lease->state == STATE_DEAD ||
-           lease->state == STATE_CANCELLED;
+    return lease->state == STATE_FINISHED || lease->state == STATE_FAILED || lease->state == STATE_DEAD || lease->state == STATE_CANCELLED;
 }
 
-bool model_is_about_kind(enum model_command command) {
-    return command == COMMAND_PAUSE || command == COMMAND_RESUME;
-}
+bool model_is_about_kind(enum model_command command) { return command == COMMAND_PAUSE || command == COMMAND_RESUME; }
 
-bool model_is_paused(const struct model *model, int kind) {
-    return (model->paused >> kind & 1) != 0;
-}
+bool model_is_paused(const struct model *model, int kind) { return (model->paused >> kind & 1) != 0; }
 
 /* A new generation keeps only the fences and the health of the earlier ones. */
 static void begin_generation(struct model_lease *lease) {
-    *lease = (struct model_lease){
-        .grant_count = lease->grant_count, .last_grant = lease->last_grant, .health = lease->health};
+    *lease = (struct model_lease){.grant_count = lease->grant_count, .last_grant = lease->last_grant, .health = lease->health};
 }
 
 static void record(struct model *model, int kind, int lease, enum model_outcome event, bool is_answer, int64_t id) {
@@ -149,39 +129,25 @@ static void record(struct model *model, int kind, int lease, enum model_outcome 
         model->events = or_die(realloc(model->events, model->events_room * sizeof *model->events));
     }
     const struct model_lease *l = lease_of(model, kind, lease);
-    model->events[model->event_count++] = (struct model_event){.kind = kind,
-                                                               .lease = lease,
-                                                               .event = event,
-                                                               .is_answer = is_answer,
-                                                               .fence = l->has_grant ? l->fence : 0,
-                                                               .last_grant = l->last_grant,
-                                                               .holder = l->holder,
-                                                               .state = l->state,
-                                                               .attempt = l->attempt,
-                                                               .step = l->step,
-                                                               .until = l->until,
-                                                               .has_rerun = l->has_rerun,
-                                                               .refresh = MODEL_NONE,
-                                                               .id = id};
+    model->events[model->event_count++] = (struct model_event){
+        .kind = kind, .lease = lease, .event = event, .is_answer = is_answer, .fence = l->has_grant ? l->fence : 0, .last_grant = l->last_grant,
+        .holder = l->holder, .state = l->state, .attempt = l->attempt, .step = l->step, .until = l->until,
+        .has_rerun = l->has_rerun, .refresh = MODEL_NONE, .id = id};
 }
 
 static int64_t backoff_us(const struct model_kind *kind, int attempt) {
     int64_t delay_ms = kind->backoff_base_ms;
-    for (int n = 1; n < attempt && delay_ms < kind->backoff_max_ms; n++)
-        delay_ms *= 2;
-    if (delay_ms > kind->backoff_max_ms)
-        delay_ms = kind->backoff_max_ms;
+    for (int n = 1; n < attempt && delay_ms < kind->backoff_max_ms; n++) delay_ms *= 2;
+    if (delay_ms > kind->backoff_max_ms) delay_ms = kind->backoff_max_ms;
     return delay_ms * 1000;
 }
 
 /* An outage excuses an expiry if it touches the grant's last two TTLs and lasts a third of one. */
 static bool has_met_outage(const struct model_lease *lease) {
-    if (lease->is_unfenced || lease->ttl_ms > 3 * OUTAGE_MS)
-        return false;
+    if (lease->is_unfenced || lease->ttl_ms > 3 * OUTAGE_MS) return false;
     for (int64_t i = 0; i < OUTAGES; i++) {
         int64_t since = FIRST_MOMENT + i * OUTAGE_PERIOD_MS * 1000, until = since + OUTAGE_MS * 1000;
-        if (since < lease->until && until > lease->since && until > lease->until - 2 * lease->ttl_ms * 1000)
-            return true;
+        if (since < lease->until && until > lease->since && until > lease->until - 2 * lease->ttl_ms * 1000) return true;
     }
     return false;
 }
@@ -190,8 +156,7 @@ static bool has_met_outage(const struct model_lease *lease) {
 static void turn_over_if_lapsed(struct model *model, int kind_number, int number) {
     const struct model_kind *kind = &model->kinds[kind_number];
     struct model_lease *lease = lease_of(model, kind_number, number);
-    if (lease->state != STATE_HELD || (lease->is_unfenced && !lease->is_extended) || lease->until > model->at)
-        return;
+    if (lease->state != STATE_HELD || (lease->is_unfenced && !lease->is_extended) || lease->until > model->at) return;
     bool is_excused = has_met_outage(lease);
     lease->is_unfenced = lease->is_extended = false;
     lease->has_lapsed = true;
@@ -217,8 +182,7 @@ static void turn_over_if_lapsed(struct model *model, int kind_number, int number
 void model_move_to(struct model *model, int64_t at) {
     model->event_count = 0;
     model->at = at;
-    for (int i = 0; i < model->kind_count * model->workers; i++)
-        model->demands[i].granted_now = 0;
+    for (int i = 0; i < model->kind_count * model->workers; i++) model->demands[i].granted_now = 0;
     model->may_be_due = 0;
     for (int kind = 0; kind < model->kind_count; kind++)
         for (int number = 0; number < model->leases_per_kind; number++) {
@@ -228,16 +192,12 @@ void model_move_to(struct model *model, int64_t at) {
         }
 }
 
-void model_see(struct model *model, int kind, int lease) {
-    lease_of(model, kind, lease)->is_unseen = false;
-}
+void model_see(struct model *model, int kind, int lease) { lease_of(model, kind, lease)->is_unseen = false; }
 
 /* A claim looks for items of its kind that have lapsed unseen, as far as the bound goes. */
 static void see_what_is_due(struct model *model, int kind) {
-    if (model->may_be_due > MODEL_DUE_MAX)
-        return;
-    for (int lease = 0; lease < model->leases_per_kind; lease++)
-        model_see(model, kind, lease);
+    if (model->may_be_due > MODEL_DUE_MAX) return;
+    for (int lease = 0; lease < model->leases_per_kind; lease++) model_see(model, kind, lease);
 }
 
 /* What the kind's cap leaves room for. */
@@ -286,12 +246,10 @@ static void grant(struct model *model, int kind, int number, int holder, int64_t
 /* The lease whose last grant stamped the resource, or NULL. A stamp of an older grant is dead. */
 static struct model_lease *stamping_lease(const struct model *model, int resource, int *ret_kind, int *ret_lease) {
     int64_t fence = model->stamps[resource];
-    if (fence == 0)
-        return NULL;
+    if (fence == 0) return NULL;
     const struct model_grant *g = &model->grants[fence];
     struct model_lease *lease = lease_of(model, g->kind, g->lease);
-    if (!lease->has_grant || lease->fence != fence)
-        return NULL;
+    if (!lease->has_grant || lease->fence != fence) return NULL;
     *ret_kind = g->kind;
     *ret_lease = g->lease;
     return lease;
@@ -300,14 +258,11 @@ static struct model_lease *stamping_lease(const struct model *model, int resourc
 /* Is one of these resources covered by a live lease other than this? Of several the oldest grant is named. */
 static bool is_blocked(const struct model *model, const struct model_lease *self, const int *resources, int count,
                        struct model_answer *answer) {
-    int64_t oldest = answer->blocker_lease == MODEL_NONE
-                         ? INT64_MAX
-                         : lease_of(model, answer->blocker_kind, answer->blocker_lease)->fence;
+    int64_t oldest = answer->blocker_lease == MODEL_NONE ? INT64_MAX : lease_of(model, answer->blocker_kind, answer->blocker_lease)->fence;
     for (int i = 0; i < count; i++) {
         int kind, number;
         const struct model_lease *owner = stamping_lease(model, resources[i], &kind, &number);
-        if (!owner || owner == self || owner->state != STATE_HELD || owner->fence >= oldest)
-            continue;
+        if (!owner || owner == self || owner->state != STATE_HELD || owner->fence >= oldest) continue;
         oldest = owner->fence;
         answer->blocker_kind = kind;
         answer->blocker_lease = number;
@@ -322,10 +277,8 @@ static int64_t stamp(struct model *model, struct model_lease *lease, const int *
     for (int i = 0; i < count; i++) {
         int kind, number;
         struct model_lease *owner = stamping_lease(model, resources[i], &kind, &number);
-        if (owner == lease && model->stamps[resources[i]] == lease->fence)
-            continue;
-        if (owner && owner != lease && owner->has_lapsed && !is_final(owner))
-            owner->is_overtaken = true;
+        if (owner == lease && model->stamps[resources[i]] == lease->fence) continue;
+        if (owner && owner != lease && owner->has_lapsed && !is_final(owner)) owner->is_overtaken = true;
         assert(model->stamps[resources[i]] < lease->fence); /* the fences of a resource rise */
         model->stamps[resources[i]] = lease->fence;
         stamped++;
@@ -336,10 +289,8 @@ static int64_t stamp(struct model *model, struct model_lease *lease, const int *
 static enum model_outcome start(struct model *model, const struct model_message *message, struct model_answer *answer) {
     const struct model_kind *kind = &model->kinds[message->kind];
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
-    if (is_final(lease) && !message->again && !message->recurring)
-        return OUTCOME_FINAL;
-    if (lease->state != STATE_HELD && model_is_paused(model, message->kind))
-        return OUTCOME_BUSY;
+    if (is_final(lease) && !message->again && !message->recurring) return OUTCOME_FINAL;
+    if (lease->state != STATE_HELD && model_is_paused(model, message->kind)) return OUTCOME_BUSY;
     bool is_too_soon = (is_final(lease) || lease->has_grant) && lease->since + message->min_hold_ms * 1000 > model->at;
     if (lease->state == STATE_HELD || is_too_soon) {
         answer->blocker_kind = message->kind;
@@ -351,19 +302,16 @@ static enum model_outcome start(struct model *model, const struct model_message 
     if (room_of(model, message->kind) <= 0)
         return OUTCOME_BUSY;
     int whole[MODEL_TABLES];
-    for (int i = 0; i < message->table_count; i++)
-        whole[i] = MODEL_WHOLE_TABLE(message->tables[i]);
+    for (int i = 0; i < message->table_count; i++) whole[i] = MODEL_WHOLE_TABLE(message->tables[i]);
     bool rows_blocked = is_blocked(model, lease, message->resources, message->resource_count, answer);
     bool tables_blocked = is_blocked(model, lease, whole, message->table_count, answer);
-    if (rows_blocked || tables_blocked)
-        return OUTCOME_HELD;
+    if (rows_blocked || tables_blocked) return OUTCOME_HELD;
     if (message->recurring && lease->state == STATE_FREE && lease->attempt > 0) {
         lease->state = STATE_FAILED;
         lease->health.failures += lease->has_grant;
         record(model, message->kind, message->subject, OUTCOME_FAILED, false, MODEL_NONE);
     }
-    if (is_final(lease))
-        begin_generation(lease);
+    if (is_final(lease)) begin_generation(lease);
     grant(model, message->kind, message->subject, message->holder,
           message->ttl_ms == MODEL_NONE ? kind->ttl_default_ms : message->ttl_ms);
     if (lease->health.expect_every_ms == 0)
@@ -397,8 +345,7 @@ static void forget_grant(struct model_lease *lease) {
     lease->is_covering = false;
 }
 
-static void fail(struct model *model, const struct model_kind *kind, struct model_lease *lease,
-                 const struct model_message *message) {
+static void fail(struct model *model, const struct model_kind *kind, struct model_lease *lease, const struct model_message *message) {
     bool retry = message->flag;
     if (kind->mode == MODE_RUN) {
         lease->state = retry ? STATE_FREE : STATE_FAILED;
@@ -407,8 +354,7 @@ static void fail(struct model *model, const struct model_kind *kind, struct mode
         lease->state = STATE_DEAD;
     } else {
         lease->state = STATE_READY;
-        lease->ready_at =
-            model->at + (message->amount == MODEL_NONE ? backoff_us(kind, lease->attempt) : message->amount * 1000);
+        lease->ready_at = model->at + (message->amount == MODEL_NONE ? backoff_us(kind, lease->attempt) : message->amount * 1000);
     }
     forget_grant(lease);
 }
@@ -424,96 +370,73 @@ static enum model_outcome renew(struct model *model, struct model_lease *lease, 
                                 struct model_answer *answer) {
     int64_t ttl_ms = message->ttl_ms == MODEL_NONE ? lease->ttl_ms : message->ttl_ms;
     int64_t until = model->at + ttl_ms * 1000;
-    if (until > lease->until)
-        lease->until = until;
+    if (until > lease->until) lease->until = until;
     answer->until = lease->until;
     return OUTCOME_RENEWED;
 }
 
-/* The fences of a resource only rise: one that somebody got under a higher fence, and has no longer, is out of reach.
- */
-static bool was_granted_since(const struct model *model, const struct model_lease *self, const int *resources,
-                              int count) {
+/* The fences of a resource only rise: one that somebody got under a higher fence, and has no longer, is out of reach. */
+static bool was_granted_since(const struct model *model, const struct model_lease *self, const int *resources, int count) {
     for (int i = 0; i < count; i++) {
         int kind, number;
         const struct model_lease *owner = stamping_lease(model, resources[i], &kind, &number);
         bool is_live = owner && owner->state == STATE_HELD;
-        if (!is_live && model->stamps[resources[i]] > self->fence)
-            return true;
+        if (!is_live && model->stamps[resources[i]] > self->fence) return true;
     }
     return false;
 }
 
 static enum model_outcome cover(struct model *model, struct model_lease *lease, const struct model_message *message,
                                 struct model_answer *answer) {
-    if (!lease->is_covering)
-        return OUTCOME_OUT_OF_STEP;
-    if (was_granted_since(model, lease, message->resources, message->resource_count))
-        return OUTCOME_STALE;
-    if (is_blocked(model, lease, message->resources, message->resource_count, answer))
-        return OUTCOME_HELD;
+    if (!lease->is_covering) return OUTCOME_OUT_OF_STEP;
+    if (was_granted_since(model, lease, message->resources, message->resource_count)) return OUTCOME_STALE;
+    if (is_blocked(model, lease, message->resources, message->resource_count, answer)) return OUTCOME_HELD;
     answer->amount = stamp(model, lease, message->resources, message->resource_count);
     lease->covered += answer->amount;
     return OUTCOME_COVERED;
 }
 
 /* Other runs may cover the same tables from now on: only the rows stay taken. */
-static enum model_outcome begin(struct model *model, struct model_lease *lease, const struct model_message *message,
-                                struct model_answer *answer) {
-    if (!lease->is_covering)
-        return OUTCOME_OUT_OF_STEP;
+static enum model_outcome begin(struct model *model, struct model_lease *lease, const struct model_message *message, struct model_answer *answer) {
+    if (!lease->is_covering) return OUTCOME_OUT_OF_STEP;
     answer->amount = lease->covered;
-    if (message->amount != lease->covered)
-        return OUTCOME_INCOMPLETE;
+    if (message->amount != lease->covered) return OUTCOME_INCOMPLETE;
     lease->is_covering = false;
     for (int table = 0; table < MODEL_TABLES; table++)
-        if (model->stamps[MODEL_WHOLE_TABLE(table)] == lease->fence)
-            model->stamps[MODEL_WHOLE_TABLE(table)] = 0;
+        if (model->stamps[MODEL_WHOLE_TABLE(table)] == lease->fence) model->stamps[MODEL_WHOLE_TABLE(table)] = 0;
     return OUTCOME_GRANTED;
 }
 
-static enum model_outcome advance(const struct model_kind *kind, struct model_lease *lease,
-                                  const struct model_message *message) {
-    if (lease->is_covering)
-        return OUTCOME_INCOMPLETE;
-    if (message->step != lease->step + 1 || message->step > kind->steps)
-        return OUTCOME_OUT_OF_STEP;
+static enum model_outcome advance(const struct model_kind *kind, struct model_lease *lease, const struct model_message *message) {
+    if (lease->is_covering) return OUTCOME_INCOMPLETE;
+    if (message->step != lease->step + 1 || message->step > kind->steps) return OUTCOME_OUT_OF_STEP;
     lease->step++;
     return OUTCOME_ADVANCED;
 }
 
 /* What an operator says: of a live grant only that it goes on for longer, or is taken away. */
-static enum model_outcome resolve(struct model *model, const struct model_message *message,
-                                  struct model_answer *answer) {
+static enum model_outcome resolve(struct model *model, const struct model_message *message, struct model_answer *answer) {
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
     int64_t fence = lease->last_grant > 0 ? lease->last_grant : MODEL_NONE;
     bool was_given_out = lease->is_unfenced || lease->has_grant;
-    if (lease->state == STATE_ABSENT)
-        return OUTCOME_UNKNOWN;
-    if (is_final(lease))
-        return OUTCOME_FINAL;
-    if (message->fence != fence)
-        return OUTCOME_STALE;
+    if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
+    if (is_final(lease)) return OUTCOME_FINAL;
+    if (message->fence != fence) return OUTCOME_STALE;
     bool is_granted = lease->state == STATE_HELD && !lease->is_unfenced;
     if (is_granted && (message->verdict == VERDICT_DONE || message->verdict == VERDICT_NOT_DONE)) {
         answer->blocker_kind = message->kind;
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
-    if (message->verdict == VERDICT_RELEASE && !lease->has_grant)
-        return OUTCOME_OUT_OF_STEP;
+    if (message->verdict == VERDICT_RELEASE && !lease->has_grant) return OUTCOME_OUT_OF_STEP;
     if (message->verdict == VERDICT_EXTEND) {
         int64_t until = model->at + message->ttl_ms * 1000;
-        if (lease->state != STATE_HELD)
-            return OUTCOME_OUT_OF_STEP;
+        if (lease->state != STATE_HELD) return OUTCOME_OUT_OF_STEP;
         bool has_expiry = is_granted || lease->is_extended;
-        if (!has_expiry || until > lease->until)
-            lease->until = until;
+        if (!has_expiry || until > lease->until) lease->until = until;
         lease->is_extended = lease->is_unfenced;
-        if (lease->is_unfenced)
-            draw_fence(model, message->kind, message->subject, 0); /* what another operator saw is not so any more */
-        if (lease->attempt == 0)
-            lease->attempt = 1;
+        if (lease->is_unfenced) draw_fence(model, message->kind, message->subject, 0); /* what another operator saw is not so any more */
+        if (lease->attempt == 0) lease->attempt = 1;
         answer->until = lease->until;
         return OUTCOME_RENEWED;
     }
@@ -524,67 +447,47 @@ static enum model_outcome resolve(struct model *model, const struct model_messag
     }
     lease->state = model->kinds[message->kind].mode == MODE_RUN ? STATE_FREE : STATE_READY;
     lease->ready_at = model->at;
-    if (was_given_out && lease->attempt > 0)
-        lease->attempt--;
+    if (was_given_out && lease->attempt > 0) lease->attempt--;
     forget_grant(lease);
     draw_fence(model, message->kind, message->subject, 0); /* likewise */
     return OUTCOME_RELEASED;
 }
 
 /* What somebody says who says that he holds the lease. */
-static enum model_outcome from_holder(struct model *model, const struct model_message *message,
-                                      struct model_answer *answer) {
+static enum model_outcome from_holder(struct model *model, const struct model_message *message, struct model_answer *answer) {
     const struct model_kind *kind = &model->kinds[message->kind];
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
-    if (lease->state == STATE_ABSENT)
-        return OUTCOME_UNKNOWN;
-    if (is_final(lease))
-        return lease->state == STATE_CANCELLED ? OUTCOME_STALE : OUTCOME_FINAL;
-    if (!fits(lease, message))
-        return OUTCOME_STALE;
+    if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
+    if (is_final(lease)) return lease->state == STATE_CANCELLED ? OUTCOME_STALE : OUTCOME_FINAL;
+    if (!fits(lease, message)) return OUTCOME_STALE;
     if (lease->state != STATE_HELD) { /* the last holder, late */
-        if (message->command != COMMAND_FINISH)
-            return OUTCOME_LAPSED;
-        if (lease->is_overtaken)
-            return OUTCOME_STALE;
-        if (lease->is_covering)
-            return OUTCOME_INCOMPLETE;
+        if (message->command != COMMAND_FINISH) return OUTCOME_LAPSED;
+        if (lease->is_overtaken) return OUTCOME_STALE;
+        if (lease->is_covering) return OUTCOME_INCOMPLETE;
         finish(model, lease);
         return OUTCOME_FINISHED;
     }
     switch (message->command) {
-    case COMMAND_COVER:
-        return cover(model, lease, message, answer);
-    case COMMAND_BEGIN:
-        return begin(model, lease, message, answer);
-    case COMMAND_RENEW:
-        return renew(model, lease, message, answer);
-    case COMMAND_ADVANCE:
-        return advance(kind, lease, message);
+    case COMMAND_COVER: return cover(model, lease, message, answer);
+    case COMMAND_BEGIN: return begin(model, lease, message, answer);
+    case COMMAND_RENEW: return renew(model, lease, message, answer);
+    case COMMAND_ADVANCE: return advance(kind, lease, message);
     case COMMAND_FINISH:
-        if (lease->is_covering)
-            return OUTCOME_INCOMPLETE;
+        if (lease->is_covering) return OUTCOME_INCOMPLETE;
         finish(model, lease);
         return OUTCOME_FINISHED;
-    case COMMAND_FAIL:
-        fail(model, kind, lease, message);
-        return OUTCOME_FAILED;
-    case COMMAND_RELEASE:
-        release(model, kind, lease);
-        return OUTCOME_RELEASED;
-    default:
-        break;
+    case COMMAND_FAIL: fail(model, kind, lease, message); return OUTCOME_FAILED;
+    case COMMAND_RELEASE: release(model, kind, lease); return OUTCOME_RELEASED;
+    default: break;
     }
     abort();
 }
 
-static enum model_outcome request(struct model *model, const struct model_message *message,
-                                  struct model_answer *answer) {
+static enum model_outcome request(struct model *model, const struct model_message *message, struct model_answer *answer) {
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
     int64_t ready_at = model->at + (message->amount == MODEL_NONE ? 0 : message->amount * 1000);
     bool is_rerun = message->again && model->kinds[message->kind].rerun;
-    if (is_final(lease) && !message->again)
-        return OUTCOME_FINAL;
+    if (is_final(lease) && !message->again) return OUTCOME_FINAL;
     if (is_rerun)
         lease->has_rerun = lease->state == STATE_HELD || (lease->state == STATE_READY && lease->since > 0);
     if (is_rerun && lease->has_rerun) {
@@ -599,8 +502,7 @@ static enum model_outcome request(struct model *model, const struct model_messag
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
-    if (lease->state == STATE_READY)
-        return OUTCOME_REQUESTED;
+    if (lease->state == STATE_READY) return OUTCOME_REQUESTED;
     begin_generation(lease);
     lease->state = STATE_READY;
     lease->payload = message->id;
@@ -645,12 +547,9 @@ static enum model_outcome dismiss(struct model *model, const struct model_messag
 }
 
 static enum model_outcome cancel(struct model_lease *lease) {
-    if (lease->state == STATE_ABSENT)
-        return OUTCOME_UNKNOWN;
-    if (is_final(lease))
-        return OUTCOME_FINAL;
-    if (lease->is_unfenced)
-        return OUTCOME_OUT_OF_STEP;
+    if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
+    if (is_final(lease)) return OUTCOME_FINAL;
+    if (lease->is_unfenced) return OUTCOME_OUT_OF_STEP;
     lease->state = STATE_CANCELLED;
     lease->health.failures = 0;
     forget_grant(lease);
@@ -659,17 +558,14 @@ static enum model_outcome cancel(struct model_lease *lease) {
 
 static enum model_outcome retry(struct model *model, const struct model_message *message, struct model_answer *answer) {
     struct model_lease *lease = lease_of(model, message->kind, message->subject);
-    if (lease->state == STATE_ABSENT)
-        return OUTCOME_UNKNOWN;
-    if (lease->state == STATE_FINISHED)
-        return OUTCOME_FINAL;
+    if (lease->state == STATE_ABSENT) return OUTCOME_UNKNOWN;
+    if (lease->state == STATE_FINISHED) return OUTCOME_FINAL;
     if (lease->state == STATE_HELD) {
         answer->blocker_kind = message->kind;
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
-    if (!is_final(lease))
-        return OUTCOME_OUT_OF_STEP;
+    if (!is_final(lease)) return OUTCOME_OUT_OF_STEP;
     release(model, &model->kinds[message->kind], lease);
     lease->attempt = 0;
     lease->is_dismissed = false;
@@ -680,14 +576,10 @@ static enum model_outcome retry(struct model *model, const struct model_message 
  * only grow; for the rest the newest claim counts. A demand keeps its place in the line while it stays open. */
 static void claim(struct model *model, const struct model_message *message) {
     struct model_demand *demand = &model->demands[message->kind * model->workers + message->subject];
-    if (!demand->exists)
-        *demand = (struct model_demand){.exists = true};
-    if (!model_demand_is_open(demand, model->at) && !demand->is_asked)
-        demand->opened = ++model->demand_order;
-    if (message->amount > demand->credit_total)
-        demand->credit_total = message->amount;
-    if (message->refresh > demand->refresh)
-        demand->refresh = message->refresh;
+    if (!demand->exists) *demand = (struct model_demand){.exists = true};
+    if (!model_demand_is_open(demand, model->at) && !demand->is_asked) demand->opened = ++model->demand_order;
+    if (message->amount > demand->credit_total) demand->credit_total = message->amount;
+    if (message->refresh > demand->refresh) demand->refresh = message->refresh;
     demand->ttl_ms = message->ttl_ms == MODEL_NONE ? model->kinds[message->kind].ttl_default_ms : message->ttl_ms;
     demand->wait_until = model->at + (message->wait_ms == MODEL_NONE ? 0 : message->wait_ms * 1000);
     demand->id = message->id;
@@ -699,10 +591,8 @@ static struct model_lease *next_ready(struct model *model, int kind, int *ret_le
     struct model_lease *best = NULL;
     for (int number = 0; number < model->leases_per_kind; number++) {
         struct model_lease *lease = lease_of(model, kind, number);
-        if (lease->state != STATE_READY || lease->ready_at > model->at || lease->is_unseen)
-            continue;
-        if (best && best->ready_at <= lease->ready_at)
-            continue;
+        if (lease->state != STATE_READY || lease->ready_at > model->at || lease->is_unseen) continue;
+        if (best && best->ready_at <= lease->ready_at) continue;
         best = lease;
         *ret_lease = number;
     }
@@ -713,8 +603,7 @@ static struct model_demand *next_demand(struct model *model, int kind, int *ret_
     struct model_demand *best = NULL;
     for (int worker = 0; worker < model->workers; worker++) {
         struct model_demand *demand = &model->demands[kind * model->workers + worker];
-        if (!model_demand_is_open(demand, model->at) || (best && best->opened < demand->opened))
-            continue;
+        if (!model_demand_is_open(demand, model->at) || (best && best->opened < demand->opened)) continue;
         best = demand;
         *ret_worker = worker;
     }
@@ -722,21 +611,17 @@ static struct model_demand *next_demand(struct model *model, int kind, int *ret_
 }
 
 /* First asked, first served; a demand that does not wait is closed afterwards. */
-static void match(struct model *model,
-                  bool (*is_wanted)(const struct model *, int kind, const struct model_message *, size_t),
+static void match(struct model *model, bool (*is_wanted)(const struct model *, int kind, const struct model_message *, size_t),
                   const struct model_message *messages, size_t count) {
     int granted = 0;
     for (int kind = 0; kind < model->kind_count; kind++) {
-        bool is_open = model->kinds[kind].mode == MODE_POOL && !model_is_paused(model, kind) &&
-                       is_wanted(model, kind, messages, count);
+        bool is_open = model->kinds[kind].mode == MODE_POOL && !model_is_paused(model, kind) && is_wanted(model, kind, messages, count);
         for (int room = room_of(model, kind); is_open && room > 0 && granted < MODEL_GRANTS_MAX; room--) {
             int worker, number;
             struct model_demand *demand = next_demand(model, kind, &worker);
-            if (!demand)
-                break;
+            if (!demand) break;
             struct model_lease *item = next_ready(model, kind, &number);
-            if (!item)
-                break;
+            if (!item) break;
             grant(model, kind, number, worker, demand->ttl_ms);
             granted++;
             demand->granted++;
@@ -747,8 +632,7 @@ static void match(struct model *model,
     }
     for (int i = 0; i < model->kind_count * model->workers; i++) {
         struct model_demand *demand = &model->demands[i];
-        if (demand->is_asked && demand->wait_until <= model->at)
-            demand->wait_until = INT64_MIN;
+        if (demand->is_asked && demand->wait_until <= model->at) demand->wait_until = INT64_MIN;
         demand->is_asked = false;
     }
 }
@@ -757,26 +641,16 @@ static void match(struct model *model,
 static void answer_claim(struct model *model, const struct model_message *message, struct model_answer *answer) {
     const struct model_demand *demand = model_demand(model, message->kind, message->subject);
     answer->amount = demand->id == message->id ? demand->granted_now : 0;
-    if (answer->amount > 0)
-        answer->outcome = OUTCOME_GRANTED;
-    else if (model_demand_is_open(demand, model->at) && message->wait_ms > 0)
-        answer->outcome = OUTCOME_WAITING;
-    else
-        answer->outcome = OUTCOME_EMPTY;
+    if (answer->amount > 0) answer->outcome = OUTCOME_GRANTED;
+    else if (model_demand_is_open(demand, model->at) && message->wait_ms > 0) answer->outcome = OUTCOME_WAITING;
+    else answer->outcome = OUTCOME_EMPTY;
 }
 
 static bool is_of_mode(enum model_command command, enum model_mode mode) {
     switch (command) {
-    case COMMAND_START:
-    case COMMAND_COVER:
-    case COMMAND_BEGIN:
-    case COMMAND_RETIRE:
-        return mode == MODE_RUN;
-    case COMMAND_REQUEST:
-    case COMMAND_CLAIM:
-        return mode == MODE_POOL;
-    default:
-        return true;
+    case COMMAND_START: case COMMAND_COVER: case COMMAND_BEGIN: case COMMAND_RETIRE: return mode == MODE_RUN;
+    case COMMAND_REQUEST: case COMMAND_CLAIM: return mode == MODE_POOL;
+    default: return true;
     }
 }
 
@@ -792,11 +666,8 @@ static bool is_in_hand(const struct model *model, int kind, const struct model_m
         const struct model_message *message = &messages[i];
         if (message->kind == kind && model->kinds[kind].max_held > 0 && !message->malformed)
             return true;
-        if (message->kind != kind || message->role == ROLE_HEAD || model_is_about_kind(message->command) ||
-            !is_well_formed(model, message))
-            continue;
-        if (message->command == COMMAND_CLAIM || model_lease(model, kind, message->subject)->state == STATE_READY)
-            return true;
+        if (message->kind != kind || message->role == ROLE_HEAD || model_is_about_kind(message->command) || !is_well_formed(model, message)) continue;
+        if (message->command == COMMAND_CLAIM || model_lease(model, kind, message->subject)->state == STATE_READY) return true;
     }
     return false;
 }
@@ -806,46 +677,29 @@ static bool is_any(const struct model *model, int kind, const struct model_messa
     return true;
 }
 
-static enum model_outcome decide(struct model *model, const struct model_message *message,
-                                 struct model_answer *answer) {
+static enum model_outcome decide(struct model *model, const struct model_message *message, struct model_answer *answer) {
     struct model_seen *seen = &model->seen[message->id];
-    if (!is_well_formed(model, message))
-        return OUTCOME_MALFORMED;
+    if (!is_well_formed(model, message)) return OUTCOME_MALFORMED;
     if (seen->is_seen) {
-        if (seen->digest != message->digest)
-            return OUTCOME_MALFORMED;
+        if (seen->digest != message->digest) return OUTCOME_MALFORMED;
         answer->original = seen->outcome;
         return OUTCOME_DUPLICATE;
     }
     seen->is_seen = true;
     seen->digest = message->digest;
-    if (message->role == ROLE_HEAD)
-        return OUTCOME_ANSWERED;
+    if (message->role == ROLE_HEAD) return OUTCOME_ANSWERED;
     switch (message->command) {
-    case COMMAND_START:
-        return start(model, message, answer);
-    case COMMAND_REQUEST:
-        return request(model, message, answer);
-    case COMMAND_RESOLVE:
-        return resolve(model, message, answer);
-    case COMMAND_CANCEL:
-        return cancel(lease_of(model, message->kind, message->subject));
-    case COMMAND_RETRY:
-        return retry(model, message, answer);
-    case COMMAND_DISMISS:
-    case COMMAND_RETIRE:
+    case COMMAND_START: return start(model, message, answer);
+    case COMMAND_REQUEST: return request(model, message, answer);
+    case COMMAND_RESOLVE: return resolve(model, message, answer);
+    case COMMAND_CANCEL: return cancel(lease_of(model, message->kind, message->subject));
+    case COMMAND_RETRY: return retry(model, message, answer);
+    case COMMAND_DISMISS: case COMMAND_RETIRE:
         return dismiss(model, message);
-    case COMMAND_PAUSE:
-        model->paused |= 1u << message->kind;
-        return OUTCOME_PAUSED;
-    case COMMAND_RESUME:
-        model->paused &= ~(1u << message->kind);
-        return OUTCOME_RESUMED;
-    case COMMAND_CLAIM:
-        claim(model, message);
-        return OUTCOME_WAITING; /* until answer_claim */
-    default:
-        return from_holder(model, message, answer);
+    case COMMAND_PAUSE: model->paused |= 1u << message->kind; return OUTCOME_PAUSED;
+    case COMMAND_RESUME: model->paused &= ~(1u << message->kind); return OUTCOME_RESUMED;
+    case COMMAND_CLAIM: claim(model, message); return OUTCOME_WAITING; /* until answer_claim */
+    default: return from_holder(model, message, answer);
     }
 }
 
@@ -857,44 +711,37 @@ static void apply_member(struct model *model, const struct model_message *messag
         record(model, message->kind, message->subject, answer->outcome, true, message->id);
 }
 
-void model_apply(struct model *model, const struct model_message *messages, size_t count,
-                 struct model_answer *answers) {
+void model_apply(struct model *model, const struct model_message *messages, size_t count, struct model_answer *answers) {
     bool is_open = false; /* the head before was not refused */
     for (size_t i = 0; i < count; i++) {
         const struct model_message *message = &messages[i];
-        answers[i] =
-            (struct model_answer){.blocker_kind = MODEL_NONE, .blocker_lease = MODEL_NONE, .outcome = OUTCOME_NONE};
+        answers[i] = (struct model_answer){.blocker_kind = MODEL_NONE, .blocker_lease = MODEL_NONE, .outcome = OUTCOME_NONE};
         if (message->role == ROLE_MEMBER) {
-            if (is_open)
-                apply_member(model, message, &answers[i]);
+            if (is_open) apply_member(model, message, &answers[i]);
             continue;
         }
         is_open = false;
         answers[i].outcome = decide(model, message, &answers[i]);
-        if (answers[i].outcome <= OUTCOME_DUPLICATE)
-            continue;
+        if (answers[i].outcome <= OUTCOME_DUPLICATE) continue;
         if (message->command == COMMAND_CLAIM) {
             see_what_is_due(model, message->kind);
             continue;
         }
         model->seen[message->id].outcome = answers[i].outcome;
         is_open = message->role == ROLE_HEAD;
-        if (is_open || model_is_about_kind(message->command))
-            continue;
+        if (is_open || model_is_about_kind(message->command)) continue;
         model_see(model, message->kind, message->subject);
         record(model, message->kind, message->subject, answers[i].outcome, true, message->id);
     }
     begin_reruns(model);
     match(model, is_in_hand, messages, count);
     for (size_t i = 0; i < count; i++) {
-        if (messages[i].command != COMMAND_CLAIM || answers[i].outcome <= OUTCOME_DUPLICATE)
-            continue;
+        if (messages[i].command != COMMAND_CLAIM || answers[i].outcome <= OUTCOME_DUPLICATE) continue;
         answer_claim(model, &messages[i], &answers[i]);
         model->seen[messages[i].id].outcome = answers[i].outcome;
     }
     for (size_t i = 0; i < count; i++)
-        if (answers[i].outcome == OUTCOME_DUPLICATE)
-            answers[i].original = model->seen[messages[i].id].outcome;
+        if (answers[i].outcome == OUTCOME_DUPLICATE) answers[i].original = model->seen[messages[i].id].outcome;
 }
 
 void model_reap(struct model *model) {

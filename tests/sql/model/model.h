@@ -32,24 +32,9 @@
 enum model_mode { MODE_RUN, MODE_POOL };
 
 enum model_command {
-    COMMAND_START,
-    COMMAND_COVER,
-    COMMAND_BEGIN,
-    COMMAND_RENEW,
-    COMMAND_ADVANCE,
-    COMMAND_FINISH,
-    COMMAND_FAIL,
-    COMMAND_RELEASE,
-    COMMAND_REQUEST,
-    COMMAND_CLAIM,
-    COMMAND_RESOLVE,
-    COMMAND_CANCEL,
-    COMMAND_RETRY,
-    COMMAND_PAUSE,
-    COMMAND_RESUME,
-    COMMAND_DISMISS,
-    COMMAND_RETIRE,
-    COMMAND_COUNT
+    COMMAND_START, COMMAND_COVER, COMMAND_BEGIN, COMMAND_RENEW, COMMAND_ADVANCE, COMMAND_FINISH,
+    COMMAND_FAIL, COMMAND_RELEASE, COMMAND_REQUEST, COMMAND_CLAIM, COMMAND_RESOLVE,
+    COMMAND_CANCEL, COMMAND_RETRY, COMMAND_PAUSE, COMMAND_RESUME, COMMAND_DISMISS, COMMAND_RETIRE, COMMAND_COUNT
 };
 
 /* What an operator says became of it. */
@@ -57,50 +42,17 @@ enum model_verdict { VERDICT_DONE, VERDICT_NOT_DONE, VERDICT_EXTEND, VERDICT_REL
 
 /* In order of precedence: the first that applies is the answer. */
 enum model_outcome {
-    OUTCOME_MALFORMED,
-    OUTCOME_DUPLICATE,
-    OUTCOME_UNKNOWN,
-    OUTCOME_FINAL,
-    OUTCOME_STALE,
-    OUTCOME_LAPSED,
-    OUTCOME_HELD,
-    OUTCOME_BUSY,
-    OUTCOME_INCOMPLETE,
-    OUTCOME_OUT_OF_STEP,
-    OUTCOME_WAITING,
-    OUTCOME_PARKED,
-    OUTCOME_EMPTY,
-    OUTCOME_GRANTED,
-    OUTCOME_COVERED,
-    OUTCOME_RENEWED,
-    OUTCOME_ADVANCED,
-    OUTCOME_FINISHED,
-    OUTCOME_FAILED,
-    OUTCOME_RELEASED,
-    OUTCOME_REQUESTED,
-    OUTCOME_ANSWERED,
-    OUTCOME_CANCELLED,
-    OUTCOME_RETRIED,
-    OUTCOME_PAUSED,
-    OUTCOME_RESUMED,
-    OUTCOME_DISMISSED,
-    OUTCOME_RETIRED,
+    OUTCOME_MALFORMED, OUTCOME_DUPLICATE, OUTCOME_UNKNOWN, OUTCOME_FINAL, OUTCOME_STALE, OUTCOME_LAPSED,
+    OUTCOME_HELD, OUTCOME_BUSY, OUTCOME_INCOMPLETE, OUTCOME_OUT_OF_STEP,
+    OUTCOME_WAITING, OUTCOME_PARKED, OUTCOME_EMPTY, OUTCOME_GRANTED, OUTCOME_COVERED, OUTCOME_RENEWED,
+    OUTCOME_ADVANCED, OUTCOME_FINISHED, OUTCOME_FAILED, OUTCOME_RELEASED, OUTCOME_REQUESTED, OUTCOME_ANSWERED,
+    OUTCOME_CANCELLED, OUTCOME_RETRIED, OUTCOME_PAUSED, OUTCOME_RESUMED, OUTCOME_DISMISSED, OUTCOME_RETIRED,
     EVENT_DEAD, /* an event that answers nothing, beside OUTCOME_LAPSED and OUTCOME_GRANTED */
     OUTCOME_COUNT,
     OUTCOME_NONE = OUTCOME_COUNT /* of an item whose command was refused as a whole */
 };
 
-enum model_state {
-    STATE_ABSENT,
-    STATE_FREE,
-    STATE_READY,
-    STATE_HELD,
-    STATE_FINISHED,
-    STATE_FAILED,
-    STATE_DEAD,
-    STATE_CANCELLED,
-    STATE_COUNT
-};
+enum model_state { STATE_ABSENT, STATE_FREE, STATE_READY, STATE_HELD, STATE_FINISHED, STATE_FAILED, STATE_DEAD, STATE_CANCELLED, STATE_COUNT };
 
 /* One kind of work: what a row of the table of kinds says, and its steps in order. */
 struct model_kind {
@@ -109,7 +61,7 @@ struct model_kind {
     int64_t ttl_default_ms, ttl_max_ms;
     int attempts_max;
     int64_t backoff_base_ms, backoff_max_ms;
-    int steps;    /* how many; step n may only follow step n - 1; 0 is the beginning */
+    int steps; /* how many; step n may only follow step n - 1; 0 is the beginning */
     int max_held; /* 0: no cap */
     bool rerun;
 };
@@ -120,8 +72,7 @@ struct model_kind {
 #define MODEL_WHOLE_TABLE(table) ((table) * MODEL_TABLE_SIZE + MODEL_TABLE_SIZE - 1)
 #define MODEL_RESOURCES (MODEL_TABLES * MODEL_TABLE_SIZE)
 
-/* A command over many items is a head, whose subject is a worker and which is answered, and behind it a member for each
- * item. */
+/* A command over many items is a head, whose subject is a worker and which is answered, and behind it a member for each item. */
 enum model_role { ROLE_ALONE, ROLE_HEAD, ROLE_MEMBER };
 
 /* One command as it reaches the rules. Absent numbers are MODEL_NONE. */
@@ -140,11 +91,11 @@ struct model_message {
     int64_t ttl_ms, amount, refresh, wait_ms;
     int step;
     enum model_verdict verdict; /* resolve; its fence is the one that the operator saw, or MODEL_NONE */
-    bool flag;                  /* start: more will follow; fail: retry */
-    bool again;                 /* start, request */
-    bool recurring;             /* start */
-    int64_t min_hold_ms;        /* start; 0: none */
-    int64_t expect_every_ms;    /* likewise */
+    bool flag; /* start: more will follow; fail: retry */
+    bool again; /* start, request */
+    bool recurring;      /* start */
+    int64_t min_hold_ms; /* start; 0: none */
+    int64_t expect_every_ms; /* likewise */
     int resource_count;
     const int *resources;
     int table_count;
@@ -166,7 +117,7 @@ struct model_event {
     enum model_outcome event;
     bool is_answer;
     bool has_rerun;
-    int64_t fence;      /* of a grant, or the one that lapsed */
+    int64_t fence; /* of a grant, or the one that lapsed */
     int64_t last_grant; /* the lease's last fence, whoever has it */
     int holder;
     enum model_state state;
@@ -192,7 +143,7 @@ struct model_lease {
     int64_t fence;
     int64_t since;
     int64_t until;
-    int64_t ttl_ms;    /* of the grant: what a renewal without one asks for */
+    int64_t ttl_ms; /* of the grant: what a renewal without one asks for */
     bool is_unfenced;  /* held since before fencing: nobody's */
     bool is_extended;  /* …and an operator gave it an expiry */
     bool has_lapsed;   /* the last grant lapsed */
@@ -212,8 +163,7 @@ struct model_lease {
     int64_t last_grant; /* index into grants, also when has_grant is false */
 };
 
-/* Every grant ever made, and between them what an operator took back: that has a fence of its own, which nobody holds.
- * Its index is its fence. */
+/* Every grant ever made, and between them what an operator took back: that has a fence of its own, which nobody holds. Its index is its fence. */
 struct model_grant {
     int kind, lease, holder;
     int64_t previous; /* grant of the same lease */
@@ -234,8 +184,7 @@ struct model_seen {
 
 struct model;
 
-struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers,
-                        int64_t messages);
+struct model *model_new(const struct model_kind *kinds, int kind_count, int leases_per_kind, int workers, int64_t messages);
 void model_free(struct model *model);
 
 #define FIRST_MOMENT (INT64_C(4102444800) * 1000000) /* the year 2100: no real clock interferes */
@@ -251,8 +200,7 @@ void model_move_to(struct model *model, int64_t at);
 void model_see(struct model *model, int kind, int lease);
 
 /* Applies messages in order at the moment moved to, then matches demand. */
-void model_apply(struct model *model, const struct model_message *messages, size_t count,
-                 struct model_answer *ret_answers);
+void model_apply(struct model *model, const struct model_message *messages, size_t count, struct model_answer *ret_answers);
 
 /* What the reaper does beside turning over: the demand is matched. */
 void model_reap(struct model *model);

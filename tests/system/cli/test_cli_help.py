@@ -1,6 +1,5 @@
 # ctest: LABEL cli TIMEOUT 240 TAKES 10
 """leasectl's command line: help teaches every command, mistakes are named, exit codes mean what parts of a script need."""
-
 import os
 import re
 
@@ -9,56 +8,14 @@ import pytest
 from leasectl import CONFIGURATION, NO, UNAVAILABLE, USAGE, YES, Leasectl
 
 COMMANDS = [
-    "run",
-    "work",
-    "request",
-    "retry",
-    "cancel",
-    "dismiss",
-    "retire",
-    "pause",
-    "resume",
-    "send",
-    "ls",
-    "show",
-    "timeline",
-    "who",
-    "can-edit",
-    "line",
-    "edits",
-    "tail",
-    "stuck",
-    "jobs",
-    "workers",
-    "top",
-    "lag",
-    "stats",
-    "doctor",
-    "cases",
-    "resolve",
-    "release",
-    "extend",
-    "hold",
-    "leave",
-    "dlq ls",
-    "dlq show",
-    "dlq replay",
-    "dlq drop",
-    "guard add",
-    "guard ls",
-    "guard check",
-    "guard convert",
-    "guard remove",
-    "migrate",
-    "topics",
-    "kind add",
-    "kind ls",
-    "kind set",
-    "config show",
-    "completion",
-    "accept",
-    "restore",
-    "jump",
+    "run", "work", "request", "retry", "cancel", "dismiss", "retire", "pause", "resume", "send",
+    "ls", "show", "timeline", "who", "can-edit", "line", "edits", "tail",
+    "stuck", "jobs", "workers", "top", "lag", "stats", "doctor",
+    "cases", "resolve", "release", "extend", "hold", "leave",
+    "dlq ls", "dlq show", "dlq replay", "dlq drop",
+    "guard add", "guard ls", "guard check", "guard convert", "guard remove",
+    "migrate", "topics", "kind add", "kind ls", "kind set", "config show", "completion",
+    "accept", "restore", "jump",
 ]
 NOWHERE = {"LEASE_DATABASE": "host=127.0.0.1 port=1 user=nobody connect_timeout=2", "LEASE_BROKERS": "127.0.0.1:1"}
 
@@ -73,9 +30,7 @@ def leasectl(build):
 
 def test_overview_lists_every_command_and_the_exit_codes(leasectl):
     done = leasectl("--help").check(YES)
-    listed = re.findall(
-        r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", done.out.split("Commands:")[1].split("\n\n'")[0], re.MULTILINE
-    )
+    listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?) +\S.*$", done.out.split("Commands:")[1].split("\n\n'")[0], re.MULTILINE)
     assert "\nMonitor\n  stuck " in done.out
     assert listed == COMMANDS
     for code in ("64 usage", "65 data", "69 server", "75 try again", "77 permission", "78 configuration"):
@@ -112,9 +67,7 @@ def test_lines_of_help_fit_a_wide_terminal(leasectl, command):
 @pytest.mark.parametrize("first", sorted({command.split()[0] for command in COMMANDS if " " in command}))
 def test_a_first_word_of_two_lists_what_may_follow(leasectl, first):
     done = leasectl(first, "--help").check(YES)
-    assert re.findall(rf"^  ({first} [a-z]+) +\S.*$", done.out, re.MULTILINE) == [
-        command for command in COMMANDS if command.startswith(f"{first} ")
-    ]
+    assert re.findall(rf"^  ({first} [a-z]+) +\S.*$", done.out, re.MULTILINE) == [command for command in COMMANDS if command.startswith(f"{first} ")]
     assert leasectl("help", first).check(YES).out == done.out and done.err == ""
 
 
@@ -127,56 +80,53 @@ def test_no_command_is_a_mistake_that_shows_the_overview(leasectl):
     assert done.out == "" and "Commands:" in done.err
 
 
-@pytest.mark.parametrize(
-    "words, says",
-    [
-        (["tial"], "did you mean 'tail'"),
-        (["dlq"], "did you mean 'leasectl dlq ls'"),
-        (["frobnicate"], "unknown command 'frobnicate'"),
-        (["ls", "--limt", "3"], "did you mean --limit"),
-        (["ls", "extra"], "unexpected argument 'extra'"),
-        (["show"], "missing argument"),
-        (["show", "no-slash"], "KIND/ID"),
-        (["ls", "--limit", "many"], "--limit must be a number"),
-        (["ls", "--limit", "0"], "--limit must be a number"),
-        (["ls", "--limit"], "--limit needs a value"),
-        (["dlq", "drop", "7", "--limit", "x"], "--limit must be a number"),
-        (["send", "settlement.start", "x", "--wait=x"], "--wait must be a duration"),
-        (["ls", "--expiring", "soon"], "--expiring must be a duration"),
-        (["ls", "--expiring", "-3s"], "--expiring must be a duration"),
-        (["ls", "-o", "xml"], "--output must be table, wide, json, jsonl or tsv"),
-        (["ls", "--time", "soon"], "--time must be iso or relative"),
-        (["who", "no-slash"], "TYPE/ID"),
-        (["can-edit"], "missing argument"),
-        (["stats", "--since", "1d", "--every", "1s"], "between 1 and 500 steps"),
-        (["top", "-o", "json"], "only table output"),
-        (["tail", "results", "-o", "tsv"], "use -o jsonl"),
-        (["send", "settlement.start", "x", "--wait", "-o", "tsv"], "use -o jsonl"),
-        (["tail", "everything"], "results, grants, state or dead-letters"),
-        (["tail", "results", "--from", "yesterday"], "--from must be"),
-        (["tail", "grants", "--outcome", "stale"], "only results have an --outcome"),
-        (["tail", "results", "--follow", "-o", "json"], "use -o jsonl"),
-        (["tail", "results", "--wait", "3"], "--wait needs --follow"),
-        (["send", "settlement"], "invalid type"),
-        (["send", "settlement.explode", "x"], "invalid type"),
-        (["send", "settlement.start"], "missing subject"),
-        (["send", "settlement.start", "x", "word"], "neither name=text nor name:=json"),
-        (["send", "settlement.start", "x", "--data", "[1]"], "must be a JSON object"),
-        (["send", "settlement.start", "x", "--binary", "--structured"], "not both"),
-        (["send", "settlement.start", "x", "--grant-to", "f"], "--grant-to needs --wait"),
-        (["migrate", "--plan=yes"], "--plan takes no value"),
-        (["migrate", "undo"], "unknown action 'undo'"),
-        (["migrate", "plan", "--validate"], "plan or validate, not both"),
-        (["topics", "drop"], "unknown action 'drop'"),
-        (["completion", "csh"], "bash, zsh and fish"),
-        (["config"], "did you mean 'leasectl config show'"),
-        (["config", "show", "--program", "lease-worker"], "lease-worker --show-config"),
-        (["jump"], "--actor"),
-        (["accept", "settlement.events"], "--actor"),
-        (["jump", "--actor", "kim", "--reason", ""], "--reason"),
-        (["--nonsense"], "--nonsense"),
-    ],
-)
+@pytest.mark.parametrize("words, says", [
+    (["tial"], "did you mean 'tail'"),
+    (["dlq"], "did you mean 'leasectl dlq ls'"),
+    (["frobnicate"], "unknown command 'frobnicate'"),
+    (["ls", "--limt", "3"], "did you mean --limit"),
+    (["ls", "extra"], "unexpected argument 'extra'"),
+    (["show"], "missing argument"),
+    (["show", "no-slash"], "KIND/ID"),
+    (["ls", "--limit", "many"], "--limit must be a number"),
+    (["ls", "--limit", "0"], "--limit must be a number"),
+    (["ls", "--limit"], "--limit needs a value"),
+    (["dlq", "drop", "7", "--limit", "x"], "--limit must be a number"),
+    (["send", "settlement.start", "x", "--wait=x"], "--wait must be a duration"),
+    (["ls", "--expiring", "soon"], "--expiring must be a duration"),
+    (["ls", "--expiring", "-3s"], "--expiring must be a duration"),
+    (["ls", "-o", "xml"], "--output must be table, wide, json, jsonl or tsv"),
+    (["ls", "--time", "soon"], "--time must be iso or relative"),
+    (["who", "no-slash"], "TYPE/ID"),
+    (["can-edit"], "missing argument"),
+    (["stats", "--since", "1d", "--every", "1s"], "between 1 and 500 steps"),
+    (["top", "-o", "json"], "only table output"),
+    (["tail", "results", "-o", "tsv"], "use -o jsonl"),
+    (["send", "settlement.start", "x", "--wait", "-o", "tsv"], "use -o jsonl"),
+    (["tail", "everything"], "results, grants, state or dead-letters"),
+    (["tail", "results", "--from", "yesterday"], "--from must be"),
+    (["tail", "grants", "--outcome", "stale"], "only results have an --outcome"),
+    (["tail", "results", "--follow", "-o", "json"], "use -o jsonl"),
+    (["tail", "results", "--wait", "3"], "--wait needs --follow"),
+    (["send", "settlement"], "invalid type"),
+    (["send", "settlement.explode", "x"], "invalid type"),
+    (["send", "settlement.start"], "missing subject"),
+    (["send", "settlement.start", "x", "word"], "neither name=text nor name:=json"),
+    (["send", "settlement.start", "x", "--data", "[1]"], "must be a JSON object"),
+    (["send", "settlement.start", "x", "--binary", "--structured"], "not both"),
+    (["send", "settlement.start", "x", "--grant-to", "f"], "--grant-to needs --wait"),
+    (["migrate", "--plan=yes"], "--plan takes no value"),
+    (["migrate", "undo"], "unknown action 'undo'"),
+    (["migrate", "plan", "--validate"], "plan or validate, not both"),
+    (["topics", "drop"], "unknown action 'drop'"),
+    (["completion", "csh"], "bash, zsh and fish"),
+    (["config"], "did you mean 'leasectl config show'"),
+    (["config", "show", "--program", "lease-worker"], "lease-worker --show-config"),
+    (["jump"], "--actor"),
+    (["accept", "settlement.events"], "--actor"),
+    (["jump", "--actor", "kim", "--reason", ""], "--reason"),
+    (["--nonsense"], "--nonsense"),
+])
 def test_mistakes_are_named_with_the_way_out(leasectl, words, says):
     done = leasectl(*words, **NOWHERE).check(USAGE)
     assert says in done.err and done.out == ""
@@ -184,26 +134,10 @@ def test_mistakes_are_named_with_the_way_out(leasectl, words, says):
 
 
 def test_unknown_variables_are_warned_of_by_name(leasectl):
-    assert (
-        "LEASE_DATABSE; the nearest known one is LEASE_DATABASE"
-        in leasectl("ls", LEASE_DATABSE="x", **NOWHERE).check(UNAVAILABLE).err
-    )
+    assert "LEASE_DATABSE; the nearest known one is LEASE_DATABASE" in leasectl("ls", LEASE_DATABSE="x", **NOWHERE).check(UNAVAILABLE).err
 
 
-@pytest.mark.parametrize(
-    "words",
-    [
-        ["ls"],
-        ["who", "a/b"],
-        ["stuck"],
-        ["stats"],
-        ["show", "a/b"],
-        ["timeline", "a/b"],
-        ["dlq", "ls"],
-        ["migrate"],
-        ["migrate", "--plan"],
-    ],
-)
+@pytest.mark.parametrize("words", [["ls"], ["who", "a/b"], ["stuck"], ["stats"], ["show", "a/b"], ["timeline", "a/b"], ["dlq", "ls"], ["migrate"], ["migrate", "--plan"]])
 def test_a_database_that_is_away_is_unavailable(leasectl, words):
     done = leasectl(*words, **NOWHERE).check(UNAVAILABLE)
     assert "Connection refused" in done.err and "what to do:" in done.err and done.out == ""
@@ -226,9 +160,7 @@ def test_brokers_that_are_not_named_are_a_configuration_error(leasectl, words):
 
 
 def test_a_password_never_shows_in_an_error(leasectl):
-    done = leasectl("ls", LEASE_DATABASE="host=127.0.0.1 port=1 user=x password=canary-7f connect_timeout=2").check(
-        UNAVAILABLE
-    )
+    done = leasectl("ls", LEASE_DATABASE="host=127.0.0.1 port=1 user=x password=canary-7f connect_timeout=2").check(UNAVAILABLE)
     assert "canary" not in done.err + done.out
     assert "canary" not in leasectl("--show-config", LEASE_DATABASE="password=canary-7f").check(YES).out
 
@@ -236,6 +168,5 @@ def test_a_password_never_shows_in_an_error(leasectl):
 def test_output_that_cannot_be_written_is_no_success(leasectl, build):
     with open("/dev/full", "wb") as full:
         import subprocess
-
         process = subprocess.run([leasectl.program, "--help"], stdout=full, stderr=subprocess.PIPE, check=False)
     assert process.returncode not in (YES, NO)

@@ -1,7 +1,6 @@
 # ctest: LABEL cli TIMEOUT 600 TAKES 30
 """leasectl send: what it puts on a topic, and what it makes of the answer. The answers here are written by hand, as the relay
 writes them; test_cli_system.py has real ones."""
-
 import json
 import os
 import stat
@@ -13,16 +12,8 @@ from harness import Events, Reader
 from leasectl import CONFIGURATION, DATA, NO, TEMPORARY, YES, Leasectl, small_topics
 
 TOKEN = "ab" * 32
-GRANT = {
-    "number": 5,
-    "kind": "settlement",
-    "lease": "2026-10",
-    "holder": "run-a",
-    "fence": 4294967297,
-    "claim_id": "01890000-0000-7000-8000-000000000001",
-    "token": TOKEN,
-    "ttl_ms": 2000,
-}
+GRANT = {"number": 5, "kind": "settlement", "lease": "2026-10", "holder": "run-a", "fence": 4294967297,
+         "claim_id": "01890000-0000-7000-8000-000000000001", "token": TOKEN, "ttl_ms": 2000}
 
 
 @pytest.fixture
@@ -39,60 +30,28 @@ def send(place):
 @pytest.fixture
 def sent(place):
     """What came onto a topic, all of it so far."""
-
     def read(topic="settlement.events"):
         reader = Reader(place.kafka.brokers, place.prefix, topic, drop_repeats=False)
         try:
             return list(reader.read_all())
         finally:
             reader.close()
-
     return read
 
 
 def test_words_become_data_and_attributes(send, sent):
-    done = send(
-        "settlement.start",
-        "2026-10",
-        "holder=run-a",
-        "ttl_ms=2000",
-        'resources:=["contract/a1", "contract/b"]',
-        "more=true",
-        'payload:={"a": 1.50}',
-        "--id",
-        "m-1",
-        "--source",
-        "/me",
-        "-o",
-        "json",
-    ).check(YES)
+    done = send("settlement.start", "2026-10", "holder=run-a", "ttl_ms=2000", 'resources:=["contract/a1", "contract/b"]',
+                "more=true", "payload:={\"a\": 1.50}", "--id", "m-1", "--source", "/me", "-o", "json").check(YES)
     [record] = sent()
     event = json.loads(record.raw)
     assert record.key == b"2026-10"
     assert record.headers["content-type"].startswith(b"application/cloudevents+json")
     assert (event["specversion"], event["id"], event["source"], event["type"], event["subject"]) == (
-        "1.0",
-        "m-1",
-        "/me",
-        "settlement.start",
-        "2026-10",
-    )
-    assert event["data"] == {
-        "holder": "run-a",
-        "ttl_ms": 2000,
-        "resources": ["contract/a1", "contract/b"],
-        "more": True,
-        "payload": {"a": 1.5},
-    }
-    assert done.json == {
-        "type": "settlement.start",
-        "subject": "2026-10",
-        "source": "/me",
-        "id": "m-1",
-        "topic": done.json["topic"],
-        "partition": record.partition,
-        "offset": record.offset,
-    }
+        "1.0", "m-1", "/me", "settlement.start", "2026-10")
+    assert event["data"] == {"holder": "run-a", "ttl_ms": 2000, "resources": ["contract/a1", "contract/b"], "more": True,
+                             "payload": {"a": 1.5}}
+    assert done.json == {"type": "settlement.start", "subject": "2026-10", "source": "/me", "id": "m-1",
+                         "topic": done.json["topic"], "partition": record.partition, "offset": record.offset}
 
 
 def test_binary_mode_has_the_attributes_in_headers(send, sent):
@@ -100,13 +59,8 @@ def test_binary_mode_has_the_attributes_in_headers(send, sent):
     [record] = sent()
     assert json.loads(record.raw) == {"holder": "run-a"}
     assert {name: value for name, value in record.headers.items() if name != "ce_time"} == {
-        "ce_specversion": b"1.0",
-        "ce_id": b"m-1",
-        "ce_source": b"/leasectl",
-        "ce_type": b"settlement.start",
-        "ce_subject": b"2026-10",
-        "content-type": b"application/json",
-    }
+        "ce_specversion": b"1.0", "ce_id": b"m-1", "ce_source": b"/leasectl", "ce_type": b"settlement.start",
+        "ce_subject": b"2026-10", "content-type": b"application/json"}
 
 
 def test_each_message_has_an_id_of_its_own_unless_told(send, sent):
@@ -135,9 +89,7 @@ def test_items_are_data_as_any_other(send, sent):
 
 
 def test_texts_stay_texts_and_later_words_win_over_data(send, sent):
-    send(
-        "settlement.fail", "2026-10", "reason=17", "retry=maybe", "fence=abc", "--data", '{"reason": "old", "x": null}'
-    ).check(YES)
+    send("settlement.fail", "2026-10", "reason=17", "retry=maybe", "fence=abc", "--data", '{"reason": "old", "x": null}').check(YES)
     assert json.loads(sent()[0].raw)["data"] == {"reason": "17", "x": None, "retry": "maybe", "fence": "abc"}
 
 
@@ -148,16 +100,9 @@ def test_data_that_is_no_json_is_named_and_not_sent(send, sent, text):
     assert sent() == []
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        json.dumps(GRANT),
-        json.dumps([dict(GRANT, fence=1), GRANT]),
-        json.dumps(dict(GRANT, fence=1)) + "\n" + json.dumps(GRANT) + "\n",
-        json.dumps([GRANT], indent=1),
-    ],
-    ids=["object", "array", "lines", "indented"],
-)
+@pytest.mark.parametrize("text", [json.dumps(GRANT), json.dumps([dict(GRANT, fence=1), GRANT]),
+                                  json.dumps(dict(GRANT, fence=1)) + "\n" + json.dumps(GRANT) + "\n", json.dumps([GRANT], indent=1)],
+                         ids=["object", "array", "lines", "indented"])
 def test_a_grant_gives_holder_fence_claim_and_token(send, sent, folder, text):
     path = folder / "grant.json"
     path.write_text(text)
@@ -210,12 +155,8 @@ class Coordinator(threading.Thread):
         origin = {"topic": self.place.prefix + record.topic, "partition": record.partition, "offset": record.offset}
         for topic, key, value, headers in self.answer(origin, json.loads(record.raw)):
             self.number += 1
-            self.events.send_raw(
-                topic,
-                key,
-                value if isinstance(value, bytes) else json.dumps(value).encode(),
-                [("lease_number", str(self.number).encode()), *headers],
-            )
+            self.events.send_raw(topic, key, value if isinstance(value, bytes) else json.dumps(value).encode(),
+                                 [("lease_number", str(self.number).encode()), *headers])
         self.events.flush()
 
 
@@ -234,70 +175,23 @@ def coordinator(place):
 
 
 def result_of(origin, event, outcome, **more):
-    value = dict(
-        {
-            "number": 1,
-            "outcome": outcome,
-            "kind": "settlement",
-            "lease": event["subject"],
-            "command": {"type": event["type"], "source": event["source"], "id": event["id"]},
-            "origin": origin,
-        },
-        **more,
-    )
+    value = dict({"number": 1, "outcome": outcome, "kind": "settlement", "lease": event["subject"],
+                  "command": {"type": event["type"], "source": event["source"], "id": event["id"]}, "origin": origin}, **more)
     return ("lease.results", event["subject"], value, [])
 
 
-POSITIVE = [
-    "waiting",
-    "parked",
-    "empty",
-    "granted",
-    "covered",
-    "renewed",
-    "advanced",
-    "finished",
-    "failed",
-    "released",
-    "requested",
-    "answered",
-    "applied",
-    "cancelled",
-    "retried",
-    "paused",
-    "resumed",
-    "dismissed",
-    "retired",
-]
-REFUSALS = [
-    "malformed",
-    "duplicate",
-    "unknown",
-    "final",
-    "stale",
-    "lapsed",
-    "held",
-    "busy",
-    "incomplete",
-    "out_of_step",
-    "bounced",
-]
+POSITIVE = ["waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released", "requested",
+            "answered", "applied", "cancelled", "retried", "paused", "resumed", "dismissed", "retired"]
+REFUSALS = ["malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step", "bounced"]
 
 
 def test_the_exit_code_says_whether_it_was_done(place, send, coordinator):
     # Each answer comes behind one of another command, whose outcome is the opposite.
-    coordinator(
-        lambda origin, event: [
-            result_of(
-                dict(origin, offset=origin["offset"] + 1), event, "stale" if event["subject"] in POSITIVE else "granted"
-            ),
-            result_of(origin, event, event["subject"], fence=17),
-        ]
-    )
+    coordinator(lambda origin, event: [
+        result_of(dict(origin, offset=origin["offset"] + 1), event, "stale" if event["subject"] in POSITIVE else "granted"),
+        result_of(origin, event, event["subject"], fence=17)])
     place.ctl("migrate")
-    outcomes = [
-        outcome for (outcome,) in place.database.query("SELECT outcome FROM lease.outcomes ORDER BY precedence")
-    ]
+    outcomes = [outcome for (outcome,) in place.database.query("SELECT outcome FROM lease.outcomes ORDER BY precedence")]
     assert sorted(outcomes) == sorted(REFUSALS + POSITIVE), "every outcome has its row here"
     for outcome in outcomes:
         done = send("settlement.start", outcome, "--wait=60", "-o", "json").check(YES if outcome in POSITIVE else NO)
@@ -307,7 +201,6 @@ def test_the_exit_code_says_whether_it_was_done(place, send, coordinator):
 
 def test_what_became_of_one_of_many_items_is_not_the_answer(send, coordinator):
     """It names the command too, and may come first: another partition."""
-
     def answer(origin, event):
         of_item, answered = result_of(origin, event, "finished"), result_of(origin, event, "answered", items=[])
         of_item[2]["lease"] = "file-1"
@@ -327,11 +220,8 @@ def test_the_answer_is_a_line_for_people(send, coordinator):
 def test_the_grant_is_kept_for_its_holder_alone(send, coordinator, folder):
     def answer(origin, event):
         named = dict(GRANT, command={"source": event["source"], "id": event["id"]})
-        return [
-            ("lease.grants", "run-b", dict(named, holder="run-b", command={"source": "/other", "id": event["id"]}), []),
-            result_of(origin, event, "granted"),
-            ("lease.grants", "run-a", named, []),
-        ]
+        return [("lease.grants", "run-b", dict(named, holder="run-b", command={"source": "/other", "id": event["id"]}), []),
+                result_of(origin, event, "granted"), ("lease.grants", "run-a", named, [])]
 
     path = folder / "grant.json"
     path.write_text("old and longer " * 500)
@@ -352,19 +242,9 @@ def test_a_refusal_writes_no_grant(send, coordinator, folder):
 
 def test_a_dead_letter_is_told_and_is_no_success(send, coordinator):
     def answer(origin, event):
-        return [
-            (
-                "lease.dead-letters",
-                "x",
-                b"{}",
-                [
-                    ("lease_dlq_reason", b"unknown_type"),
-                    ("lease_dlq_topic", origin["topic"].encode()),
-                    ("lease_dlq_partition", str(origin["partition"]).encode()),
-                    ("lease_dlq_offset", str(origin["offset"]).encode()),
-                ],
-            )
-        ]
+        return [("lease.dead-letters", "x", b"{}", [("lease_dlq_reason", b"unknown_type"), ("lease_dlq_topic", origin["topic"].encode()),
+                                                    ("lease_dlq_partition", str(origin["partition"]).encode()),
+                                                    ("lease_dlq_offset", str(origin["offset"]).encode())])]
 
     coordinator(answer)
     done = send("settlement.start", "2026-10", "--wait=60").check(NO)
@@ -373,22 +253,15 @@ def test_a_dead_letter_is_told_and_is_no_success(send, coordinator):
 
 def test_no_answer_in_time_is_temporary_and_says_where_the_command_is(send):
     done = send("settlement.start", "2026-10", "--id", "m-1", "--wait=300ms").check(TEMPORARY)
-    assert (
-        "settlement.events/" in done.err and "id m-1" in done.err and "--source and --id" in done.err and done.out == ""
-    )
+    assert "settlement.events/" in done.err and "id m-1" in done.err and "--source and --id" in done.err and done.out == ""
 
 
 def test_without_an_answer_an_operators_word_names_what_it_has(place):
     """No options of `send`."""
-    done = Leasectl.of(place)(
-        "release", "settlement/2026-10", "--fence", 7, "--actor", "ann", "--reason", "x", "--wait", "300ms"
-    ).check(TEMPORARY)
+    done = Leasectl.of(place)("release", "settlement/2026-10", "--fence", 7, "--actor", "ann", "--reason", "x", "--wait", "300ms").check(TEMPORARY)
     assert "leasectl timeline settlement/2026-10" in done.err and "--id" not in done.err
 
 
 @pytest.mark.parametrize("name", ["missing/grant.json", "."])
 def test_nothing_is_sent_if_the_grant_cannot_be_saved(send, folder, name):
-    assert (
-        "nothing was sent"
-        in send("settlement.start", "2026-10", "holder=a", "--wait=1", "--grant-to", folder / name).check(DATA).err
-    )
+    assert "nothing was sent" in send("settlement.start", "2026-10", "holder=a", "--wait=1", "--grant-to", folder / name).check(DATA).err

@@ -1,16 +1,14 @@
 # ctest: LABEL rules TIMEOUT 600
 """Each alert fires when it should and is silent when it nearly should, says which command helps, and leads to one that there is."""
-
 import json
 import re
 import subprocess
 
 import yaml
-
 from place import Place
 from prometheus import RULES, promtool
 
-STEP, MINUTES = 2, 40  # between two samples; until we look
+STEP, MINUTES = 2, 40      # between two samples; until we look
 HOUR = 3600
 
 
@@ -23,18 +21,13 @@ def growing(by_minute):
 
 
 def ready(instance, **conditions):
-    return {
-        f'lease_ready{{instance="{instance}",condition="{name}"}}': steady(value) for name, value in conditions.items()
-    }
+    return {f'lease_ready{{instance="{instance}",condition="{name}"}}': steady(value) for name, value in conditions.items()}
 
 
 def lateness(quick, slow):
     """So many lapses a minute were noticed within a second, so many not within ten."""
-    return {
-        'lease_reaper_late_seconds_bucket{le="1"}': growing(quick),
-        'lease_reaper_late_seconds_bucket{le="10"}': growing(quick),
-        'lease_reaper_late_seconds_bucket{le="+Inf"}': growing(quick + slow),
-    }
+    return {'lease_reaper_late_seconds_bucket{le="1"}': growing(quick), 'lease_reaper_late_seconds_bucket{le="10"}': growing(quick),
+            'lease_reaper_late_seconds_bucket{le="+Inf"}': growing(quick + slow)}
 
 
 def asked(**parts):
@@ -43,127 +36,48 @@ def asked(**parts):
 
 # alert → series under which it fires, and others under which it must not.
 ALERTS = {
-    "LeaseholdNoCoordinator": (
-        ready("a", database=1, kafka=0) | ready("b", database=0, kafka=1),
-        ready("a", database=0, kafka=0) | ready("b", database=1, kafka=1),
-    ),
-    "LeaseholdCoordinatorGone": (
-        {'up{job="leasehold",instance="a"}': steady(0), 'up{job="leasehold",instance="b"}': steady(1)},
-        {'up{job="leasehold",instance="a"}': steady(1), 'up{job="node",instance="b"}': steady(0)},
-    ),
+    "LeaseholdNoCoordinator": (ready("a", database=1, kafka=0) | ready("b", database=0, kafka=1), ready("a", database=0, kafka=0) | ready("b", database=1, kafka=1)),
+    "LeaseholdCoordinatorGone": ({'up{job="leasehold",instance="a"}': steady(0), 'up{job="leasehold",instance="b"}': steady(1)},
+                                 {'up{job="leasehold",instance="a"}': steady(1), 'up{job="node",instance="b"}': steady(0)}),
     "LeaseholdNotReady": (ready("a", database=1, kafka=0) | ready("b", database=1), ready("a", database=1, kafka=1)),
-    "LeaseholdRenewalsLate": (
-        {'lease_topic_lag_seconds{topic="x.lease.renewals"}': steady(11)},
-        {
-            'lease_topic_lag_seconds{topic="lease.renewals"}': steady(9),
-            'lease_topic_lag_seconds{topic="cleanup.events"}': steady(1000),
-        },
-    ),
-    "LeaseholdBacklog": (
-        {'lease_topic_lag_seconds{topic="cleanup.events"}': steady(301)},
-        {
-            'lease_topic_lag_seconds{topic="cleanup.events"}': steady(299),
-            'lease_topic_lag_seconds{topic="lease.renewals"}': steady(1000),
-        },
-    ),
-    "LeaseholdNothingPublished": (
-        {"lease_journal_unpublished_seconds": steady(61)},
-        {"lease_journal_unpublished_seconds": steady(59)},
-    ),
-    "LeaseholdPartitionHalted": (
-        {'lease_partitions_halted{instance="a"}': steady(1)},
-        {'lease_partitions_halted{instance="a"}': steady(0)},
-    ),
+    "LeaseholdRenewalsLate": ({'lease_topic_lag_seconds{topic="x.lease.renewals"}': steady(11)},
+                              {'lease_topic_lag_seconds{topic="lease.renewals"}': steady(9), 'lease_topic_lag_seconds{topic="cleanup.events"}': steady(1000)}),
+    "LeaseholdBacklog": ({'lease_topic_lag_seconds{topic="cleanup.events"}': steady(301)},
+                         {'lease_topic_lag_seconds{topic="cleanup.events"}': steady(299), 'lease_topic_lag_seconds{topic="lease.renewals"}': steady(1000)}),
+    "LeaseholdNothingPublished": ({"lease_journal_unpublished_seconds": steady(61)}, {"lease_journal_unpublished_seconds": steady(59)}),
+    "LeaseholdPartitionHalted": ({'lease_partitions_halted{instance="a"}': steady(1)}, {'lease_partitions_halted{instance="a"}': steady(0)}),
     "LeaseholdTopicMissing": ({"lease_topics_missing": steady(1)}, {"lease_topics_missing": steady(0)}),
-    "LeaseholdPartitionLeaderless": (
-        {"lease_partitions_leaderless": steady(1)},
-        {"lease_partitions_leaderless": steady(0)},
-    ),
-    "LeaseholdNoWorker": (
-        {'lease_items_unclaimed_seconds{kind="cleanup"}': steady(301)},
-        {'lease_items_unclaimed_seconds{kind="cleanup"}': steady(299)},
-    ),
-    "LeaseholdDatabaseAway": (
-        {'lease_database_away_seconds{instance="a"}': growing(60)},
-        {'lease_database_away_seconds{instance="a"}': steady(29)},
-    ),
-    "LeaseholdGuardBroken": (
-        {'lease_guard_findings{stops_starts="true"}': steady(1)},
-        {'lease_guard_findings{stops_starts="false"}': steady(3)},
-    ),
-    "LeaseholdDeadLetters": (
-        {'lease_dead_letters_total{reason="null_value"}': growing(1)},
-        {'lease_dead_letters_total{reason="null_value"}': steady(7)},
-    ),
-    "LeaseholdManyStale": (
-        {'lease_refusals_total{outcome="stale"}': growing(6), "lease_answers_total": growing(100)},
-        {
-            'lease_refusals_total{outcome="stale"}': growing(4),
-            'lease_refusals_total{outcome="held"}': growing(50),
-            "lease_answers_total": growing(100),
-        },
-    ),
+    "LeaseholdPartitionLeaderless": ({"lease_partitions_leaderless": steady(1)}, {"lease_partitions_leaderless": steady(0)}),
+    "LeaseholdNoWorker": ({'lease_items_unclaimed_seconds{kind="cleanup"}': steady(301)}, {'lease_items_unclaimed_seconds{kind="cleanup"}': steady(299)}),
+    "LeaseholdDatabaseAway": ({'lease_database_away_seconds{instance="a"}': growing(60)}, {'lease_database_away_seconds{instance="a"}': steady(29)}),
+    "LeaseholdGuardBroken": ({'lease_guard_findings{stops_starts="true"}': steady(1)}, {'lease_guard_findings{stops_starts="false"}': steady(3)}),
+    "LeaseholdDeadLetters": ({'lease_dead_letters_total{reason="null_value"}': growing(1)}, {'lease_dead_letters_total{reason="null_value"}': steady(7)}),
+    "LeaseholdManyStale": ({'lease_refusals_total{outcome="stale"}': growing(6), "lease_answers_total": growing(100)},
+                           {'lease_refusals_total{outcome="stale"}': growing(4), 'lease_refusals_total{outcome="held"}': growing(50), "lease_answers_total": growing(100)}),
     "LeaseholdCases": ({'lease_cases{what="lapsed"}': steady(1)}, {'lease_cases{what="lapsed"}': steady(0)}),
-    "LeaseholdRunFailed": (
-        {'lease_runs_failed{kind="job"}': steady(1)},
-        {'lease_runs_failed{kind="job"}': f"0+0x{MINUTES // STEP - 2} 1 1"},
-    ),
-    "LeaseholdRunOverdue": (
-        {'lease_runs_overdue{kind="job"}': steady(1)},
-        {'lease_runs_overdue{kind="job"}': steady(0)},
-    ),
+    "LeaseholdRunFailed": ({'lease_runs_failed{kind="job"}': steady(1)}, {'lease_runs_failed{kind="job"}': f"0+0x{MINUTES // STEP - 2} 1 1"}),
+    "LeaseholdRunOverdue": ({'lease_runs_overdue{kind="job"}': steady(1)}, {'lease_runs_overdue{kind="job"}': steady(0)}),
     # Old dead items are forgotten meanwhile: how many there are says nothing.
-    "LeaseholdItemsDie": (
-        {
-            'lease_items_died{kind="cleanup"}': steady(1),
-            'lease_leases{kind="cleanup",condition="dead"}': f"100-1x{MINUTES // STEP}",
-        },
-        {'lease_items_died{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)},
-    ),
-    "LeaseholdStartsWait": (
-        {"lease_starts_waiting_seconds": steady(HOUR + 1)},
-        {"lease_starts_waiting_seconds": steady(HOUR - 1)},
-    ),
-    "LeaseholdEditsWait": (
-        {"lease_edits_parked_seconds": steady(24 * HOUR + 1)},
-        {"lease_edits_parked_seconds": steady(24 * HOUR - 1)},
-    ),
+    "LeaseholdItemsDie": ({'lease_items_died{kind="cleanup"}': steady(1), 'lease_leases{kind="cleanup",condition="dead"}': f"100-1x{MINUTES // STEP}"},
+                          {'lease_items_died{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)}),
+    "LeaseholdStartsWait": ({"lease_starts_waiting_seconds": steady(HOUR + 1)}, {"lease_starts_waiting_seconds": steady(HOUR - 1)}),
+    "LeaseholdEditsWait": ({"lease_edits_parked_seconds": steady(24 * HOUR + 1)}, {"lease_edits_parked_seconds": steady(24 * HOUR - 1)}),
     "LeaseholdLapsesLate": (lateness(1, 1), lateness(20, 1)),
-    "LeaseholdVacuumHeldBack": (
-        {"lease_database_horizon_seconds": steady(HOUR + 1)},
-        {"lease_database_horizon_seconds": steady(HOUR - 1)},
-    ),
-    "LeaseholdStateUnknown": (
-        asked(state=growing(60), horizon=steady(0), leases=growing(60)),
-        asked(state=growing(60), horizon=growing(60), leases=steady(0)),
-    ),
+    "LeaseholdVacuumHeldBack": ({"lease_database_horizon_seconds": steady(HOUR + 1)}, {"lease_database_horizon_seconds": steady(HOUR - 1)}),
+    "LeaseholdStateUnknown": (asked(state=growing(60), horizon=steady(0), leases=growing(60)), asked(state=growing(60), horizon=growing(60), leases=steady(0))),
     # Counting all of them may take long, and is done the more rarely.
     "LeaseholdLeasesUnknown": (asked(state=growing(60), leases=steady(0)), asked(leases=steady(15 * 60))),
 }
 
 
 def alerts():
-    return {
-        rule["alert"]: rule
-        for group in yaml.safe_load(RULES.read_text(encoding="utf-8"))["groups"]
-        for rule in group["rules"]
-        if "alert" in rule
-    }
+    return {rule["alert"]: rule for group in yaml.safe_load(RULES.read_text(encoding="utf-8"))["groups"] for rule in group["rules"] if "alert" in rule}
 
 
 def case(alert, series, count):
-    return {
-        "name": f"{alert} {'fires' if count else 'is silent'}",
-        "interval": f"{STEP}m",
-        "input_series": [{"series": name, "values": values} for name, values in series.items()],
-        "promql_expr_test": [
-            {
-                "expr": f'count(ALERTS{{alertname="{alert}",alertstate="firing"}})',
-                "eval_time": f"{MINUTES}m",
-                "exp_samples": [{"labels": "{}", "value": count}] if count else [],
-            }
-        ],
-    }
+    return {"name": f"{alert} {'fires' if count else 'is silent'}", "interval": f"{STEP}m", "input_series": [{"series": name, "values": values} for name, values in series.items()],
+            "promql_expr_test": [{"expr": f'count(ALERTS{{alertname="{alert}",alertstate="firing"}})', "eval_time": f"{MINUTES}m",
+                                  "exp_samples": [{"labels": "{}", "value": count}] if count else []}]}
 
 
 def test_promtool_accepts_the_rules():
@@ -173,15 +87,9 @@ def test_promtool_accepts_the_rules():
 
 def test_every_alert_fires_when_it_should_and_only_then(folder):
     assert set(ALERTS) == set(alerts())
-    cases = [
-        case(alert, series, count)
-        for alert, (fires, silent) in ALERTS.items()
-        for series, count in ((fires, 1), (silent, 0))
-    ]
+    cases = [case(alert, series, count) for alert, (fires, silent) in ALERTS.items() for series, count in ((fires, 1), (silent, 0))]
     file = folder / "rules_test.yml"
-    file.write_text(
-        json.dumps({"rule_files": [str(RULES)], "evaluation_interval": f"{STEP}m", "tests": cases}), encoding="utf-8"
-    )
+    file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": f"{STEP}m", "tests": cases}), encoding="utf-8")
     code, said = promtool("test", "rules", file)
     assert code == 0, said
 
