@@ -164,11 +164,13 @@ CREATE INDEX guard_exception_to_note ON lease.guard_exception USING btree (no) W
 CREATE TABLE lease.guard_ignored (
   type text COLLATE "C" NOT NULL,
   relation regclass NOT NULL,
-  CONSTRAINT guard_ignored_pkey PRIMARY KEY (type, relation),
+  link text NOT NULL DEFAULT ''::text,   -- the role and foreign key of one link to the table; empty: the whole table
+  is_assumed boolean NOT NULL DEFAULT false,   -- nobody dismissed it: the queries given to lease.add_guard did not read it
+  CONSTRAINT guard_ignored_pkey PRIMARY KEY (type, relation, link),
   CONSTRAINT guard_ignored_type_fkey FOREIGN KEY (type) REFERENCES lease.guarded(type) ON DELETE CASCADE
 );
 
--- The tables of a guard with side rows, as a tree of foreign keys.
+-- The tables of a guard with side rows, as a tree of links.
 CREATE TABLE lease.guard_member (
   type text COLLATE "C" NOT NULL,
   no integer NOT NULL,
@@ -178,7 +180,13 @@ CREATE TABLE lease.guard_member (
   foreign_key name COLLATE "C",
   is_shared boolean NOT NULL,
   columns text[],
-  parts regclass[],
+  parts regclass[],   -- the table and its partitions when the guard was last found intact
+  schema_name name COLLATE "C",
+  table_name name COLLATE "C",
+  own_columns text[],   -- equal to parent_columns in the rows that are linked
+  parent_columns text[],
+  bound jsonb,   -- for each declared column, the name and number in the generated code
+  bound_oid oid,   -- the table that those numbers belong to; a restore changes both
   CONSTRAINT guard_member_pkey PRIMARY KEY (type, no),
   CONSTRAINT guard_member_role_check CHECK (role = ANY (ARRAY['resource'::text, 'child'::text, 'reference'::text])),
   CONSTRAINT guard_member_type_fkey FOREIGN KEY (type) REFERENCES lease.guarded(type) ON DELETE CASCADE,
@@ -195,7 +203,7 @@ CREATE TABLE lease.guard_pattern (
 -- The side row of a whole table, in copies, to spread the row locks.
 CREATE TABLE lease.guard_stripe (
   type text COLLATE "C" NOT NULL,
-  no integer NOT NULL,
+  no integer NOT NULL,   -- from 0; the row -1 is for edits that look their resource up
   fence bigint,
   wanted_until timestamp with time zone,
   CONSTRAINT guard_stripe_pkey PRIMARY KEY (type, no),
@@ -218,6 +226,7 @@ CREATE TABLE lease.guarded (
   takes_edits boolean NOT NULL DEFAULT false,
   has_side_rows boolean NOT NULL DEFAULT false,   -- fences are in lease.side_row; otherwise in its column lease_fence
   version_column text,
+  facts lease.guard_fact[],   -- what the catalog said about its tables when the guard was last found intact
   CONSTRAINT guarded_pkey PRIMARY KEY (type),
   CONSTRAINT guarded_type_check CHECK (type ~ '^[a-z][a-z0-9_-]{0,31}$'::text),
   CONSTRAINT key_has_columns_with_types CHECK (cardinality(key_columns) > 0 AND cardinality(key_columns) = cardinality(key_types)),
@@ -574,6 +583,13 @@ CREATE TABLE lease.relay_progress (
   CONSTRAINT relay_progress_pkey PRIMARY KEY (no)
 );
 
+-- Resources that have gained rows with rows below them since their last start; *: any.
+CREATE TABLE lease.relinked (
+  type text COLLATE "C" NOT NULL,
+  id text COLLATE "C" NOT NULL
+);
+CREATE INDEX relinked_by_id ON lease.relinked USING btree (id, type);
+
 -- What is contended for, where its data lives elsewhere. Taken or not: look the fence up. A stamp of no live lease is dead.
 CREATE TABLE lease.resource (
   resource text COLLATE "C" NOT NULL,
@@ -740,6 +756,13 @@ CREATE TYPE lease.evidence AS (
   has_blind_work boolean
 );
 
+CREATE TYPE lease.guard_fact AS (
+  no integer,
+  kind text COLLATE "C",
+  subject text COLLATE "C",
+  value text COLLATE "C"
+);
+
 CREATE TYPE lease.health AS (
   succeeded_at timestamp with time zone,
   failures integer,
@@ -816,6 +839,14 @@ CREATE TYPE lease.input AS (
   expect_every_ms bigint
 );
 
+CREATE TYPE lease.named_link AS (
+  role text,
+  relation regclass,
+  columns text[],
+  parent regclass,
+  parent_columns text[]
+);
+
 CREATE TYPE lease.named_rows AS (
   type text,
   ids text[]
@@ -854,6 +885,11 @@ CREATE TYPE lease.result AS (
   overtakes integer[],
   generation integer,
   detail text
+);
+
+CREATE TYPE lease.table_read AS (
+  relation regclass,
+  columns text[]
 );
 
 CREATE TYPE lease.taking AS (

@@ -13,6 +13,8 @@ struct embedded_file {
 extern const struct embedded_file embedded_sql[];
 extern const size_t embedded_sql_count;
 
+extern const struct embedded_file embedded_standalone[]; /* only in leasectl: the assembled guard.sql */
+
 extern const struct embedded_file embedded_queries[];
 extern const size_t embedded_queries_count;
 

@@ -8,11 +8,11 @@ import pytest
 from rules import BASE, Lane, claim, request, start
 
 TABLES = "SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind IN ('r', 'p')"
-# lease.this_server and lease.lost_endings are parts of functions, and not for reading.
+# lease.this_server, lease.lost_endings and lease.guard_run are parts of functions, and not for reading.
 VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind = 'v' "
-         "AND c.relname NOT IN ('this_server', 'lost_endings')")
+         "AND c.relname NOT IN ('this_server', 'lost_endings', 'guard_run')")
 ROLES = ("lease_coordinator", "lease_reader")
-LOOKS = {"shell_word", "who", "number_at", "stopping_findings"}
+LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
             "report_leaderless", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
             "begin_recovery", "add_lost_records", "recovery_plan"}
@@ -67,7 +67,7 @@ def test_the_coordinator_may_call_what_it_needs_and_nothing_else(lane):
 def test_the_reader_may_call_what_looks_and_the_public_nothing(lane):
     nobody = f"lease_nobody_{secrets.token_hex(4)}"      # roles are the server's: another test may have its own
     lane.query(f"CREATE ROLE {nobody}")
-    for role, callable in (("lease_reader", LOOKS), (nobody, set())):
+    for role, callable in (("lease_reader", LOOKS | {"reads", "columns_named", "query_findings"}), (nobody, set())):
         may = lane.query("SELECT proname FROM pg_proc WHERE pronamespace = 'lease'::regnamespace AND has_function_privilege(%s, oid, 'EXECUTE') AND NOT (" + IS_OPEN + ")", (role,))
         assert {name for name, in may} == callable, role
     lane.rollback()

@@ -18,7 +18,7 @@ NOBODY = f"lease_nobody_{secrets.token_hex(4)}"      # roles are the server's: a
 # role → the functions that it may call, the views that it may read (None: all of them).
 MAY = {
     "lease_coordinator": (CALLABLE | {"guard_tree"}, None),
-    "lease_reader": (LOOKS | {"guard_tree"}, None),
+    "lease_reader": (LOOKS | {"guard_tree", "reads", "columns_named", "query_findings"}, None),
     "lease_operator": ({"allow_exception", "end_exception", "read_letter", "read_payload", "act_on_letter"}, {"dead_letters"}),
     "lease_producer": ({"enqueue"}, set()),
     "lease_asker": ({"ask_edit", "cancel", "my_edits"}, set()),
@@ -30,7 +30,7 @@ MAY = {
 IN_SCHEMAS = "IN (SELECT oid FROM pg_namespace WHERE nspname IN ('lease', 'lease_stamp'))"
 RELATIONS = f"SELECT c.oid::regclass::text, c.relname, c.relkind::text, (SELECT attname FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND attidentity = '' AND attgenerated = '' ORDER BY pg_column_is_updatable(c.oid, attnum, false) DESC, attnum DESC LIMIT 1)::text FROM pg_class c WHERE c.relnamespace {IN_SCHEMAS} AND c.relkind IN ('r', 'p', 'v', 'm', 'S')"
 FUNCTIONS = f"SELECT p.oid::regprocedure::text, p.proname, p.prokind::text, p.prorettype = 'trigger'::regtype, p.pronamespace::regnamespace::text FROM pg_proc p WHERE p.pronamespace {IN_SCHEMAS}"
-HAS_NO_READERS = {"this_server", "lost_endings"}
+HAS_NO_READERS = {"this_server", "lost_endings", "guard_run"}
 
 
 def relation_attempts(relation, kind, column):

@@ -1,4 +1,12 @@
 -- Flyway's own table, as Flyway 13 makes it with lease as its default schema.
+DO $$
+BEGIN
+  IF pg_catalog.to_regclass('lease.pin') IS NOT NULL THEN
+    RAISE EXCEPTION 'this is an application''s database with the standalone guard; give the coordinator its own'
+      USING ERRCODE = 'LE008';
+  END IF;
+END
+$$;
 CREATE SCHEMA IF NOT EXISTS lease;
 CREATE TABLE IF NOT EXISTS lease.flyway_schema_history (
   installed_rank integer NOT NULL CONSTRAINT flyway_schema_history_pk PRIMARY KEY,

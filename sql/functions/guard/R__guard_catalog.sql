@@ -12,7 +12,6 @@ LANGUAGE sql STABLE AS $$
     UNION ALL SELECT h.inhrelid FROM tree t JOIN pg_catalog.pg_inherits h ON h.inhparent OPERATOR(pg_catalog.=) t.oid)
   SELECT t.oid::pg_catalog.regclass FROM tree t
 $$;
-GRANT EXECUTE ON FUNCTION lease.guard_tree TO lease_coordinator, lease_reader;
 
 -- The columns of a table's primary key, in its order (an index may include others).
 CREATE OR REPLACE FUNCTION lease.key_names(p_relation oid) RETURNS text[]
@@ -28,8 +27,7 @@ $$;
 
 -- The columns of the primary key in its order, each with its type (in full, without a length), and the operator that its index compares with.
 -- is_exact: values that are equal are the same to the byte, as the server itself decides it for its indexes. schemas: where type and operator are.
-DROP FUNCTION IF EXISTS lease.key_of(regclass);
-CREATE FUNCTION lease.key_of(p_relation regclass) RETURNS TABLE (name text, type text, equals text, is_exact boolean, schemas regnamespace[])
+CREATE OR REPLACE FUNCTION lease.key_of(p_relation regclass) RETURNS TABLE (name text, type text, equals text, is_exact boolean, schemas regnamespace[])
 LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
   SELECT a.attname, format_type(a.atttypid, -1), format('OPERATOR(%I.%s)', n.nspname, o.oprname),
          coalesce((SELECT l.collisdeterministic FROM pg_collation l WHERE l.oid = a.attcollation), true)
@@ -70,6 +68,54 @@ BEGIN
     INTO v_text USING p_row;
   RETURN v_text;
 END
+$$;
+
+-- The role that the guard's functions run as: lease_owner, or whoever loaded the standalone guard.
+CREATE OR REPLACE FUNCTION lease.guard_owner() RETURNS name
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (SELECT pg_get_userbyid(n.nspowner) FROM pg_namespace n WHERE n.nspname = 'lease');
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.column_of(p_relation oid, p_name text) RETURNS pg_attribute
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (SELECT a FROM pg_attribute a
+           WHERE a.attrelid = p_relation AND a.attname = p_name AND a.attnum > 0 AND NOT a.attisdropped);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.column_names(p_relation oid) RETURNS text[]
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (SELECT array_agg(a.attname::text COLLATE "default" ORDER BY a.attnum) FROM pg_attribute a
+           WHERE a.attrelid = p_relation AND a.attnum > 0 AND NOT a.attisdropped);
+END
+$$;
+
+-- The type of a column below its domains.
+CREATE OR REPLACE FUNCTION lease.column_type(p_relation oid, p_name text) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  v_type constant oid := (lease.column_of(p_relation, p_name)).atttypid;
+BEGIN
+  IF v_type < 10000 THEN   -- built in, and so no domain
+    RETURN format_type(v_type, -1);
+  END IF;
+  RETURN (lease.base_of(v_type, -1)).name;
+END
+$$;
+
+-- The operator with which an index compares the type. That of an extension is not on the search_path.
+CREATE OR REPLACE FUNCTION lease.equals_of(p_type regtype) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT coalesce((SELECT format('OPERATOR(%s.%s)', o.oprnamespace::regnamespace, o.oprname)
+                     FROM pg_opclass c JOIN pg_am am ON am.oid = c.opcmethod AND am.amname = 'btree'
+                     JOIN pg_amop m ON m.amopfamily = c.opcfamily AND m.amoplefttype = c.opcintype
+                                   AND m.amoprighttype = c.opcintype AND m.amopstrategy = 3
+                     JOIN pg_operator o ON o.oid = m.amopopr
+                    WHERE c.opcdefault AND c.opcintype = p_type), '=')
 $$;
 
 RESET ROLE;

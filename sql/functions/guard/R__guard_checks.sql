@@ -37,7 +37,7 @@ BEGIN
   IF t.relpersistence = 't' THEN
     PERFORM lease.refuse_guard(format('%s is a temporary table', v_name), 'Other sessions cannot edit it, so it needs no guard.');
   END IF;
-  IF t.nspname IN ('pg_catalog', 'information_schema', 'lease', 'lease_stamp') THEN
+  IF t.nspname IN ('pg_catalog', 'information_schema', 'lease', 'lease_stamp', 'lease_guard') THEN
     PERFORM lease.refuse_guard(format('%s is a system table', v_name), 'Guard an application table.');
   END IF;
   IF EXISTS (SELECT FROM lease.guard_tree(p_table) r JOIN pg_class c ON c.oid = r WHERE c.relkind = 'f') THEN

@@ -1,7 +1,7 @@
 SET LOCAL ROLE lease_owner;
 
--- The calls that set up a guard with side rows. The caller owns the tables and is a member of lease_owner and
--- lease_stamper. Each call blocks writes to the tables until its transaction ends. Errors: LE020 with a remedy; 42501.
+-- The calls that set up a guard with side rows. The caller owns the tables and passes lease.assert_registrar. Each call
+-- blocks writes to the tables from its last moments until its transaction ends. Errors: LE020 with a remedy; 42501.
 
 CREATE OR REPLACE FUNCTION lease.registered(p_type text) RETURNS lease.guarded
 LANGUAGE plpgsql AS $$
@@ -32,34 +32,29 @@ BEGIN
 END
 $$;
 
--- Takes over the table's present names, and regenerates the function that applies edits.
+-- Takes over the table's present names.
 CREATE OR REPLACE FUNCTION lease.refresh_registration(p_type text, p_columns text[]) RETURNS void
 LANGUAGE plpgsql AS $$
-DECLARE
-  v_takes_edits boolean;
 BEGIN
   UPDATE lease.guarded g
      SET schema_name = n.nspname, table_name = c.relname, columns = p_columns,
          (key_columns, key_types) = (SELECT array_agg(q.name), array_agg(q.type) FROM lease.key_of(g.relation) q)
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
-   WHERE g.type = p_type AND c.oid = g.relation
-  RETURNING g.takes_edits INTO v_takes_edits;
-  IF v_takes_edits THEN
-    PERFORM lease.allow_edits(p_type);
-  END IF;
+   WHERE g.type = p_type AND c.oid = g.relation;
+  PERFORM lease.complete_guard(p_type);
 END
 $$;
 
 CREATE OR REPLACE FUNCTION lease.register_side_rows(p_type text) RETURNS void
 LANGUAGE sql AS $$
   WITH g AS (UPDATE lease.guarded SET has_side_rows = true WHERE type = p_type RETURNING *)
-  INSERT INTO lease.guard_member (type, no, role, relation, is_shared, columns)
-  SELECT g.type, 0, 'resource', g.relation, false, g.columns FROM g
+  INSERT INTO lease.guard_member (type, no, role, relation, is_shared, columns, schema_name, table_name)
+  SELECT g.type, 0, 'resource', g.relation, false, g.columns, g.schema_name, g.table_name FROM g
 $$;
 
 -- Migration tools show notices, but not always the rows of a query.
 CREATE OR REPLACE FUNCTION lease.give_advice(p_type text) RETURNS void
-LANGUAGE plpgsql SET client_min_messages = notice AS $$
+LANGUAGE plpgsql SET client_min_messages = notice SET jit = off AS $$
 DECLARE
   a record;
 BEGIN
@@ -69,27 +64,42 @@ BEGIN
 END
 $$;
 
+-- A migration that is repeated after its tables were dropped finds its own registration.
+CREATE OR REPLACE FUNCTION lease.forget_dropped(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM lease.unguard_table(g.type) FROM lease.guarded g
+    WHERE g.type = p_type AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation);
+END
+$$;
+
 -- Guards a table and all columns of the related tables. Returns what is protected and what is not.
+-- p_reads, from lease.reads, adds the tables that queries read, and is the default for p_columns.
 -- A dry run returns the same, changes nothing and locks none of the tables.
-CREATE OR REPLACE FUNCTION lease.add_guard(p_table regclass, p_type text, p_columns text[],
+CREATE OR REPLACE FUNCTION lease.add_guard(p_table regclass, p_type text, p_columns text[] DEFAULT NULL,
   p_children regclass[] DEFAULT NULL, p_references regclass[] DEFAULT NULL, p_version_column text DEFAULT NULL,
-  p_label text DEFAULT NULL, p_dry_run boolean DEFAULT false)
+  p_label text DEFAULT NULL, p_dry_run boolean DEFAULT false, p_links lease.named_link[] DEFAULT NULL,
+  p_reads lease.table_read[] DEFAULT NULL)
 RETURNS TABLE (table_name text, is_protected boolean, detail text)
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
   PERFORM lease.assert_registrar();
+  PERFORM lease.forget_dropped(p_type);
+  p_columns := coalesce(p_columns, lease.columns_to_guard(p_table, p_reads));
   PERFORM lease.assert_guardable(p_table, p_type, p_columns);
   PERFORM lease.register(p_table, p_type, p_columns, p_label);
   PERFORM lease.register_side_rows(p_type);
   PERFORM lease.set_version_column(p_type, p_version_column);
-  PERFORM lease.attach_members(p_type, p_children, p_references);
+  PERFORM lease.attach_members(p_type, p_children, p_references, p_links, lease.guardable_among(p_reads));
   PERFORM lease.assert_members(p_type);
-  RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = p_type;
+  PERFORM lease.dismiss_unread(p_type, p_reads);
+  RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = p_type
+               UNION ALL SELECT f.table_name, false, f.finding || '; ' || f.remedy FROM lease.unguarded_reads(p_reads, NULL) f;
   IF p_dry_run THEN
     RAISE EXCEPTION 'undoes the dry run' USING ERRCODE = 'LE000';
   END IF;
-  PERFORM lease.build_side_guard(p_type);
   PERFORM lease.give_advice(p_type);
+  PERFORM lease.build_side_guard(p_type);
 EXCEPTION WHEN SQLSTATE 'LE000' THEN   -- matches the whole class LE
   IF SQLSTATE <> 'LE000' THEN
     RAISE;
@@ -97,18 +107,38 @@ EXCEPTION WHEN SQLSTATE 'LE000' THEN   -- matches the whole class LE
 END
 $$;
 
--- Adds a table to a guard as a 'child' or a 'reference'. NULL stands for all columns, and for all foreign keys.
-CREATE OR REPLACE FUNCTION lease.guard_related(p_type text, p_table regclass, p_role text,
-  p_columns text[] DEFAULT NULL, p_foreign_key name DEFAULT NULL)
-RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+CREATE OR REPLACE FUNCTION lease.assert_side_rows(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
 BEGIN
   IF NOT (lease.registered(p_type)).has_side_rows THEN
     PERFORM lease.refuse_guard(format('%s is guarded by a fence column, which cannot protect related tables', p_type),
                                format('Convert it first: SELECT lease.convert_guard(%L)', p_type));
-  ELSIF coalesce(p_role, '') NOT IN ('child', 'reference') THEN
-    PERFORM lease.refuse_guard(format('invalid role: %L', p_role), 'Use ''child'' or ''reference''.');
-  ELSIF NOT lease.attach_member(p_type, p_table, p_role, p_columns, p_foreign_key) THEN
+  END IF;
+END
+$$;
+
+-- Adds a table to a guard as a 'child' or a 'reference'. NULL stands for all columns, and for all foreign keys.
+CREATE OR REPLACE FUNCTION lease.guard_related(p_type text, p_table regclass, p_role text,
+  p_columns text[] DEFAULT NULL, p_foreign_key name DEFAULT NULL)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  PERFORM lease.assert_side_rows(p_type);
+  PERFORM lease.assert_role(p_role);
+  PERFORM lease.assert_watchable(p_table);
+  IF NOT lease.follow_foreign_keys(p_type, p_table, p_role, p_columns, p_foreign_key) THEN
     PERFORM lease.refuse_unlinked(p_type, p_table, p_role);
+  END IF;
+  PERFORM lease.build_side_guard(p_type);
+END
+$$;
+
+-- Adds a table to a guard through a lease.link. NULL stands for all columns.
+CREATE OR REPLACE FUNCTION lease.guard_linked(p_type text, p_link lease.named_link, p_columns text[] DEFAULT NULL)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM lease.assert_side_rows(p_type);
+  IF NOT lease.follow_named_link(p_type, p_link, p_columns) THEN
+    PERFORM lease.refuse_guard(format('%s is not in the guard of %s', p_link.parent, p_type), 'Add that table first.');
   END IF;
   PERFORM lease.build_side_guard(p_type);
 END
@@ -120,13 +150,28 @@ CREATE OR REPLACE FUNCTION lease.ignore_related(p_type text, p_table regclass) R
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   PERFORM lease.registered(p_type);
-  INSERT INTO lease.guard_ignored VALUES (p_type, p_table) ON CONFLICT DO NOTHING;
-  IF EXISTS (SELECT FROM lease.guard_member m WHERE m.type = p_type AND m.relation = p_table AND m.no > 0) THEN
-    PERFORM lease.lock_side_guard(p_type);
-    PERFORM lease.refuse_in_use(p_table, lease.runs_over(ARRAY[p_type]));
-    PERFORM lease.record_unknown_edits(p_type, lease.runs_watching(p_type));
-    DELETE FROM lease.guard_member m WHERE m.type = p_type AND m.relation = p_table AND m.no > 0;
+  INSERT INTO lease.guard_ignored (type, relation) VALUES (p_type, p_table) ON CONFLICT DO NOTHING;
+  DELETE FROM lease.guard_member m WHERE m.type = p_type AND m.relation = p_table AND m.no > 0;
+  IF FOUND THEN
     PERFORM lease.build_side_guard(p_type);
+    PERFORM lease.refuse_in_use(p_table, lease.runs_over(ARRAY[p_type]));
+  END IF;
+END
+$$;
+
+-- Declares that runs do not follow the links to a table that are open now. NULL stands for all tables of the guard, and
+-- for all foreign keys.
+CREATE OR REPLACE FUNCTION lease.ignore_links(p_type text, p_table regclass DEFAULT NULL, p_foreign_key name DEFAULT NULL)
+RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  PERFORM lease.registered(p_type);
+  INSERT INTO lease.guard_ignored (type, relation, link)
+  SELECT DISTINCT o.type, o.relation, o.link FROM lease.open_links o
+   WHERE o.type = p_type AND coalesce(o.relation = p_table, o.is_member)
+     AND o.foreign_key = coalesce(p_foreign_key, o.foreign_key)
+  ON CONFLICT (type, relation, link) DO UPDATE SET is_assumed = false;
+  IF NOT FOUND THEN
+    PERFORM lease.refuse_guard(format('%s has no such open link', p_type), 'See lease.guard_findings.');
   END IF;
 END
 $$;
@@ -135,14 +180,13 @@ $$;
 CREATE OR REPLACE FUNCTION lease.refuse_in_use(p_table regclass, p_fences bigint[]) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
-  live record;
+  v_live constant bigint := lease.live_among(p_fences);
+  l record;
 BEGIN
-  SELECT l.kind, l.lease INTO live FROM lease.lease l
-   WHERE l.fence = ANY (p_fences) AND l.state = 'held' AND lease.stamp_is_live(l.fence, l.lease_until);
+  SELECT * INTO l FROM lease.guard_run x WHERE x.fence = v_live;
   IF FOUND THEN
-    RAISE EXCEPTION '% is in use by % %', p_table, live.kind, live.lease USING ERRCODE = 'LE021',
-      HINT = format('Wait for the run to end. More: leasectl show %s',
-                    lease.shell_word(live.kind || '/' || live.lease));
+    RAISE EXCEPTION '% is in use by % %', p_table, l.kind, l.lease USING ERRCODE = 'LE021',
+      HINT = 'Wait for the run to end. ' || lease.more_about(l.kind, l.lease);
   END IF;
 END
 $$;

@@ -63,6 +63,7 @@ BEGIN
   DELETE FROM lease.guarded;
   DELETE FROM lease.lease;
   DELETE FROM lease.side_row;
+  DELETE FROM lease.relinked;
   DELETE FROM lease.waiter;
   DELETE FROM lease.admitted_edit;
   DELETE FROM lease.basis_grant;

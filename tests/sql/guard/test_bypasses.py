@@ -354,8 +354,8 @@ def test_F38_a_partition_made_later_has_no_truncate_trigger_so_no_run_begins(lan
         ("track-contract", "trigger_missing", f"the trigger lease_guard_{name} is missing") for name in ("stamper", "truncate")]
     lane.query("SELECT lease.repair_guard('track-contract')")
     lane.commit()
-    assert edit(lane, "TRUNCATE track_contract_us") == "LE011"
     assert run_over(lane, "r1", "track-contract/kr:1")
+    assert edit(lane, "TRUNCATE track_contract_us") == "LE011"
 
 
 def test_F38_a_row_that_moves_takes_a_dead_stamp_along_and_no_live_one(lane, editor):
@@ -369,10 +369,11 @@ def test_F38_a_row_that_moves_takes_a_dead_stamp_along_and_no_live_one(lane, edi
     assert run_over(lane, "r2", "track-contract/jp:1")
 
 
-def test_F38_partitions_below_partitions_are_truncated_by_nobody(lane):
+def test_F38_partitions_below_partitions_are_truncated_by_nobody_under_a_run(lane):
     lane.query("CREATE TABLE deep (region text, id int, rate int, PRIMARY KEY (region, id)) PARTITION BY LIST (region); "
                "CREATE TABLE deep_kr PARTITION OF deep FOR VALUES IN ('kr') PARTITION BY RANGE (id); "
                "CREATE TABLE deep_kr_1 PARTITION OF deep_kr FOR VALUES FROM (1) TO (10); SELECT lease.guard_table('deep', 'deep', '{rate}')")
     lane.commit()
+    assert edit(lane, "TRUNCATE deep; INSERT INTO deep VALUES ('kr', 1)") is None and run_over(lane, "r1", "deep/kr:1")
     for table in ("deep", "deep_kr", "deep_kr_1"):
         assert edit(lane, f"TRUNCATE {table}") == "LE011"

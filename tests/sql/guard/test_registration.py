@@ -94,8 +94,8 @@ def dump(database, *words):
 
 def schema_of(database):
     """Everything that is not ours, without the lines that name the dump."""
-    lines = dump(database, "--schema-only", "-N", "lease", "-N", "lease_stamp").decode().splitlines()
-    return [line for line in lines if line.strip() and not line.startswith(("--", "\\restrict", "\\unrestrict"))]
+    lines = dump(database, "--schema-only", "-N", "lease", "-N", "lease_stamp", "-N", "lease_guard").decode().splitlines()
+    return [line for line in lines if line.strip() and not line.startswith(("--", "\\restrict", "\\unrestrict")) and "SET (pg_attver=" not in line]
 
 
 # What sql/README.md says that registration adds.

@@ -73,14 +73,16 @@ def test_related__a_late_finish_lists_the_child_rows(lane, editor, resource):
 MOVE = "UPDATE track SET contract_id = 2 WHERE id = 1"
 
 
-def test_related__an_open_grandchild_edit_cannot_be_moved_under_a_run(database, connect, lane, editor):
-    mover = connect(database)
+@pytest.mark.parametrize(
+    "move", [MOVE, "SET CONSTRAINTS ALL DEFERRED; UPDATE track SET id = 50 WHERE id = 1; INSERT INTO track VALUES (1, 2)"]
+)
+def test_related__an_open_grandchild_edit_cannot_be_moved_under_a_run(database, connect, lane, editor, move):
     editor.query(EDITS["grandchild update"])
-    moving = Meanwhile(edit, mover, MOVE)
-    waits_for_a_lock(lane, mover)
-    assert run_over(lane, "r", TWO)
+    assert edit(connect(database), f"SET LOCAL lock_timeout = '5s'; {move}") is None
+    assert run_over(lane, "other", "album-contract/3")
+    assert lane.outcomes(start("r", resources=[TWO])) == "busy"
     editor.commit()
-    assert moving.end() == "LE010"
+    assert run_over(lane, "r", TWO)
 
 
 @pytest.mark.parametrize("level", LEVELS)

@@ -112,8 +112,8 @@ def test_side__renames_and_new_columns_break_neither_edits_nor_the_guard(labelle
     "code, damage",
     [
         ("trigger_disabled", "ALTER TABLE track_share DISABLE TRIGGER USER"),
-        ("column_dropped", "DROP TABLE track_share CASCADE"),
-        ("foreign_key_dropped", "ALTER TABLE track DROP CONSTRAINT track_contract_id_fkey"),
+        ("table_dropped", "DROP TABLE track_share CASCADE"),
+        ("link_broken", "ALTER TABLE track DROP contract_id"),
         ("trigger_missing", 'DROP TRIGGER "lease_guard.album-contract.0" ON album_contract'),
     ],
 )
@@ -122,7 +122,7 @@ def test_side__damage_stops_starts_until_it_is_repaired(labelled, lane, code, da
     assert codes(labelled) == {code}
     for resource in (ONE, ALL):
         assert result(lane, start("r", resources=[resource]))["reason"] == "guard_not_in_place"
-    if code == "foreign_key_dropped":
+    if code == "link_broken":
         assert edit(lane, "SELECT lease.repair_guard('album-contract')") == "LE020"
         labelled.query("SELECT lease.ignore_related('album-contract', 'track')")
     labelled.query("SELECT lease.repair_guard('album-contract')")
@@ -133,8 +133,7 @@ def test_side__a_run_that_loses_a_partition_is_told(database, lane):
     database.query(TABLES["partitions below partitions"][3] + "; SELECT lease.add_guard('parted', 'p', '{rate}')")
     grant = run_over(lane, "r", "p/jp:2026")
     database.query("DROP TABLE parted_jp")
-    assert codes(database) == {"partition_removed"}
-    database.query("SELECT lease.repair_guard('p')")
+    assert codes(database) == set() and lane.outcomes(start("next", resources=["p/jp:2026"])) == "held"
     assert result(lane, grant.says("finish"))["basis"] == "changed"
 
 
@@ -180,8 +179,9 @@ def test_side__the_child_of_a_reference_is_reported_and_can_be_guarded(database,
 def test_side__a_second_link_to_a_reference_is_reported(labelled):
     labelled.query("ALTER TABLE share_ratio ADD payee int REFERENCES studio")
     assert codes(labelled) == {"related_not_guarded"}
-    remedy = labelled.value("SELECT remedy FROM lease.guard_findings WHERE code = 'related_not_guarded'")
-    labelled.query(remedy.removeprefix("if runs read it: "))
+    remedy = labelled.value("SELECT remedy FROM lease.guard_findings WHERE finding LIKE 'referenced by%'")
+    labelled.query(remedy.removeprefix("if runs read it: ").split("; otherwise")[0])
+    labelled.query("SELECT lease.ignore_links('album-contract')")
     assert codes(labelled) == set()
 
 

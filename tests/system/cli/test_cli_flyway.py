@@ -46,7 +46,7 @@ def test_leasectl_takes_over_what_flyway_migrated(bare_place, flyway, folder):
     leasectl("migrate", "--validate").check(YES)
     assert leasectl("migrate").check(YES).out == ""
     by_flyway = bare_place.database.query(HISTORY)
-    bare_place.database.query("DROP SCHEMA lease, lease_stamp CASCADE")
+    bare_place.database.query("DROP SCHEMA lease, lease_stamp, lease_guard CASCADE")
     leasectl("migrate").check(YES)
     assert bare_place.database.query(HISTORY) == by_flyway, "the same rows, checksums and order"
 

@@ -1,6 +1,19 @@
 SET LOCAL ROLE lease_owner;
 
--- What the guard asks about runs, answered from the coordinator's tables.
+-- What the guard asks about runs, answered from the coordinator's tables. sql/standalone/host.sql answers from pins.
+
+-- obstacle: why the grant's results must not be committed, apart from its expiry and from edits.
+CREATE OR REPLACE VIEW lease.guard_run AS
+  SELECT l.fence, l.claim_id, l.kind, l.lease, l.holder, l.state, l.since, l.lease_until, l.guarded_types AS types,
+         CASE WHEN l.state = 'free' AND l.claim_id IS NOT NULL THEN 'expired'
+              WHEN l.state <> 'held' THEN 'ended'
+              WHEN l.covering IS NOT NULL THEN 'incomplete' END AS obstacle
+    FROM lease.lease l;
+
+-- For clients, which pin nothing here but call lease_guard.verify.
+CREATE OR REPLACE VIEW lease_guard.types AS SELECT g.type, false AS needs_pin FROM lease.guarded g;
+GRANT USAGE ON SCHEMA lease_guard TO PUBLIC;
+GRANT SELECT ON lease_guard.types TO PUBLIC;
 
 -- IS TRUE keeps the planner from scanning an index on the state.
 CREATE OR REPLACE FUNCTION lease.can_finish(p_state text, p_claim_id uuid, p_is_overtaken boolean) RETURNS boolean
@@ -42,6 +55,22 @@ RETURNS text LANGUAGE sql STABLE AS $$
     FROM unnest(p_rows) r JOIN lease.guarded g ON g.type = r.type
     JOIN pg_trigger t ON t.tgrelid = g.relation JOIN pg_proc p ON p.oid = t.tgfoid
    WHERE strpos(translate(p_context, '.', ' '), ' ' || quote_ident(p.proname) || '()') > 0
+$$;
+
+-- Whether the run with this fence is to be told of edits.
+CREATE OR REPLACE FUNCTION lease.is_heeded(p_fence bigint) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM lease.lease l WHERE l.fence = p_fence AND lease.can_finish(l.state, l.claim_id, l.overtaken))
+      OR EXISTS (SELECT FROM lease.basis_grant b WHERE b.fence = p_fence AND b.is_watched);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.more_about(p_kind text, p_lease text) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN 'More: leasectl show ' || lease.shell_word(p_kind || '/' || p_lease);
+END
 $$;
 
 RESET ROLE;

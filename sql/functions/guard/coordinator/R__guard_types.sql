@@ -91,4 +91,66 @@ BEGIN
 END
 $$;
 
+-- Ends each build: gives lease.apply its functions for the type, and generates the one for parked edits again.
+-- lease.make_stamp_functions describes that interface.
+CREATE OR REPLACE FUNCTION lease.complete_guard(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type AND g.has_side_rows AND g.facts IS NULL) THEN
+    PERFORM lease.drop_stamp_functions(p_type);
+    PERFORM lease.create_guard_function(format('lease_stamp.%I', p_type || '.' || f.name),
+              format('(%s) RETURNS %s LANGUAGE plpgsql', f.parameters, f.result),
+              format('BEGIN RETURN lease.side_%s(%L, %s); END', f.name, p_type, f.arguments))
+       FROM (VALUES ('stamps', 'text[]', '$1', 'bigint[]'),
+                    ('missing', 'text[]', '$1', 'text'),
+                    ('locked', 'text[]', '$1', 'text'),
+                    ('stamped', 'bigint, text[]', '$1, $2', 'bigint'),
+                    ('blocker', 'bigint, text[]', '$1, $2', 'text'),
+                    ('stamp', 'bigint, text[], bigint[], bigint', '$1, $2, $3, $4', 'bigint')
+            ) f (name, parameters, arguments, result);
+  END IF;
+  PERFORM lease.allow_edits(p_type) FROM lease.guarded g WHERE g.type = p_type AND g.takes_edits;
+END
+$$;
+
+-- Takes the guard away and leaves the table as it was. An expired run keeps its rows, as ordinary resources.
+-- Errors: LE021 while a live lease covers a row; LE020.
+CREATE OR REPLACE FUNCTION lease.unguard_table(p_type text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  g constant lease.guarded := lease.registered(p_type);
+BEGIN
+  IF g.has_side_rows THEN
+    PERFORM lease.drop_side_guard(g);
+    WITH gone AS (DELETE FROM lease.side_row r WHERE r.type = p_type RETURNING r.id, r.fence)
+    INSERT INTO lease.resource AS r (resource, fence)
+    SELECT p_type || '/' || x.id, x.fence FROM gone x WHERE x.fence = ANY ((SELECT lease.runs_over(ARRAY[p_type]))::bigint[])
+    ON CONFLICT (resource) DO UPDATE SET fence = greatest(r.fence, EXCLUDED.fence);
+  END IF;
+  PERFORM lease.refuse_edits(p_type);
+  DELETE FROM lease.guarded x WHERE x.type = p_type;
+  UPDATE lease.guard_exception x SET ended_at = clock_timestamp(), ended_by = session_user
+   WHERE x.type = p_type AND x.ended_at IS NULL AND x.valid_until > clock_timestamp();
+  PERFORM lease.drop_stamp_functions(p_type);
+  IF NOT g.has_side_rows AND EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation) THEN
+    PERFORM lease.drop_fence_column(g);
+  END IF;
+END
+$$;
+
+-- Removes the findings that name it as their remedy, and keeps the fences. A dropped column is no longer guarded.
+-- Errors: LE020 if the table is gone or can no longer be guarded, and those of lease.allow_edits if it takes edits.
+CREATE OR REPLACE FUNCTION lease.repair_guard(p_type text) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  g constant lease.guarded := lease.registered(p_type);
+BEGIN
+  IF g.has_side_rows THEN
+    PERFORM lease.build_side_guard(p_type);
+  ELSE
+    PERFORM lease.repair_fence_column(g);
+  END IF;
+END
+$$;
+
 RESET ROLE;

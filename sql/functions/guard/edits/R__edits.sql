@@ -43,8 +43,7 @@ BEGIN
   EXECUTE format('GRANT SELECT (%s, %s), UPDATE (%s) ON TABLE %s TO lease_editor', (SELECT string_agg(format('%I', c), ', ') FROM unnest(g.key_columns) c), v_columns, v_columns, g.relation);
   EXECUTE format('GRANT USAGE ON SCHEMA %I TO lease_editor', g.schema_name);
   -- What an edit runs in a stranger's table has lease_editor's rights on all tables that take edits: see lease.guard_stamper.
-  EXECUTE format('DROP TRIGGER IF EXISTS lease_guard_editor ON %s', g.relation);
-  EXECUTE format('CREATE TRIGGER lease_guard_editor BEFORE UPDATE OF %s ON %s WHEN (CURRENT_USER = ''lease_editor'') EXECUTE FUNCTION lease.guard_stamper()', v_columns, g.relation);
+  EXECUTE format('CREATE OR REPLACE TRIGGER lease_guard_editor BEFORE UPDATE ON %s WHEN (CURRENT_USER = ''lease_editor'') EXECUTE FUNCTION lease.guard_stamper()', g.relation);
   EXECUTE format('ALTER TABLE ONLY %s ENABLE ALWAYS TRIGGER lease_guard_editor', g.relation);
   EXECUTE format('DROP FUNCTION IF EXISTS lease_stamp.%s(text, jsonb, jsonb)', v_name);
   EXECUTE lease.text_of_edit(g, v_name);

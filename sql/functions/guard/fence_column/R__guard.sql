@@ -157,14 +157,16 @@ BEGIN
 END
 $$;
 
--- TRUNCATE fires no row's trigger, so that nobody could tell whether a lease covers one: it is always refused.
+-- TRUNCATE fires no row's trigger and takes the stamps away. It is refused while a run over the type can finish, or an old snapshot could hide one.
 CREATE OR REPLACE FUNCTION lease.guard_truncate() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   g record;
 BEGIN
   SELECT * INTO g FROM lease.guard_of(TG_RELID);
-  PERFORM lease.refuse_truncate(g.type, TG_TABLE_SCHEMA, TG_TABLE_NAME);
+  IF g.is_registered AND (lease.runs_watching(g.type) <> '{}' OR current_setting('transaction_isolation') <> 'read committed') THEN
+    PERFORM lease.refuse_truncate(g.type, TG_TABLE_SCHEMA, TG_TABLE_NAME);
+  END IF;
   RETURN NULL;
 END
 $$;

@@ -184,6 +184,7 @@ DECLARE
   v_triggers text;
 BEGIN
   PERFORM lease.assert_registrar();
+  PERFORM lease.forget_dropped(p_type);
   PERFORM lease.assert_guardable(p_table, p_type, p_columns);
   EXECUTE format('ALTER TABLE %s ADD COLUMN lease_fence bigint', p_table);
   EXECUTE format('COMMENT ON COLUMN %s.lease_fence IS %L', p_table, 'fence of the lease that covers this row; only Leasehold may set it (lease.guarded_tables)');
@@ -216,26 +217,12 @@ EXCEPTION WHEN dependent_objects_still_exist THEN
 END
 $$;
 
--- lease.unguard_table: takes the guard away and leaves the table as it was before.
--- Refused with LE021 while a live lease covers one of its rows; LE020 for a type that is none, and above READ COMMITTED, where such a lease may not be seen.
--- Locks: as lease.guard_table.
-CREATE OR REPLACE FUNCTION lease.unguard_table(p_type text) RETURNS void
+-- The part of lease.unguard_table for this form. The registration is gone by then.
+CREATE OR REPLACE FUNCTION lease.drop_fence_column(g lease.guarded) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  g constant lease.guarded := lease.registered(p_type);
-  v_unfinished bigint[]; v_stamps bigint[];
+  p_type constant text := g.type; v_unfinished bigint[]; v_stamps bigint[];
 BEGIN
-  PERFORM lease.refuse_edits(p_type);
-  IF g.has_side_rows THEN
-    PERFORM lease.drop_side_guard(g);
-  END IF;
-  DELETE FROM lease.guarded x WHERE x.type = p_type;
-  -- Whoever guards another table under this name is to make his own exceptions.
-  UPDATE lease.guard_exception x SET ended_at = clock_timestamp(), ended_by = session_user WHERE x.type = p_type AND x.ended_at IS NULL AND x.valid_until > clock_timestamp();
-  PERFORM lease.drop_stamp_functions(p_type);
-  IF g.has_side_rows OR NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation) THEN
-    RETURN;   -- there is no fence column, or the table has been dropped
-  END IF;
   PERFORM lease.drop_guard_triggers(g.relation);
   IF EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = g.relation AND a.attname = 'lease_fence' AND NOT a.attisdropped) THEN
     EXECUTE format('SELECT ARRAY(SELECT DISTINCT t.lease_fence FROM %s AS t)', g.relation) INTO v_stamps;
@@ -255,22 +242,13 @@ BEGIN
 END
 $$;
 
--- lease.repair_guard: puts the guard right after somebody altered the table: partitions made since, triggers dropped or disabled, a renamed
--- table or column, privileges, stamping functions. What lease.guard_findings lists with this remedy is gone afterwards.
--- Stamps stay as they are. A guarded column that was dropped is guarded no longer. Locks and rights: as lease.guard_table;
--- where the table takes edits, also those of lease.allow_edits, and its errors: lease.refuse_edits(type) first lets go of a table that can take none.
--- Errors: LE020 for a type that is none, a table that is gone or can no longer be guarded.
-CREATE OR REPLACE FUNCTION lease.repair_guard(p_type text) RETURNS void
+-- The part of lease.repair_guard for this form. Stamps stay as they are.
+CREATE OR REPLACE FUNCTION lease.repair_fence_column(g lease.guarded) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  g lease.guarded; c record;
+  p_type constant text := g.type; c record;
   v_columns text[];
 BEGIN
-  g := lease.registered(p_type);
-  IF g.has_side_rows THEN
-    PERFORM lease.build_side_guard(p_type);
-    RETURN;
-  END IF;
   SELECT t.relname, n.nspname, t.relrowsecurity INTO c FROM pg_class t JOIN pg_namespace n ON n.oid = t.relnamespace WHERE t.oid = g.relation;
   IF NOT FOUND THEN
     PERFORM lease.refuse_guard(format('the table of %s was dropped', p_type), format('Remove the guard: SELECT lease.unguard_table(%L)', p_type));

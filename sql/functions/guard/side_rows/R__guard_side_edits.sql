@@ -6,91 +6,209 @@ SET LOCAL ROLE lease_owner;
 --   one resource           its side row, FOR SHARE               updates the side row
 --   the whole table        the type's advisory lock, shared      takes it exclusively, and fences every stripe
 --   resources not known    every stripe, FOR SHARE               updates any one stripe
+--   a resource looked up   the type's lookup lock, shared        over a relinked resource: takes it exclusively, and
+--                                                                updates the stripe -1
 --
 -- If the edit is first, the start is busy. If the start is first, the edit sees its fence or, with an older snapshot,
--- fails with 40001 on the updated row.
+-- fails with 40001 on the updated row. Edits hold only shared locks, and none on the user's rows, so they never wait
+-- for each other. A resource without a side row is safe: its edits take the third form.
 
 CREATE OR REPLACE FUNCTION lease.stripe_count() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 32';
 
--- The class of the advisory locks on whole tables. Their id is hashtext(type).
+-- The classes of the advisory locks on whole tables and on lookups. Their id is hashtext(type).
 CREATE OR REPLACE FUNCTION lease.table_lock_class() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1279611220';
+CREATE OR REPLACE FUNCTION lease.lookup_lock_class() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1279611221';
 
 -- A longer id is in no valid resource name, and might not fit into the index.
 CREATE OR REPLACE FUNCTION lease.gets_side_row(p_id text) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS 'SELECT octet_length(p_id) <= 1200';
 
+-- On a logical subscriber that receives the side rows too, the publisher's guard has done the work.
+CREATE OR REPLACE FUNCTION lease.is_replicated() RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM pg_subscription_rel r WHERE r.srrelid = 'lease.side_row'::regclass);
+END
+$$;
+
+-- Generated code must not read a view that has taken a table's name: it would run a user's functions.
+CREATE OR REPLACE FUNCTION lease.assert_tables(p_tables regclass[]) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF EXISTS (SELECT FROM pg_class c WHERE c.oid = ANY (p_tables::oid[]) AND c.relkind NOT IN ('r', 'p')) THEN
+    RAISE EXCEPTION 'a table of the guard was replaced by a view' USING ERRCODE = 'undefined_table';
+  END IF;
+END
+$$;
+
+-- For an edit that sees no stripe. The triggers are unregistered, as in a copy of the schema alone, unless the snapshot
+-- is older than the guard. Then the insert raises 40001.
 CREATE OR REPLACE FUNCTION lease.refuse_old_snapshot(p_type text) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  RAISE EXCEPTION 'the guard of % was changed after this transaction began', p_type
-    USING ERRCODE = 'serialization_failure', HINT = 'Retry the transaction.';
+  IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+    INSERT INTO lease.guard_stripe (type, no) VALUES (p_type, 0) ON CONFLICT DO NOTHING;
+    RAISE EXCEPTION 'undoes the insert';
+  END IF;
+EXCEPTION WHEN foreign_key_violation OR raise_exception THEN
+  NULL;
 END
 $$;
 
 -- Keeps all starts over the type out, for an edit whose row other transactions can still link to any resource.
 CREATE OR REPLACE FUNCTION lease.hold_starts(p_type text) RETURNS void
 LANGUAGE plpgsql AS $$
-BEGIN
-  PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type));
-  PERFORM FROM lease.guard_stripe s WHERE s.type = p_type ORDER BY s.no FOR SHARE;
-  IF NOT FOUND THEN
-    PERFORM lease.refuse_old_snapshot(p_type);
-  END IF;
-END
-$$;
-
--- Locks a resource against starts. Returns the fences on it and on its table whose runs can still finish.
--- p_is_new: the edit creates the resource. Reading its side row back would make SERIALIZABLE inserts conflict.
-CREATE OR REPLACE FUNCTION lease.lock_for_edit(p_type text, p_id text, p_is_new boolean) RETURNS bigint[]
-LANGUAGE plpgsql AS $$
 DECLARE
-  v_stripe constant int := pg_backend_pid() % lease.stripe_count();
-  v_row_fence bigint;
-  v_table_fence bigint;
-  v_fence bigint;
-  v_fences bigint[] := '{}'::bigint[];
+  v_stripes int;
   v_wanted_until timestamptz;
-  is_settled boolean := NOT lease.gets_side_row(p_id);
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type));
-  IF current_setting('transaction_isolation') = 'read committed' THEN
-    SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
-      FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = v_stripe;
-  ELSE
-    SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
-      FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = v_stripe FOR KEY SHARE;
-  END IF;
-  IF NOT FOUND THEN
+  SELECT count(*), max(q.wanted_until) INTO v_stripes, v_wanted_until
+    FROM (SELECT s.wanted_until FROM lease.guard_stripe s WHERE s.type = p_type AND s.no >= 0 ORDER BY s.no FOR SHARE) q;
+  IF v_stripes = 0 THEN
     PERFORM lease.refuse_old_snapshot(p_type);
   ELSIF v_wanted_until > clock_timestamp() THEN
     PERFORM lease.yield_to_queued_start(p_type);
   END IF;
+END
+$$;
 
-  IF p_is_new AND NOT is_settled THEN
-    INSERT INTO lease.side_row (id, type) VALUES (p_id, p_type) ON CONFLICT DO NOTHING;
+-- Keeps starts out and returns the runs that care about edits of the type. Without one, no resource need be found.
+CREATE OR REPLACE FUNCTION lease.hold_and_list_runs(p_type text) RETURNS bigint[]
+LANGUAGE plpgsql SET jit = off AS $$
+BEGIN
+  PERFORM lease.hold_starts(p_type);
+  RETURN lease.runs_watching(p_type);
+END
+$$;
+
+-- Those of the ids that such a run covers. The caller holds starts.
+CREATE OR REPLACE FUNCTION lease.ids_with_runs(p_type text, p_ids text[]) RETURNS text[]
+LANGUAGE plpgsql SET jit = off AS $$
+DECLARE
+  v_runs constant bigint[] := lease.runs_watching(p_type);
+BEGIN
+  IF lease.table_fence(p_type) = ANY (v_runs) THEN
+    RETURN p_ids;
+  END IF;
+  RETURN ARRAY(SELECT r.id FROM lease.side_row r
+                WHERE r.id = ANY (p_ids) AND r.type = p_type AND r.fence = ANY (v_runs) ORDER BY 1);
+END
+$$;
+
+-- Comes before an edit looks its resource up, because another transaction may move the rows between.
+CREATE OR REPLACE FUNCTION lease.announce_lookup(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type)),
+          pg_advisory_xact_lock_shared(lease.lookup_lock_class(), hashtext(p_type));
+  IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+    PERFORM FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = -1 FOR SHARE;
+    IF NOT FOUND THEN
+      PERFORM lease.refuse_old_snapshot(p_type);
+    END IF;
+  END IF;
+END
+$$;
+
+-- The caller has locked the resource, so no start removes an existing mark before this transaction ends.
+-- Under SERIALIZABLE, looking for one would make unrelated edits conflict.
+CREATE OR REPLACE FUNCTION lease.mark_relinked(p_type text, p_id text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO lease.relinked (type, id)
+  SELECT p_type, p_id
+   WHERE current_setting('transaction_isolation') = 'serializable'
+      OR NOT EXISTS (SELECT FROM lease.relinked r WHERE r.id = p_id AND r.type = p_type);
+END
+$$;
+
+-- A row that other edits look up has come to these resources, perhaps with rows below it that are being edited under
+-- the lock of another resource. Under foreign keys, a new row has any only if this transaction took their parent away.
+CREATE OR REPLACE FUNCTION lease.note_relink(p_type text, p_operation text, p_ids text[], p_is_orphan boolean,
+  p_is_enforced boolean)
+RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF p_operation <> 'INSERT' THEN
+    PERFORM set_config('lease.has_unlinked', 'on', true);
+  ELSIF p_is_enforced AND current_setting('lease.has_unlinked', true) IS DISTINCT FROM 'on' THEN
+    RETURN;
+  END IF;
+  PERFORM lease.mark_relinked(p_type, i) FROM unnest(CASE WHEN p_is_orphan THEN '{*}' ELSE p_ids END) i
+    WHERE lease.gets_side_row(i) AND EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type);
+END
+$$;
+
+-- Locks a resource against starts. Returns the fences on it and on its table whose runs care about the edit.
+-- p_is_new: the edit creates the resource. Reading its side row back would make SERIALIZABLE inserts conflict.
+CREATE OR REPLACE FUNCTION lease.lock_for_edit(p_type text, p_id text, p_is_new boolean) RETURNS bigint[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_row_fence bigint;
+  v_table_fence bigint;
+  v_wanted_until timestamptz;
+  -- An initializer, unlike PERFORM, needs no executor.
+  is_settled boolean := pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type)) IS NULL;
+BEGIN
+  IF NOT p_is_new AND current_setting('transaction_isolation') = 'read committed' THEN   -- most edits: one statement
+    SELECT r.fence, s.fence, s.wanted_until INTO v_row_fence, v_table_fence, v_wanted_until
+      FROM lease.side_row r, lease.guard_stripe s
+     WHERE r.id = p_id AND r.type = p_type AND s.type = p_type AND s.no = 0 FOR SHARE OF r;
     is_settled := FOUND;
   END IF;
   IF NOT is_settled THEN
-    SELECT r.fence INTO v_row_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type FOR SHARE;
-    IF NOT FOUND THEN   -- its INSERT trigger has not fired yet, or another transaction has just replaced the row
-      PERFORM lease.hold_starts(p_type);
-      SELECT r.fence INTO v_row_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type;
+    IF current_setting('transaction_isolation') = 'read committed' THEN
+      SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
+        FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = 0;
+    ELSE
+      SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
+        FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = pg_backend_pid() % lease.stripe_count() FOR KEY SHARE;
+    END IF;
+    IF NOT FOUND THEN
+      PERFORM lease.refuse_old_snapshot(p_type);
+      RETURN '{}'::bigint[];
+    END IF;
+    v_row_fence := lease.lock_side_row(p_type, p_id, p_is_new);
+  END IF;
+  IF v_wanted_until > clock_timestamp() THEN
+    PERFORM lease.yield_to_queued_start(p_type);
+  ELSIF v_row_fence IS NULL AND v_table_fence IS NULL THEN
+    RETURN '{}'::bigint[];
+  END IF;
+  RETURN array_remove(ARRAY[
+    CASE WHEN v_row_fence IS NULL THEN NULL WHEN lease.is_heeded(v_row_fence) THEN v_row_fence END,
+    CASE WHEN nullif(v_table_fence, v_row_fence) IS NULL THEN NULL WHEN lease.is_heeded(v_table_fence) THEN v_table_fence END
+  ], NULL);
+END
+$$;
+
+-- Returns the fence on the side row, which it creates for a new resource.
+CREATE OR REPLACE FUNCTION lease.lock_side_row(p_type text, p_id text, p_is_new boolean) RETURNS bigint
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_fence bigint;
+BEGIN
+  IF NOT lease.gets_side_row(p_id) THEN
+    RETURN NULL;
+  ELSIF p_is_new THEN
+    INSERT INTO lease.side_row (id, type) VALUES (p_id, p_type) ON CONFLICT DO NOTHING;
+    IF FOUND THEN
+      RETURN NULL;
     END IF;
   END IF;
-  FOREACH v_fence IN ARRAY array_remove(ARRAY[v_row_fence, nullif(v_table_fence, v_row_fence)], NULL) LOOP
-    IF EXISTS (SELECT FROM lease.lease l WHERE l.fence = v_fence AND lease.can_finish(l.state, l.claim_id, l.overtaken))
-       OR EXISTS (SELECT FROM lease.basis_grant b WHERE b.fence = v_fence AND b.is_watched) THEN
-      v_fences := v_fences || v_fence;
-    END IF;
-  END LOOP;
-  RETURN v_fences;
+  SELECT r.fence INTO v_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type FOR SHARE;
+  IF NOT FOUND THEN
+    PERFORM lease.hold_starts(p_type);
+    SELECT r.fence INTO v_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type;
+  END IF;
+  RETURN v_fence;
 END
 $$;
 
 -- Refuses an edit that met the fence of a run, or admits and records it. p_no: the member whose row was edited.
 CREATE OR REPLACE FUNCTION lease.check_side_edit(p_type text, p_no int, p_id text, p_fence bigint, p_operation text,
   p_old record, p_new record, p_removes_resource boolean)
-RETURNS void LANGUAGE plpgsql AS $$
+RETURNS void LANGUAGE plpgsql SET jit = off AS $$
 DECLARE
   m constant lease.guard_member := lease.member(p_type, p_no);
   v_columns constant text[] := lease.watched_columns(m);
@@ -101,16 +219,75 @@ BEGIN
             CASE WHEN p_operation <> 'INSERT' THEN lease.row_text(p_old, v_columns) END,
             CASE WHEN p_operation <> 'DELETE' THEN lease.row_text(p_new, v_columns) END);
   END IF;
+EXCEPTION WHEN undefined_column THEN   -- the row is of another table, or the snapshot is older than a migration
+  PERFORM lease.record_unknown_edits(p_type, ARRAY[p_fence]);
 END
 $$;
 
--- Within lease.apply, a trigger fired by a parked edit can meet a fence whose lease is not written yet.
+-- An edit whose resources cannot be found counts as an edit of all. Without a live run it is admitted.
+CREATE OR REPLACE FUNCTION lease.check_unknown_edit(p_type text, p_relation oid) RETURNS void
+LANGUAGE plpgsql SET jit = off AS $$
+DECLARE
+  v_fence bigint;
+BEGIN
+  FOREACH v_fence IN ARRAY lease.hold_and_list_runs(p_type) LOOP
+    IF lease.admit_edit(p_type, '*', v_fence, p_relation, NULL, true) THEN
+      PERFORM lease.record_unknown_edits(p_type, ARRAY[v_fence]);
+    END IF;
+  END LOOP;
+  PERFORM lease.mark_relinked(p_type, '*') FROM lease.guarded g WHERE g.type = p_type;
+END
+$$;
+
+-- TRUNCATE fires no row's trigger, so it counts as an edit of all. A detached partition keeps this trigger.
+CREATE OR REPLACE FUNCTION lease.check_truncate(p_type text, p_no int, p_relation oid) RETURNS void
+LANGUAGE plpgsql SET jit = off AS $$
+DECLARE
+  v_runs constant bigint[] := lease.hold_and_list_runs(p_type);
+  m constant lease.guard_member := lease.member(p_type, p_no);
+BEGIN
+  IF p_relation IN (SELECT lease.guard_tree(m.relation)) THEN
+    PERFORM lease.refuse_truncate(p_type, n.nspname, c.relname)
+       FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+      WHERE c.oid = p_relation AND (lease.live_among(v_runs) IS NOT NULL OR v_runs && lease.verifying_fences());
+    PERFORM lease.record_unknown_edits(p_type, v_runs);
+  END IF;
+  IF p_no = 0 AND p_relation = m.relation THEN
+    DELETE FROM lease.side_row d WHERE d.type = p_type AND d.id = ANY (ARRAY(
+      SELECT r.id FROM lease.side_row r WHERE r.type = p_type AND (r.fence = ANY (v_runs)) IS NOT TRUE
+         FOR UPDATE SKIP LOCKED));
+  END IF;
+END
+$$;
+
+-- No row has this id any more, unless the same UPDATE gave it to another one.
+CREATE OR REPLACE FUNCTION lease.retire_id(p_type text, p_id text, p_operation text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF p_operation = 'UPDATE' AND lease.side_missing(p_type, ARRAY[p_id]) IS NULL THEN
+    RETURN;
+  END IF;
+  PERFORM lease.delete_side_row(p_type, p_id);
+  IF current_setting('transaction_isolation') = 'read committed' THEN
+    DELETE FROM lease.relinked r WHERE r.id = p_id AND r.type = p_type;
+    IF FOUND THEN
+      PERFORM lease.hold_starts(p_type);
+      PERFORM lease.mark_relinked(p_type, '*');
+    END IF;
+  END IF;
+END
+$$;
+
+-- Leaves a side row that other edits have locked, rather than wait for them. Within lease.apply, a trigger fired by a
+-- parked edit can meet a fence whose lease is not written yet.
 CREATE OR REPLACE FUNCTION lease.delete_side_row(p_type text, p_id text) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
   v_fresh_fence bigint;
 BEGIN
-  DELETE FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type
+  DELETE FROM lease.side_row r
+   WHERE r.type = p_type
+     AND r.id = (SELECT x.id FROM lease.side_row x WHERE x.id = p_id AND x.type = p_type FOR UPDATE SKIP LOCKED)
   RETURNING CASE WHEN age(r.xmin) <= 0 THEN r.fence END INTO v_fresh_fence;
   IF v_fresh_fence IS NOT NULL AND lease.is_being_granted(v_fresh_fence) THEN
     PERFORM lease.refuse_covered(p_type, p_id, v_fresh_fence, (lease.member(p_type, 0)).relation, '{}', false);

@@ -1,192 +1,214 @@
 SET LOCAL ROLE lease_owner;
 
--- Creates and drops what a guard with side rows consists of, with the privileges of the tables' owner.
--- Each member gets two triggers and, in the schema lease_stamp:
---   "<type>.<no>"           a view of its guarded columns, which lease_owner may read and lock but not change
---   "<type>.<no>.row"       converts a row of the table to a row of that view
---   "<type>.<no>.ids"       the resources that such a row belongs to
+-- Creates and drops what a guard with side rows consists of. Each member gets two triggers and, in lease_stamp:
 --   "<type>.<no>.trigger"   the function of both triggers
+--   "<type>.<no>.ids"       the resources that a row belongs to
+--   "<type>.0.absent"       the least id that no row has
+-- Only triggers and privileges need the tables' owner. A start can generate the functions.
 
-CREATE OR REPLACE FUNCTION lease.create_guard_function(p_name text, p_definition text) RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-  EXECUTE format('CREATE FUNCTION %1$s%2$s; REVOKE ALL ON FUNCTION %1$s FROM PUBLIC; '
-                 'ALTER FUNCTION %1$s OWNER TO lease_owner', p_name, p_definition);
-END
-$$;
-
--- Locking a row takes the UPDATE privilege on any column; `lockable` is one that cannot be updated.
-CREATE OR REPLACE FUNCTION lease.create_member_view(m lease.guard_member) RETURNS void
-LANGUAGE plpgsql AS $$
+-- The functions that are missing, or differ from what the catalog calls for. The settings spell an id alike in every
+-- session. A plan made while a table was empty must not scan it later, hence enable_seqscan. A lookup gives up on a
+-- table that a migration has locked, with which the edit could otherwise deadlock.
+CREATE OR REPLACE FUNCTION lease.outdated_functions(p_type text) RETURNS TABLE (name text, head text, body text)
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
-  v_names text;
-  v_values text;
+  v_settings constant text := 'LANGUAGE plpgsql SET datestyle = ''ISO, YMD'' SET timezone = ''UTC'' '
+    'SET intervalstyle = postgres SET extra_float_digits = 1 SET bytea_output = hex SET row_security = off SET jit = off';
 BEGIN
-  SELECT string_agg('c' || a.attnum, ', ' ORDER BY a.attnum),
-         string_agg(format('t.%I', a.attname), ', ' ORDER BY a.attnum)
-    INTO v_names, v_values FROM pg_attribute a
-   WHERE a.attrelid = m.relation AND a.attname = ANY (m.columns || lease.structural_columns(m));
-  EXECUTE format('CREATE VIEW %1$s (%2$s, lockable) AS SELECT %3$s, true FROM %4$s t; '
-                 'GRANT SELECT, UPDATE (lockable) ON %1$s TO lease_owner',
-                 lease.member_object(m), v_names, v_values, m.relation);
-  PERFORM lease.create_guard_function(lease.member_object(m, 'row'),
-    format('(t %1$s) RETURNS %2$s IMMUTABLE RETURN ROW(%3$s, true)::%2$s',
-           m.relation, lease.member_object(m), v_values));
+  RETURN QUERY
+  SELECT lease.member_object(m, f.suffix), f.head, f.body FROM lease.guard_member m
+   CROSS JOIN LATERAL lease.text_of_trigger(m) t (body)
+   CROSS JOIN LATERAL (VALUES
+     ('trigger', '() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp '
+                 'SET enable_seqscan = off', t.body),
+     ('ids', format('(r%s record) RETURNS text[] %s SET lock_timeout = 100', m.no, v_settings),
+      split_part(t.body, E'\n', 1) || E'\n' || lease.text_of_ids(m)),
+     ('absent', format('(text[]) RETURNS text %s SET enable_seqscan = off SET enable_hashjoin = off '
+                       'SET enable_mergejoin = off', v_settings), CASE m.no WHEN 0 THEN lease.text_of_absent(m) END)
+   ) f (suffix, head, body)
+   WHERE m.type = p_type AND f.body IS NOT NULL
+     AND NOT EXISTS (SELECT FROM pg_proc p
+                      WHERE p.proname = concat_ws('.', m.type, m.no, f.suffix)::name
+                        AND p.pronamespace = 'lease_stamp'::regnamespace AND p.prosrc = f.body);
 END
 $$;
 
--- The generated functions name the types, operators and collations of the keys.
-CREATE OR REPLACE FUNCTION lease.grant_key_schemas(m lease.guard_member) RETURNS void
+CREATE OR REPLACE FUNCTION lease.create_guard_function(p_name text, p_head text, p_body text) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  PERFORM lease.grant_schema(s, 'lease_owner')
-     FROM pg_attribute a JOIN pg_type y ON y.oid = (lease.base_of(a.atttypid, -1)).name::regtype
-     LEFT JOIN pg_collation c ON c.oid = a.attcollation
-    CROSS JOIN LATERAL unnest(ARRAY[y.typnamespace, c.collnamespace]) s
-    WHERE a.attrelid = m.relation AND a.attname = ANY (lease.structural_columns(m)) AND s IS NOT NULL;
+  EXECUTE format('CREATE OR REPLACE FUNCTION %s%s AS %L', p_name, p_head, p_body);
+  -- Creating a partition takes EXECUTE on its triggers. Other users cannot name them: they cannot use the schema.
+  EXECUTE format(CASE WHEN starts_with(p_head, '() RETURNS trigger') THEN 'GRANT EXECUTE ON FUNCTION %s TO PUBLIC'
+                      ELSE 'REVOKE ALL ON FUNCTION %s FROM PUBLIC' END, p_name);
+  EXECUTE format('ALTER FUNCTION %s OWNER TO %I', p_name, lease.guard_owner());
 END
 $$;
 
--- A plan made while a table was empty must not scan it later, hence enable_seqscan.
-CREATE OR REPLACE FUNCTION lease.create_member_functions(m lease.guard_member) RETURNS void
+-- The caller has the type's lock. Edits with an older snapshot may have looked up what is no longer linked.
+CREATE OR REPLACE FUNCTION lease.generate_functions(p_type text) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  PERFORM lease.create_guard_function(lease.member_object(m, 'ids'),
-    format('(r%s %s, p_is_new boolean) RETURNS text[] LANGUAGE plpgsql %s AS %L', m.no, lease.member_object(m),
-           CASE WHEN m.no = 0 THEN lease.text_of_id_settings(m.relation) WHEN m.is_shared THEN 'SET jit = off' END,
-           CASE WHEN m.no = 0 THEN format('BEGIN RETURN ARRAY[%s]; END', lease.text_of_id(m.relation, 'r0'))
-                WHEN m.is_shared THEN lease.text_of_shared_ids(m) ELSE lease.text_of_child_ids(m) END));
-  PERFORM lease.create_guard_function(lease.member_object(m, 'trigger'),
-    format('() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp '
-           'SET enable_seqscan = off AS %L', lease.text_of_trigger(m)));
-  -- Creating a partition takes this privilege. Other users cannot name the function: they cannot use its schema.
-  EXECUTE format('GRANT EXECUTE ON FUNCTION %s TO PUBLIC', lease.member_object(m, 'trigger'));
+  PERFORM lease.create_guard_function(f.name, f.head, f.body) FROM lease.outdated_functions(p_type) f;
+  PERFORM lease.bind_members(p_type);
+  PERFORM lease.mark_relinked(p_type, '*')
+    WHERE EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type AND g.facts IS NOT NULL);
 END
 $$;
 
--- AFTER, because a user's BEFORE trigger may still change the row. Nothing refers to a newly inserted reference.
+-- AFTER, because a user's BEFORE trigger may still change the row. Under a foreign key, nothing refers to a new
+-- reference. Triggers that are in order are left alone.
 CREATE OR REPLACE FUNCTION lease.create_member_triggers(m lease.guard_member) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
-  v_name constant text := concat_ws('.', 'lease_guard', m.type, m.no);
-  v_parts constant regclass[] := ARRAY(SELECT lease.guard_tree(m.relation));
-  v_part regclass;
+  v_name constant text := lease.member_trigger(m);
+  v_statement text;
 BEGIN
-  EXECUTE format('CREATE TRIGGER %I AFTER %s UPDATE OR DELETE ON %s FOR EACH ROW EXECUTE FUNCTION %s()', v_name,
-                 CASE WHEN m.role <> 'reference' THEN 'INSERT OR' END, m.relation, lease.member_object(m, 'trigger'));
-  FOREACH v_part IN ARRAY v_parts LOOP
-    EXECUTE format('CREATE TRIGGER %2$I BEFORE TRUNCATE ON %3$s EXECUTE FUNCTION %4$s(); '
-                   'ALTER TABLE ONLY %3$s ENABLE ALWAYS TRIGGER %1$I, ENABLE ALWAYS TRIGGER %2$I',
-                   v_name, v_name || '.truncate', v_part, lease.member_object(m, 'trigger'));
+  IF NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = m.relation AND t.tgname = v_name) THEN
+    EXECUTE format('CREATE TRIGGER %I AFTER %s UPDATE OR DELETE ON %s FOR EACH ROW EXECUTE FUNCTION %s()', v_name,
+                   CASE WHEN m.role <> 'reference' OR m.foreign_key IS NULL THEN 'INSERT OR' END, m.relation,
+                   lease.member_object(m, 'trigger'));
+  END IF;
+  FOR v_statement IN
+    SELECT concat(CASE WHEN t.oid IS NULL AND w.name <> v_name THEN
+                    format('CREATE TRIGGER %I BEFORE TRUNCATE ON %s EXECUTE FUNCTION %s(); ', w.name, r,
+                           lease.member_object(m, 'trigger')) END,
+                  format('ALTER TABLE ONLY %s ENABLE ALWAYS TRIGGER %I', r, w.name))
+      FROM lease.guard_tree(m.relation) r CROSS JOIN unnest(ARRAY[v_name, v_name || '.truncate']) w (name)
+      LEFT JOIN pg_trigger t ON t.tgrelid = r AND t.tgname = w.name
+     WHERE t.tgenabled IS DISTINCT FROM 'A'
+  LOOP
+    EXECUTE v_statement;
   END LOOP;
-  UPDATE lease.guard_member x SET parts = v_parts WHERE x.type = m.type AND x.no = m.no;
 END
 $$;
 
-CREATE OR REPLACE FUNCTION lease.create_side_stamp_functions(p_type text) RETURNS void
+-- The type's triggers on tables that are no longer its members.
+CREATE OR REPLACE FUNCTION lease.stray_triggers(p_type text) RETURNS TABLE (relation regclass, name name)
+LANGUAGE sql STABLE AS $$
+  SELECT t.tgrelid::regclass, t.tgname FROM pg_trigger t
+   WHERE starts_with(t.tgname, concat('lease_guard.', p_type, '.')) AND t.tgparentid = 0
+     AND NOT EXISTS (SELECT FROM lease.guard_member m, lease.guard_tree(m.relation) r
+                      WHERE m.type = p_type AND r = t.tgrelid AND starts_with(t.tgname || '.', lease.member_trigger(m) || '.'))
+$$;
+
+-- The schemas of a table, and of the types and collations of its columns.
+CREATE OR REPLACE FUNCTION lease.schemas_of(p_table regclass) RETURNS SETOF regnamespace
+LANGUAGE sql STABLE AS $$
+  SELECT DISTINCT s::regnamespace FROM pg_class c
+    JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+    LEFT JOIN lease.guard_member m ON m.relation = c.oid
+    LEFT JOIN pg_type y ON y.oid = lease.column_type(c.oid, a.attname)::regtype AND a.attname = ANY (lease.structural_columns(m))
+    LEFT JOIN pg_collation l ON l.oid = a.attcollation AND y.oid IS NOT NULL
+   CROSS JOIN LATERAL unnest(ARRAY[c.relnamespace, y.typnamespace, l.collnamespace]) s
+   WHERE c.oid = p_table AND s <> 'pg_catalog'::regnamespace
+$$;
+
+CREATE OR REPLACE FUNCTION lease.grant_reading(p_table regclass) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  PERFORM lease.create_guard_function(format('lease_stamp.%I', p_type || '.' || f.name),
-            format('(%s) RETURNS %s LANGUAGE plpgsql AS %L', f.parameters, f.result,
-                   format('BEGIN RETURN lease.side_%s(%L, %s); END', f.name, p_type, f.arguments)))
-     FROM (VALUES ('stamps', 'text[]', '$1', 'bigint[]'),
-                  ('missing', 'text[]', '$1', 'text'),
-                  ('locked', 'text[]', '$1', 'text'),
-                  ('stamped', 'bigint, text[]', '$1, $2', 'bigint'),
-                  ('blocker', 'bigint, text[]', '$1, $2', 'text'),
-                  ('stamp', 'bigint, text[], bigint[], bigint', '$1, $2, $3, $4', 'bigint')
-          ) f (name, parameters, arguments, result);
+  PERFORM lease.grant_schema(s, lease.guard_owner()) FROM lease.schemas_of(p_table) s;
+  IF NOT EXISTS (SELECT FROM pg_class c, aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) a
+                  WHERE c.oid = p_table AND pg_get_userbyid(a.grantee) = lease.guard_owner()
+                    AND a.privilege_type = 'SELECT') THEN
+    EXECUTE format('GRANT SELECT ON %s TO %I', p_table, lease.guard_owner());
+  END IF;
 END
 $$;
 
--- The triggers go with their functions, and the other functions with the views.
-CREATE OR REPLACE FUNCTION lease.drop_side_objects(p_type text) RETURNS void
+-- Drops the triggers and functions of former members, and their privileges unless another guard needs them.
+CREATE OR REPLACE FUNCTION lease.drop_stray_objects(p_type text) RETURNS void
 LANGUAGE plpgsql SET client_min_messages = warning AS $$
 DECLARE
   v_statement text;
 BEGIN
   FOR v_statement IN
-    SELECT format('DROP FUNCTION %s CASCADE', p.oid::regprocedure) FROM pg_proc p
-     WHERE p.pronamespace = 'lease_stamp'::regnamespace AND starts_with(p.proname, p_type || '.')
-       AND p.prorettype = 'trigger'::regtype
+    SELECT format('DROP TRIGGER %I ON %s', t.name, t.relation) FROM lease.stray_triggers(p_type) t
     UNION ALL
-    SELECT format('DROP VIEW %s CASCADE', c.oid::regclass) FROM pg_class c
-     WHERE c.relnamespace = 'lease_stamp'::regnamespace AND starts_with(c.relname, p_type || '.')
+    SELECT DISTINCT format('REVOKE SELECT ON %s FROM lease_owner', t.relation) FROM lease.stray_triggers(p_type) t
+     WHERE lease.guard_owner() = 'lease_owner' AND NOT EXISTS (SELECT FROM lease.guard_member m WHERE m.relation = t.relation)
+    UNION ALL
+    SELECT format('DROP FUNCTION %s CASCADE', p.oid::regprocedure) FROM pg_proc p
+     WHERE p.pronamespace = 'lease_stamp'::regnamespace AND p.proname ~ ('^' || p_type || '\.\d+\.')
+       AND NOT EXISTS (SELECT FROM lease.guard_member m WHERE starts_with(p.proname, concat(m.type, '.', m.no, '.')))
   LOOP
     EXECUTE v_statement;
   END LOOP;
-  PERFORM lease.drop_stamp_functions(p_type);
 END
 $$;
 
--- Keeps edits and starts out until the commit, but not readers.
+-- Keeps edits and starts out until the commit, and readers only from tables that lose a trigger. A waiting lock blocks
+-- all later statements, so it waits in short tries, for the session's lock_timeout or else a minute. The first lock
+-- blocks no application, and makes autovacuum give way.
 CREATE OR REPLACE FUNCTION lease.lock_side_guard(p_type text) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
-  v_table regclass;
+  v_timeout constant text := current_setting('lock_timeout');
+  v_until constant timestamptz := clock_timestamp() + coalesce(nullif(v_timeout::interval, '0'), '1 minute');
+  v_losing constant text := (SELECT string_agg(DISTINCT t.relation::text, ', ') FROM lease.stray_triggers(p_type) t);
+  v_tables constant text := concat_ws(', ', v_losing, (
+    SELECT string_agg(m.relation::text, ', ' ORDER BY m.no) FROM lease.guard_member m JOIN pg_class c ON c.oid = m.relation
+     WHERE m.type = p_type AND has_table_privilege(c.oid, 'UPDATE')));
+  v_wait_ms int := 100;
 BEGIN
-  FOR v_table IN SELECT m.relation FROM lease.guard_member m JOIN pg_class c ON c.oid = m.relation
-                  WHERE m.type = p_type ORDER BY m.no LOOP
-    EXECUTE format('LOCK TABLE %s IN SHARE ROW EXCLUSIVE MODE', v_table);
+  IF v_tables <> '' THEN
+    EXECUTE format('LOCK TABLE %s IN SHARE UPDATE EXCLUSIVE MODE', v_tables);
+  END IF;
+  LOOP
+    BEGIN
+      PERFORM set_config('lock_timeout', v_wait_ms::text, true);
+      EXECUTE concat('LOCK TABLE ' || v_losing || ' IN ACCESS EXCLUSIVE MODE; ',
+                     'LOCK TABLE ' || nullif(v_tables, '') || ' IN SHARE ROW EXCLUSIVE MODE; ', 'SELECT');
+      PERFORM pg_advisory_xact_lock(lease.table_lock_class(), hashtext(p_type));
+      EXIT;
+    EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+      IF clock_timestamp() > v_until THEN
+        RAISE EXCEPTION 'the guard of % cannot be changed: other transactions keep using %', p_type, v_tables
+          USING ERRCODE = 'lock_not_available', HINT = 'Nothing was changed. End long transactions, and try again.';
+      END IF;
+    END;
+    PERFORM pg_sleep(0.4);
+    v_wait_ms := least(v_wait_ms + 10, 700);   -- below the default deadlock_timeout, so that no application is the victim
   END LOOP;
-  PERFORM pg_advisory_xact_lock(lease.table_lock_class(), hashtext(p_type));
+  PERFORM set_config('lock_timeout', v_timeout, true);
 END
 $$;
 
--- Makes the side rows match the table. A run that loses a row here is told that its basis has changed. The stripes
--- are replaced, so that an edit with an older snapshot fails with 40001.
-CREATE OR REPLACE FUNCTION lease.sync_side_rows(m lease.guard_member, p_fence_column name) RETURNS void
-LANGUAGE plpgsql SET datestyle = 'ISO, YMD' SET timezone = 'UTC' SET intervalstyle = postgres
-SET extra_float_digits = 1 SET bytea_output = hex SET enable_nestloop = off SET jit = off AS $$
+CREATE OR REPLACE FUNCTION lease.report_side_rows(p_type text, p_count bigint) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+  RAISE INFO '%: % side rows written', p_type, p_count;
+  RETURN true;
+END
+$$;
+
+-- Makes the side rows match the table, without keeping edits out. A row that it misses is safe.
+-- p_fence_column: where the fences are now, if the guard is being converted.
+CREATE OR REPLACE FUNCTION lease.fill_side_rows(p_type text, p_fence_column name DEFAULT NULL) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET datestyle = 'ISO, YMD' SET timezone = 'UTC'
+SET intervalstyle = postgres SET extra_float_digits = 1 SET bytea_output = hex SET enable_nestloop = off SET jit = off AS $$
 DECLARE
-  v_table_fence constant bigint := lease.table_fence(m.type);
+  root constant lease.guard_member := lease.member(p_type, 0);
 BEGIN
   EXECUTE format($sql$
-    WITH present AS (SELECT %s AS id, max(%s::bigint) AS fence FROM %s t GROUP BY 1),
-         added AS (
-           INSERT INTO lease.side_row (id, type, fence)
-           SELECT p.id, $1, p.fence FROM present p
-            WHERE lease.gets_side_row(p.id)
-              AND NOT EXISTS (SELECT FROM lease.side_row r WHERE r.id = p.id AND r.type = $1)
-            ORDER BY 1),
-         gone AS (
-           DELETE FROM lease.side_row r WHERE r.type = $1 AND NOT EXISTS (SELECT FROM present p WHERE p.id = r.id)
-           RETURNING r.id, r.fence)
-    INSERT INTO lease.admitted_edit (fence, type, id, at, by)
-    SELECT f, $1, g.id, clock_timestamp(), session_user
-      FROM gone g, unnest(ARRAY[g.fence, $3]) f WHERE f = ANY ($2)$sql$,
-    (lease.key_texts(m.relation)).id, coalesce(quote_ident(p_fence_column), 'NULL'), m.relation)
-    USING m.type, lease.runs_over(ARRAY[m.type]), v_table_fence;
-  DELETE FROM lease.guard_stripe s WHERE s.type = m.type;
-  INSERT INTO lease.guard_stripe (type, no, fence)
-  SELECT m.type, n, v_table_fence FROM generate_series(0, lease.stripe_count() - 1) n;
-  ANALYZE lease.side_row, lease.guard_stripe, lease.guard_member;
-END
-$$;
-
--- Builds or rebuilds a guard from its members. Side rows come first: dropping a trigger also locks readers out.
--- p_fence_column: where the fences are now, if the guard is being converted.
-CREATE OR REPLACE FUNCTION lease.build_side_guard(p_type text, p_fence_column name DEFAULT NULL) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-  m lease.guard_member;
-BEGIN
-  PERFORM lease.lock_side_guard(p_type);
-  PERFORM lease.record_damage(p_type, lease.runs_watching(p_type));
-  DELETE FROM lease.guard_member x
-   WHERE x.type = p_type AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = x.relation);
-  UPDATE lease.guard_member x SET columns = lease.listed_columns(x) WHERE x.type = p_type;
-  PERFORM lease.assert_members(p_type);
-  PERFORM lease.sync_side_rows(lease.member(p_type, 0), p_fence_column);
-  PERFORM lease.drop_side_objects(p_type);
-  FOR m IN SELECT * FROM lease.guard_member x WHERE x.type = p_type ORDER BY x.no LOOP
-    PERFORM lease.grant_key_schemas(m);
-    PERFORM lease.create_member_view(m);
-    PERFORM lease.create_member_functions(m);
-    PERFORM lease.create_member_triggers(m);
-  END LOOP;
-  PERFORM lease.create_side_stamp_functions(p_type);
-  PERFORM lease.refresh_registration(p_type, (lease.member(p_type, 0)).columns);
+    INSERT INTO lease.side_row (id, type, fence)
+    SELECT q.id, $1, q.fence
+      FROM (SELECT p.*, row_number() OVER (ORDER BY p.id) AS n
+              FROM (SELECT %s AS id, %s::bigint AS fence FROM %s r0) p
+             WHERE lease.gets_side_row(p.id)
+               AND NOT EXISTS (SELECT FROM lease.side_row r WHERE r.id = p.id AND r.type = $1)) q
+     WHERE CASE WHEN q.n %% 100000 = 0 THEN lease.report_side_rows($1, q.n) ELSE true END
+    ON CONFLICT DO NOTHING$sql$,
+    lease.text_of_id(root, 'r0'), coalesce(quote_ident(p_fence_column), 'NULL'), root.relation) USING p_type;
+  ANALYZE (SKIP_LOCKED) lease.side_row;
+  IF root.parts IS NOT NULL THEN
+    EXECUTE format($sql$
+      WITH gone AS MATERIALIZED (
+        SELECT r.id FROM lease.side_row r
+         WHERE r.type = $1 AND (r.fence = ANY ($2)) IS NOT TRUE AND NOT EXISTS (SELECT FROM %s r0 WHERE %s = r.id)
+           FOR UPDATE SKIP LOCKED)
+      DELETE FROM lease.side_row d USING gone g WHERE d.id = g.id AND d.type = $1$sql$,
+      root.relation, lease.text_of_id(root, 'r0')) USING p_type, lease.runs_watching(p_type);
+  END IF;
 END
 $$;
 
@@ -203,28 +225,50 @@ BEGIN
                              'Its text depends on the session. Use numeric.')
      FROM lease.key_of(root.relation) k WHERE (lease.base_of(k.type::regtype, -1)).name = 'money';
   PERFORM lease.assert_watchable(m.relation) FROM lease.guard_member m WHERE m.type = p_type;
-  PERFORM lease.refuse_guard(
-            format('the foreign key %I, which links %s to %s, is gone', m.foreign_key, m.relation, p_type),
-            format('Restore it, or take the table out: SELECT lease.ignore_related(%L, %L)', p_type, m.relation))
-     FROM lease.guard_member m WHERE m.type = p_type AND m.no > 0 AND NOT EXISTS (SELECT FROM lease.member_link(m));
+  PERFORM lease.refuse_guard(format('%s cannot be linked to %s: %s', m.relation, p_type, f),
+            format('Correct that, or take the table out: SELECT lease.ignore_related(%L, %L)', p_type, m.relation))
+     FROM lease.guard_member m, lease.fault_of_link(m) f WHERE m.type = p_type AND m.no > 0 AND f IS NOT NULL;
 END
 $$;
 
--- An expired run keeps its rows, as ordinary resources, and is told that its basis may have changed.
+-- Builds or repairs a guard from its members. Writes wait only for the part after the side rows.
+CREATE OR REPLACE FUNCTION lease.build_side_guard(p_type text, p_fence_column name DEFAULT NULL) RETURNS void
+LANGUAGE plpgsql SET jit = off AS $$
+DECLARE
+  was_in_doubt constant boolean := EXISTS (SELECT FROM lease.side_damage(p_type) d JOIN lease.guard_member m USING (no)
+                                            WHERE m.type = p_type AND m.parts IS NOT NULL AND d.stops_starts);
+BEGIN
+  PERFORM lease.adopt_present_names(p_type);
+  PERFORM lease.assert_members(p_type);
+  PERFORM lease.fill_side_rows(p_type, p_fence_column);
+  PERFORM lease.grant_reading(m.relation) FROM lease.guard_member m WHERE m.type = p_type;
+  INSERT INTO lease.guard_stripe (type, no) SELECT p_type, generate_series(-1, lease.stripe_count() - 1)
+  ON CONFLICT DO NOTHING;
+
+  PERFORM lease.lock_side_guard(p_type);
+  IF was_in_doubt OR lease.has_unseen_changes(p_type, lease.catalog_facts(p_type)) THEN
+    PERFORM lease.record_unknown_edits(p_type, lease.runs_watching(p_type));
+  END IF;
+  PERFORM lease.drop_stray_objects(p_type);
+  PERFORM lease.generate_functions(p_type);
+  PERFORM lease.create_member_triggers(m) FROM lease.guard_member m WHERE m.type = p_type;
+  PERFORM lease.refresh_registration(p_type, (lease.member(p_type, 0)).columns);
+  PERFORM lease.store_facts(p_type, lease.catalog_facts(p_type));
+END
+$$;
+
+-- Raises LE021 while a run over the type is live. The others are told that their basis may have changed.
+-- The side rows are left to the caller.
 CREATE OR REPLACE FUNCTION lease.drop_side_guard(g lease.guarded) RETURNS void
 LANGUAGE plpgsql AS $$
-DECLARE
-  v_runs bigint[];
 BEGIN
+  PERFORM lease.refuse_in_use(g.relation, lease.runs_over(ARRAY[g.type]));
+  DELETE FROM lease.guard_member m WHERE m.type = g.type;
   PERFORM lease.lock_side_guard(g.type);
-  v_runs := lease.runs_over(ARRAY[g.type]);
-  PERFORM lease.refuse_in_use(g.relation, v_runs);
-  WITH gone AS (DELETE FROM lease.side_row r WHERE r.type = g.type RETURNING r.id, r.fence)
-  INSERT INTO lease.resource AS r (resource, fence)
-  SELECT g.type || '/' || x.id, x.fence FROM gone x WHERE x.fence = ANY (v_runs)
-  ON CONFLICT (resource) DO UPDATE SET fence = greatest(r.fence, EXCLUDED.fence);
+  PERFORM lease.refuse_in_use(g.relation, lease.runs_over(ARRAY[g.type]));
   PERFORM lease.record_unknown_edits(g.type, lease.runs_watching(g.type));
-  PERFORM lease.drop_side_objects(g.type);
+  PERFORM lease.drop_stray_objects(g.type);
+  DELETE FROM lease.relinked r WHERE r.type = g.type;
 END
 $$;
 

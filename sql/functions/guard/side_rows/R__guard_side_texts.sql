@@ -1,43 +1,39 @@
 SET LOCAL ROLE lease_owner;
 
--- The bodies of the functions that are generated for each member. They reach the user's table only through the
--- member's view, whose columns are named c<attnum>, so renaming a table or column never breaks an edit.
+-- The functions that are generated for each member. They name tables and columns only in their bodies, so PostgreSQL
+-- records no dependency and refuses no migration. If a migration makes a body fail, the edit goes through
+-- lease.check_unknown_edit, and the next start generates the functions again. A member's row is called r<no>.
 
--- The column of a view, cast to the type below its domains.
-CREATE OR REPLACE FUNCTION lease.text_of_column(p_alias text, a pg_attribute) RETURNS text
+-- A column, cast to the type below its domains.
+CREATE OR REPLACE FUNCTION lease.text_of_column(p_relation oid, p_alias text, p_column text) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-  RETURN format('%s.c%s::%s', p_alias, a.attnum, (lease.base_of(a.atttypid, -1)).name);
+  RETURN (SELECT format('%s.%I', p_alias, p_column)
+                 || CASE WHEN t = 'character varying' THEN '::text'
+                         WHEN t::regtype <> (lease.column_of(p_relation, p_column)).atttypid THEN '::' || t ELSE '' END
+            FROM lease.column_type(p_relation, p_column) t);
 END
 $$;
 
--- The id of a row of the guarded table itself. Related rows take theirs from it, so all spell a key alike.
-CREATE OR REPLACE FUNCTION lease.text_of_id(p_relation regclass, p_alias text) RETURNS text
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-  RETURN (SELECT format('concat_ws('':'', %s) COLLATE "C"', string_agg(
-                   format(CASE k.type WHEN 'bpchar' THEN 'rtrim(%s.c%s::text)' ELSE '%s.c%s' END, p_alias, a.attnum),
-                   ', ' ORDER BY k.ordinality))
-            FROM lease.key_of(p_relation) WITH ORDINALITY k
-            JOIN pg_attribute a ON a.attrelid = p_relation AND a.attname = k.name);
-END
+CREATE OR REPLACE FUNCTION lease.text_of_list(p_alias text, p_columns text[]) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT string_agg(format('%s.%I', p_alias, c), ', ') FROM unnest(p_columns) c
 $$;
 
--- The SET clauses under which an id is the same in every session. The usual key types need none.
-CREATE OR REPLACE FUNCTION lease.text_of_id_settings(p_relation regclass) RETURNS text
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-  IF EXISTS (SELECT FROM lease.key_of(p_relation) k
-              WHERE k.type NOT IN ('smallint', 'integer', 'bigint', 'numeric',
-                                   'uuid', 'text', 'character varying')) THEN
-    RETURN 'SET datestyle = ''ISO, YMD'' SET timezone = ''UTC'' SET intervalstyle = postgres '
-           'SET extra_float_digits = 1 SET bytea_output = hex';
-  END IF;
-  RETURN '';
-END
+-- The id that a row spells; NULL for a child without a parent. The values go through no cast that a user could define.
+CREATE OR REPLACE FUNCTION lease.text_of_id(m lease.guard_member, p_alias text) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT format(CASE m.no WHEN 0 THEN '%2$s' ELSE 'CASE WHEN num_nulls(%s) = 0 THEN %s END' END,
+                lease.text_of_list(p_alias, lease.id_columns(m)),
+                format('concat_ws('':'', %s)', string_agg(
+                  format(CASE (lease.column_of(m.relation, c)).atttypid WHEN 'bpchar'::regtype THEN 'rtrim(%s.%I::text)'
+                              ELSE '%s.%I' END || CASE WHEN (lease.column_of(m.relation, c)).attcollation <> 0
+                                                       THEN ' COLLATE "C"' ELSE '' END, p_alias, c), ', ')))
+         || ' COLLATE "C"'
+    FROM unnest(lease.id_columns(m)) c
 $$;
 
--- The join of a member's row r<no> with its parent's, by the foreign key's own operator and collation.
+-- The join of a member's row with its parent's, by the operator and collation of the side that is referred to.
 CREATE OR REPLACE FUNCTION lease.text_of_link(m lease.guard_member) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -45,144 +41,193 @@ DECLARE
   target constant lease.guard_member := CASE m.role WHEN 'child' THEN p ELSE m END;
   source constant lease.guard_member := CASE m.role WHEN 'child' THEN m ELSE p END;
 BEGIN
-  RETURN (SELECT string_agg(concat(
-                   lease.text_of_column('r' || target.no, t),
-                   format(' OPERATOR(%s.%s) ', o.oprnamespace::regnamespace, o.oprname),
-                   lease.text_of_column('r' || source.no, s),
-                   CASE WHEN y.typtype <> 'p' THEN '::' || format_type(y.oid, -1) END,
-                   CASE WHEN t.attcollation <> s.attcollation THEN ' COLLATE ' || t.attcollation::regcollation END),
-                   ' AND ')
-            FROM lease.member_link(m) k JOIN pg_operator o ON o.oid = k.equals JOIN pg_type y ON y.oid = o.oprright
-            JOIN pg_attribute t ON t.attrelid = target.relation
-                               AND t.attnum = CASE m.role WHEN 'child' THEN k.parents ELSE k.own END
-            JOIN pg_attribute s ON s.attrelid = source.relation
-                               AND s.attnum = CASE m.role WHEN 'child' THEN k.own ELSE k.parents END);
+  RETURN (SELECT string_agg(concat_ws(' ',
+                   lease.text_of_column(target.relation, 'r' || target.no, t.attname),
+                   lease.equals_of(lease.column_type(target.relation, t.attname)::regtype),
+                   lease.text_of_column(source.relation, 'r' || source.no, s.attname),
+                   CASE lease.column_type(target.relation, t.attname) WHEN 'bpchar' THEN '::bpchar' END,
+                   CASE WHEN t.attcollation <> s.attcollation AND 0 NOT IN (t.attcollation, s.attcollation)
+                        THEN 'COLLATE ' || t.attcollation::regcollation END), ' AND ')
+            FROM lease.link_pairs(m) k,
+                 lease.column_of(target.relation, CASE m.role WHEN 'child' THEN k.parents ELSE k.own END) t,
+                 lease.column_of(source.relation, CASE m.role WHEN 'child' THEN k.own ELSE k.parents END) s);
 END
 $$;
 
--- The columns that decide which resources a row belongs to.
-CREATE OR REPLACE FUNCTION lease.text_of_link_columns(m lease.guard_member, p_alias text) RETURNS text
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-  RETURN (SELECT string_agg(format('%s.c%s', p_alias, a.attnum), ', ' ORDER BY a.attnum) FROM pg_attribute a
-           WHERE a.attrelid = m.relation
-             AND CASE WHEN m.no = 0 THEN a.attname = ANY (lease.key_names(m.relation))
-                      ELSE a.attnum IN (SELECT k.own FROM lease.member_link(m) k) END);
-END
+-- The condition under which r0 is the row with the id i. The last part of an id may have colons of its own. A key of a
+-- user's type is read by its input function, not by a cast.
+CREATE OR REPLACE FUNCTION lease.text_of_lookup(root lease.guard_member) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT string_agg(concat_ws(' ', lease.text_of_column(root.relation, 'r0', k.name), lease.equals_of(y.oid),
+           format(CASE y.typnamespace WHEN 'pg_catalog'::regnamespace THEN '%s::%s'
+                       ELSE '(SELECT x.v FROM jsonb_to_record(jsonb_build_object(''v'', %s)) x (v %s))' END,
+                  CASE WHEN k.n < cardinality(lease.key_names(root.relation)) THEN format('split_part(i, '':'', %s)', k.n)
+                       WHEN k.n = 1 THEN 'i'
+                       ELSE format('array_to_string((string_to_array(i, '':''))[%s:], '':'')', k.n) END,
+                  format_type(y.oid, -1)),
+           'COLLATE ' || nullif((lease.column_of(root.relation, k.name)).attcollation, 0)::regcollation), ' AND ')
+         || format(' AND %s = i', lease.text_of_id(root, 'r0'))
+    FROM unnest(lease.key_names(root.relation)) WITH ORDINALITY k (name, n)
+    JOIN pg_type y ON y.oid = lease.column_type(root.relation, k.name)::regtype
 $$;
 
--- A child finds its resource one table at a time, and locks each row between so that it cannot move to another one.
--- The resource's own row is locked only if its id could change while the foreign key stays.
--- A parent is missing if this transaction has deleted it, which its own trigger checks, or under a deferred foreign
--- key, when any transaction may still insert it.
-CREATE OR REPLACE FUNCTION lease.text_of_child_ids(m lease.guard_member) RETURNS text
+-- The body of "<type>.0.absent": the least of the ids that no row has. Most keys can be counted in one index scan.
+CREATE OR REPLACE FUNCTION lease.text_of_absent(root lease.guard_member) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-  p constant lease.guard_member := lease.member(m.type, m.parent_no);
+  v_key constant text[] := lease.key_names(root.relation);
 BEGIN
   RETURN format($body$
-DECLARE
-  v_parent %1$s;
 BEGIN
-  SELECT * INTO v_parent FROM %1$s r%2$s WHERE %3$s %4$s;
-  IF FOUND THEN
-    RETURN %5$s(v_parent, p_is_new);
-  ELSIF p_is_new AND num_nulls(%6$s) = 0 THEN
-    PERFORM lease.hold_starts(%7$L);
-    RETURN %8$s($1, false);
-  END IF;
-  RETURN '{}'::text[];
-END$body$, lease.member_object(p), p.no, lease.text_of_link(m),
-    CASE WHEN p.no > 0 THEN 'FOR SHARE' WHEN NOT lease.links_to_id(m) THEN 'FOR KEY SHARE' END,
-    lease.member_object(p, 'ids'), lease.text_of_link_columns(m, 'r' || m.no), m.type, lease.member_object(m, 'ids'));
+  PERFORM lease.assert_tables(ARRAY[%1$L]::regclass[]);%2$s
+  RETURN (SELECT min(i COLLATE "C") FROM unnest($1) i WHERE NOT EXISTS (SELECT FROM %1$s r0 WHERE %3$s));
+END$body$, root.relation,
+    CASE WHEN cardinality(v_key) = 1 AND lease.spelling_of(root.relation, v_key[1]) IN ('integer', 'uuid') THEN format($body$
+  IF $1::%1$s[]::text[] = $1 AND cardinality($1) = (SELECT count(*) FROM %2$s r0 WHERE %3$s = ANY ($1::%1$s[])) THEN
+    RETURN NULL;
+  END IF;$body$, lease.column_type(root.relation, v_key[1]), root.relation,
+                 lease.text_of_column(root.relation, 'r0', v_key[1])) END,
+    lease.text_of_lookup(root));
 END
 $$;
 
--- Whether the foreign key of a direct child determines the id of its resource.
-CREATE OR REPLACE FUNCTION lease.links_to_id(m lease.guard_member) RETURNS boolean
-LANGUAGE plpgsql STABLE AS $$
-BEGIN
-  RETURN (SELECT bool_and(k.is_exact AND a.attnum IN (SELECT l.parents FROM lease.member_link(m) l))
-            FROM lease.member(m.type, 0) p CROSS JOIN LATERAL lease.key_of(p.relation) k
-            JOIN pg_attribute a ON a.attrelid = p.relation AND a.attname = k.name);
-END
-$$;
-
--- Any transaction can link a shared row to a further resource, so its edit keeps all starts out.
-CREATE OR REPLACE FUNCTION lease.text_of_shared_ids(m lease.guard_member) RETURNS text
+-- The body of "<type>.<no>.ids": the resources of a row. It joins upward until a row spells its id.
+CREATE OR REPLACE FUNCTION lease.text_of_ids(m lease.guard_member) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
-  v_views text[];
+  v_tables text[];
+  v_aliased text[];
   v_links text[];
 BEGIN
-  WHILE m.no > 0 LOOP
+  IF lease.id_columns(m) IS NOT NULL THEN
+    RETURN format('BEGIN RETURN ARRAY[%s]; END', lease.text_of_id(m, 'r' || m.no));
+  END IF;
+  WHILE lease.id_columns(m) IS NULL LOOP
     v_links := v_links || lease.text_of_link(m);
     m := lease.member(m.type, m.parent_no);
-    v_views := v_views || format('%s r%s', lease.member_object(m), m.no);
+    v_tables := v_tables || m.relation::text;
+    v_aliased := v_aliased || format('%s r%s', m.relation, m.no);
   END LOOP;
   RETURN format($body$
 BEGIN
-  PERFORM lease.hold_starts(%L);
-  RETURN ARRAY(SELECT DISTINCT unnest(%s(r0, false)) FROM %s WHERE %s ORDER BY 1);
-END$body$, m.type, lease.member_object(m, 'ids'), array_to_string(v_views, ', '), array_to_string(v_links, ' AND '));
+  PERFORM lease.assert_tables(%L);
+  RETURN ARRAY(SELECT DISTINCT %s FROM %s WHERE %s ORDER BY 1);
+END$body$, v_tables, lease.text_of_id(m, 'r' || m.no), array_to_string(v_aliased, ', '),
+    array_to_string(v_links, ' AND '));
 END
 $$;
 
--- The side row goes with its row, unless the same statement has given that id to another row.
-CREATE OR REPLACE FUNCTION lease.text_of_side_row_removal(m lease.guard_member) RETURNS text
+-- Whether OLD and NEW are the same in these columns, byte for byte.
+CREATE OR REPLACE FUNCTION lease.text_of_same(p_columns text[]) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT CASE WHEN p_columns IS NULL THEN 'OLD *= NEW'
+              ELSE format('record_image_eq(ROW(%s), ROW(%s))', lease.text_of_list('OLD', p_columns),
+                          lease.text_of_list('NEW', p_columns)) END
+$$;
+
+-- The resources of OLD or NEW. The usual key types are spelled alike in every session, and need no call.
+CREATE OR REPLACE FUNCTION lease.text_of_resources(m lease.guard_member, p_alias text) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT CASE WHEN bool_and(lease.spelling_of(m.relation, c) IS NOT NULL)
+              THEN format('ARRAY[%s]', lease.text_of_id(m, p_alias))
+              ELSE format('%s(%s)', lease.member_object(m, 'ids'), p_alias) END
+    FROM unnest(lease.id_columns(m)) c
+$$;
+
+-- The statements that take locks before the resources are looked up, and those that follow the lookup.
+CREATE OR REPLACE FUNCTION lease.text_of_access(m lease.guard_member, OUT before text, OUT after text)
 LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  v_own constant text[] := lease.present_names(m, m.own_columns);
 BEGIN
-  RETURN (SELECT format($body$IF NOT v_old <@ v_new THEN
-    PERFORM lease.delete_side_row(%L, v_old[1]) WHERE NOT EXISTS (SELECT FROM %s t WHERE %s AND %s(t, false) = v_old);
-  END IF;$body$, m.type, lease.member_object(m),
-                 string_agg(concat_ws(' ', lease.text_of_column('t', a), k.equals, lease.text_of_column('o', a)),
-                            ' AND '),
-                 lease.member_object(m, 'ids'))
-            FROM lease.key_of(m.relation) k JOIN pg_attribute a ON a.attrelid = m.relation AND a.attname = k.name);
+  CASE lease.access_of(m)
+  WHEN 'shared' THEN
+    before := format('IF lease.hold_and_list_runs(%L) = ''{}'' THEN RETURN NULL; END IF;', m.type);
+    after := format('v_old := lease.ids_with_runs(%1$L, v_old); v_new := lease.ids_with_runs(%1$L, v_new);', m.type);
+  WHEN 'looked_up' THEN
+    -- Any transaction can still insert a missing parent. Under a foreign key, an old row's was deleted by this one.
+    before := format('PERFORM lease.announce_lookup(%L);', m.type);
+    after := format('IF TG_OP <> ''DELETE'' AND v_new = ''{}'' AND num_nulls(%s) = 0%s THEN is_orphan := true; END IF;',
+                    lease.text_of_list('NEW', v_own),
+                    CASE WHEN NOT lease.is_enforced(m) THEN
+                      format(' OR TG_OP <> ''INSERT'' AND v_old = ''{}'' AND num_nulls(%s) = 0',
+                             lease.text_of_list('OLD', v_own)) END);
+  ELSE
+    NULL;
+  END CASE;
 END
 $$;
 
--- v_old and v_new: the resources that the row belongs to before and after the edit. Values are compared byte by byte,
--- and here rather than in a WHEN clause, which PostgreSQL would parse again for each statement.
+-- The statements that end an edit: for rows that other edits look up, and for the side row of a resource that is gone.
+CREATE OR REPLACE FUNCTION lease.text_of_upkeep(m lease.guard_member) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT concat(
+    CASE WHEN count(*) > 0 THEN format(
+      'IF is_relinked THEN PERFORM lease.note_relink(%L, TG_OP, v_new, is_orphan, %L); END IF; ',
+      m.type, bool_and(lease.is_enforced(x))) END,
+    CASE WHEN m.no = 0 THEN format(
+      'IF is_relinked AND NOT v_old <@ v_new THEN PERFORM lease.retire_id(%L, v_old[1], TG_OP); END IF;', m.type) END)
+    FROM lease.guard_member x WHERE x.type = m.type AND x.parent_no = m.no AND lease.access_of(x) = 'looked_up'
+$$;
+
+-- v_old and v_new: the resources that the row belongs to before and after the edit. Values are compared here rather than
+-- in a WHEN clause, which would depend on the columns. The blocks with a handler write nothing, so they take no
+-- transaction id. The first line lists the types: a session's plans outlive a change of type unless the text changes.
 CREATE OR REPLACE FUNCTION lease.text_of_trigger(m lease.guard_member) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
-BEGIN
-  RETURN format($body$
 DECLARE
-  o %1$s;
-  n %1$s;
+  access constant record := lease.text_of_access(m);
+  v_handler constant text := format($body$EXCEPTION
+    WHEN transaction_rollback THEN RAISE;
+    WHEN OTHERS THEN PERFORM lease.check_unknown_edit(%L, TG_RELID); RETURN NULL;$body$, m.type);
+BEGIN
+  RETURN format($body$-- %1$s
+DECLARE
   v_old text[] := '{}'::text[];
   v_new text[] := '{}'::text[];
   v_id text;
   v_fence bigint;
+  is_relinked boolean := true;
+  is_orphan boolean;
 BEGIN
-  IF TG_OP = 'UPDATE' THEN
-    o := %2$s(OLD);
-    n := %2$s(NEW);
-    IF %4$s THEN
-      RETURN NULL;
-    END IF;
-    v_old := %3$s(o, false);
-    v_new := CASE WHEN record_image_eq(ROW(%8$s), ROW(%9$s)) THEN v_old ELSE %3$s(n, true) END;
-  ELSIF TG_OP = 'INSERT' THEN
-    v_new := %3$s(%2$s(NEW), true);
-  ELSIF TG_OP = 'DELETE' THEN
-    o := %2$s(OLD);
-    v_old := %3$s(o, false);
-  ELSE
-    PERFORM lease.refuse_truncate(%5$L, TG_TABLE_SCHEMA, TG_TABLE_NAME);
+  IF current_setting('session_replication_role') = 'replica' THEN
+    IF lease.is_replicated() THEN RETURN NULL; END IF;
   END IF;
+  IF TG_OP = 'TRUNCATE' THEN
+    PERFORM lease.check_truncate(%2$L, %3$s, TG_RELID);
+    RETURN NULL;
+  END IF;
+  BEGIN
+    IF TG_OP = 'UPDATE' THEN
+      IF %4$s THEN RETURN NULL; END IF;
+      is_relinked := NOT %5$s;
+    END IF;%6$s
+    IF TG_OP = 'INSERT' THEN
+      v_new := %8$s;
+    ELSE
+      v_old := %7$s;
+      IF NOT is_relinked THEN v_new := v_old; ELSIF TG_OP = 'UPDATE' THEN v_new := %8$s; END IF;
+    END IF;
+    %9$s
+  %10$s
+  END;
+  IF is_orphan THEN PERFORM lease.hold_starts(%2$L); END IF;
   FOREACH v_id IN ARRAY CASE WHEN v_old = v_new THEN v_old ELSE v_old || v_new END LOOP
-    FOREACH v_fence IN ARRAY lease.lock_for_edit(%5$L, v_id, %6$s = 0 AND v_id <> ALL (v_old)) LOOP
-      PERFORM lease.check_side_edit(%5$L, %6$s, v_id, v_fence, TG_OP, OLD, NEW, %6$s = 0 AND v_id <> ALL (v_new));
+    CONTINUE WHEN v_id IS NULL;
+    FOREACH v_fence IN ARRAY lease.lock_for_edit(%2$L, v_id, %3$s = 0 AND v_id <> ALL (v_old)) LOOP
+      PERFORM lease.check_side_edit(%2$L, %3$s, v_id, v_fence, TG_OP, OLD, NEW, %3$s = 0 AND v_id <> ALL (v_new));
     END LOOP;
   END LOOP;
-  %7$s
+  %11$s
   RETURN NULL;
-END$body$, lease.member_object(m), lease.member_object(m, 'row'), lease.member_object(m, 'ids'),
-    CASE WHEN m.columns IS NULL THEN 'OLD *= NEW' ELSE 'o *= n' END, m.type, m.no,
-    CASE WHEN m.no = 0 THEN lease.text_of_side_row_removal(m) END,
-    lease.text_of_link_columns(m, 'o'), lease.text_of_link_columns(m, 'n'));
+END$body$,
+    (SELECT string_agg((lease.column_of(m.relation, c)).atttypid::text, ' ')
+       FROM unnest(CASE WHEN m.columns IS NULL THEN lease.structural_columns(m) ELSE lease.watched_columns(m) END) c),
+    m.type, m.no, lease.text_of_same(CASE WHEN m.columns IS NOT NULL THEN lease.watched_columns(m) END),
+    lease.text_of_same(lease.present_names(m, lease.link_columns(m))),
+    E'\n  ' || v_handler || E'\n  END;\n  ' || access.before || E'\n  BEGIN',
+    lease.text_of_resources(m, 'OLD'), lease.text_of_resources(m, 'NEW'), access.after, v_handler,
+    lease.text_of_upkeep(m));
 END
 $$;
 

@@ -1,7 +1,7 @@
 SET LOCAL ROLE lease_owner;
 
 -- What is guarded, and what is wrong with it. Read by people, by the coordinator and by leasectl; lease.repair_guard puts most of it right.
--- (Functions in a view run with its reader's rights, so only those of pg_catalog are called here, and lease.guard_tree.)
+-- (Functions in a view run with its reader's rights, so only those of pg_catalog are called here, lease.guard_tree and lease.side_damage.)
 
 -- One row for each thing that was altered since a table was registered, or that a house should look at.
 -- stops_starts: no run can cover rows of the table until it is put right. not_guarded: the table's name is like one of lease.guard_pattern.
@@ -40,14 +40,14 @@ CREATE OR REPLACE VIEW lease.guard_findings AS
       FROM guarded g LEFT JOIN pg_catalog.pg_trigger t ON t.tgrelid = g.relation AND t.tgname = 'lease_guard_editor' WHERE g.takes_edits
   ), finding (type, table_name, code, stops_starts, finding) AS (
     SELECT g.type, format('%I.%I', g.schema_name, g.table_name), 'table_dropped', true, 'the table is gone'
-      FROM lease.guarded g WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = g.relation)
+      FROM lease.guarded g WHERE NOT g.has_side_rows AND NOT EXISTS (SELECT FROM pg_catalog.pg_class c WHERE c.oid = g.relation)
     UNION ALL
-    SELECT g.type, g.relation::text, 'table_renamed', NOT g.has_side_rows, format('it was registered as %I.%I', g.schema_name, g.table_name)
-      FROM guarded g WHERE (g.nspname, g.relname) <> (g.schema_name, g.table_name)
+    SELECT g.type, g.relation::text, 'table_renamed', true, format('it was registered as %I.%I', g.schema_name, g.table_name)
+      FROM fenced g WHERE (g.nspname, g.relname) <> (g.schema_name, g.table_name)
     UNION ALL
-    SELECT g.type, g.relation::text, 'key_changed', true, format('the primary key is (%s) and was (%s)', array_to_string(g.key, ', '), array_to_string(k.was, ', '))
+    SELECT g.type, g.relation::text, 'key_changed', NOT g.has_side_rows, format('the primary key is (%s) and was (%s)', array_to_string(g.key, ', '), array_to_string(k.was, ', '))
       FROM guarded g CROSS JOIN LATERAL (SELECT ARRAY(SELECT u.name || ' ' || u.type FROM unnest(g.key_columns, g.key_types) WITH ORDINALITY AS u (name, type, n) ORDER BY u.n)) AS k (was)
-     WHERE g.key IS DISTINCT FROM k.was
+     WHERE g.key IS DISTINCT FROM k.was AND (NOT g.has_side_rows OR g.takes_edits)
     UNION ALL
     SELECT t.type, t.oid::regclass::text, 'inherits', true, 'it inherits from a guarded table, but not its triggers' FROM tree t WHERE NOT t.is_part
     UNION ALL
@@ -56,7 +56,7 @@ CREATE OR REPLACE VIEW lease.guard_findings AS
       FROM gone c
     UNION ALL
     SELECT g.type, g.relation::text, 'column_virtual', false, format('triggers do not see the column %I: it is virtual', a.attname)
-      FROM guarded g JOIN pg_catalog.pg_attribute a ON a.attrelid = g.relation AND a.attname = ANY (g.columns) AND a.attgenerated = 'v'
+      FROM fenced g JOIN pg_catalog.pg_attribute a ON a.attrelid = g.relation AND a.attname = ANY (g.columns) AND a.attgenerated = 'v'
     UNION ALL
     SELECT g.type, g.relation::text, 'stamp_dropped', true, 'the column lease_fence is gone' FROM fenced g WHERE 'lease_fence' <> ALL (g.names)
     UNION ALL
@@ -87,8 +87,6 @@ CREATE OR REPLACE VIEW lease.guard_findings AS
     SELECT p.type, p.oid::regclass::text, 'unlogged', true, 'it is unlogged: a crash empties it, even under a live lease'
       FROM part p JOIN pg_catalog.pg_class c ON c.oid = p.oid WHERE c.relkind = 'r' AND c.relpersistence = 'u'
     UNION ALL
-    SELECT d.type, d.table_name, d.code, d.stops_starts, d.finding FROM lease.side_guard_damage d JOIN guarded g USING (type)
-    UNION ALL
     SELECT NULL, c.oid::regclass::text, 'not_guarded', false, format('its name is like %s: %s', min(p.pattern), min(p.why))
       FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace JOIN lease.guard_pattern p ON c.relname ILIKE p.pattern
      WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't'
@@ -105,6 +103,8 @@ CREATE OR REPLACE VIEW lease.guard_findings AS
                      WHEN 'table_dropped' THEN format('SELECT lease.unguard_table(%L)', f.type)
                      ELSE format('SELECT lease.repair_guard(%L)', f.type) END AS remedy, false AS is_advice
     FROM finding f
+  UNION ALL
+  SELECT d.type, d.table_name, d.code, d.stops_starts, d.finding, d.remedy, false FROM lease.side_guard_damage d
   UNION ALL
   SELECT a.type, a.table_name, a.code, false, a.finding, a.remedy, true FROM lease.guard_advice a;
 
@@ -132,5 +132,8 @@ CREATE OR REPLACE VIEW lease.admitted_edits AS
   SELECT e.fence, coalesce(l.kind, b.kind) AS kind, coalesce(l.lease, b.lease) AS lease, e.type, e.id, e.at, e.by, e.old, e.new, e.related_table
     FROM lease.admitted_edit e LEFT JOIN lease.lease l USING (fence) LEFT JOIN lease.basis_grant b USING (fence);
 
-GRANT SELECT ON lease.guard_findings, lease.guarded_tables, lease.admitted_edits TO lease_coordinator, lease_reader;
+GRANT SELECT ON lease.guard_findings, lease.guarded_tables, lease.admitted_edits, lease.open_links, lease.link_advice,
+  lease.side_guard_damage, lease.guard_advice, lease.guard_protection TO lease_coordinator, lease_reader;
+GRANT EXECUTE ON FUNCTION lease.guard_tree, lease.side_damage TO lease_coordinator, lease_reader;
+GRANT EXECUTE ON FUNCTION lease.reads, lease.columns_named, lease.query_findings TO lease_reader;
 RESET ROLE;

@@ -1,0 +1,266 @@
+-- Pins: the calls with which a holder copies its grant into this database. docs/workers.md has the protocol.
+-- Each is a READ COMMITTED transaction of its own and can be repeated. USAGE on the schema lease_guard allows all of them.
+
+CREATE OR REPLACE VIEW lease_guard.types AS SELECT g.type, true AS needs_pin FROM lease.guarded g;
+
+CREATE OR REPLACE VIEW lease_guard.pinned AS
+  SELECT x.type || '/' || i AS resource, p.run, p.holder, p.fence, p.lease_until AS until
+    FROM lease.pin p JOIN lease.pin_part x USING (fence), unnest(coalesce(x.ids, '{*}')) i
+   WHERE p.lease_until > clock_timestamp();
+
+CREATE OR REPLACE FUNCTION lease.assert_pin_call(p_ttl_ms int DEFAULT 1) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF current_setting('transaction_isolation') <> 'read committed' THEN
+    RAISE EXCEPTION 'pins need a READ COMMITTED transaction' USING ERRCODE = 'invalid_transaction_state';
+  ELSIF (p_ttl_ms >= 0) IS NOT TRUE THEN
+    RAISE EXCEPTION 'invalid ttl_ms: % is not 0 or more', p_ttl_ms USING ERRCODE = 'invalid_parameter_value';
+  END IF;
+END
+$$;
+
+-- 'intact', or the final state that the pin has or will get.
+CREATE OR REPLACE FUNCTION lease.pin_state(p_fence bigint, p_claim_id text) RETURNS text
+LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN coalesce((SELECT CASE WHEN p.state <> 'held' THEN p.state
+                               WHEN p.server <> pg_postmaster_start_time() THEN 'lost'
+                               WHEN EXISTS (SELECT FROM lease.admitted_edit e WHERE e.fence = p_fence) THEN 'changed'
+                               ELSE 'intact' END
+                     FROM lease.pin p WHERE p.fence = p_fence AND p.claim_id = p_claim_id::uuid), 'lost');
+END
+$$;
+
+-- Returns how many were held. Unless the holder ends its own pin, it waits for transactions that have verified them.
+CREATE OR REPLACE FUNCTION lease.end_pins(p_fences bigint[], p_state text) RETURNS int
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_ended bigint[];
+BEGIN
+  PERFORM pg_advisory_xact_lock(lease.verify_lock(p.fence)) FROM lease.pin p
+    WHERE p.fence = ANY (p_fences) AND p.state = 'held' AND p_state IN ('superseded', 'revoked');
+  WITH ended AS (UPDATE lease.pin p SET state = p_state WHERE p.fence = ANY (p_fences) AND p.state = 'held' RETURNING p.fence)
+  SELECT ARRAY(SELECT fence FROM ended) INTO v_ended;
+  DELETE FROM lease.pin_part x WHERE x.fence = ANY (v_ended);
+  RETURN cardinality(v_ended);
+END
+$$;
+
+-- A pin keeps lower fences out for a day after its expiry.
+CREATE OR REPLACE FUNCTION lease.purge_pins() RETURNS void
+LANGUAGE sql AS $$
+  WITH gone AS (
+    DELETE FROM lease.pin d WHERE d.fence = ANY (ARRAY(
+      SELECT p.fence FROM lease.pin p
+       WHERE p.since < now() - interval '1 day' AND p.lease_until < now() - interval '1 day'
+         AND p.fence <> ALL ((SELECT lease.verifying_fences())::bigint[])
+       ORDER BY p.since LIMIT 100 FOR UPDATE SKIP LOCKED))
+    RETURNING d.fence)
+  DELETE FROM lease.admitted_edit e WHERE e.fence = ANY (ARRAY(SELECT fence FROM gone))
+$$;
+
+CREATE OR REPLACE FUNCTION lease_guard.open_pin(p_fence bigint, p_claim_id text, p_run text, p_holder text, p_ttl_ms int,
+  OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '200ms' AS $$
+BEGIN
+  PERFORM lease.assert_pin_call(p_ttl_ms);
+  PERFORM pg_advisory_xact_lock(1279611222, hashtext(p_run));
+  outcome := 'intact';
+  IF lease.pin_state(p_fence, p_claim_id) = 'intact' THEN
+    RETURN;
+  END IF;
+  SELECT format('%s was pinned under fence %s', p.run, p.fence) INTO detail FROM lease.pin p
+   WHERE p.fence = p_fence OR p.run = p_run AND p.fence > p_fence LIMIT 1;
+  IF FOUND THEN
+    outcome := 'stale';
+    RETURN;
+  END IF;
+  PERFORM lease.end_pins(ARRAY(SELECT p.fence FROM lease.pin p WHERE p.run = p_run AND p.state = 'held'), 'superseded');
+  PERFORM lease.purge_pins();
+  INSERT INTO lease.pin (fence, claim_id, run, holder, lease_until)
+  VALUES (p_fence, p_claim_id::uuid, p_run, p_holder, clock_timestamp() + p_ttl_ms * interval '1 ms');
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  outcome := 'busy';
+  detail := 'an earlier attempt is committing its results';
+END
+$$;
+
+-- Supersedes the pins on these rows, or refuses because of one. The coordinator has decided between runs that name the
+-- same resource, so there the higher fence wins. It does not know that a table includes its rows.
+CREATE OR REPLACE FUNCTION lease.displace_pins(p_fence bigint, p_type text, p_is_whole boolean, p_met bigint[],
+  OUT outcome text, OUT detail text)
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_table_fence constant bigint := lease.table_fence(p_type);
+BEGIN
+  PERFORM FROM lease.pin p WHERE p.fence = ANY (p_met) AND p.state = 'held' ORDER BY p.fence FOR NO KEY UPDATE;
+  SELECT CASE WHEN is_same_name THEN 'stale' ELSE 'held' END, format('%s (%s, fence %s)', p.run, p.holder, p.fence)
+    INTO outcome, detail
+    FROM lease.pin p, LATERAL (SELECT (p.fence IS NOT DISTINCT FROM v_table_fence) = p_is_whole) n (is_same_name)
+   WHERE p.fence = ANY (p_met)
+     AND CASE WHEN is_same_name THEN p.fence > p_fence ELSE p.state = 'held' AND p.lease_until > clock_timestamp() END
+   ORDER BY is_same_name DESC LIMIT 1;
+  IF NOT FOUND THEN
+    PERFORM lease.end_pins(p_met, 'superseded');
+  END IF;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.parse_ids(p_ids text) RETURNS text[]
+LANGUAGE plpgsql STRICT AS $$
+BEGIN
+  IF jsonb_typeof(p_ids::jsonb) <> 'array' OR jsonb_array_length(p_ids::jsonb) > 10000
+     OR p_ids::jsonb @? 'strict $[*] ? (@.type() != "string")' THEN
+    RAISE EXCEPTION 'invalid ids: give a JSON array of at most 10,000 strings' USING ERRCODE = 'invalid_parameter_value';
+  END IF;
+  RETURN ARRAY(SELECT DISTINCT i COLLATE "C" FROM jsonb_array_elements_text(p_ids::jsonb) i ORDER BY 1);
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease_guard.pin_rows(p_fence bigint, p_claim_id text, p_type text, p_ids text,
+  OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '20ms'
+SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  v_ids constant text[] := lease.parse_ids(p_ids);
+  v_hash constant bytea := sha256(convert_to(coalesce(p_ids, ''), 'UTF8'));
+  v_met bigint[];
+BEGIN
+  PERFORM lease.assert_pin_call();
+  PERFORM FROM lease.pin p WHERE p.fence = p_fence FOR SHARE;   -- so that it gets no part after its end
+  outcome := nullif(lease.pin_state(p_fence, p_claim_id), 'intact');
+  IF outcome IS NOT NULL THEN
+    RETURN;
+  ELSIF EXISTS (SELECT FROM lease.pin_part x WHERE x.fence = p_fence AND x.type = p_type AND x.hash = v_hash) THEN
+    outcome := 'pinned';
+    RETURN;
+  ELSIF EXISTS (SELECT FROM lease.pin p WHERE p.fence = p_fence AND p.digest IS NOT NULL) THEN
+    RAISE EXCEPTION 'the pin is sealed: the run may have read these rows already' USING ERRCODE = 'invalid_parameter_value';
+  ELSIF NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type) THEN
+    RAISE EXCEPTION 'no table is guarded as %', p_type USING ERRCODE = 'LE012';
+  END IF;
+
+  v_met := array_remove(CASE WHEN v_ids IS NULL THEN lease.runs_over(ARRAY[p_type]) || lease.table_fence(p_type)
+                             ELSE lease.side_stamps(p_type, v_ids) END, p_fence);
+  SELECT * INTO outcome, detail FROM lease.displace_pins(p_fence, p_type, v_ids IS NULL, v_met);
+  IF outcome IS NOT NULL THEN
+    RETURN;
+  ELSIF v_ids IS NULL THEN
+    PERFORM lease.stamp_table(p_type, p_fence, ARRAY[p_fence]);
+  ELSIF lease.side_stamp(p_type, p_fence, v_ids, v_met || p_fence, NULL) < cardinality(v_ids) THEN
+    RAISE EXCEPTION 'another run took a row in between' USING ERRCODE = 'object_in_use';
+  END IF;
+  INSERT INTO lease.pin_part (fence, type, hash, ids) VALUES (p_fence, p_type, v_hash, v_ids);
+  outcome := 'pinned';
+EXCEPTION
+  WHEN lock_not_available OR deadlock_detected THEN
+    outcome := 'busy';
+    detail := format('an open transaction is using rows of %s', p_type);
+  WHEN object_in_use OR SQLSTATE 'LE012' OR SQLSTATE 'LE014' THEN
+    outcome := CASE SQLSTATE WHEN 'LE012' THEN 'not_guarded' WHEN 'LE014' THEN 'unknown' ELSE 'busy' END;
+    detail := SQLERRM;
+END
+$$;
+
+-- The number and a sum of hashes of a member's rows that belong to these resources. NULL: to any.
+CREATE OR REPLACE FUNCTION lease.digest_of_member(m lease.guard_member, p_ids text[]) RETURNS text
+LANGUAGE plpgsql SET datestyle = 'ISO, YMD' SET timezone = 'UTC' SET intervalstyle = postgres SET extra_float_digits = 1
+SET bytea_output = hex SET lc_monetary = 'C' SET row_security = off AS $$
+DECLARE
+  step lease.guard_member := m;
+  v_tables text[] := CASE WHEN p_ids IS NOT NULL THEN ARRAY['unnest($1) i'] END;
+  v_conditions text[] := CASE WHEN p_ids IS NOT NULL THEN ARRAY[lease.text_of_lookup(lease.member(m.type, 0))] END;
+  v_digest text;
+BEGIN
+  WHILE step.no > 0 LOOP
+    v_conditions := v_conditions || lease.text_of_link(step);
+    step := lease.member(m.type, step.parent_no);
+    v_tables := v_tables || format('%s r%s', step.relation, step.no);
+  END LOOP;
+  EXECUTE format($sql$
+    SELECT concat(count(*), ' ', sum(('x' || encode(sha256(convert_to(concat(ROW(%s)), 'UTF8')), 'hex'))::bit(64)::bigint))
+      FROM %s r%s %s$sql$, lease.text_of_list('r' || m.no, lease.watched_columns(m)), m.relation, m.no,
+    'WHERE EXISTS (SELECT FROM ' || array_to_string(v_tables, ', ') || ' WHERE ' || array_to_string(v_conditions, ' AND ') || ')')
+    INTO v_digest USING p_ids;
+  RETURN v_digest;
+END
+$$;
+
+-- With the digest, the coordinator tells a later attempt whether the values have changed.
+CREATE OR REPLACE FUNCTION lease_guard.seal_pin(p_fence bigint, p_claim_id text, p_parts int, OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' SET jit = off AS $$
+BEGIN
+  PERFORM lease.assert_pin_call();
+  outcome := lease.pin_state(p_fence, p_claim_id);
+  IF outcome <> 'intact' THEN
+    RETURN;
+  ELSIF p_parts IS DISTINCT FROM (SELECT count(*) FROM lease.pin_part x WHERE x.fence = p_fence) THEN
+    outcome := 'incomplete';
+    RETURN;
+  END IF;
+  detail := (SELECT p.digest FROM lease.pin p WHERE p.fence = p_fence);
+  IF detail IS NULL THEN
+    SELECT encode(sha256(convert_to(coalesce(string_agg(concat_ws(' ', m.type, m.no, lease.digest_of_member(m, t.ids)), ','
+                                                        ORDER BY m.type, m.no), ''), 'UTF8')), 'hex') INTO detail
+      FROM (SELECT x.type, CASE WHEN bool_and(x.ids IS NOT NULL) THEN array_agg(i) END AS ids
+              FROM lease.pin_part x LEFT JOIN LATERAL unnest(x.ids) i ON true WHERE x.fence = p_fence GROUP BY x.type) t
+      JOIN lease.guard_member m USING (type);
+    UPDATE lease.pin p SET digest = detail WHERE p.fence = p_fence;
+    outcome := lease.pin_state(p_fence, p_claim_id);
+  END IF;
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  outcome := 'busy';
+  detail := 'a table of the guard is locked';
+END
+$$;
+
+-- The row lock comes before the clock: an edit treats a locked pin as live. An expired pin continues if no edit was
+-- admitted meanwhile, which is known once the open edits have ended.
+CREATE OR REPLACE FUNCTION lease_guard.extend_pin(p_fence bigint, p_claim_id text, p_ttl_ms int, OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  PERFORM lease.assert_pin_call(p_ttl_ms);
+  PERFORM FROM lease.pin p WHERE p.fence = p_fence FOR NO KEY UPDATE;
+  IF lease.pin_state(p_fence, p_claim_id) = 'intact' THEN
+    PERFORM set_config('lock_timeout', '50ms', true);
+    PERFORM lease.lock_briefly(lease.table_lock_class(), t) FROM lease.guard_run l, unnest(l.types) t
+      WHERE l.fence = p_fence AND l.lease_until <= clock_timestamp();
+  END IF;
+  outcome := lease.pin_state(p_fence, p_claim_id);
+  UPDATE lease.pin p SET lease_until = greatest(p.lease_until, clock_timestamp() + p_ttl_ms * interval '1 ms')
+   WHERE p.fence = p_fence AND outcome = 'intact';
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  outcome := 'busy';
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease_guard.close_pin(p_fence bigint, p_claim_id text, OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  PERFORM lease.assert_pin_call();
+  PERFORM FROM lease.pin p WHERE p.fence = p_fence AND p.claim_id = p_claim_id::uuid AND p.state = 'held' FOR NO KEY UPDATE;
+  IF FOUND THEN
+    PERFORM lease.record_damage(t, ARRAY[p_fence]) FROM lease.guard_run l, unnest(l.types) t WHERE l.fence = p_fence;
+    PERFORM lease.end_pins(ARRAY[p_fence], replace(lease.pin_state(p_fence, p_claim_id), 'intact', 'ended'));
+  END IF;
+  outcome := replace(lease.pin_state(p_fence, p_claim_id), 'ended', 'unchanged');
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  outcome := 'busy';
+END
+$$;
+
+-- For operators. After it, no result of the run can commit, and its rows are editable.
+CREATE OR REPLACE FUNCTION lease_guard.revoke_pin(p_run text, OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  PERFORM lease.assert_pin_call();
+  detail := nullif(lease.end_pins(ARRAY(SELECT p.fence FROM lease.pin p WHERE p.run = p_run), 'revoked'), 0);
+  outcome := CASE WHEN detail IS NULL THEN 'none' ELSE 'revoked' END;
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  outcome := 'busy';
+  detail := 'the run is committing its results';
+END
+$$;
+
+GRANT SELECT ON lease_guard.types, lease_guard.pinned TO PUBLIC;
+GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA lease_guard TO PUBLIC;

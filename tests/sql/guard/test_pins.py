@@ -1,0 +1,215 @@
+# ctest: LABEL guard TIMEOUT 300 TAKES 10
+"""The standalone guard in an application's database, loaded by a login without any special privilege."""
+
+import json
+import os
+import pathlib
+import secrets
+import uuid
+
+import psycopg2
+import psycopg2.extensions
+import pytest
+
+import label
+from contracts import code_of, edit
+from label import EDITS, LEVELS, begin
+
+GUARD = pathlib.Path(os.environ.get("LEASE_TEST_BIN", "build"), "sql/guard.sql")
+TYPE = "album-contract"
+
+
+class Pin:
+    """One attempt's calls, each in a transaction of its own."""
+
+    fences = iter(range(1, 10**6))
+
+    def __init__(self, lane, run="settlement/r"):
+        self.lane, self.run, self.fence, self.claim = lane, run, next(Pin.fences), str(uuid.uuid4())
+
+    def call(self, name, *arguments):
+        arguments = (self.fence, self.claim, *arguments)
+        (answer,) = self.lane.query(f"SELECT * FROM lease_guard.{name}({', '.join(['%s'] * len(arguments))})", arguments)
+        self.lane.commit()
+        self.detail = answer[1]
+        return answer[0]
+
+    def take(self, *ids):
+        """Opens, pins and seals; the first refusal, or 'intact'. No ids: the whole table."""
+        outcome = self.call("open_pin", self.run, "host-a", 600_000)
+        if outcome == "intact":
+            outcome = self.call("pin_rows", TYPE, json.dumps(ids) if ids else None)
+        return self.call("seal_pin", 1) if outcome == "pinned" else outcome
+
+    def expire(self):
+        self.lane.query("UPDATE lease.pin SET lease_until = clock_timestamp() WHERE fence = %s", (self.fence,))
+        self.lane.commit()
+
+    def verify(self, lane):
+        """None, with the transaction left open, or the cause."""
+        try:
+            lane.query("SELECT lease_guard.verify(%s, %s, true)", (self.fence, self.claim))
+        except psycopg2.Error as error:
+            lane.rollback()
+            return error.diag.message_primary.split(":")[0] if error.pgcode == "LE101" else error.pgcode
+        return None
+
+
+@pytest.fixture(scope="module", name="application")
+def fixture_application(server):
+    database, login = server.create_database("lease_app"), f"app_{secrets.token_hex(4)}"
+    database.query(f"CREATE ROLE {login} LOGIN PASSWORD 'p'; ALTER DATABASE {database.name} OWNER TO {login}")
+    database.query(f"GRANT ALL ON SCHEMA public TO {login}")
+    yield database, psycopg2.extensions.make_dsn(database.conninfo, user=login, password="p")
+    database.drop()
+    server.query(f"DROP ROLE {login}")
+
+
+@pytest.fixture(name="open_session")
+def fixture_open_session(application, connect):
+    return lambda: connect(*application)
+
+
+@pytest.fixture(name="lane")
+def fixture_lane(open_session):
+    lane = open_session()
+    lane.query("DROP SCHEMA IF EXISTS shop, lease, lease_stamp, lease_guard CASCADE; CREATE SCHEMA shop")
+    lane.query(GUARD.read_text(encoding="utf-8"))
+    lane.query("ALTER ROLE CURRENT_USER SET search_path = shop; SET search_path = shop")
+    lane.query(label.TABLES.replace("SCHEMA public", "SCHEMA shop") + label.GUARD.replace(", 'version'", ""))
+    lane.commit()
+    return lane
+
+
+@pytest.fixture(name="editor")
+def fixture_editor(lane, open_session):
+    return open_session()
+
+
+def test_pin__edit_and_pin_exclude_each_other_at_every_level(lane, editor):
+    for level in LEVELS:
+        for ids in (["1"], []):
+            for name in ("row", "child insert", "grandchild update", "reference of a reference"):
+                case, pin = (level, ids, name), Pin(lane)
+                begin(editor, level)
+                editor.query(EDITS[name])
+                assert pin.take(*ids) == "busy", case
+                begin(editor, level)
+                assert pin.take(*ids) == "intact", case
+                assert edit(editor, EDITS[name]) == ("LE010" if level == LEVELS[0] else "40001"), case
+                begin(editor, level)
+                assert edit(editor, EDITS[name]) == "LE010", case
+                assert pin.call("close_pin") == pin.call("close_pin") == "unchanged", case
+
+
+def test_pin__an_edit_after_the_expiry_decides_the_verdict(lane, editor):
+    pin = Pin(lane)
+    assert pin.take("1") == "intact"
+    with pytest.raises(psycopg2.Error, match="(?s)while settlement r is using it.*holder host-a.*until 2"):
+        editor.query(EDITS["row"])
+    editor.rollback()
+    pin.expire()
+    assert pin.verify(editor) == "expired"
+    editor.query(EDITS["row"])
+    assert pin.call("extend_pin", 600_000) == "busy"
+    editor.rollback()
+    assert pin.call("extend_pin", 600_000) == "intact" and edit(editor, EDITS["row"]) == "LE010"
+    pin.expire()
+    assert edit(editor, EDITS["row"]) is edit(editor, EDITS["child update"]) is None
+    assert pin.call("extend_pin", 600_000) == pin.verify(editor) == pin.call("close_pin") == "changed"
+    assert lane.value("SELECT count(*) FROM lease.admitted_edits") == 1
+
+
+def test_pin__verified_results_keep_edits_and_successors_out_but_not_renewals(lane, editor, open_session):
+    pin, successor, other, results = Pin(lane), Pin(lane), Pin(lane, "settlement/other"), open_session()
+    assert pin.take("1") == "intact"
+    begin(results, "REPEATABLE READ")
+    assert pin.verify(results) is None and pin.call("extend_pin", 700_000) == "intact"
+    pin.expire()
+    assert edit(editor, EDITS["row"]) == "LE010" and edit(editor, "TRUNCATE share_ratio") == "LE011"
+    assert successor.take("1") == other.take("1") == "busy"
+    assert lane.value("SELECT outcome FROM lease_guard.revoke_pin('settlement/r')") == "busy"
+    assert pin.verify(results) is None
+    results.commit()
+    assert successor.take("1") == "intact" and pin.verify(results) == pin.call("close_pin") == "superseded"
+
+
+def test_pin__a_lower_fence_is_stale_and_a_whole_table_waits_for_its_rows(lane):
+    late, same_name, table, row = Pin(lane, "s/late"), Pin(lane, "s/row"), Pin(lane, "s/table"), Pin(lane, "s/row")
+    assert row.take("1") == "intact"
+    assert late.take("1") == same_name.take("2") == "stale"
+    assert table.take() == "held" and "s/row" in table.detail
+    assert row.call("close_pin") == "unchanged" and table.take() == "intact"
+    assert Pin(lane, "s/next").take("2") == "held"
+    assert lane.query("SELECT resource, run FROM lease_guard.pinned") == [("album-contract/*", "s/table")]
+
+
+def test_pin__refusals_name_their_cause(lane, editor):
+    pin = Pin(lane)
+    assert (pin.take("1", "x", "77"), pin.detail) == ("unknown", "album-contract/77")
+    assert edit(editor, EDITS["row"]) is None
+    assert pin.call("pin_rows", "typo", "[]") == "not_guarded"
+    assert pin.call("pin_rows", TYPE, '["1"]') == pin.call("pin_rows", TYPE, '["1"]') == "pinned"
+    assert pin.call("seal_pin", 2) == pin.verify(editor) == "incomplete"
+    for ids in ("[1]", json.dumps(["1"] * 10_001)):
+        assert edit(lane, "SELECT lease_guard.pin_rows(%s, %s, %s, %s)", (pin.fence, pin.claim, TYPE, ids)) == "22023"
+    assert pin.call("seal_pin", 1) == "intact"
+    assert edit(lane, "SELECT lease_guard.pin_rows(%s, %s, %s, '[]')", (pin.fence, pin.claim, TYPE)) == "22023"
+    assert edit(editor, "ALTER TABLE track DISABLE TRIGGER USER") is None
+    assert pin.verify(editor) == pin.call("close_pin") == "changed"
+    assert Pin(lane).take("1") == "not_guarded"
+
+
+def test_pin__the_digest_follows_exactly_the_covered_values(lane, editor):
+    def digest():
+        pin = Pin(lane)
+        assert pin.take("1") == "intact"
+        found = pin.detail
+        pin.call("close_pin")
+        return found
+
+    seen = [digest()]
+    assert edit(editor, "UPDATE album_contract SET memo = 'x'; UPDATE track_share SET pct = 1 WHERE id = 2") is None
+    assert digest() == seen[0]
+    for name in ("row", "child insert", "grandchild update", "reference of a reference"):
+        assert edit(editor, EDITS[name]) is None
+        seen.append(digest())
+    assert len(set(seen)) == len(seen)
+
+
+def test_pin__is_lost_on_another_server_and_thaws_when_revoked(lane, editor):
+    lost, revoked = Pin(lane, "s/lost"), Pin(lane)
+    assert lost.take("2") == revoked.take("1") == "intact"
+    lane.query("UPDATE lease.pin SET server = server - interval '1 s' WHERE fence = %s", (lost.fence,))
+    assert lost.call("extend_pin", 1) == lost.verify(editor) == lost.call("close_pin") == "lost"
+    assert lane.query("SELECT * FROM lease_guard.revoke_pin('settlement/r')") == [("revoked", "1")]
+    lane.commit()
+    assert edit(editor, EDITS["row"]) is None and revoked.verify(editor) == "revoked"
+
+
+def test_pin__old_pins_are_purged(lane, editor):
+    pin = Pin(lane, "s/crashed")
+    assert pin.take("1") == "intact"
+    assert edit(lane, "UPDATE lease.pin SET since = now() - interval '2 days', lease_until = now() - interval '25 hours'") is None
+    assert edit(editor, EDITS["row"]) is None and Pin(lane).take("2") == "intact"
+    counts = "SELECT (SELECT count(*) FROM lease.pin), (SELECT count(*) FROM lease.pin_part), count(*) FROM lease.admitted_edit"
+    assert lane.query(counts) == [(1, 1, 0)]
+
+
+def test_standalone__reloads_under_a_pin_and_keeps_its_calls_from_other_logins(lane, editor, application, connect, template):
+    pin, stranger = Pin(lane), connect(application[0], application[0].login("lease_reader"))
+    assert pin.take("1") == "intact" and edit(lane, GUARD.read_text(encoding="utf-8")) is None
+    assert edit(editor, EDITS["row"]) == "LE010" and Pin(lane, "s/other").take("2") == "intact"
+    assert edit(stranger, "SELECT lease_guard.revoke_pin('settlement/r')") == "42501"
+    assert edit(lane, "SELECT lease.unguard_table(%s)", (TYPE,)) == "LE021" and pin.call("close_pin") == "unchanged"
+    lane.query("CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int RETURN 999")
+    assert code_of(lane, GUARD.read_text(encoding="utf-8")) == "LE102"
+
+
+def test_standalone__has_the_coordinators_columns_and_stays_out_of_its_database(lane, bare, connect):
+    columns = (
+        "SELECT table_name, column_name, data_type, collation_name FROM information_schema.columns WHERE table_schema = 'lease'"
+        " AND table_name IN ('guard_member', 'guard_ignored', 'side_row', 'guard_stripe', 'relinked', 'admitted_edit')"
+    )
+    assert set(lane.query(columns)) == set(bare.query(columns))
+    assert edit(connect(bare), GUARD.read_text(encoding="utf-8")) == "LE020"
