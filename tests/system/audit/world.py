@@ -67,6 +67,7 @@ class World:
         self._through_a_bridge()
         self._renewed_together()
         self._reopened()
+        self._capped_and_rerun()
         self._last_words()
         self._come_to_rest()
         self.head = place.database.value("SELECT max(number) FROM lease.timeline")
@@ -181,6 +182,20 @@ class World:
         grant = stage.grant(stage.ask("settlement", "start", "nightly", start)["fence"])
         stage.ask("settlement", "finish", "nightly", stage.as_holder(grant))
         assert stage.ask("settlement", "start", "nightly", {**start, "again": True})["generation"] == 2
+
+    def _capped_and_rerun(self):
+        """Of two items only one fits under the cap, and it is requested again meanwhile; a failed run is dismissed and retired."""
+        stage = self.stage
+        held = self.place.database.value("SELECT count(*) FROM lease.leases WHERE kind = 'delivery' AND state = 'held'")
+        self.place.ctl("kind", "set", "delivery", "--max-held", str(held + 1), "--rerun")
+        stage.ask("delivery", "claim", "indexer", {"credit_total": 2, "refresh": 1, "wait_ms": HOUR_MS, "ttl_ms": HOUR_MS})
+        grant = self._grant("doc-1", "delivery")
+        stage.ask("delivery", "request", "doc-2", {})
+        assert stage.ask("delivery", "request", "doc-1", {"again": True})["reason"] == "rerun"
+        stage.ask("delivery", "finish", "doc-1", stage.as_holder(grant))
+        grant = stage.grant(stage.ask("settlement", "start", "weekly", {"holder": "a", "ttl_ms": HOUR_MS, "expect_every_ms": 1})["fence"])
+        stage.ask("settlement", "fail", "weekly", stage.as_holder(grant, retry=False))
+        assert [stage.ask("settlement", command, "weekly", {})["outcome"] for command in ("dismiss", "retire")] == ["dismissed", "retired"]
 
     def _last_words(self):
         """Runs that go on, and the very last message: a renewal whose token is none."""

@@ -20,7 +20,7 @@ final class Cut {
         }
     }
 
-    record Kind(String kind, String mode, String covers, long keepFinalUs) {}
+    record Kind(String kind, String mode, String covers, long keepFinalUs, long maxHeld, long cappedAfter) {}
 
     record Exception(String type, Set<String> ids, String login, long from, long until) {}
 

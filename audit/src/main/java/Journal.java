@@ -26,6 +26,7 @@ final class Journal {
     private final Books books;
     private final Progress progress;
     private final Map<Cut.Partition, Row> origins = new HashMap<>(); // the newest message that the journal names
+    private final Caps caps;
     private Row before;
     long rows;
 
@@ -36,6 +37,7 @@ final class Journal {
         this.report = report;
         this.books = books;
         this.progress = progress;
+        this.caps = new Caps(cut, report);
     }
 
     static String us(String column) {
@@ -61,8 +63,9 @@ final class Journal {
         });
         cut.server = database.value("SELECT system_identifier || ' timeline ' || timeline FROM lease.server_identity");
         cut.dedupWindowUs = Long.parseLong(database.value("SELECT " + us("dedup_window") + " FROM lease.settings"));
-        database.each("SELECT kind, mode, covers, " + us("keep_final") + " FROM lease.kinds",
-                row -> cut.kinds.put(row.getString(1), new Cut.Kind(row.getString(1), row.getString(2), row.getString(3), row.getLong(4))));
+        database.each("SELECT kind, mode, covers, " + us("keep_final") + ", max_held, capped_after FROM lease.kinds",
+                row -> cut.kinds.put(row.getString(1), new Cut.Kind(row.getString(1), row.getString(2), row.getString(3), row.getLong(4),
+                        Database.number(row, 5), row.getLong(6))));
         consumed(cut.consumed);
         afterNumbers(cut.afterNumbers);
         database.each("SELECT table_name, code FROM lease.guard_findings WHERE type IS NOT NULL AND NOT is_advice",
@@ -212,8 +215,13 @@ final class Journal {
             lease(row);
         }
         Array bundled = found.getArray("bundled_items");
-        for (String item : bundled == null ? new String[0] : (String[]) bundled.getArray()) {
+        String[] items = bundled == null ? new String[0] : (String[]) bundled.getArray();
+        for (String item : items) {
             books.leases.bundled(item, row);
+        }
+        caps.take(row, Math.max(items.length, 1));
+        if (row.isDeferred()) {
+            books.leases.deferred(row);
         }
         named(row);
         basis(row, found.getString(26));
@@ -320,7 +328,7 @@ final class Journal {
         List<String> relations = new java.util.ArrayList<>();
         database.each("SELECT format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
                 + " WHERE n.nspname = ANY (?) AND c.relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT c.relispartition"
-                + " AND NOT (n.nspname = 'lease' AND c.relname IN ('journal', 'timeline', 'item_timeline', 'dedup')) AND has_table_privilege(c.oid, 'SELECT') ORDER BY 1",
+                + " AND NOT (n.nspname = 'lease' AND c.relname IN ('journal', 'timeline', 'item_timeline', 'errors', 'dedup')) AND has_table_privilege(c.oid, 'SELECT') ORDER BY 1",
                 row -> relations.add(row.getString(1)), database.connection.createArrayOf("text", schemas.toArray()));
         relations.add("pg_catalog.pg_stat_activity");
         for (String relation : relations) {

@@ -8,7 +8,7 @@ import java.util.Objects;
  * one came before, so that is passed on to the book of fences.
  */
 final class LeaseBook extends Book {
-    private static final int ROW = 0, SAID = 1, UNSEEN = 2, RECORD = 3, TABLE = 4, BUNDLED = 5;
+    private static final int ROW = 0, SAID = 1, UNSEEN = 2, RECORD = 3, TABLE = 4, BUNDLED = 5, DEFERRED = 6;
 
     /** A lease as it stands in the table. */
     record Now(String state, String holder, String claimId, long fence, long since, long until, String step) {}
@@ -34,6 +34,7 @@ final class LeaseBook extends Book {
     private boolean isInTable;
     private long due, kept, keptLost; // numbers in lease.state
     private boolean isRestatedLater;
+    private long deferred; // the number of a request whose rerun has not begun
 
     LeaseBook(Cut cut, Report report, Path folder, long budget, FenceBook fences) {
         super("leases", cut, report, folder, budget);
@@ -82,6 +83,11 @@ final class LeaseBook extends Book {
         }
     }
 
+    void deferred(Row row) throws IOException {
+        of(row.kind, row.subject, row.number, DEFERRED);
+        add();
+    }
+
     void renewedUnseen(String kind, String subject, long number) throws IOException {
         of(kind, subject, number, UNSEEN);
         add();
@@ -111,7 +117,7 @@ final class LeaseBook extends Book {
             last = grant = null;
             step = null;
             isLive = isUnfenced = isUnseen = isInTable = isRestatedLater = false;
-            finalAt = finalNumber = given = until = highestAt = latest = Fact.NONE;
+            finalAt = finalNumber = given = until = highestAt = latest = deferred = Fact.NONE;
             highest = 0;
             due = kept = keptLost = 0;
         }
@@ -120,6 +126,7 @@ final class LeaseBook extends Book {
             case ROW -> row(in);
             case SAID -> said(in, number);
             case BUNDLED -> bundled(in, number);
+            case DEFERRED -> deferred = number;
             case UNSEEN -> isUnseen = true;
             case RECORD -> {
                 if (number > cut.published) {
@@ -157,6 +164,9 @@ final class LeaseBook extends Book {
             cut.wentBack(latest, row.at);
         }
         latest = row.at;
+        if (row.isCancelled() || finalNumber != Fact.NONE && row.is("requested")) {
+            deferred = Fact.NONE;
+        }
         step = row.step;
         if (finalNumber != Fact.NONE) {
             afterTheEnd(row);
@@ -217,6 +227,7 @@ final class LeaseBook extends Book {
             fences.recovered(isLive ? grant.fence : itsFence, row);
         }
         isLive = isUnfenced = false;
+        deferred = Fact.NONE; // its rerun may lie in that history
         last = row;
         step = row.step;
         generation = row.generation;
@@ -404,6 +415,11 @@ final class LeaseBook extends Book {
         if (last != null && !isInTable && !Row.FINAL_STATES.contains(last.state) && !wasFreeLong(cut.takenAtUs)) {
             report.judged(Report.Invariant.I3);
             report.broken(Report.Invariant.I3, last.number, "%s is %s since number %d, but is missing from the tables", name(), last.state, last.number);
+        }
+        if (deferred != Fact.NONE && finalNumber != Fact.NONE) {
+            report.judged(Report.Invariant.I4);
+            report.broken(Report.Invariant.I4, deferred, "%s was promised a rerun at number %d, but none began when it ended at number %d", name(), deferred,
+                    finalNumber);
         }
         inState();
     }

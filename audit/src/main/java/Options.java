@@ -53,7 +53,7 @@ final class Options {
               I2   a lease or resource is granted only after its previous grant has ended in the journal. Renewals, steps and covers precede the
                    expiry reported to the holder, and no lease expires before it. The tables match the journal for leases and for the fences of
                    unguarded resources; there a live lease holds as many resources as it reports, even if their names are no longer known.
-                   (Database times between journal rows cannot be checked.)
+                   No grant since a kind's max_held was last changed exceeds it. (Database times between journal rows cannot be checked.)
               I3   every holder command that changed state, including each entry of a multi-item command, named the last grant's holder, fence,
                    claim and token (read from lease.grants or derived from the key). A late finish preceded any other grant of its resources. A
                    stored lease matches its last grant and step, and every change to it has a journal row
@@ -62,7 +62,7 @@ final class Options {
                    lease.grants and lease.dead-letters have each of their journal rows once and nothing else; lease.state has the newest for each
                    lease. Records and their duplicates match their rows. A source and id have one effect within the current
                    lease.settings.dedup_window: if that was raised, trust a finding only if its first number was decided afterward. (History lost
-                   in a restore is identified by its jump and skipped.)
+                   in a restore is identified by its jump and skipped.) A promised rerun begins when its item finishes or dies
               I5   in each partition of lease.results, grants and dead letters, numbers rise except for duplicates. Each record is in its key's
                    partition, allowing for partitions added since
               I6   an input partition's offsets never decrease along the journal. The stored next offset is above every decided one, and is no

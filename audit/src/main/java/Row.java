@@ -30,6 +30,11 @@ final class Row {
         return changesLease && is("cancelled");
     }
 
+    /** Whether it promises that the item will run once more after it ends. */
+    boolean isDeferred() {
+        return is("requested") && !changesLease && "rerun".equals(reason);
+    }
+
     boolean isResolved() {
         return "resolve".equals(command) && CHANGES.contains(event);
     }
