@@ -1,6 +1,6 @@
 /* POST /api/v1/resolve?kind=K&lease=L: an operator's word about a case, as `leasectl resolve` sends it. The body is the command's data
  * (schemas/command.resolve.json): who, why, what, and the fence that was seen.
- * The routes retry, cancel, pause and resume work the same way. GET /api/v1/payload needs the same token.
+ * The routes retry, cancel, dismiss, retire, pause and resume work the same way. GET /api/v1/payload needs the same token.
  *
  * Nothing is decided here. The command goes to the kind's topic, a coordinator compares the fence and answers, and the answer is read from the
  * journal by the command's source and id. Who asks needs the token in a header, which no page of another site can make a browser send. */
@@ -24,7 +24,7 @@ enum {
     TYPE_SIZE = LEASE_KIND_MAX + 16,
 };
 
-static const char source[] = "/console";
+const char act_source[] = "/console";
 
 struct act {
     struct console *console;
@@ -46,7 +46,7 @@ static void forget(void *state) {
 
 /* ---- who may ----------------------------------------------------------------------------------------------- */
 
-static bool may_act(const struct console *console, struct http_reply *reply) {
+bool act_is_allowed(const struct console *console, struct http_reply *reply) {
     static const struct http_header challenge[] = {{"WWW-Authenticate", "Bearer"}, {NULL, NULL}};
     static const char bearer[] = "Bearer ";
     const char *given = http_request_header(reply->request, "Authorization");
@@ -58,6 +58,13 @@ static bool may_act(const struct console *console, struct http_reply *reply) {
         return true;
     api_fail(reply, 401, "token", "missing or wrong console token");
     reply->headers = challenge;
+    return false;
+}
+
+bool act_has_room(const struct console *console, struct http_reply *reply) {
+    if (console->acts < CONSOLE_ACTS_MAX)
+        return true;
+    api_fail(reply, 503, "too_many", "too many actions are in progress: try again in a moment");
     return false;
 }
 
@@ -102,8 +109,21 @@ static bool compose_word(struct compose *compose, enum lease_command command, co
     /* For these commands the protocol makes both optional. */
     if (command != LEASE_COMMAND_RESOLVE && (document_text(compose->data, "actor") == NULL || document_text(compose->data, "reason") == NULL))
         return error_set(error, ERROR_REJECT, "missing", "actor and reason are required; both are recorded in the journal");
-    compose_finish(compose);
     return true;
+}
+
+/* Checked here, or the coordinator would refuse every single command. */
+bool act_read_who(const struct http_request *request, struct buf *data, struct error *error) {
+    struct compose compose = {0};
+    bool is_ok = compose_word(&compose, LEASE_COMMAND_RETRY, request, error);
+    const char *actor = is_ok ? document_text(compose.data, "actor") : "", *reason = is_ok ? document_text(compose.data, "reason") : "";
+    if (is_ok && (event_text_id((struct slice){actor, strlen(actor)}) != EVENT_REASON_NONE ||
+                  event_text_reason((struct slice){reason, strlen(reason)}) != EVENT_REASON_NONE))
+        is_ok = error_set(error, ERROR_REJECT, "malformed", "the actor must be " EVENT_RULE_ID ", and the reason " EVENT_RULE_REASON);
+    if (is_ok)
+        document_format(compose.data, data);
+    compose_release(&compose);
+    return is_ok;
 }
 
 static bool produce(struct act *act, const struct compose *compose, struct error *error) {
@@ -122,10 +142,13 @@ static bool produce(struct act *act, const struct compose *compose, struct error
 
 static bool send_word(struct act *act, const struct http_request *request, struct error *error) {
     char type[TYPE_SIZE];
-    struct compose compose = {.type = type, .subject = act->lease, .source = source, .id = act->id};
+    struct compose compose = {.type = type, .subject = act->lease, .source = act_source, .id = act->id};
     compose_make_id(act->id);
     snprintf(type, sizeof type, "%s.%s", act->kind, lease_command_name(act->command));
-    bool is_sent = compose_word(&compose, act->command, request, error) && produce(act, &compose, error);
+    bool is_sent = compose_word(&compose, act->command, request, error);
+    if (is_sent)
+        compose_finish(&compose);
+    is_sent = is_sent && produce(act, &compose, error);
     compose_release(&compose);
     return is_sent;
 }
@@ -134,12 +157,10 @@ static void begin(struct console *console, enum lease_command command, struct ht
     bool is_for_kind = command == LEASE_COMMAND_PAUSE || command == LEASE_COMMAND_RESUME;
     const char *kind = http_request_argument(reply->request, "kind"), *lease = is_for_kind ? kind : http_request_argument(reply->request, "lease");
     struct error error;
-    if (!may_act(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, reply, kind, lease)))
+    if (!act_is_allowed(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, reply, kind, lease)))
         return;
-    if (console->acts == CONSOLE_ACTS_MAX) {
-        api_fail(reply, 503, "too_many", "too many actions are in progress: try again in a moment");
+    if (!act_has_room(console, reply))
         return;
-    }
     struct act *act = memory_alloc(sizeof *act);
     *act = (struct act){.console = console, .command = command, .kind = memory_copy_text(kind), .lease = memory_copy_text(lease),
                         .until_us = clock_monotonic_us() + WAIT_MS * 1000};
@@ -164,7 +185,7 @@ static const struct {
     {LEASE_OUTCOME_STALE, 409, "The lease's fence has changed. Reload the page."},
     {LEASE_OUTCOME_FINAL, 409, "The lease has already ended."},
     {LEASE_OUTCOME_HELD, 409, "The lease is live. Use leasectl release to revoke it."},
-    {LEASE_OUTCOME_OUT_OF_STEP, 409, "The lease's state does not allow this. Only held work can be extended, only a grant released, only ended work retried, and unfenced work cannot be cancelled."},
+    {LEASE_OUTCOME_OUT_OF_STEP, 409, "The lease's state does not allow this. Only held work can be extended, only a grant released, only ended work retried, only a failure dismissed, and unfenced work cannot be cancelled."},
     {LEASE_OUTCOME_MALFORMED, 400, "The command is invalid."},
 };
 
@@ -196,7 +217,7 @@ static bool find_answer(const struct act *act, struct http_reply *reply) {
     bool is_asked = console_ask(act->console, &report_timeline, REPORT_WHOLE, (const char *const[]){act->kind, act->lease}, ROWS, &rows, &error);
     for (size_t i = 0; is_asked && !is_found && i < rows.count; i++) {
         report_read(&rows, i, values);
-        is_found = values[id] != NULL && strcmp(values[id], act->id) == 0 && values[from] != NULL && strcmp(values[from], source) == 0;
+        is_found = values[id] != NULL && strcmp(values[id], act->id) == 0 && values[from] != NULL && strcmp(values[from], act_source) == 0;
     }
     if (is_found)
         answer_outcome(reply, &rows, values[event], values);
@@ -235,12 +256,13 @@ static void answer_action(struct console *console, const void *about, struct htt
 }
 
 static void answer_payload(struct console *console, const void *about, struct http_reply *reply) {
-    if (may_act(console, reply))
+    if (act_is_allowed(console, reply))
         api_answer_report(console, about, reply);
 }
 
 void act_add_routes(struct console *console) {
-    static const enum lease_command commands[] = {LEASE_COMMAND_RESOLVE, LEASE_COMMAND_RETRY, LEASE_COMMAND_CANCEL, LEASE_COMMAND_PAUSE, LEASE_COMMAND_RESUME};
+    static const enum lease_command commands[] = {LEASE_COMMAND_RESOLVE, LEASE_COMMAND_RETRY, LEASE_COMMAND_CANCEL, LEASE_COMMAND_PAUSE, LEASE_COMMAND_RESUME,
+                                                  LEASE_COMMAND_DISMISS, LEASE_COMMAND_RETIRE};
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
         console_add_route(console, "POST /api/v1/", lease_command_name(commands[i]), answer_action, &commands[i]);
     console_add_route(console, "/api/v1/", report_payload.name, answer_payload, &report_payload);

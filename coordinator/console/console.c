@@ -200,6 +200,7 @@ bool console_new(const struct console_options *options, struct console **ret_con
     api_add_routes(console);
     live_add_routes(console);
     act_add_routes(console);
+    bulk_add_routes(console);
     if (!open_server(console, error)) {
         free(console);
         return error_prefix(error, "console");

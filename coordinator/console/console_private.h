@@ -79,8 +79,15 @@ unsigned console_status_of(const struct error *error);
 /* The parts add their routes. */
 void api_add_routes(struct console *console);   /* api.c: the reports as JSON, and what describes them */
 void act_add_routes(struct console *console);   /* act.c: an operator's word */
+void bulk_add_routes(struct console *console);  /* bulk.c: the same for all that match a filter */
 void live_add_routes(struct console *console);  /* live.c: decisions as they are made */
 void pages_add_routes(struct console *console); /* pages.c */
+
+/* act.c. The first two answer the request if they are false. */
+bool act_is_allowed(const struct console *console, struct http_reply *reply); /* by the token */
+bool act_has_room(const struct console *console, struct http_reply *reply);
+bool act_read_who(const struct http_request *request, struct buf *data, struct error *error) MUST_USE; /* the body, as a command's data */
+extern const char act_source[];
 
 /* The rows of the report `about`, as JSON. */
 console_answer_fn api_answer_report;

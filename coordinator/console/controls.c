@@ -6,10 +6,23 @@
 
 #include <string.h>
 
+static void append_data(struct buf *page, const char *name, const char *value) {
+    if (value == NULL)
+        return;
+    buf_appendf(page, " data-%s=\"", name);
+    html_append_value(page, value);
+    buf_append_byte(page, '"');
+}
+
+static void begin_button(struct buf *page, const char *action, const char *kind) {
+    buf_append_text(page, "<button type=\"button\" hidden");
+    append_data(page, "action", action);
+    append_data(page, "kind", kind);
+}
+
 static void append_button(struct buf *page, const char *action, const char *label, const char *kind) {
-    buf_appendf(page, "<button type=\"button\" hidden data-action=\"%s\" data-kind=\"", action);
-    html_append_value(page, kind);
-    buf_appendf(page, "\">%s…</button>", label);
+    begin_button(page, action, kind);
+    buf_appendf(page, ">%s…</button>", label);
 }
 
 /* A count's column is named after its condition. */
@@ -63,6 +76,8 @@ static void append_lease_buttons(struct buf *page, const struct report *report, 
     buf_append_text(page, "<p class=\"actions\">");
     if (!is_bundle && strcmp(condition, "finished") != 0 && strcmp(condition, "unfenced") != 0)
         append_button(page, has_ended ? "retry" : "cancel", has_ended ? "Retry" : "Cancel", kind);
+    if (controls_applies_to(LEASE_COMMAND_DISMISS, condition) && values[rows_column(report, "dismissed_at")] == NULL)
+        append_button(page, "dismiss", "Dismiss", kind);
     append_button(page, "payload", "Show payload", kind);
     buf_append_text(page, "</p>");
 }
@@ -81,4 +96,85 @@ void controls_draw_lease(const struct console *console, const struct report_rows
     buf_append_text(page, "<h2>Errors</h2><code id=\"errors\">");
     html_append(page, errors);
     buf_append_text(page, "</code>");
+}
+
+static void append_job_button(struct buf *page, const char *action, const char *label, const struct report *report,
+                              const char *const *values) {
+    begin_button(page, action, values[rows_column(report, "kind")]);
+    append_data(page, "lease", values[rows_column(report, "lease")]);
+    buf_appendf(page, ">%s…</button>", label);
+}
+
+void controls_draw_jobs(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    const struct report *report = rows->report;
+    const char *values[OUTPUT_COLUMNS_MAX];
+    bool filled[OUTPUT_COLUMNS_MAX];
+    if (console->options.token == NULL) {
+        rows_draw_table(console, rows, page);
+        return;
+    }
+    rows_find_filled(rows, filled);
+    buf_append_text(page, "<table><thead><tr>");
+    rows_append_heads(page, report, filled);
+    buf_append_text(page, "<th scope=\"col\" class=\"number\">ACTION</th></tr></thead><tbody>");
+    for (size_t row = 0; row < rows->count; row++) {
+        report_read(rows, row, values);
+        buf_append_text(page, "<tr>");
+        rows_append_cells(page, report, filled, values);
+        buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\"><span class=\"actions\">");
+        if (values[rows_column(report, "failed_at")] != NULL)
+            append_job_button(page, "dismiss", "Dismiss", report, values);
+        if (values[rows_column(report, "expect_every_ms")] != NULL)
+            append_job_button(page, "retire", "Retire", report, values);
+        buf_append_text(page, "</span></td></tr>");
+    }
+    buf_append_text(page, "</tbody></table>");
+}
+
+static const struct {
+    enum lease_command command;
+    const char *state, *label;
+} bulk_actions[] = {
+    {LEASE_COMMAND_RETRY, "dead", "Retry"},       {LEASE_COMMAND_RETRY, "failed", "Retry"},
+    {LEASE_COMMAND_RETRY, "cancelled", "Retry"},  {LEASE_COMMAND_DISMISS, "dead", "Dismiss"},
+    {LEASE_COMMAND_DISMISS, "failed", "Dismiss"}, {LEASE_COMMAND_CANCEL, "ready", "Cancel"},
+    {LEASE_COMMAND_CANCEL, "free", "Cancel"},     {LEASE_COMMAND_CANCEL, "held", "Cancel"},
+};
+
+bool controls_applies_to(enum lease_command command, const char *state) {
+    for (size_t i = 0; i < sizeof bulk_actions / sizeof *bulk_actions; i++)
+        if (bulk_actions[i].command == command && strcmp(bulk_actions[i].state, state) == 0)
+            return true;
+    return false;
+}
+
+static void append_bulk_buttons(struct buf *page, const char *kind, const char *state, const char *prefix) {
+    buf_append_text(page, "<p class=\"actions\">");
+    for (size_t i = 0; i < sizeof bulk_actions / sizeof *bulk_actions; i++) {
+        if (strcmp(bulk_actions[i].state, state) != 0)
+            continue;
+        begin_button(page, lease_command_name(bulk_actions[i].command), kind);
+        append_data(page, "state", state);
+        append_data(page, "prefix", prefix);
+        buf_appendf(page, ">%s all matches in ", bulk_actions[i].label);
+        html_append(page, kind);
+        buf_append_text(page, "…</button>");
+    }
+    buf_append_text(page, "</p>");
+}
+
+void controls_append_bulk(const struct report_rows *rows, const char *const *parameters, struct buf *page) {
+    enum { KIND, STATE, CONDITION, HOLDER, EXPIRING, PREFIX };
+    const char *values[OUTPUT_COLUMNS_MAX], *last_kind = "", *condition = parameters[CONDITION];
+    /* The condition `held` is only a part of that state. */
+    if ((condition != NULL && strcmp(condition, "held") == 0) || (condition == NULL && parameters[STATE] == NULL) ||
+        parameters[HOLDER] != NULL || parameters[EXPIRING] != NULL)
+        return;
+    for (size_t row = 0; row < rows->count; row++) {
+        report_read(rows, row, values);
+        const char *kind = values[rows_column(rows->report, "kind")];
+        if (strcmp(kind, last_kind) != 0)
+            append_bulk_buttons(page, kind, condition != NULL ? condition : parameters[STATE], parameters[PREFIX]);
+        last_kind = kind;
+    }
 }

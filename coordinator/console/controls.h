@@ -2,9 +2,17 @@
 #ifndef LEASE_CONSOLE_CONTROLS_H
 #define LEASE_CONSOLE_CONTROLS_H
 
+#include "common/lease.h"
 #include "coordinator/console/rows.h"
 
 rows_draw_fn controls_draw_kinds; /* counts that link to their lists; pause or resume */
-rows_draw_fn controls_draw_lease; /* one lease and its errors; retry or cancel; its payload */
+rows_draw_fn controls_draw_lease; /* one lease and its errors; retry, cancel or dismiss; its payload */
+rows_draw_fn controls_draw_jobs;  /* dismiss or retire */
+
+/* Whether the command is offered for all leases in that state. */
+bool controls_applies_to(enum lease_command command, const char *state);
+/* Buttons for all that match the parameters of report_leases, a row of them for each kind among `rows`. None unless the
+ * filter is a state, with at most a kind and a prefix. */
+void controls_append_bulk(const struct report_rows *rows, const char *const *parameters, struct buf *page);
 
 #endif

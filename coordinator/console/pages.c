@@ -47,9 +47,10 @@ static const struct page pages[] = {
       {&report_kinds, "Leases", "No leases.", controls_draw_kinds, MANY, "/leases"},
       {&report_dead_letters, "Dead letters", "No dead letters.", rows_draw_table, SOME, "/dead-letters"},
       {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, SOME, "/waiting"}}},
-    {"/leases", "Leases", PAGE_IN_MENU | PAGE_FILTERED,
+    {"/leases", "Leases", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ACTS,
      "<a href=\"/leases\">All</a> <a href=\"/leases?condition=held\">Held</a> <a href=\"/leases?expiring_ms=60000\">Expiring within a minute</a> "
-     "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=dead\">Dead</a> <a href=\"/leases?state=cancelled\">Cancelled</a>",
+     "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=ready\">Ready</a> <a href=\"/leases?state=dead\">Dead</a> "
+     "<a href=\"/leases?state=failed\">Failed</a> <a href=\"/leases?state=cancelled\">Cancelled</a>",
      {{&report_leases, NULL, "No matching leases.", rows_draw_table, MANY, NULL}}},
     {"/lease", "Lease", PAGE_OF_ONE | PAGE_ACTS, NULL,
      {{&report_lease, NULL, "There is no such lease.", controls_draw_lease, 1, NULL},
@@ -57,6 +58,10 @@ static const struct page pages[] = {
     {"/stuck", "Stuck", PAGE_IN_MENU | PAGE_RESOLVES, NULL,
      {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, NULL},
       {&report_cases, "Cases", "No open cases.", cases_draw, MANY, NULL}}},
+    {"/jobs", "Jobs", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ACTS, NULL,
+     {{&report_jobs, NULL, "No run has failed or is expected.", controls_draw_jobs, MANY, NULL}}},
+    {"/workers", "Workers", PAGE_IN_MENU | PAGE_FILTERED, NULL,
+     {{&report_workers, NULL, "No worker was seen within the last hour.", rows_draw_table, CONSOLE_ROWS_MAX, NULL}}},
     {"/resource", "Resource", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ASKS, NULL,
      {{&report_who, "Holder", "No lease has covered it.", rows_draw_upright, 1, NULL},
       {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, MANY, NULL}}},
@@ -184,6 +189,8 @@ static void append_rows(const struct console *console, const struct page *here, 
         buf_appendf(page, "<p class=\"nothing\">%s</p>", section->nothing);
         return;
     }
+    if (section->report == &report_leases && console->options.token != NULL)
+        controls_append_bulk(rows, parameters, page);
     section->draw(console, rows, page);
     if (section->report->looks_at_everything)
         append_age(console, page);

@@ -53,7 +53,7 @@ static void append_time(struct buf *page, const char *value) {
 
 void rows_append_cell(struct buf *page, const struct output_column *column, const char *value) {
     static const char *const leases[] = {"id", "subject", "held_by", "behind", "in_the_way", NULL};
-    static const char *const words[] = {"condition", "state", "event", "what", "problem", NULL};
+    static const char *const words[] = {"condition", "state", "event", "what", "problem", "health", NULL};
     int64_t ms;
     if (column->kind == OUTPUT_REMAINING && text_parse_number(value, &ms)) {
         append_remaining(page, ms);

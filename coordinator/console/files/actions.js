@@ -1,10 +1,12 @@
-// The dialog for retry, cancel, pause, resume and reading a payload. `renew` comes from console.js.
+// The dialog for the actions on a lease, a kind or a filter, and for reading a payload. `renew` comes from console.js.
 /* global document, location, renew, sessionStorage */
 
 /** @type {Record<string, [string, string]>} Each action's label and effect. */
 const ACTIONS = {
   retry: ["Retry", "The work is reopened with fresh attempts and the same payload."],
   cancel: ["Cancel lease", "The lease ends and its holder becomes stale. Effects already made are not undone."],
+  dismiss: ["Dismiss", "The failure is no longer reported, and a retry of a filter skips it. Nothing is retried."],
+  retire: ["Retire", "The run is no longer expected to succeed, until a start says so again."],
   pause: ["Pause", "No new leases of this kind are granted. Current holders continue."],
   resume: ["Resume", "Leases of this kind are granted again."],
   payload: ["Show payload", "Payload and result are visible only with the console token."],
@@ -16,7 +18,7 @@ const submit = form.querySelector("[type=submit]");
 /** @param {string} name */
 const part = (name) => document.getElementById(`action-${name}`);
 
-/** @type {?{action: string, query: URLSearchParams}} A new object each time the dialog opens. */
+/** @type {?{action: string, query: URLSearchParams, isBulk: boolean}} A new object each time the dialog opens. */
 let current = null;
 
 /** @param {"editing" | "sent" | "done"} step @param {string} message @param {string} payload */
@@ -28,25 +30,49 @@ function show(step, message = "", payload = "") {
   part("payload").textContent = payload;
 }
 
+/** Counts the matches and asks for that number to be confirmed. @param {string} message */
+async function count(message = "") {
+  const opened = current;
+  show("sent", "Counting…");
+  const reply = await fetch(`/api/v1/matching?${opened.query}`)
+    .then((response) => response.json())
+    .catch(() => ({ message: "The request failed." }));
+  if (current !== opened) return;
+  if (!reply.count) return show("done", message || reply.message || "Nothing matches. Dismissed leases are skipped.");
+  opened.query.set("count", reply.count);
+  const leases = `${reply.count.toLocaleString("en")} ${reply.count === 1 ? "lease" : "leases"}`;
+  submit.textContent = `${ACTIONS[opened.action][0].split(" ")[0]} ${leases}`;
+  show("editing", message || `This acts on ${reply.more ? `the first ${leases}; more match` : leases}.`);
+}
+
 /** @param {DOMStringMap} button */
-function open({ action, kind }) {
+function titleOf({ kind, lease, state, prefix }) {
+  if (state) return `All ${state} leases of ${kind}${prefix ? ` that start with ${prefix}` : ""}`;
+  if (lease) return `${kind}/${lease}`;
+  return location.pathname === "/lease" ? document.querySelector("h1").textContent : kind;
+}
+
+/** @param {DOMStringMap} button */
+function open({ action, ...subject }) {
   const lease = new URLSearchParams(location.search).get("lease"); // the page's table shortens long names
-  current = { action, query: new URLSearchParams(lease === null ? { kind } : { kind, lease }) };
+  const query = new URLSearchParams(lease === null ? subject : { ...subject, lease });
+  current = { action, query, isBulk: query.has("state") };
   [submit.textContent, part("effect").textContent] = ACTIONS[action];
-  part("title").textContent = lease === null ? kind : document.querySelector("h1").textContent;
+  part("title").textContent = titleOf(subject);
   part("who").hidden = part("who").disabled = action === "payload";
   form.reason.value = "";
   form.token.value = sessionStorage.getItem("token") ?? "";
   show("editing");
   dialog.showModal();
+  if (current.isBulk) count();
 }
 
 /** @returns {Promise<Parameters<typeof show>>} */
 async function send() {
-  const { action, query } = current;
+  const { action, query, isBulk } = current;
   const token = form.token.value;
   const body = JSON.stringify({ actor: form.actor.value, reason: form.reason.value });
-  const response = await fetch(`/api/v1/${action}?${query}`, {
+  const response = await fetch(`/api/v1/${action}${isBulk ? "-matching" : ""}?${query}`, {
     headers: { Authorization: `Bearer ${token}` },
     ...(action === "payload" ? {} : { method: "POST", body }),
   });
@@ -54,6 +80,10 @@ async function send() {
   const reply = JSON.parse(text);
   if (!response.ok) return ["editing", [reply.message, reply.answer?.reason, reply.answer?.field].join(" ").trim()];
   sessionStorage.setItem("token", token);
+  if (isBulk) {
+    const outcomes = Object.entries(reply.outcomes).map(([outcome, number]) => `${number} ${outcome}`);
+    return ["done", `Result: ${outcomes.join(", ") || "nothing matched"}.${reply.more ? " More match." : ""}`];
+  }
   if (action !== "payload") return ["done", `Result: ${reply.answer.event}.`];
   if (Object.keys(reply[0] ?? {}).length === 0) return ["done", "No payload or result."];
   return ["done", "", text.trim().slice(1, -1).trim()]; // as text, because parsing rounds large numbers
@@ -64,7 +94,9 @@ form.addEventListener("submit", async (event) => {
   event.preventDefault();
   show("sent", "Waiting for the result…");
   const next = await send().catch(() => ["editing", "The request failed. Check the timeline before you try again."]);
-  if (current === opened) show(...next);
+  if (current !== opened) return;
+  if (opened.isBulk && next[0] === "editing") count(next[1]);
+  else show(...next);
 });
 part("close").addEventListener("click", () => dialog.close());
 dialog.addEventListener("close", () => {

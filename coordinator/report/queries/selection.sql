@@ -3,7 +3,7 @@
 SELECT q.lease, q.state, q.bundle
   FROM (SELECT l.lease, l.state, NULL AS bundle FROM lease.leases AS l WHERE l.kind = $1::text AND l.items IS NULL AND l.dismissed_at IS NULL
         UNION ALL
-        SELECT b.lease, b.state, b.bundle FROM lease.bundled_items AS b WHERE b.kind = $1::text) AS q
+        SELECT b.lease, b.state, b.bundle FROM lease.bundled_items AS b WHERE b.kind = $1::text AND $2::text ~ 'ready|held') AS q
  WHERE q.state = ANY (string_to_array($2::text, ',')) AND ($3::text IS NULL OR starts_with(q.lease, $3))
  ORDER BY q.bundle, q.lease
  LIMIT $4::bigint

@@ -1,4 +1,4 @@
--- $1 limit. What keeps work from going on, worst first: the oldest five of each problem, and a line that says where the others are listed.
+-- $1 limit. What keeps work from going on, worst first: the oldest five of each problem (of failed runs, the newest), and a line that says where the others are listed.
 -- Adding one: a branch here; its code in schemas/reports.json; its line in the help of 'leasectl stuck'. Each branch is found by an index, and gives six rows at most.
 SELECT q.problem,
        CASE WHEN q.n <= 5 THEN q.subject ELSE '...' END,
@@ -6,7 +6,7 @@ SELECT q.problem,
        CASE WHEN q.since IS NOT NULL THEN greatest(0, floor(extract(epoch FROM statement_timestamp() - q.since) * 1000))::bigint END,
        CASE WHEN q.n <= 5 THEN q.detail ELSE 'more of these are not shown' END,
        CASE WHEN q.n <= 5 THEN q.command ELSE q.list END
-  FROM (SELECT p.*, row_number() OVER (PARTITION BY p.rank ORDER BY p.since, p.subject) AS n FROM (
+  FROM (SELECT p.*, row_number() OVER (PARTITION BY p.rank ORDER BY CASE p.problem WHEN 'failed' THEN p.since END DESC, p.since, p.subject) AS n FROM (
 
     -- Nobody hears of what is decided.
     (SELECT 1 AS rank, 'unpublished' AS problem, 'journal' AS subject, oldest_unpublished_at AS since,
@@ -76,7 +76,7 @@ SELECT q.problem,
               ORDER BY claimed_at LIMIT 6) AS c)
     UNION ALL
     (SELECT 8.3, 'overdue', kind || '/' || lease, due_at,
-            coalesce('it last succeeded at ' || to_char(succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), 'it has never succeeded')
+            coalesce('it last succeeded at ' || to_char(succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), 'no success is recorded')
               || ': check its scheduler, or ''leasectl retire'' it',
             'leasectl timeline ' || lease.shell_word(kind || '/' || lease), 'leasectl jobs'
        FROM lease.jobs WHERE is_overdue ORDER BY due_at LIMIT 6)

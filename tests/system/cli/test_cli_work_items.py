@@ -276,11 +276,15 @@ def test_a_failed_or_overdue_job_is_stuck_until_an_operator_acts(stage: Stage, c
     def problems() -> dict[str, str]:
         return {row["problem"]: row["detail"] for row in ctl("stuck", *JSON).json if row["subject"] == "settlement/j"}
 
+    stage.place.database.query(
+        "INSERT INTO lease.lease (kind, lease, state, ended_at, health.failures, health.failed_at)"
+        " SELECT 'file-write', n, 'failed', now(), 1, now() FROM generate_series(1, 9) n"
+    )  # older failures must not hide the new one
     stage.ask("settlement", "start", "j", {"holder": "a", "expect_every_ms": 1, "ttl_ms": 1})
     assert ctl("run", "settlement/j", "--", "false").code == 1
     assert set(problems()) == {"failed", "overdue"}
     assert "failed 2 times" in problems()["failed"]
-    (job,) = ctl("jobs", *JSON).json
+    (job,) = ctl("jobs", "--kind", "settlement", *JSON).json
     assert (job["health"], job["failures"], "status 1" in job["last_error"]) == ("overdue", 2, True)
     assert ctl("dismiss", "settlement/j", *BY, *SEND).check(YES).json["operator"]["actor"] == "ann"
     assert set(problems()) == {"overdue"}

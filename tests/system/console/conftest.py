@@ -20,13 +20,17 @@ SELECT 'f' || n, 'IN_PROGRESS', '/a/f' || n, '2026-09-02T10:00:00Z', 'host-' || 
 
 
 def tell_a_story(stage):
-    """A run that is taken, refuses another, lapses and is taken over; one that waits in line; a dead letter; a name that wants to be markup."""
+    """A run that is taken, refuses another, lapses and is taken over; one that waits in line; a failed job; a worker; a dead letter; a name that wants to be markup."""
     start = {"holder": "run-a", "ttl_ms": 1500, "resources": ["album/7"]}
     stage.ask("settlement", "start", "2026-06", start)
     stage.ask("settlement", "start", "2026-06", dict(start, holder="run-b"))
     stage.event("lapsed", "settlement", "2026-06")
     stage.ask("settlement", "start", "2026-06", dict(start, holder="run-b", ttl_ms=3600000))
     stage.ask("settlement", "start", "2026-07", {"holder": "run-c", "resources": ["album/7"], "wait_ms": 3600000})
+    stage.ask("file-write", "start", "야간-정산", {"holder": "cron", "expect_every_ms": 1})
+    grant = stage.grants.wait_for(lambda record: record.value["holder"] == "cron").value
+    stage.ask("file-write", "fail", "야간-정산", stage.as_holder(grant, reason="the bank answered <503>", retry=False))
+    stage.ask("delivery", "claim", "idle-courier", {"credit_total": 1, "refresh": 1})
     stage.events.send_raw("cleanup.events", b"k", b"no event")
     stage.place.database.query("INSERT INTO lease.lease (kind, lease, state, holder, fence, ended_at) VALUES ('cleanup', %s, 'dead', %s, NULL, now())", (HOSTILE, HOSTILE))
     stage.place.wait_idle()

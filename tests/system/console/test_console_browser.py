@@ -9,7 +9,7 @@ from console import TOKEN, Listener
 from waiting import eventually, pause
 
 PAGES = {"now": "/", "leases": "/leases?kind=settlement", "lease": "/lease?kind=settlement&lease=2026-06", "stuck": "/stuck", "waiting": "/waiting",
-         "dead-letters": "/dead-letters", "live": "/live"}
+         "jobs": "/jobs", "workers": "/workers", "dead": "/leases?state=dead", "dead-letters": "/dead-letters", "live": "/live"}
 LOOKS = {"light": (WIDE, False), "dark": (WIDE, True), "narrow": (NARROW, False), "narrow-dark": (NARROW, True)}
 
 # Contrast of every text with what is behind it, by WCAG's formula; the lowest ratio and its text.
@@ -238,6 +238,12 @@ def test_everything_is_readable_without_the_script(console, stage):
 def act(browser, action, expected, token=TOKEN):
     eventually(lambda: browser.all(f"[data-action={action}]"), 60)
     browser.press_enter_on(f"[data-action={action}]")
+    confirm(browser, action, expected, token)
+    browser.press_enter_on("#action-close")
+
+
+def confirm(browser, action, expected, token=TOKEN):
+    eventually(lambda: browser.find("#action [type=submit]").is_enabled(), 60)
     for name, text in (("actor", "ann"), ("reason", "endpoint fixed"), ("token", token)):
         field = browser.find(f"dialog [name={name}]")
         if field.is_displayed():
@@ -246,7 +252,6 @@ def act(browser, action, expected, token=TOKEN):
     browser.shoot(f"action-{action}")
     browser.press_enter_on("dialog [type=submit]")
     browser.wait_text("dialog", expected)
-    browser.press_enter_on("#action-close")
 
 
 def test_a_dead_item_is_found_inspected_retried_and_cancelled(browser, console, stage):
@@ -280,3 +285,44 @@ def test_a_kind_is_paused_and_resumed(browser, console, stage):
     browser.wait_text("main", "paused by ann")
     act(browser, "resume", "Result: resumed.")
     assert stage.place.database.query(paused) == []
+
+
+def test_a_failed_and_overdue_job_is_dismissed_and_retired(browser, console):
+    browser.look()
+    browser.open(console.url("/"))
+    browser.wait_text("main", "it failed once (the bank answered <503>)")
+    browser.open(console.url("/jobs"))
+    act(browser, "dismiss", "Result: dismissed.")
+    eventually(lambda: not browser.all("[data-action=dismiss]"), 60)
+    act(browser, "retire", "Result: retired.")
+    browser.wait_text("main", "No run has failed or is expected.")
+
+
+def test_a_workers_items_die_and_are_retried_together(browser, console, stage):
+    stage.ask("delivery", "request", "all", {"items": [{"lease": f"mail/{n}"} for n in range(4)]})
+    stage.ask("delivery", "claim", "postman", {"credit_total": 6, "refresh": 1, "wait_ms": 600000, "ttl_ms": 600000})
+    grants = [stage.grants.wait_for(lambda record, n=n: record.value["lease"] == f"mail/{n}").value for n in range(4)]
+
+    def kill(grant):
+        stage.ask("delivery", "fail", grant["lease"], stage.as_holder(grant, reason="<b>550</b> no such mailbox", retry=False))
+
+    browser.look()
+    browser.open(console.url("/workers?kind=delivery"))
+    assert browser.text("tbody tr").split()[:4] == ["delivery", "postman", "4", "2"]
+    browser.shoot("workers-busy")
+    for grant in grants[:3]:
+        kill(grant)
+    browser.open(console.url("/leases?state=held&holder=postman"))
+    assert browser.all("tbody tr") and not browser.all("[data-action]")
+    browser.open(console.url("/leases?state=dead&prefix=mail/"))
+    assert browser.text("tbody").count("<b>550</b> no such mailbox") == 3
+    browser.shoot("dead-list")
+    browser.look()
+    browser.press_enter_on("[data-action=retry]")
+    browser.wait_text("#action [type=submit]", "Retry 3 leases")
+    kill(grants[3])
+    confirm(browser, "retry-3", "4 match now")
+    browser.wait_text("#action [type=submit]", "Retry 4 leases")
+    confirm(browser, "retry-4", "Result: 4 retried.")
+    browser.press_enter_on("#action-close")
+    browser.wait_text("main", "No matching leases.")

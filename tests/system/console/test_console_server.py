@@ -15,7 +15,7 @@ from leasectl import Leasectl
 from waiting import eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PAGES = ("/", "/leases", "/lease?kind=settlement&lease=2026-06", "/stuck", "/waiting", "/dead-letters", "/live")
+PAGES = ("/", "/leases", "/lease?kind=settlement&lease=2026-06", "/stuck", "/jobs", "/workers", "/waiting", "/dead-letters", "/live")
 FILES = ("/console.css", "/console.js", "/console.svg")
 KIBIBYTE = 1024
 
@@ -190,10 +190,11 @@ def test_answers_are_as_described(console, description):
         if operation is None or path.endswith("/live") or "security" in operation:
             continue
         given = {"kind": "settlement", "lease": "2026-06"} if path.endswith(("/lease", "/timeline")) else {}
+        given |= {"kind": "cleanup", "state": "dead"} if path.endswith("/matching") else {}
         answer = console.ask(path, **given)
         jsonschema.validate(answer.json, operation["responses"]["200"]["content"]["application/json"]["schema"])
         told += bool(answer.json)
-        names = [parameter.get("name") for parameter in operation["parameters"]]
+        names = [parameter.get("name", parameter.get("$ref")) for parameter in operation["parameters"]]
         assert len(names) == len(set(names))
     assert told >= 6
 
@@ -376,10 +377,32 @@ def test_actions_and_payloads_need_the_token(console, showing, stage):
         assert "canary" not in console.ask(path, **lease).text
     assert showing.ask("/api/v1/payload", headers=token, **lease).status == 403
     assert console.ask("/api/v1/payload", headers=token, **lease).json == [{"payload": {"card": "canary"}}]
-    for action in ("retry", "cancel", "pause", "resume"):
+    for action in ("retry", "cancel", "dismiss", "retire", "pause", "resume", "retry-matching", "cancel-matching", "dismiss-matching"):
         assert console.ask(f"/api/v1/{action}", "POST", {}, who, **lease).status == 401
     assert console.ask("/api/v1/cancel", "POST", token, "{}", **lease).status == 400
     for wrong in (lease, {"kind": "nope"}, {"kind": ""}, {}):
         assert console.ask("/api/v1/pause", "POST", token, who, **wrong).status == 400
     assert console.ask("/api/v1/retry", "POST", token, who, **lease).status == 409
     assert console.ask("/api/v1/cancel", "POST", token, who, **lease).json["answer"]["event"] == "cancelled"
+
+
+def test_a_filter_is_acted_on_only_up_to_the_confirmed_count(console, stage):
+    stage.place.database.query("UPDATE lease.kind SET bundle_max = 100 WHERE kind = 'delivery'")
+    names = [*(f"bulk_{n}" for n in range(450)), "bulky"]
+    stage.ask("delivery", "request", "all", {"items": [{"lease": name} for name in names]})
+    who = {"actor": "ann", "reason": "wrong list"}
+
+    def post(action, body=who, **changes):
+        query = {"kind": "delivery", "state": "ready", "prefix": "bulk_", "count": 450, **changes}
+        return console.ask(f"/api/v1/{action}-matching", "POST", {"Authorization": f"Bearer {TOKEN}"}, json.dumps(body), **query)
+
+    def count(state):
+        return console.ask("/api/v1/matching", kind="delivery", state=state, prefix="bulk").json["count"]
+
+    refused = [post("cancel", count=449), post("cancel", count=""), post("cancel", prefix=""), post("cancel", holder="w"), post("cancel", kind="nope"),
+               post("retry"), post("cancel", {"actor": "ann"}), post("cancel", {**who, "reason": "two\nlines"})]
+    assert ([answer.status for answer in refused], count("ready")) == ([409] + [400] * 7, 451)
+    assert post("cancel").json == {"outcomes": {"cancelled": 450}, "more": False}
+    assert (count("ready"), count("cancelled")) == (1, 450)
+    assert post("retry", state="cancelled").json == {"outcomes": {"retried": 450}, "more": False}
+    assert count("ready") == 451
