@@ -69,6 +69,12 @@ BEGIN
       r.origin_topic := envelope.origin_topic;
       r.holder := envelope.holder;
     END IF;
+    -- A claim whose trace is not sampled asks for that of the item's request. Other workers do not pay for the lookup.
+    IF r.is_grant AND r.command IS NULL AND r.traceparent LIKE '%-00' THEN
+      r.traceparent := coalesce((SELECT t.traceparent FROM lease.timeline t
+                                  WHERE t.subject = r.subject AND t.kind = r.kind AND t.event = 'requested' AND t.number < r.number
+                                  ORDER BY t.number DESC LIMIT 1), r.traceparent);
+    END IF;
     -- Only names, payloads, edits and dead letters can make a row large.
     v_size := 400 + octet_length(concat(r.subject, r.holder, r.source, r.message_id, r.reason)) + coalesce(octet_length(r.payload), 0) + coalesce(pg_column_size(r.basis), 0) + coalesce(octet_length(r.raw_value), 0) + coalesce(octet_length(r.raw_headers), 0);
     EXIT WHEN v_total > 0 AND v_total + v_size > p_bytes;
