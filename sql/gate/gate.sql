@@ -36,6 +36,7 @@
 --
 --   admit(resource text, fence bigint, claim_id uuid, effect text = NULL) → text             the verdict: stale | duplicate | admit
 --   require(resource, fence, claim_id, effect = NULL) → text                                  duplicate | admit; raises LE101 if stale
+--   require_shared(resource, fence, claim_id, effect = NULL) → text                           as require; one grant's calls do not wait for each other
 --   admit_each(resources text[], fences bigint[], claim_ids uuid[], effects text[] = NULL)    a row per entry, in their order:
 --                                                → (ord int, resource text, verdict text)
 --   admit_each(resources text[], fence bigint, claim_id uuid, effect text = NULL)             one grant over many resources
@@ -66,6 +67,8 @@
 -- forms take them in the order of the names (COLLATE "C"); who makes several plain calls in one transaction does well to keep that
 -- order. Who is stale by what is committed is told so without waiting and holds nothing; who finds out only after it waited for
 -- the other holds the resource until its transaction ends, so end it.
+-- require_shared is for the parallel parts of one run. Once a transaction of the grant has committed, later ones hold the resource
+-- together, against every other grant. Use it for one resource in a transaction, and do not mix it with the other calls.
 -- Nothing here waits without end only if you say so. In the effect's transaction: SET LOCAL lock_timeout = '2s', and
 -- idle_in_transaction_session_timeout for the session, so that a worker paused in its transaction does not keep its successor out for ever.
 --
@@ -106,15 +109,15 @@ BEGIN
   END IF;
   IF to_regprocedure('lease_gate.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_gate.version()' INTO v_loaded;
-    IF v_loaded > 2 THEN
-      RAISE EXCEPTION 'this file is version 2 of the gate, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 3 THEN
+      RAISE EXCEPTION 'this file is version 3 of the gate, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
   END IF;
 END $$;
 
 CREATE SCHEMA IF NOT EXISTS lease_gate;
 
-CREATE OR REPLACE FUNCTION lease_gate.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
+CREATE OR REPLACE FUNCTION lease_gate.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 3';
 
 -- What is remembered of a resource. Fence 0: nobody was admitted yet, there is only a floor. No CHECK constraints: two of them took as
 -- long as the rest of a call, and nobody but the functions below writes here.
@@ -246,6 +249,36 @@ BEGIN
     PERFORM lease_gate.refuse_stale(p_resource, p_fence, p_claim_id);
   END IF;
   RETURN v_verdict;
+END
+$$;
+
+-- Whether this grant is the resource's highest and not stale. If so, share-locks the row. Part of require_shared.
+CREATE OR REPLACE FUNCTION lease_gate.share(p_resource text, p_fence bigint, p_claim_id uuid) RETURNS boolean
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  PERFORM FROM lease_gate.resource s
+    WHERE s.resource = p_resource AND s.fence = p_fence AND s.claim_id = p_claim_id AND s.min_fence <= p_fence FOR SHARE;
+  RETURN FOUND AND p_fence >= (SELECT last_value FROM lease_gate.base) AND NOT lease_gate.is_expired(p_fence);
+END
+$$;
+
+-- As require. Locks: the resource's row, shared unless this is the grant's first transaction. The others wait for that one on an advisory
+-- lock, because a wait for the row would leave each of them with an exclusive lock in turn.
+CREATE OR REPLACE FUNCTION lease_gate.require_shared(p_resource text, p_fence bigint, p_claim_id uuid, p_effect text DEFAULT NULL)
+RETURNS text LANGUAGE plpgsql VOLATILE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_first bigint := hashtextextended('lease_gate ' || p_resource, p_fence);
+  v_is_shared boolean := lease_gate.share(p_resource, p_fence, p_claim_id);
+BEGIN
+  IF NOT v_is_shared AND NOT pg_try_advisory_xact_lock(v_first) THEN
+    PERFORM pg_advisory_xact_lock_shared(v_first);
+    v_is_shared := lease_gate.share(p_resource, p_fence, p_claim_id);
+  END IF;
+  IF NOT v_is_shared OR octet_length(p_effect) NOT BETWEEN 1 AND 1300 THEN
+    RETURN lease_gate.require(p_resource, p_fence, p_claim_id, p_effect);
+  END IF;
+  INSERT INTO lease_gate.effect SELECT p_resource, p_effect, p_fence, p_claim_id WHERE p_effect IS NOT NULL ON CONFLICT DO NOTHING;
+  RETURN CASE WHEN FOUND OR p_effect IS NULL THEN 'admit' ELSE 'duplicate' END;
 END
 $$;
 
@@ -460,6 +493,7 @@ BEGIN
     EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.version() TO %I', v_role);
   END LOOP;
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.admit(text, bigint, uuid, text), lease_gate.require(text, bigint, uuid, text), '
+                 'lease_gate.require_shared(text, bigint, uuid, text), '
                  'lease_gate.admit_each(text[], bigint[], uuid[], text[]), lease_gate.admit_each(text[], bigint, uuid, text), '
                  'lease_gate.require_each(text[], bigint[], uuid[], text[]), lease_gate.require_each(text[], bigint, uuid, text) TO %I', v_user);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_gate.raise_floor(text[], bigint[]), lease_gate.purge(bigint, timestamptz, int), '

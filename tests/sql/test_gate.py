@@ -344,11 +344,11 @@ def test_it_needs_nothing_but_the_right_to_make_a_schema(server):
 def test_an_older_file_does_not_replace_a_newer_gate(server):
     database = server.create_database("lease_gate")
     gate.load(database)
-    gate.load(database, gate.text().replace("IMMUTABLE AS 'SELECT 2'", "IMMUTABLE AS 'SELECT 3'"))
+    gate.load(database, gate.text().replace("IMMUTABLE AS 'SELECT 3'", "IMMUTABLE AS 'SELECT 4'"))
     with pytest.raises(psycopg2.Error) as caught:
         gate.load(database)
     assert caught.value.pgcode == "LE102"
-    assert database.value("SELECT lease_gate.version()") == 3
+    assert database.value("SELECT lease_gate.version()") == 4
     database.drop()
 
 

@@ -422,3 +422,38 @@ def test_the_books_find_out_when_a_protection_is_off(without, form, server, monk
             break
     print(f"without {without}: {told}; {len(books.wrong)} wrong, such as {books.wrong[:2]}")
     assert books.wrong != []
+
+
+SHARED = "SELECT lease_gate.require_shared('r', %s, %s, %s)"
+
+
+@is_known
+def test_parts_of_one_grant_share_the_resource_and_a_successor_waits_for_all(is_known, a, b, watcher, new_lane):
+    """Partitions that each held the row exclusively would run one at a time, also those that waited for the first."""
+    known(watcher, is_known)
+    c, successor = new_lane(), new_lane()
+    assert a.value(SHARED, (5, A, "a")) == ADMIT
+    parts = [Meanwhile(lane.value, SHARED, (5, A, effect)) for lane, effect in ((b, "a"), (c, "c"))]
+    waits_for_a_lock(watcher, b)
+    waits_for_a_lock(watcher, c)
+    a.commit()
+    assert [part.end() for part in parts] == [DUPLICATE, ADMIT]
+    later = Meanwhile(successor.value, SHARED, (6, B, "c"))
+    b.commit()
+    waits_for_a_lock(watcher, successor)
+    c.commit()
+    assert later.end() == DUPLICATE
+    stale = Meanwhile(a.value, SHARED, (5, A, None))
+    waits_for_a_lock(watcher, a)
+    successor.commit()
+    with pytest.raises(psycopg2.Error, match="stale"):
+        stale.end()
+
+
+@pytest.mark.parametrize("closing", ["raise_floor('{r}', '{6}')", "purge(6)", "expire(6, '{}')"])
+def test_a_shared_grant_is_stale_below_a_floor(closing, a):
+    assert a.value(SHARED, (5, A, None)) == ADMIT
+    a.query(f"SELECT lease_gate.{closing}")
+    a.commit()
+    with pytest.raises(psycopg2.Error, match="stale"):
+        a.value(SHARED, (5, A, None))
