@@ -8,6 +8,8 @@
   <modules>
     <module>client</module>
     <module>spring-boot-starter</module>
+    <module>spring-boot4-starter</module>
+    <module>test-kit</module>
   </modules>
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
@@ -22,7 +24,7 @@
         <configuration>
           <parameters>true</parameters>
           <compilerArgs>
-            <arg>-Xlint:all,-serial</arg>
+            <arg>-Xlint:all,-serial,-processing</arg>
           </compilerArgs>
         </configuration>
       </plugin>

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import leasehold.BasisChangedException;
@@ -34,6 +35,8 @@ import leasehold.Worker;
 public final class ClientProbe {
     private static final ObjectMapper JSON = new ObjectMapper();
 
+    static Function<Leasehold.Builder, Leasehold> factory = Leasehold.Builder::build;
+
     private final Map<String, String> settings = new HashMap<>();
     private final Set<String> tried = ConcurrentHashMap.newKeySet();
     private final String kind;
@@ -47,7 +50,8 @@ public final class ClientProbe {
         Stream.of(words).skip(2).map(word -> word.split("=", 2)).forEach(pair -> settings.put(pair[0], pair[1]));
         var kafka = new HashMap<>(settings);
         kafka.keySet().removeIf(key -> !key.contains("."));
-        client = Leasehold.builder().name("probe").kafka(kafka).answerTimeout(ms("answer_timeout_ms", 60000)).build();
+        client = factory.apply(
+                Leasehold.builder().name("probe").kafka(kafka).answerTimeout(ms("answer_timeout_ms", 60000)));
         if (words[0].equals("pool")) {
             int threads = number("concurrency", 4);
             var options = client.worker(kind).concurrency(threads).prefetch(number("credit", threads) - threads)

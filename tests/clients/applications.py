@@ -27,12 +27,12 @@ from pathlib import Path
 
 from cache import cached
 from java_client import JAVA, ROOT, jdbc_url
-from kafka import JVM_QUICK, jars
+from kafka import JVM_QUICK
 from probe import Probes
 from processes import run
+from spring_builds import payouts_classpath
 
 SOURCES = Path(__file__).resolve().parent / "payouts"
-STARTER = ROOT / "clients/java/spring-boot-starter/src/main"
 SHORT_S = 6  # the TTL of a script that loses its lease
 SCHEMA = """
 CREATE TABLE contract (name text PRIMARY KEY, rate int NOT NULL);
@@ -55,14 +55,6 @@ def python():
     return ["env", f"PYTHONPATH={ROOT}/clients/python/src", cached(name, install) / "bin/python", "-B"]
 
 
-def spring_classpath():
-    libraries = f"{jars(name='spring')}/*"
-    sources = sorted([*(ROOT / "clients/java").glob("*/src/main/java/**/*.java"), *SOURCES.glob("*.java")])
-    javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-parameters", "-proc:none", "-cp", libraries]
-    name = f"payouts-{digest([ROOT / 'tools/local/spring/pom.xml', *sources])}"
-    return f"{cached(name, lambda target: run([*javac, '-d', target, *sources]))}:{STARTER}/resources:{libraries}"
-
-
 def parse(script):
     """Each step becomes a list of its name and the steps that it encloses."""
     blocks = [[]]
@@ -77,14 +69,18 @@ def parse(script):
 
 
 class Application(Probes):
-    """`framework` is jpa or jdbc for Spring's transaction manager, or django, sqlalchemy, psycopg or psycopg2."""
+    """`framework` is jpa or jdbc for Spring's transaction manager, or django, sqlalchemy, psycopg or psycopg2.
 
-    def __init__(self, place, framework, classpath=""):
+    Spring also takes `properties`, and as `database` the query function and JDBC URL of one that has the tables.
+    """
+
+    def __init__(self, place, framework, classpath="", boot=3, properties=None, database=None):
         super().__init__(self)  # a probe takes its command, brokers, prefix and folder from here
-        self.system, self.framework, self.classpath = place, framework, classpath
+        self.system, self.framework, self.classpath, self.boot = place, framework, classpath, boot
         self.kafka, self.prefix, self.folder = place.kafka, place.prefix, place.folder
-        self.query, self._numbers = place.database.query, itertools.count()
-        if place.database.value("SELECT to_regclass('payout') IS NULL"):
+        self.query, self.url = database or (place.database.query, jdbc_url(place.database.conninfo))
+        self.properties, self._numbers = properties or {}, itertools.count()
+        if not database and place.database.value("SELECT to_regclass('payout') IS NULL"):
             self.query(SCHEMA)
         self.start()
 
@@ -98,15 +94,16 @@ class Application(Probes):
         database = self.system.database.conninfo
         if self.framework not in ("jpa", "jdbc"):
             return ["env", f"DATABASE={database}", *python(), SOURCES / "payouts.py"]
-        classpath = f"{spring_classpath()}:{self.classpath}"
-        return ["env", f"DATABASE={jdbc_url(database)}", *JAVA, *JVM_QUICK, "-cp", classpath, "payouts.Payouts"]
+        classpath = f"{payouts_classpath(self.boot)}:{self.classpath}"
+        return ["env", f"DATABASE={self.url}", *JAVA, *JVM_QUICK, "-cp", classpath, "payouts.Payouts"]
 
     def start(self):
-        self.process = self._start(self.framework, "settlement")
+        self.process = self._start(self.framework, "settlement", **self.properties)
 
     def begin(self, name, script, **options):
         """Returns the call's number. Options: `ttl` in seconds, `afresh`, and `resources` instead of the contract."""
-        self.query("INSERT INTO contract VALUES (%s, 70) ON CONFLICT DO NOTHING", [name])
+        if not self.query("SELECT 1 FROM contract WHERE name = %s", [name]):
+            self.query("INSERT INTO contract VALUES (%s, 70)", [name])
         is_lost = re.search(r"\b(cancel|expire|hang)\b", script)
         call = {"number": next(self._numbers), "name": name, "steps": parse(script), "afresh": False}
         call |= {"ttl": SHORT_S if is_lost else 30, "stalls": "expire" in script, "resources": [f"contract/{name}"]}
@@ -141,6 +138,6 @@ class Application(Probes):
         """The call's error, the lease's state, and how many payouts and effect keys were committed."""
         answer = self.call(name, script, **options)
         print(answer)
-        ((state,),) = self.query("SELECT state FROM lease.leases WHERE lease = %s", [name])
-        keys = self.query("SELECT 1 FROM lease_gate.effect WHERE resource LIKE '%%/' || %s", [name])
+        ((state,),) = self.system.database.query("SELECT state FROM lease.leases WHERE lease = %s", [name])
+        keys = self.query("SELECT 1 FROM lease_gate.effect WHERE resource LIKE %s", [f"%/{name}"])
         return answer["error"], state, len(self.rates(name)), len(keys)

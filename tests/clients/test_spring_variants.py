@@ -3,32 +3,14 @@
 
 import pytest
 
-from applications import SOURCES, Application, digest, spring_classpath
-from cache import cached
-from java_client import JAVA
-from kafka import JVM_QUICK, jars
-from processes import run
+from applications import Application
+from spring_builds import join, kotlin_beans
 from test_spring_transactions import test_ending, test_job  # noqa: F401
-
-
-def kotlin_classpath():
-    folder = SOURCES.parent / jars(name="kotlin")
-    libraries = [
-        next(folder.glob(f"{name}-*.jar")) for name in ("kotlin-stdlib", "kotlin-reflect", "kotlinx-coroutines")
-    ]
-    libraries = ":".join(map(str, libraries))
-    classes, _, spring = spring_classpath().split(":")
-    spring = ":".join(map(str, (SOURCES.parent / spring).parent.glob("*.jar")))
-    compiler = [*JAVA, "-Xmx1g", *JVM_QUICK, "-cp", f"{folder}/*", "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler"]
-    compiler += ["-no-stdlib", "-no-reflect", "-jvm-target", "17", "-cp", f"{classes}:{spring}:{libraries}"]
-    source = SOURCES / "Beans.kt"
-    compiled = cached(f"payouts-{folder.name}-{digest([source])}", lambda to: run([*compiler, "-d", to, source]))
-    return f"{compiled}:{libraries}"
 
 
 @pytest.fixture(scope="module")
 def app(place):
-    with Application(place, "jdbc", kotlin_classpath()) as app:
+    with Application(place, "jdbc", join(kotlin_beans())) as app:
         yield app
 
 

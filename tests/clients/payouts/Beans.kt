@@ -5,6 +5,8 @@ import kotlinx.coroutines.flow.flowOf
 import leasehold.spring.CurrentRun
 import leasehold.spring.Leased
 
+data class Invoice(val payee: String, val lines: Int = 1)
+
 open class Suspending {
     @Leased(kind = "settlement")
     open suspend fun bill() {}

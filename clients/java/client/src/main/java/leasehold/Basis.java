@@ -84,7 +84,7 @@ final class Basis {
         }
     }
 
-    /** Closes the pin, and adds what is known to the finish. Without {@code rereads}, the last commit's digest stands. */
+    /** Closes the pin, and adds the verdict to the finish. Without {@code rereads}, the last digests stand. */
     void conclude(ObjectNode finish, boolean rereads) {
         boolean isKnown = true;
         try {

@@ -39,6 +39,10 @@ public final class Batch {
             return fields.hasNonNull("payload") ? fields.get("payload") : Wire.object();
         }
 
+        public <T> T payload(Class<T> type) {
+            return lease.client.payloads.fromTree(payload(), type);
+        }
+
         /**
          * Fails this item alone. If {@link Batch#once} has returned it, this also throws to roll back the transaction,
          * and the others are retried.

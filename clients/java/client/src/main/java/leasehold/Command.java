@@ -13,7 +13,8 @@ final class Command {
     final String topic;
     final String type;
     final String subject;
-    private final byte[] data;
+    final byte[] data;
+    String traceparent;
     Consumer<Command> onResult;
     long due;
     long expires = NEVER;
@@ -41,6 +42,9 @@ final class Command {
         Map.of("ce_specversion", "1.0", "ce_id", id, "ce_source", "/leasehold-java", "ce_type", type,
                 "ce_subject", subject, "content-type", "application/json")
                 .forEach((name, value) -> record.headers().add(name, Wire.utf8(value)));
+        if (traceparent != null) {
+            record.headers().add("ce_traceparent", Wire.utf8(traceparent));
+        }
         return record;
     }
 }

@@ -71,6 +71,7 @@ final class Demand {
                 .put("wait_ms", waitMs).put("ttl_ms", ttlMs);
         Wire.flag(data, "bundles", bundles);
         Command claim = link.ask(kind, "claim", link.holder, data);
+        claim.traceparent = link.claimTrace;
         claim.onResult = this::answered;
         claims.put(refresh, claim);
         claims.remove(refresh - CLAIMS_KEPT);

@@ -104,7 +104,7 @@ public final class Item extends Lease {
     private void call(Handler<Item, ?> handler) {
         var scope = new LeaseScope(this);
         try (scope) {
-            handler.handle(this);
+            client.tracing.inSpan(this, grant.path("traceparent").textValue(), handler);
         } catch (Rollback rollback) {
             Link.LOG.debug("{}", rollback.getMessage());
         } catch (Exception | Error error) {

@@ -2,10 +2,13 @@ package leasehold;
 
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidTopicException;
@@ -15,7 +18,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Creates Kafka clients from the user's properties and those that the protocol fixes. */
-final class Kafka {
+final class Kafka implements Backend {
+    private static final Duration PROBE = Duration.ofSeconds(3);
     // Command ids already make retries safe, and an idempotent producer can fail permanently after an outage.
     // A send never blocks: until the topic's metadata has arrived it fails, and is repeated.
     private static final Map<String, Object> PRODUCER = Map.of("acks", "all", "enable.idempotence", false,
@@ -29,6 +33,7 @@ final class Kafka {
 
     final String prefix;
     private final Map<String, Object> properties;
+    private KafkaConsumer<String, byte[]> prober;
 
     Kafka(Map<String, Object> properties, String prefix) {
         for (String key : properties.keySet()) {
@@ -38,6 +43,40 @@ final class Kafka {
         }
         this.properties = Map.copyOf(properties);
         this.prefix = prefix;
+    }
+
+    @Override
+    public String topicPrefix() {
+        return prefix;
+    }
+
+    @Override
+    public Channel connect(String holder) {
+        return new KafkaChannel(this, holder);
+    }
+
+    @Override
+    public Results results(Map<Integer, Results.Position> positions, boolean fromEnd, Duration timeout) {
+        return new Results(this, positions, fromEnd, timeout);
+    }
+
+    @Override
+    public synchronized void probe() {
+        try {
+            prober = prober != null ? prober : consumer("latest");
+            countPartitions(prober, prefix + "lease.results", PROBE);
+            prober.endOffsets(List.of(new TopicPartition(prefix + "lease.results", 0)), PROBE);
+        } catch (KafkaException error) {
+            throw new LeaseException("Kafka is unavailable: " + error.getMessage(), error);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        if (prober != null) {
+            prober.close();
+            prober = null;
+        }
     }
 
     KafkaProducer<String, byte[]> producer() {

@@ -74,7 +74,7 @@ public abstract class Lease {
     }
 
     public <T> T payload(Class<T> type) {
-        return Wire.JSON.convertValue(payload(), type);
+        return client.payloads.fromTree(payload(), type);
     }
 
     /** Whether the next effect may begin. Once false, it stays false. */
@@ -98,7 +98,7 @@ public abstract class Lease {
         return credentials();
     }
 
-    private Permit credentials() {
+    Permit credentials() {
         return new Permit(kind(), name(), fence(), claimId(), generation());
     }
 
@@ -145,6 +145,11 @@ public abstract class Lease {
         renewAt = Math.max(renewAt, asked + terms.ttlMs / 3);
     }
 
+    /** Called once it is lost, under the link's monitor. */
+    void noteLoss() {
+        client.observer.lost(kind());
+    }
+
     /** Throws unless a managed transaction may commit. */
     void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {}
 
@@ -154,12 +159,12 @@ public abstract class Lease {
     Boolean[] require(Connection connection, List<String> resources, String effect) throws SQLException {
         check();
         Permit permit = credentials();
-        if (ledger.find(connection) == null && !connection.getAutoCommit()) {
+        if (!client.backend.isInProcess() && ledger.find(connection) == null && !connection.getAutoCommit()) {
             beforeUnseenCommit(connection);
         }
         Permit.Admission admission;
         try {
-            admission = permit.require(connection, resources, effect);
+            admission = client.backend.admit(this, connection, resources, effect);
         } catch (LeaseLostException stale) {
             isOver = true;
             throw stale;

@@ -20,6 +20,9 @@ public final class Leasehold implements AutoCloseable {
         private String name = "java";
         private Duration answerTimeout = Duration.ofSeconds(30);
         private DataSource database;
+        private Mapper mapper;
+        private LeaseObserver observer = new LeaseObserver() { };
+        private Tracing tracing = Tracing.NONE;
 
         private Builder() {
             brokers(System.getenv().getOrDefault("LEASE_BROKERS", "localhost:9092"));
@@ -58,23 +61,45 @@ public final class Leasehold implements AutoCloseable {
             return this;
         }
 
+        /** The application's own mapper, for payloads and results. */
+        public Builder mapper(Mapper mapper) {
+            this.mapper = mapper;
+            return this;
+        }
+
+        public Builder observer(LeaseObserver observer) {
+            this.observer = observer;
+            return this;
+        }
+
+        public Builder tracing(Tracing tracing) {
+            this.tracing = tracing;
+            return this;
+        }
+
         public Leasehold build() {
-            return new Leasehold(this);
+            return new Leasehold(this, new Kafka(properties, topicPrefix));
         }
     }
 
     final List<Worker> workers = new CopyOnWriteArrayList<>();
     final Map<DataSource, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
     final DataSource database;
-    private final Kafka kafka;
-    private final String service;
-    private final Duration answerTimeout;
+    final Backend backend;
+    final Payloads payloads;
+    final LeaseObserver observer;
+    final Tracing tracing;
+    final String service;
+    final Duration answerTimeout;
     private final Set<Run> ending = new HashSet<>();
     private Renewals<Run> runs;
     private volatile boolean isClosed;
 
-    private Leasehold(Builder options) {
-        kafka = new Kafka(options.properties, options.topicPrefix);
+    Leasehold(Builder options, Backend backend) {
+        this.backend = backend;
+        payloads = new Payloads(options.mapper);
+        observer = options.observer;
+        tracing = options.tracing;
         service = options.name;
         database = options.database;
         answerTimeout = options.answerTimeout;
@@ -98,7 +123,7 @@ public final class Leasehold implements AutoCloseable {
     }
 
     public Pool pool(String kind) {
-        return new Pool(() -> runs().link, kind, Wire.object());
+        return new Pool(this, kind, Wire.object());
     }
 
     /** Cancels an item or run, so that its holder becomes stale. Throws FinalException if it has ended. */
@@ -110,7 +135,7 @@ public final class Leasehold implements AutoCloseable {
     /** Sends any command and returns its id once Kafka has it, without waiting for the result. */
     public String send(String kind, String command, String subject, Map<String, ?> data) {
         Link link = runs().link;
-        Command sent = link.ask(kind, command, subject, Wire.JSON.valueToTree(data));
+        Command sent = link.ask(kind, command, subject, payloads.toTree(data));
         try {
             link.require(sent, () -> sent.deliveries > 0);
         } finally {
@@ -121,11 +146,28 @@ public final class Leasehold implements AutoCloseable {
 
     /** Reads the results of all holders, from the positions or else from the topic's beginning. */
     public Results results(Map<Integer, Results.Position> positions) {
-        return new Results(kafka, positions, false, answerTimeout);
+        return backend.results(positions, false, answerTimeout);
     }
 
     public Results resultsFromEnd() {
-        return new Results(kafka, Map.of(), true, answerTimeout);
+        return backend.results(Map.of(), true, answerTimeout);
+    }
+
+    /**
+     * Throws LeaseException if Kafka cannot be reached, commands have been unanswered for ten seconds, or a worker's
+     * claims are refused. It sends no command, so an idle client does not notice that no coordinator runs.
+     */
+    public void checkHealth() {
+        Renewals<Run> connected;
+        synchronized (this) {
+            requireOpen();
+            connected = runs;
+        }
+        backend.probe();
+        if (connected != null) {
+            connected.link.requireAnswers();
+        }
+        workers.forEach(Worker::checkHealth);
     }
 
     /**
@@ -139,14 +181,23 @@ public final class Leasehold implements AutoCloseable {
             workers.forEach(Worker::close);
         } finally {
             disconnect();
+            backend.close();
         }
     }
 
     Link newLink() {
+        requireOpen();
+        return new Link(this);
+    }
+
+    Link link() {
+        return runs().link;
+    }
+
+    private void requireOpen() {
         if (isClosed) {
             throw new LeaseException("the client is closed");
         }
-        return new Link(kafka, service, answerTimeout);
     }
 
     synchronized void keepOpenFor(Run run) {

@@ -53,12 +53,20 @@ final class Ledger {
         return FINDERS.stream().anyMatch(finder -> finder.isOpen(connection));
     }
 
+    static void noteGrant() {
+        FINDERS.forEach(Transaction.Finder::forgetCachedRows);
+    }
+
     void record(Connection connection, String xid, List<Pass> admitted, boolean hasDuplicate) throws SQLException {
         Transaction transaction = find(connection);
         if (transaction != null) {
             transaction.record(connection, admitted, hasDuplicate);
+            return;
+        }
+        hasOutput = true;
+        if (lease.client.backend.isInProcess()) {
+            lease.client.backend.committed(Set.copyOf(admitted));
         } else {
-            hasOutput = true;
             unmanaged.record(connection, xid, admitted);
         }
     }
@@ -68,6 +76,9 @@ final class Ledger {
     }
 
     void end(Transaction transaction, Outcome outcome) {
+        if (outcome.isCommit()) {
+            lease.client.backend.committed(transaction.passes);
+        }
         Runnable due = note(transaction, outcome);
         try {
             if (due != null) {
@@ -141,6 +152,11 @@ final class Ledger {
     synchronized void giveUp(String resource) {
         isAllGivenUp |= resource == null;
         givenUp.add(resource);
+    }
+
+    /** Whether an open transaction has made the pass. */
+    synchronized boolean isPending(Pass pass) {
+        return open.stream().anyMatch(transaction -> transaction.passes.contains(pass));
     }
 
     synchronized boolean isGivenUp(Pass pass) {

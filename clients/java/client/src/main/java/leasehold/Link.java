@@ -3,7 +3,6 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.security.SecureRandom;
-import java.time.Duration;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -18,7 +17,6 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
-import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.KafkaException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,31 +33,36 @@ final class Link {
     private static final long TICK_MS = 25;
     private static final long RESEND_MS = 2000;
     private static final int RESEND_DOUBLINGS = 4;
+    private static final long OVERDUE_MS = 10000; // longer than a coordinator's failover
     private static final long ORIGIN = System.nanoTime();
 
     final String holder;
+    /** An unsampled trace, by which claims ask for the traces of their items. Null without tracing. */
+    final String claimTrace;
     final List<LongConsumer> timers = new CopyOnWriteArrayList<>();
     volatile Consumer<JsonNode> onGrant = this::matchGrant;
 
     private final String incarnation = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
     private final String prefix;
     private final long timeoutMs;
-    private final KafkaProducer<String, byte[]> producer;
-    private final Reader reader;
+    private final Tracing tracing;
+    private final Backend.Channel channel;
     private final Map<String, Command> commands = new LinkedHashMap<>();
     private final Queue<Runnable> callbacks = new ConcurrentLinkedQueue<>();
     private final Thread readerThread = daemon("leasehold-reader", () -> repeat(this::read));
     private final Thread timerThread = daemon("leasehold-timer", () -> repeat(this::tick));
     private long lastId;
+    private long unansweredSince = Command.NEVER;
     private volatile Exception kafkaError;
     private volatile boolean isClosed;
 
-    Link(Kafka kafka, String name, Duration timeout) {
-        holder = name + "." + incarnation;
-        prefix = kafka.prefix;
-        timeoutMs = timeout.toMillis();
-        reader = new Reader(kafka, holder);
-        producer = kafka.producer();
+    Link(Leasehold client) {
+        holder = client.service + "." + incarnation;
+        prefix = client.backend.topicPrefix();
+        timeoutMs = client.answerTimeout.toMillis();
+        tracing = client.tracing;
+        claimTrace = tracing == Tracing.NONE ? null : "00-" + incarnation.repeat(2) + "-" + incarnation + "-00";
+        channel = client.backend.connect(holder);
         readerThread.start();
         timerThread.start();
     }
@@ -83,7 +86,9 @@ final class Link {
     synchronized Command ask(String kind, String verb, String subject, JsonNode data) {
         String topic = prefix + (verb.equals("renew") ? "lease.renewals" : kind + ".events");
         var command = new Command(incarnation + "-" + ++lastId, topic, kind + "." + verb, subject, data);
-        command.isFollowed = reader.isFollowing(topic, subject);
+        command.traceparent = tracing.traceparent();
+        command.isFollowed = channel.isFollowing(topic, subject);
+        unansweredSince = Math.min(unansweredSince, now());
         commands.put(command.id, command);
         wake();
         return command;
@@ -159,6 +164,13 @@ final class Link {
         }
     }
 
+    synchronized void requireAnswers() {
+        if (now() - unansweredSince > OVERDUE_MS) {
+            throw new UnansweredException(holder + " has had no result for " + (now() - unansweredSince) / 1000
+                    + " s; is a coordinator running?");
+        }
+    }
+
     /** Calls the user's code on the timer thread, outside the monitor. */
     void later(Runnable callback) {
         callbacks.add(callback);
@@ -177,7 +189,7 @@ final class Link {
             wasInterrupted = true;
         }
         runCallbacks();
-        producer.close(Duration.ZERO);
+        channel.stopSending();
         if (wasInterrupted) {
             Thread.currentThread().interrupt();
         }
@@ -193,7 +205,7 @@ final class Link {
             }
         }
         if (Thread.currentThread() == readerThread) {
-            reader.close();
+            channel.stopReading();
         }
     }
 
@@ -215,8 +227,11 @@ final class Link {
                 } else if (command.isFollowed && command.result == null && now >= command.due) {
                     command.firstSent = Math.min(command.firstSent, now);
                     command.due = Command.NEVER;
-                    send(command);
+                    channel.send(command, error -> delivered(command, error));
                 }
+            }
+            if (commands.values().stream().allMatch(command -> command.result != null)) {
+                unansweredSince = Command.NEVER;
             }
         }
         runCallbacks();
@@ -229,14 +244,6 @@ final class Link {
             } catch (RuntimeException | Error error) {
                 LOG.error("a callback failed", error);
             }
-        }
-    }
-
-    private void send(Command command) {
-        try {
-            producer.send(command.toRecord(), (metadata, error) -> delivered(command, error));
-        } catch (KafkaException error) {
-            delivered(command, error);
         }
     }
 
@@ -261,7 +268,7 @@ final class Link {
     private void read() {
         List<Command> waiting;
         synchronized (this) {
-            reader.dropIdle(awaited());
+            channel.dropIdle(awaited());
             waiting = commands.values().stream().filter(command -> !command.isFollowed).toList();
         }
         try {
@@ -269,7 +276,7 @@ final class Link {
         } catch (KafkaException error) {
             note(error);
         }
-        List<JsonNode> records = reader.poll(this::awaited);
+        List<JsonNode> records = channel.poll(this::awaited);
         if (!records.isEmpty()) {
             synchronized (this) {
                 records.stream().filter(record -> !record.has("outcome")).forEach(onGrant);
@@ -282,7 +289,7 @@ final class Link {
 
     private void follow(Command command) {
         try {
-            reader.follow(command.topic, command.subject);
+            channel.follow(command.topic, command.subject);
             synchronized (this) {
                 command.isFollowed = true;
             }
@@ -310,6 +317,7 @@ final class Link {
         if (command == null || !command.subject.equals(result.path("lease").asText())) {
             return;
         }
+        unansweredSince = now();
         if (!(result.get("original") instanceof ObjectNode original)) {
             command.result = result;
         } else if (command.result == null) {

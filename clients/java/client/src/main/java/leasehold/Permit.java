@@ -23,25 +23,27 @@ public record Permit(String kind, String name, long fence, UUID claimId, long ge
 
     /** See {@link Lease#gate(Connection, String)}. */
     public void gate(Connection connection, String resource) throws SQLException {
-        require(connection, List.of(resource), null);
+        require(connection, List.of(resource), null, true);
     }
 
     /** See {@link Lease#once}. */
     public boolean once(Connection connection, String effect) throws SQLException {
-        return require(connection, List.of(kind + "/" + name), Objects.requireNonNull(effect)).isNew[0];
+        return require(connection, List.of(kind + "/" + name), Objects.requireNonNull(effect), true).isNew[0];
     }
 
     String keyOf(String effect) {
         return effect == null || generation == 1 ? effect : effect + "#" + generation;
     }
 
-    Admission require(Connection connection, List<String> resources, String effect) throws SQLException {
+    /** With {@code isShared}, transactions under the lease's own name do not wait for each other. */
+    Admission require(Connection connection, List<String> resources, String effect, boolean isShared)
+            throws SQLException {
         if (connection.getAutoCommit()) {
             throw new IllegalStateException("the gate must share a transaction with the effect, but autocommit is on");
         }
         try {
             return Dialect.of(connection) == Dialect.MYSQL ? requireOfMysql(connection, resources, effect)
-                    : requireOfPostgresql(connection, resources, effect);
+                    : requireOfPostgresql(connection, resources, effect, isShared);
         } catch (SQLException error) {
             if (!"LE101".equals(error.getSQLState())) {
                 throw error;
@@ -58,8 +60,18 @@ public record Permit(String kind, String name, long fence, UUID claimId, long ge
         return new Admission(isNew, null);
     }
 
-    private Admission requireOfPostgresql(Connection connection, List<String> resources, String effect)
+    private static boolean hasSharing(Connection connection) throws SQLException {
+        return Integer.parseInt(Dialect.query(connection, "SELECT lease_gate.version()").get(0).get(0)) >= 3;
+    }
+
+    private Admission requireOfPostgresql(
+            Connection connection, List<String> resources, String effect, boolean isShared)
             throws SQLException {
+        if (isShared && resources.equals(List.of(kind + "/" + name)) && hasSharing(connection)) {
+            String query = "SELECT lease_gate.require_shared(?, ?, ?, ?::text), pg_current_xact_id()::text";
+            List<String> row = Dialect.query(connection, query, resources.get(0), fence, claimId, keyOf(effect)).get(0);
+            return new Admission(new Boolean[] {row.get(0).equals("admit")}, row.get(1));
+        }
         try (var query = connection.prepareStatement("""
                 SELECT array_agg(verdict = 'admit' ORDER BY ord), pg_current_xact_id()::text
                   FROM lease_gate.require_each(?, ?, ?, ?::text)""")) {

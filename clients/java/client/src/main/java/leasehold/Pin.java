@@ -26,6 +26,7 @@ final class Pin {
     private volatile PinKeeper keeper;
     private volatile long extendedTo;
     private volatile boolean isOpen;
+    private volatile boolean isClosing;
     private volatile boolean isOver;
     private volatile boolean isAbandoned;
     private long retryAt;
@@ -61,13 +62,14 @@ final class Pin {
 
     /** Thaws the rows. Returns "unchanged", "changed", or null if the database cannot tell. Does not throw. */
     String close() {
+        isClosing = true;
         try {
-            Answer answer = !isOpen || isAbandoned ? null : retryBusy(() -> call(isLarge, "close_pin"));
-            if (answer == null || isAbandoned) {
+            if (!isOpen) {
                 return null;
             }
+            Answer answer = retryBusy(() -> call(isLarge, "close_pin"));
             if (Set.of("unchanged", "changed").contains(answer.outcome)) {
-                return answer.outcome;
+                return isAbandoned ? null : answer.outcome;
             }
             Link.LOG.warn("the pin of {} is {}", run, answer.outcome);
         } catch (LeaseException error) {
@@ -80,14 +82,16 @@ final class Pin {
 
     /** Closes the pin although the work may go on reading, so that its verdict proves nothing. */
     void abandon() {
-        close();
         isAbandoned = true;
+        if (!isClosing) {
+            close();
+        }
     }
 
     /** The keeper's periodic step. False once the pin needs no more of them. */
     boolean tend() {
         try {
-            if (isOpen && !isOver && Link.now() >= retryAt) {
+            if (isOpen && !isClosing && Link.now() >= retryAt) {
                 step();
             }
         } catch (RuntimeException error) {
@@ -99,14 +103,15 @@ final class Pin {
 
     private void step() {
         long deadline = run.deadline;
-        if (run.isRevoked && !run.isEnding) {
+        if (run.isRevoked) { // closing may take long, and the other pins must not wait for it
             isAbandoned = true;
-            isOver = !call(isLarge, "close_pin").outcome.equals("busy");
+            isClosing = true;
+            Link.daemon("leasehold-unpin", this::close).start();
         } else if (run.isHeld() && deadline > extendedTo) {
             String outcome = call(false, "extend_pin", timeLeft()).outcome;
             if (outcome.equals("intact")) {
                 extendedTo = deadline;
-            } else if (!outcome.equals("busy") && !run.isEnding) {
+            } else if (!outcome.equals("busy") && !isClosing) {
                 run.loseToDatabase("its pin is " + outcome);
             }
         }
@@ -135,6 +140,7 @@ final class Pin {
 
     private Answer insist(String expected, long patienceMs, Supplier<Answer> call) {
         long until = Link.now() + patienceMs;
+        long busyUntil = Link.now() + Math.max(patienceMs, Basis.PATIENCE_MS);
         while (true) {
             run.check();
             Answer answer = call.get();
@@ -142,7 +148,7 @@ final class Pin {
                 return answer;
             }
             boolean mayWait = answer.outcome.equals("held") && Link.now() < until
-                    || answer.outcome.equals("busy") && Link.now() < until + Math.max(0, Basis.PATIENCE_MS - patienceMs);
+                    || answer.outcome.equals("busy") && Link.now() < busyUntil;
             if (!mayWait) {
                 throw refusal(answer);
             }
@@ -168,7 +174,7 @@ final class Pin {
             Borrowed.Work<Answer> work = connection -> answer(connection, routine, arguments);
             return isLong ? Borrowed.call(source, work) : keeper.call(work);
         } catch (SQLException error) {
-            throw new LeaseException("lease_guard." + routine + " failed for " + run + ": " + error.getMessage(), error);
+            throw new LeaseException(run + ": lease_guard." + routine + " failed: " + error.getMessage(), error);
         }
     }
 

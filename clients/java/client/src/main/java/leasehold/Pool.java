@@ -11,30 +11,29 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 
 /** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
 public final class Pool {
-    private final Supplier<Link> link;
+    private final Leasehold client;
     private final String kind;
     private final ObjectNode options;
 
-    Pool(Supplier<Link> link, String kind, ObjectNode options) {
-        this.link = link;
+    Pool(Leasehold client, String kind, ObjectNode options) {
+        this.client = client;
         this.kind = kind;
         this.options = options;
     }
 
     /** A pool whose items wait this long before a worker can claim them. */
     public Pool delay(Duration delay) {
-        return new Pool(link, kind, options.deepCopy().put("delay_ms", delay.toMillis()));
+        return new Pool(client, kind, options.deepCopy().put("delay_ms", delay.toMillis()));
     }
 
     /** A pool that begins a new generation of a name that has ended. */
     public Pool again(boolean again) {
-        var pool = new Pool(link, kind, options.deepCopy());
+        var pool = new Pool(client, kind, options.deepCopy());
         Wire.flag(pool.options, "again", again);
         return pool;
     }
@@ -45,7 +44,7 @@ public final class Pool {
 
     /** Adds an item unless it is already waiting. Throws RefusedException if a worker has it or it has ended. */
     public void request(String name, Object payload) {
-        link.get().call(kind, "request", name, Wire.payload("payload", payload).setAll(options), "requested");
+        client.link().call(kind, "request", name, field(payload).setAll(options), "requested");
     }
 
     /** Adds items, up to 1,000 per message. Returns the outcomes of the refused names. */
@@ -58,7 +57,7 @@ public final class Pool {
         Stream<JsonNode> valid = StreamSupport.stream(names.spliterator(), false).<JsonNode>map(name -> {
             try {
                 Wire.checkName(Objects.toString(name, ""), Wire.NAME_BYTES);
-                return Wire.payload("payload", payloads.apply(name)).put("lease", name);
+                return field(payloads.apply(name)).put("lease", name);
             } catch (IllegalArgumentException error) {
                 Link.LOG.warn("{} item {} was not requested: {}", kind, TextNode.valueOf(name), error.getMessage());
                 refused.put(String.valueOf(name), "malformed");
@@ -67,7 +66,7 @@ public final class Pool {
         }).filter(Objects::nonNull);
         Wire.<JsonNode>split(valid::iterator, Wire.ITEMS, item -> item, (part, items) -> {
             JsonNode data = options.deepCopy().set("items", items);
-            JsonNode result = link.get().call(kind, "request", link.get().holder, data, "answered");
+            JsonNode result = client.link().call(kind, "request", client.link().holder, data, "answered");
             if (result.has("original")) {
                 throw new UnansweredException("the result of a bulk request was lost; later items were not sent");
             }
@@ -82,13 +81,22 @@ public final class Pool {
 
     /** Requests an item if the connection's transaction commits. Needs the role lease_producer, and not Kafka. */
     public void enqueue(Connection connection, String name, Object payload) throws SQLException {
+        if (client.backend.isInProcess()) {
+            JsonNode data = field(payload).setAll(options);
+            client.backend.afterCommit(() -> client.link().call(kind, "request", name, data, "requested"));
+            return;
+        }
         try (var query = connection.prepareStatement("SELECT lease.enqueue(?, ?, ?::jsonb, ? * interval '1 ms', ?)")) {
             query.setString(1, kind);
             query.setString(2, Wire.checkName(name, Wire.NAME_BYTES));
-            query.setString(3, payload == null ? null : Wire.payload("payload", payload).get("payload").toString());
+            query.setString(3, payload == null ? null : field(payload).get("payload").toString());
             query.setObject(4, options.path("delay_ms").numberValue(), Types.BIGINT);
             query.setBoolean(5, options.has("again"));
             query.execute();
         }
+    }
+
+    private ObjectNode field(Object payload) {
+        return Wire.payload("payload", client.payloads.toTree(payload));
     }
 }

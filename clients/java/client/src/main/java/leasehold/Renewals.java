@@ -1,6 +1,7 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -27,6 +28,11 @@ final class Renewals<L extends Lease> {
     void add(L lease) {
         leases.add(lease);
         next = Math.min(next, lease.renewAt);
+        lease.client.backend.follow(lease, () -> {
+            synchronized (link) {
+                lose(lease);
+            }
+        });
     }
 
     boolean remove(L lease) {
@@ -55,6 +61,7 @@ final class Renewals<L extends Lease> {
     void lose(L lease) {
         if (remove(lease) && !lease.isEnding) {
             Link.LOG.warn("lost {}", lease);
+            lease.noteLoss();
             link.later(() -> lease.terms.onLost().accept(lease));
             onLost.accept(lease);
         }
@@ -88,6 +95,7 @@ final class Renewals<L extends Lease> {
 
     private void answered(List<L> part, Command command) {
         JsonNode answers = command.result.path("items");
+        part.get(0).client.observer.renewed(part.get(0).kind(), Duration.ofMillis(Link.now() - command.firstSent));
         for (int i = 0; i < answers.size(); i++) {
             String outcome = Wire.outcome(answers.get(i));
             if (outcome.equals("renewed") && part.get(i).isHeld()) {

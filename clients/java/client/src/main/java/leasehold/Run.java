@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.Set;
@@ -17,6 +18,8 @@ public final class Run extends Lease implements AutoCloseable {
     private static final long GIVE_BACK_MS = 2000;
 
     final Basis reads;
+    /** When the work began. NEVER before that, and once the observer knows how it ended. */
+    volatile long startedAt = Command.NEVER;
     private final Renewals<Run> renewals;
     private final Set<String> types;
     private final boolean isRecurring;
@@ -158,7 +161,7 @@ public final class Run extends Lease implements AutoCloseable {
         hasEnding = true;
         Runnable whole = () -> {
             try {
-                ending.run();
+                despiteInterrupt(ending);
             } finally {
                 client.letGo(this);
             }
@@ -191,9 +194,21 @@ public final class Run extends Lease implements AutoCloseable {
         if (isHeld() || isLostToDatabase) {
             hasEnding = true;
             isLostToDatabase = false;
-            end("fail", Wire.failure(reason, !isRecurring), "failed");
+            despiteInterrupt(() -> end("fail", Wire.failure(reason, !isRecurring), "failed"));
         } else {
-            reads.abandon();
+            despiteInterrupt(reads::abandon);
+        }
+    }
+
+    /** Interrupted work must still be able to end its run. */
+    private static void despiteInterrupt(Runnable ending) {
+        boolean wasInterrupted = Thread.interrupted();
+        try {
+            ending.run();
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 
@@ -205,6 +220,19 @@ public final class Run extends Lease implements AutoCloseable {
     @Override
     void beforeUnseenCommit(Connection connection) throws SQLException {
         reads.atGate(connection);
+    }
+
+    @Override
+    void noteLoss() {
+        super.noteLoss();
+        observeEnd("lost");
+    }
+
+    private void observeEnd(String outcome) {
+        if (startedAt != Command.NEVER) {
+            client.observer.runEnded(kind(), outcome, Duration.ofMillis(Link.now() - startedAt));
+            startedAt = Command.NEVER;
+        }
     }
 
     boolean coversGuardedRows() {
@@ -250,7 +278,7 @@ public final class Run extends Lease implements AutoCloseable {
 
     /** Returns a grant under which no work has begun. */
     void giveBack() {
-        reads.abandon();
+        despiteInterrupt(reads::abandon);
         synchronized (renewals.link) {
             renewals.remove(this);
             Command release = renewals.link.giveBack(grant);
@@ -275,19 +303,22 @@ public final class Run extends Lease implements AutoCloseable {
 
     private JsonNode end(String verb, ObjectNode data, String expected) {
         Wire.flag(data, "rolled_back", !verb.equals("finish") && ledger.hasLeftNothing());
-        boolean wasInterrupted = Thread.interrupted(); // interrupted work must still be able to end its run
         if (!verb.equals("finish")) {
             reads.abandon();
         }
         synchronized (renewals.link) {
             renewals.beginEnding(this);
+            String outcome = "lost";
             try {
-                return call(verb, data, expected);
+                JsonNode answer = call(verb, data, expected);
+                outcome = expected;
+                return answer;
+            } catch (RefusedException | UnansweredException error) {
+                outcome = error instanceof RefusedException refusal ? refusal.outcome() : "unanswered";
+                throw error;
             } finally {
+                observeEnd(outcome);
                 renewals.remove(this);
-                if (wasInterrupted) {
-                    Thread.currentThread().interrupt();
-                }
             }
         }
     }

@@ -84,7 +84,7 @@ public final class RunBuilder {
     }
 
     public RunBuilder payload(Object payload) {
-        options.setAll(Wire.payload("payload", payload));
+        options.setAll(Wire.payload("payload", client.payloads.toTree(payload)));
         return this;
     }
 
@@ -115,6 +115,12 @@ public final class RunBuilder {
     /** With {@code again}: refuses a new generation until this long after the last grant. */
     public RunBuilder minHold(Duration minHold) {
         options.put("min_hold_ms", minHold.toMillis());
+        return this;
+    }
+
+    /** Has the coordinator report the name as overdue if it has not finished again within this time. */
+    public RunBuilder expectEvery(Duration period) {
+        options.put("expect_every_ms", period.toMillis());
         return this;
     }
 
@@ -180,6 +186,19 @@ public final class RunBuilder {
      * committed part of the work, and rows have changed since.
      */
     public Run start() {
+        try {
+            Run run = begin();
+            run.startedAt = Link.now();
+            Ledger.noteGrant();
+            return run;
+        } catch (RefusedException | BasisChangedException refusal) {
+            String outcome = refusal instanceof RefusedException known ? known.outcome() : "basis_changed";
+            client.observer.refused(kind, outcome);
+            throw refusal;
+        }
+    }
+
+    private Run begin() {
         Basis.Plan plan = plan();
         long until = Link.now() + wait.toMillis();
         var terms = new Lease.Terms(ttl.toMillis(), timeout.toMillis(), onLost);
@@ -229,11 +248,12 @@ public final class RunBuilder {
             throw new IllegalStateException("a replica is checked through watched queries, and the run has none on "
                     + "its database");
         }
-        if (hasWatches() && Ledger.isManaged(null)) {
+        if (hasWatches() && Ledger.isManaged(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("start a run that watches a query before its transaction, which could "
                     + "otherwise read older rows than the watch does");
         }
-        return new Basis.Plan(Guards.find(database, resources), placed, database, replica);
+        Guards guards = client.backend.isInProcess() ? null : Guards.find(database, resources);
+        return new Basis.Plan(guards, placed, database, replica);
     }
 
     private void cover(Run run, List<ArrayNode> parts) {
@@ -284,13 +304,18 @@ public final class RunBuilder {
             link.require(start, () -> start.result != null);
             if (left > 0 && (start.is("waiting") || start.is("held") || start.is("busy"))) {
                 link.await(() -> granted(starts) != null, Math.min(interval, left));
-            } else if (start.is("busy") && !start.result.path("reason").asText().equals("paused") && left > -BUSY_MS) {
+            } else if (start.is("busy") && !isLimit(start) && left > -BUSY_MS) {
                 link.await(() -> false, Link.RETRY_MS);
             } else if (granted(starts) == null) {
                 throw RefusedException.of(start.result);
             }
         }
         return granted(starts);
+    }
+
+    /** An operator's limit on the kind, which does not pass in a moment as a row lock does. */
+    private static boolean isLimit(Command start) {
+        return Set.of("paused", "max_held").contains(start.result.path("reason").asText());
     }
 
     private static Command granted(Deque<Command> starts) {

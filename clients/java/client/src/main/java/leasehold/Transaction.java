@@ -23,6 +23,9 @@ public final class Transaction {
 
         /** Whether the thread has an open transaction, with the connection unless that is null. */
         boolean isOpen(Connection connection);
+
+        /** Called on the thread that has started a run. */
+        void forgetCachedRows();
     }
 
     public enum Outcome {
@@ -73,6 +76,15 @@ public final class Transaction {
         return lease.isEnding;
     }
 
+    /** Whether the client is the test kit's, and the thread's transaction is the test's own, which does not count. */
+    public static boolean isOfTest(Leasehold client) {
+        return client.backend.isInTestTransaction();
+    }
+
+    public static boolean isOfTest(Lease lease) {
+        return isOfTest(lease.client);
+    }
+
     /** Says that a rollback may not mean that nothing was written, so that the attempt counts for the basis. */
     public void assumeOutput() {
         lease.ledger.assumeOutput();
@@ -98,7 +110,9 @@ public final class Transaction {
             }
             undone.clear();
             for (var gated : connections.entrySet()) {
-                undone.addAll(Pass.missing(gated.getKey(), gated.getValue()));
+                if (!lease.client.backend.isInProcess()) {
+                    undone.addAll(Pass.missing(gated.getKey(), gated.getValue()));
+                }
             }
         } catch (SQLException error) {
             throw new NotCommittedException(lease + ": its transaction cannot commit: " + error.getMessage(), error);

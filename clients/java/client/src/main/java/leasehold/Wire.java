@@ -36,6 +36,7 @@ final class Wire {
 
     static final ObjectMapper JSON = JsonMapper.builder()
             .addModule(new Times())
+            .addModule(Payloads.jackson3Trees())
             .addModules(ObjectMapper.findModules().stream()
                     .filter(module -> module.getClass().getName().matches(".*\\.(jsr310|jdk8|kotlin)\\..*")).toList())
             .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
@@ -106,11 +107,10 @@ final class Wire {
     }
 
     /** An object with the payload under the given name, or an empty one if the payload is null. */
-    static ObjectNode payload(String name, Object payload) {
-        if (payload == null) {
+    static ObjectNode payload(String name, JsonNode tree) {
+        if (tree == null) {
             return object();
         }
-        JsonNode tree = JSON.valueToTree(payload);
         if (!tree.isObject() || countValues(tree, DEPTH) > VALUES || encode(tree).length > PAYLOAD_BYTES) {
             throw new IllegalArgumentException("a " + name + " must be a JSON object of at most " + PAYLOAD_BYTES
                     + " bytes and " + VALUES + " values");
@@ -122,7 +122,7 @@ final class Wire {
     /** Like {@code payload}. A result that cannot be sent is replaced, because failing would repeat the work. */
     static ObjectNode result(Lease lease, Object result) {
         try {
-            return payload("result", result);
+            return payload("result", lease.client.payloads.toTree(result));
         } catch (RuntimeException | StackOverflowError error) { // as for entities that refer to each other
             String reason = reason(error.toString(), REASON_CHARACTERS);
             Link.LOG.error("{} finishes without its result: {}", lease, reason);

@@ -1,6 +1,7 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -125,7 +126,19 @@ public final class Worker implements AutoCloseable {
         }
     }
 
+    void checkHealth() {
+        synchronized (link) {
+            if (demand.error() != null) {
+                throw demand.error();
+            }
+            link.requireAnswers();
+        }
+    }
+
     private void take(JsonNode grant) {
+        if (grant.path("traceparent").asText().equals(link.claimTrace)) { // its request had none
+            ((ObjectNode) grant).remove("traceparent");
+        }
         var item = new Item(client, grant, demand.take(grant), terms);
         inHand.add(item);
         if (isDraining || !item.isHeld()) {
@@ -233,6 +246,7 @@ public final class Worker implements AutoCloseable {
             hung.remove(item);
             renewals.remove(item);
             outcomes.merge(outcome, 1L, Long::sum);
+            client.observer.itemSettled(kind, outcome);
             activeAt = Link.now();
             link.later(() -> onSettled.accept(item, outcome));
         }

@@ -17,7 +17,7 @@ final class JobRuns {
 
     Run current() {
         StepContext step = StepSynchronizationManager.getContext();
-        Run run = step == null ? null : runs.get(step.getStepExecution().getJobExecutionId());
+        Run run = step == null ? null : runs.get(step.getStepExecution().getJobExecution().getId());
         if (run == null) {
             throw new IllegalStateException("this thread is not in a step of a job that has this listener");
         }

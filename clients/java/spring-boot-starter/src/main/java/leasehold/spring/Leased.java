@@ -11,7 +11,8 @@ import java.lang.annotation.Target;
  * the method's transaction, which rolls back on any exception or a known loss of the lease. A refused start throws,
  * except that a {@code @Scheduled} method is skipped if its own name is held or final, or the kind is paused.
  *
- * <p>Text attributes take {@code ${properties}}. Name, resources and watch also take {@code #{SpEL}} over the arguments.
+ * <p>Text attributes take {@code ${properties}}. Name, resources and watch also take {@code #{SpEL}} over the
+ * arguments.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -31,7 +32,7 @@ public @interface Leased {
      */
     String[] watch() default {};
 
-    /** The name of the DataSource bean with the guarded and watched tables. The default is {@code leasehold.database}. */
+    /** The name of the DataSource bean with the guarded and watched tables; by default, leasehold.database. */
     String database() default "";
 
     /** The name of the DataSource bean that the method reads, if that is a replica of the database. */
@@ -48,6 +49,9 @@ public @interface Leased {
 
     /** Refuses a new generation until this long after the last grant, so that hosts with skewed clocks run once. */
     String minHold() default "";
+
+    /** Has the coordinator report the name as overdue if it has not finished again within this time. */
+    String expectEvery() default "";
 
     boolean requireGuarded() default false;
 

@@ -17,6 +17,7 @@ import leasehold.NotCommittedException;
 import leasehold.RefusedException;
 import leasehold.Run;
 import leasehold.RunBuilder;
+import leasehold.Transaction;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.slf4j.Logger;
@@ -52,13 +53,25 @@ final class LeasedInterceptor implements MethodInterceptor {
 
     @Override
     public Object invoke(MethodInvocation call) throws Throwable {
+        ActiveCalls active = beans.getBean(ActiveCalls.class);
+        EndedTransaction ended = EndedTransaction.suspend();
+        active.enter();
+        try (ended) {
+            return run(call);
+        } finally {
+            active.leave();
+        }
+    }
+
+    private Object run(MethodInvocation call) throws Throwable {
         Method method = AopUtils.getMostSpecificMethod(call.getMethod(), AopUtils.getTargetClass(call.getThis()));
-        if (TransactionSynchronizationManager.isActualTransactionActive()) {
+        boolean isInTest = Transaction.isOfTest(beans.getBean(Leasehold.class));
+        if (TransactionSynchronizationManager.isActualTransactionActive() && !isInTest) {
             throw new IllegalStateException("the run would end before the caller's transaction commits: " + method);
         }
         Run run;
         try {
-            run = FreshStart.of(describe(method, call));
+            run = isInTest ? describe(method, call).start() : FreshStart.of(describe(method, call));
         } catch (HeldException | FinalException refusal) {
             if (!isScheduled(method) || !isRoutine(refusal)) {
                 throw refusal;
@@ -132,6 +145,9 @@ final class LeasedInterceptor implements MethodInterceptor {
             Iterable<?> names = value instanceof Iterable<?> many ? many
                     : value instanceof Object[] array ? List.of(array) : List.of(value);
             names.forEach(one -> run.resources(one.toString()));
+        }
+        if (!leased.expectEvery().isEmpty()) {
+            run.expectEvery(duration(leased.expectEvery()));
         }
         if (!leased.database().isEmpty()) {
             run.database(Databases.named(beans, beans.resolveEmbeddedValue(leased.database())));

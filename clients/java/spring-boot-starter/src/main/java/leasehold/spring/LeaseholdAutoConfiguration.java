@@ -1,34 +1,47 @@
 package leasehold.spring;
 
+import io.micrometer.tracing.Tracer;
+import java.util.List;
+import leasehold.LeaseObserver;
 import leasehold.Leasehold;
+import leasehold.Tracing;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.dao.DataAccessException;
+import org.springframework.jdbc.support.CustomSQLExceptionTranslatorRegistry;
 import org.springframework.jdbc.support.JdbcAccessor;
 import org.springframework.jdbc.support.SQLExceptionSubclassTranslator;
 import org.springframework.jdbc.support.SQLExceptionTranslator;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 import org.springframework.orm.jpa.vendor.HibernateJpaDialect;
 
-/** Provides the client, the annotations, and the translation of LE010. */
+/** Provides the client, the annotations, monitoring, and the translation of LE010. */
 @AutoConfiguration
 @EnableConfigurationProperties({LeaseholdProperties.class, BeanProperties.class})
 public class LeaseholdAutoConfiguration {
     @Bean
+    ClientSettings leaseholdSettings(
+            ConfigurableListableBeanFactory beans, LeaseholdProperties properties, BeanProperties uses) {
+        return new ClientSettings(beans, properties, uses);
+    }
+
+    @Bean
     @ConditionalOnMissingBean
-    Leasehold leasehold(ConfigurableListableBeanFactory beans, LeaseholdProperties properties, BeanProperties uses) {
-        Leasehold.Builder client = properties.toBuilder();
-        if (uses.database() != null) {
-            client.database(Databases.named(beans, uses.database()));
-        }
-        return client.build();
+    Leasehold leasehold(ClientSettings settings) {
+        return settings.toBuilder().build();
+    }
+
+    @Bean
+    ActiveCalls leaseholdActiveCalls(LeaseholdProperties properties) {
+        return new ActiveCalls(properties.drainTimeout());
     }
 
     @Bean
@@ -48,6 +61,37 @@ public class LeaseholdAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = Generation.HEALTH_CLASS_NAME)
+    @ConditionalOnProperty(name = "management.health.leasehold.enabled", matchIfMissing = true)
+    static class Health {
+        @Bean
+        Generation.Indicator leaseholdHealthIndicator(Leasehold client) {
+            return new Generation.Indicator(client);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "io.micrometer.core.instrument.MeterRegistry")
+    static class Metrics {
+        @Bean
+        @ConditionalOnMissingBean(LeaseObserver.class)
+        Meters leaseholdMeters() {
+            return new Meters();
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(Tracer.class)
+    static class Traces {
+        @Bean
+        @ConditionalOnMissingBean
+        Tracing leaseholdTracing(ObjectProvider<Tracer> tracers) {
+            Tracer tracer = tracers.getIfUnique(() -> Tracer.NOOP);
+            return tracer == Tracer.NOOP ? Tracing.NONE : new MicrometerTracing(tracer);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = Execution.CLASS_NAME)
     static class Batch {
         @Bean
@@ -59,6 +103,15 @@ public class LeaseholdAutoConfiguration {
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(JdbcAccessor.class)
     static class Jdbc {
+        /** MyBatis and jOOQ make their own translators, which ask this registry. It lasts as long as the JVM. */
+        static {
+            var registry = CustomSQLExceptionTranslatorRegistry.getInstance();
+            for (String product : List.of("PostgreSQL", "MySQL", "MariaDB")) {
+                SQLExceptionTranslator own = registry.findTranslatorForDatabase(product);
+                registry.registerTranslator(product, before(own != null ? own : (task, sql, error) -> null));
+            }
+        }
+
         @Bean
         static BeanPostProcessor leaseholdJdbcTranslation() {
             return new BeanPostProcessor() {

@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 import leasehold.Lease;
 import leasehold.LeaseScope;
 import leasehold.Transaction;
+import org.mybatis.spring.SqlSessionHolder;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.TransactionExecution;
@@ -23,6 +24,7 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
     static final SpringTransactions LISTENER = new SpringTransactions();
     static final boolean HAS_BATCH = isPresent(Execution.CLASS_NAME);
     static final boolean HAS_JDBC = isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
+    private static final boolean HAS_MYBATIS = isPresent("org.mybatis.spring.SqlSessionHolder");
     // The job repository must be able to record that a job failed for the loss of its lease.
     private static final String JOB_REPOSITORY = "org.springframework.batch.core.";
 
@@ -43,7 +45,7 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
 
     @Override
     public Transaction join(Lease lease, Connection connection) {
-        if (!isOpen(connection)
+        if (!isOpen(connection) || Transaction.isOfTest(lease)
                 || connection == null && TransactionSynchronizationManager.isCurrentTransactionReadOnly()) {
             return null;
         }
@@ -59,6 +61,13 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
     }
 
     @Override
+    public void forgetCachedRows() {
+        if (HAS_MYBATIS) {
+            MyBatis.clearCaches();
+        }
+    }
+
+    @Override
     public void afterBegin(TransactionExecution execution, Throwable failure) {
         if (failure == null && execution.isNewTransaction() && !execution.isReadOnly()
                 && TransactionSynchronizationManager.isSynchronizationActive()
@@ -71,6 +80,17 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
     @Override
     public void beforeCommit(TransactionExecution execution) {
         Participant.current().filter(one -> one.execution == execution).forEach(Participant::verify);
+    }
+
+    /** Loaded only if the application has the optional library. */
+    private static final class MyBatis {
+        static void clearCaches() {
+            for (Object resource : TransactionSynchronizationManager.getResourceMap().values()) {
+                if (resource instanceof SqlSessionHolder holder) {
+                    holder.getSqlSession().clearCache();
+                }
+            }
+        }
     }
 
     /** Loaded only if the application has the optional library. */

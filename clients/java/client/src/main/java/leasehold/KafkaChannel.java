@@ -1,7 +1,9 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -10,19 +12,27 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.utils.Utils;
 
-/** Reads the partitions of lease.grants and lease.results on which one holder expects records. Single-threaded. */
-final class Reader {
+/**
+ * Sends one holder's commands, and reads the partitions of lease.grants and lease.results on which it expects records.
+ * One thread does all the reading.
+ */
+final class KafkaChannel implements Backend.Channel {
     private static final Duration QUERY = Duration.ofSeconds(2);
     private static final Duration POLL = Duration.ofMillis(50);
     // How long an unused partition stays assigned, because assigning it again costs a round trip.
     private static final long IDLE_MS = 10000;
 
     private final KafkaConsumer<String, byte[]> consumer;
+    private final KafkaProducer<String, byte[]> producer;
     private final String grants;
     private final String results;
     private final String holder;
@@ -30,21 +40,33 @@ final class Reader {
     private final Map<TopicPartition, Long> used = new ConcurrentHashMap<>();
     private long lastGrant;
 
-    Reader(Kafka kafka, String holder) {
+    KafkaChannel(Kafka kafka, String holder) {
         this.consumer = kafka.consumer("latest");
+        this.producer = kafka.producer();
         this.grants = kafka.prefix + "lease.grants";
         this.results = kafka.prefix + "lease.results";
         this.holder = holder;
     }
 
+    @Override
+    public void send(Command command, Consumer<Exception> delivered) {
+        try {
+            producer.send(command.toRecord(), (metadata, error) -> delivered.accept(error));
+        } catch (KafkaException error) {
+            delivered.accept(error);
+        }
+    }
+
     /** Other threads may ask, unless {@link #dropIdle} is running. */
-    boolean isFollowing(String topic, String subject) {
+    @Override
+    public boolean isFollowing(String topic, String subject) {
         return partitions.containsKey(topic)
                 && places(subject).stream().allMatch(place -> used.replace(place, Link.now()) != null);
     }
 
     /** Checks a command's topic and fixes the read positions, so that its result cannot be missed. */
-    void follow(String topic, String subject) {
+    @Override
+    public void follow(String topic, String subject) {
         for (String name : List.of(grants, results, topic)) {
             partitions.computeIfAbsent(name, absent -> Kafka.countPartitions(consumer, name, QUERY));
         }
@@ -58,7 +80,8 @@ final class Reader {
         }
     }
 
-    void dropIdle(Set<String> awaited) {
+    @Override
+    public void dropIdle(Set<String> awaited) {
         if (used.entrySet().removeIf(place -> Link.now() - place.getValue() > IDLE_MS
                 && awaited.stream().noneMatch(subject -> places(subject).contains(place.getKey())))) {
             consumer.assign(used.keySet());
@@ -66,7 +89,8 @@ final class Reader {
     }
 
     /** The holder's new grants, and the results under the keys that are awaited once the records have arrived. */
-    List<JsonNode> poll(Supplier<Set<String>> awaited) {
+    @Override
+    public List<JsonNode> poll(Supplier<Set<String>> awaited) {
         List<JsonNode> found = new ArrayList<>();
         if (used.isEmpty()) {
             LockSupport.parkNanos(POLL.toNanos());
@@ -81,6 +105,10 @@ final class Reader {
             }
             try {
                 JsonNode value = Wire.JSON.readTree(record.value());
+                Header trace = record.headers().lastHeader("ce_traceparent");
+                if (isGrant && trace != null && value instanceof ObjectNode grant) {
+                    grant.put("traceparent", new String(trace.value(), StandardCharsets.US_ASCII));
+                }
                 long number = value.path("number").asLong();
                 if (isGrant ? number > lastGrant : value.has("outcome")) {
                     lastGrant = isGrant ? number : lastGrant;
@@ -93,8 +121,14 @@ final class Reader {
         return found;
     }
 
-    void close() {
+    @Override
+    public void stopReading() {
         consumer.close();
+    }
+
+    @Override
+    public void stopSending() {
+        producer.close(Duration.ZERO);
     }
 
     private List<TopicPartition> places(String subject) {

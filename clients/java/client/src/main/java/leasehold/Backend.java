@@ -1,0 +1,69 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** What a client talks to: Kafka and the SQL gate or, in the test kit, a coordinator in this process. */
+interface Backend {
+    /** One holder's way to the coordinator. {@link KafkaChannel} describes the methods that read. */
+    interface Channel {
+        /** Does not block. The callback gets null once the command is on its way, or else the error. */
+        void send(Command command, Consumer<Exception> delivered);
+
+        boolean isFollowing(String topic, String subject);
+
+        void follow(String topic, String subject);
+
+        void dropIdle(Set<String> awaited);
+
+        List<JsonNode> poll(Supplier<Set<String>> awaited);
+
+        /** Called on the thread that polls. */
+        void stopReading();
+
+        void stopSending();
+    }
+
+    String topicPrefix();
+
+    Channel connect(String holder);
+
+    Results results(Map<Integer, Results.Position> positions, boolean fromEnd, Duration timeout);
+
+    /** Throws LeaseException if it cannot be reached. */
+    default void probe() {}
+
+    default void close() {}
+
+    default Permit.Admission admit(Lease lease, Connection connection, List<String> resources, String effect)
+            throws SQLException {
+        return lease.credentials().require(connection, resources, effect, lease instanceof Run);
+    }
+
+    /** If so, the database has no guard or gate, and the methods below matter. */
+    default boolean isInProcess() {
+        return false;
+    }
+
+    /** A lease is now renewed. The action takes it from its holder. */
+    default void follow(Lease lease, Runnable lose) {}
+
+    default void committed(Set<Pass> passes) {}
+
+    /** Runs the action when the thread's transaction has committed. */
+    default void afterCommit(Runnable action) {
+        throw new UnsupportedOperationException();
+    }
+
+    /** Whether the thread's transaction is one that a test began, and will roll back. */
+    default boolean isInTestTransaction() {
+        return false;
+    }
+}

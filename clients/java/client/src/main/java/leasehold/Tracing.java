@@ -1,0 +1,16 @@
+package leasehold;
+
+/** Connects the client to a tracing library, through W3C {@code traceparent} values. */
+public interface Tracing {
+    Tracing NONE = new Tracing() { };
+
+    /** The calling thread's context, which its commands then carry. Null if it has none. */
+    default String traceparent() {
+        return null;
+    }
+
+    /** Calls an item's handler in a span. The parent is that of the item's request, or null. */
+    default void inSpan(Item item, String traceparent, Handler<Item, ?> handler) throws Exception {
+        handler.handle(item);
+    }
+}

@@ -1,0 +1,62 @@
+package leasehold.spring;
+
+import java.util.HashMap;
+import java.util.Map;
+import leasehold.LeaseObserver;
+import leasehold.Leasehold;
+import leasehold.Mapper;
+import leasehold.Tracing;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.kafka.core.KafkaAdmin;
+
+/** Configures a client from the application's properties and beans. */
+record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties, BeanProperties uses) {
+    private static final String CONNECTION_KEYS = "bootstrap\\.servers|client\\.dns\\.lookup|(security|sasl|ssl)\\..*"
+            + "|config\\.providers.*|org\\.springframework\\.boot\\.ssl\\.SslBundle";
+
+    Leasehold.Builder toBuilder() {
+        Leasehold.Builder client = Leasehold.builder();
+        if (uses.useSpringKafka()) {
+            client.kafka(springKafka());
+        }
+        properties.applyTo(client);
+        if (uses.database() != null) {
+            client.database(Databases.named(beans, uses.database()));
+        }
+        beans.getBeanProvider(LeaseObserver.class).ifUnique(client::observer);
+        beans.getBeanProvider(Tracing.class).ifUnique(client::tracing);
+        return client.mapper(mapper());
+    }
+
+    /** On Spring Boot 3, items that are already queued were written with the client's own mapper. */
+    private Mapper mapper() {
+        if (uses.useApplicationMapper() == null) {
+            return Generation.BOOT > 3 ? Generation.mapper(beans) : null;
+        }
+        Mapper mapper = uses.useApplicationMapper() ? Generation.mapper(beans) : null;
+        if (uses.useApplicationMapper() && mapper == null) {
+            throw new IllegalStateException("leasehold.use-application-mapper needs one primary Jackson mapper bean");
+        }
+        return mapper;
+    }
+
+    private Map<String, Object> springKafka() {
+        Map<String, Object> settings = SpringTransactions.isPresent("org.springframework.kafka.core.KafkaAdmin")
+                ? Admin.settings(beans) : null;
+        if (settings == null) {
+            throw new IllegalStateException("leasehold.use-spring-kafka needs the KafkaAdmin bean of Spring Boot's "
+                    + "Kafka support; add that, or set leasehold.brokers and leasehold.kafka.* instead");
+        }
+        settings.keySet().removeIf(key -> !key.matches(CONNECTION_KEYS));
+        return settings;
+    }
+
+    /** Loaded only if the application has the optional library. */
+    private static final class Admin {
+        /** Unlike the properties, the bean also knows service connections and SSL bundles. */
+        static Map<String, Object> settings(ListableBeanFactory beans) {
+            KafkaAdmin admin = beans.getBeanProvider(KafkaAdmin.class).getIfUnique();
+            return admin == null ? null : new HashMap<>(admin.getConfigurationProperties());
+        }
+    }
+}

@@ -1,0 +1,158 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.sql.Connection;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+
+/** Takes the place of Kafka, the coordinator and the SQL gate. Its monitor is taken after a link's, never before. */
+final class InProcess implements Backend {
+    private static final long POLL_MS = 10;
+
+    final Decisions decisions = new Decisions(this::deliver);
+    /** The newest grant of each lease, and how to take it from its holder. */
+    final Map<String, Runnable> losses = new ConcurrentHashMap<>();
+    volatile TestLeasehold.Transactions transactions = new TestLeasehold.Transactions() { };
+    private final Map<String, BlockingQueue<JsonNode>> inboxes = new ConcurrentHashMap<>();
+    private final Map<String, Long> gated = new HashMap<>();
+    private final Set<Pass> effects = new HashSet<>();
+
+    @Override
+    public String topicPrefix() {
+        return "";
+    }
+
+    @Override
+    public Channel connect(String holder) {
+        BlockingQueue<JsonNode> inbox = new LinkedBlockingQueue<>();
+        inboxes.put(holder, inbox);
+        return new Channel() {
+            @Override
+            public void send(Command command, Consumer<Exception> delivered) {
+                inbox.add(decide(command));
+                delivered.accept(null);
+            }
+
+            @Override
+            public boolean isFollowing(String topic, String subject) {
+                return true;
+            }
+
+            @Override
+            public void follow(String topic, String subject) {}
+
+            @Override
+            public void dropIdle(Set<String> awaited) {}
+
+            @Override
+            public List<JsonNode> poll(Supplier<Set<String>> awaited) {
+                return receive(inbox);
+            }
+
+            @Override
+            public void stopReading() {
+                inboxes.remove(holder);
+            }
+
+            @Override
+            public void stopSending() {}
+        };
+    }
+
+    @Override
+    public Results results(Map<Integer, Results.Position> positions, boolean fromEnd, Duration timeout) {
+        throw new UnsupportedOperationException("the test kit has no topics; use TestLeasehold.result");
+    }
+
+    @Override
+    public synchronized Permit.Admission admit(Lease lease, Connection unused, List<String> resources, String effect) {
+        if (resources.stream().anyMatch(resource -> gated.getOrDefault(resource, 0L) > lease.fence())) {
+            throw new LeaseLostException(lease + " is stale at the gate", null);
+        }
+        resources.forEach(resource -> gated.put(resource, lease.fence()));
+        String key = lease.credentials().keyOf(effect);
+        return new Permit.Admission(resources.stream().map(resource -> new Pass(resource, key))
+                .map(pass -> key == null || !effects.contains(pass) && !lease.ledger.isPending(pass))
+                .toArray(Boolean[]::new), null);
+    }
+
+    @Override
+    public boolean isInProcess() {
+        return true;
+    }
+
+    @Override
+    public void follow(Lease lease, Runnable lose) {
+        losses.put(Wire.label(lease.grant), lose);
+    }
+
+    @Override
+    public synchronized void committed(Set<Pass> passes) {
+        effects.addAll(passes);
+    }
+
+    @Override
+    public void afterCommit(Runnable action) {
+        transactions.afterCommit(action);
+    }
+
+    @Override
+    public boolean isInTestTransaction() {
+        return transactions.isTests();
+    }
+
+    synchronized void forget() {
+        decisions.rows.clear();
+        gated.clear();
+        effects.clear();
+    }
+
+    private synchronized JsonNode decide(Command command) {
+        int dot = command.type.lastIndexOf('.');
+        try {
+            decisions.advanceTime();
+            ObjectNode result = decisions.decide(command.type.substring(0, dot), command.type.substring(dot + 1),
+                    command.subject, Wire.JSON.readTree(command.data), command);
+            result.putObject("command").put("id", command.id);
+            decisions.advanceTime();
+            return result;
+        } catch (IOException impossible) {
+            throw new UncheckedIOException(impossible);
+        }
+    }
+
+    private void deliver(ObjectNode grant) {
+        inboxes.getOrDefault(grant.get("holder").asText(), new LinkedBlockingQueue<>()).add(grant);
+    }
+
+    private List<JsonNode> receive(BlockingQueue<JsonNode> inbox) {
+        synchronized (this) {
+            decisions.advanceTime();
+        }
+        List<JsonNode> records = new ArrayList<>();
+        try {
+            JsonNode first = inbox.poll(POLL_MS, TimeUnit.MILLISECONDS);
+            if (first != null) {
+                records.add(first);
+                inbox.drainTo(records);
+            }
+        } catch (InterruptedException interrupt) {
+            Thread.currentThread().interrupt();
+        }
+        return records;
+    }
+}

@@ -1,0 +1,204 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
+
+/** A coordinator in this process, for an application's tests. Its clients are the real ones. Thread-safe. */
+public final class TestLeasehold implements AutoCloseable {
+    /** For framework integrations: what the kit needs to know of the thread's transaction. */
+    public interface Transactions {
+        /** Whether the test itself began it. */
+        default boolean isTests() {
+            return false;
+        }
+
+        default void afterCommit(Runnable action) {
+            action.run();
+        }
+    }
+
+    private static final long DAY_MS = TimeUnit.DAYS.toMillis(1);
+    private static final Duration PATIENCE = Duration.ofSeconds(30);
+
+    private final InProcess backend = new InProcess();
+    private final List<Leasehold> clients = new CopyOnWriteArrayList<>();
+    private final Leasehold client;
+
+    public TestLeasehold() {
+        this(Leasehold.builder());
+    }
+
+    /** The builder's Kafka settings are ignored. Throws unless JUnit or TestNG is on the class path. */
+    public TestLeasehold(Leasehold.Builder options) {
+        if (Stream.of("org/junit/platform/commons/JUnitException", "org/junit/Test", "org/testng/TestNG")
+                .allMatch(name -> TestLeasehold.class.getResource("/" + name + ".class") == null)) {
+            throw new IllegalStateException("Leasehold's test kit protects nothing, so it runs only beside JUnit or "
+                    + "TestNG; give leasehold-test the scope test");
+        }
+        Link.LOG.warn("the test kit is in use: its leases exclude nothing outside this process");
+        client = newClient(options);
+    }
+
+    public Leasehold client() {
+        return client;
+    }
+
+    /** Another holder on the same coordinator. */
+    public Leasehold newClient(Leasehold.Builder options) {
+        var other = new Leasehold(options, backend);
+        clients.add(other);
+        return other;
+    }
+
+    /** A started run, for code that takes one. Until it ends, other starts of its name or resources are refused. */
+    public Run run(String kind, String name, String... resources) {
+        return client.run(kind, name).resources(resources).timeout(Duration.ofMillis(DAY_MS)).start();
+    }
+
+    /** A granted item, for a direct call of a handler. The payload may be null. */
+    public Item item(String kind, String name, Object payload) {
+        Item item;
+        synchronized (backend) {
+            LeaseRow row = backend.decisions.obtain(kind, name, true);
+            if (!row.is("ready")) {
+                throw new IllegalStateException(kind + "/" + name + " is " + row.state);
+            }
+            row.payload = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
+            var terms = new Lease.Terms(DAY_MS, DAY_MS, lease -> { });
+            item = new Item(client, backend.decisions.grant(row, client.service, DAY_MS), Link.now(), terms);
+        }
+        backend.follow(item, () -> item.isOver = true);
+        return item;
+    }
+
+    /** Calls the handler on this thread as a worker would, reports its ending, and returns the item's state. */
+    public String handle(Item item, Handler<Item, Exception> handler) {
+        item.handle(handler);
+        if (item.verdict != null && (item.isHeld() || !item.is("fail"))) {
+            synchronized (backend) {
+                backend.decisions.decide(item.kind(), item.verdict.verb(), item.name(), item.toJson(), null);
+            }
+        }
+        item.isOver = true;
+        return state(item.kind(), item.name());
+    }
+
+    /** The same for a handler of batches, which gets a batch of this one item. */
+    public String handleBatch(Item item, Handler<Batch, Exception> handler) {
+        return handle(item, one -> new Batch(one).handle(handler));
+    }
+
+    /** Ends a held lease as if its holder had been paused. The holder knows when this returns. */
+    public void expire(String kind, String name) {
+        takeAway(kind, name, row -> {
+            if (!row.is("held")) {
+                throw new IllegalStateException(kind + "/" + name + " is " + row.state + ", not held");
+            }
+            backend.decisions.lapse(row);
+        });
+    }
+
+    /** Cancels a run or an item as an operator would. The holder knows when this returns. */
+    public void cancel(String kind, String name) {
+        takeAway(kind, name, row -> {
+            ObjectNode result = backend.decisions.decide(kind, "cancel", name, Wire.object(), null);
+            if (!Wire.outcome(result).equals("cancelled")) {
+                throw RefusedException.of(result);
+            }
+        });
+    }
+
+    /** Acts as if one of the run's rows had been edited, which a guard allows only while the run is not held. */
+    public void editRows(String kind, String name) {
+        synchronized (backend) {
+            LeaseRow row = row(kind, name);
+            if (row.is("held") || row.resources.isEmpty()) {
+                throw new IllegalStateException(kind + "/" + name + " is held, or has no resources");
+            }
+            row.current = row.current.changed();
+        }
+    }
+
+    /** One of free, ready, held, finished, failed, dead and cancelled. Null for a name that was never used. */
+    public String state(String kind, String name) {
+        synchronized (backend) {
+            LeaseRow row = backend.decisions.rows.get(kind + "/" + name);
+            return row == null ? null : row.state;
+        }
+    }
+
+    /** What the work passed to {@code finish}, or null. */
+    public JsonNode result(String kind, String name) {
+        synchronized (backend) {
+            return row(kind, name).result;
+        }
+    }
+
+    /** What the item was requested with, or null. */
+    public JsonNode payload(String kind, String name) {
+        synchronized (backend) {
+            return row(kind, name).payload;
+        }
+    }
+
+    /** Waits up to 30 seconds for the workers to bring an item to a final state, and returns that. */
+    public String await(String kind, String name) {
+        long until = Link.now() + PATIENCE.toMillis();
+        while (Link.now() < until) {
+            String state = state(kind, name);
+            if (state != null && !List.of("free", "ready", "held").contains(state)) {
+                return state;
+            }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(5));
+        }
+        throw new AssertionError(kind + "/" + name + " is still " + state(kind, name) + " after " + PATIENCE);
+    }
+
+    /** Forgets all leases and effect keys. Those that are held are lost, and workers keep running. */
+    public void reset() {
+        backend.forget();
+        List.copyOf(backend.losses.keySet()).forEach(this::tellHolder);
+    }
+
+    public void use(Transactions transactions) {
+        backend.transactions = transactions;
+    }
+
+    @Override
+    public void close() {
+        clients.forEach(Leasehold::close);
+    }
+
+    private void takeAway(String kind, String name, Consumer<LeaseRow> change) {
+        Runnable lose = backend.losses.get(kind + "/" + name); // a successor would replace it
+        synchronized (backend) {
+            change.accept(row(kind, name));
+        }
+        if (lose != null) {
+            lose.run();
+        }
+    }
+
+    private void tellHolder(String label) {
+        Runnable lose = backend.losses.remove(label);
+        if (lose != null) {
+            lose.run();
+        }
+    }
+
+    private LeaseRow row(String kind, String name) {
+        LeaseRow row = backend.decisions.rows.get(kind + "/" + name);
+        if (row == null) {
+            throw new IllegalArgumentException("there is no lease " + kind + "/" + name + ", only "
+                    + backend.decisions.rows.keySet());
+        }
+        return row;
+    }
+}

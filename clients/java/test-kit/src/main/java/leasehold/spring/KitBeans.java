@@ -1,0 +1,22 @@
+package leasehold.spring;
+
+import leasehold.Leasehold;
+import leasehold.TestLeasehold;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Primary;
+
+/** Not a component, so that only {@link InProcessLeasehold} brings it in, and no scan does. */
+class KitBeans {
+    @Bean
+    TestLeasehold testLeasehold(ClientSettings settings) {
+        var kit = new TestLeasehold(settings.toBuilder());
+        kit.use(new KitListener());
+        return kit;
+    }
+
+    @Bean
+    @Primary
+    Leasehold inProcessLeasehold(TestLeasehold kit) {
+        return kit.client();
+    }
+}

@@ -1,0 +1,28 @@
+package shop;
+
+import java.io.PrintWriter;
+import java.util.stream.Stream;
+import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.launcher.TestExecutionListener;
+import org.junit.platform.launcher.TestIdentifier;
+import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.core.LauncherFactory;
+
+/** Runs the named JUnit classes, and prints a line for each test and the stack of each failure. */
+public final class Launch {
+    public static void main(String[] classes) {
+        var selected = Stream.of(classes).map(name -> DiscoverySelectors.selectClass("shop." + name)).toList();
+        var request = LauncherDiscoveryRequestBuilder.request().selectors(selected).build();
+        LauncherFactory.create().execute(request, new TestExecutionListener() {
+            @Override
+            public void executionFinished(TestIdentifier test, TestExecutionResult result) {
+                if (test.isTest() || result.getThrowable().isPresent()) {
+                    System.out.println("junit " + result.getStatus() + " " + test.getDisplayName());
+                }
+                result.getThrowable().ifPresent(error -> error.printStackTrace(new PrintWriter(System.out, true)));
+            }
+        });
+        System.exit(0);
+    }
+}

@@ -1,0 +1,67 @@
+"""Compiles test applications with a starter, for Spring Boot 3 or 4, once per content and without Maven."""
+
+import hashlib
+import re
+from pathlib import Path
+
+from cache import cached
+from java_client import JAVA, ROOT
+from kafka import JVM_QUICK, jars
+from processes import run
+
+HERE = Path(__file__).resolve().parent
+CLIENTS = ROOT / "clients/java"
+# Without these the payout application starts sooner, and shows that the starter does not need them.
+OPTIONAL = re.compile(
+    "jooq|mybatis|actuator|health|tracing|brave|micrometer-metrics|spring.*kafka|kotlin|test|junit|^h2-"
+)
+
+
+def libraries(boot):
+    return sorted(Path(jars(name="spring" if boot == 3 else "spring-4")).glob("*.jar"))
+
+
+def join(paths):
+    return ":".join(map(str, paths))
+
+
+def compile_java(name, sources, classpath):
+    content = hashlib.sha256(join(classpath).encode() + b"".join(map(Path.read_bytes, sources))).hexdigest()[:12]
+    javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-parameters", "-proc:none", "-cp", join(classpath)]
+    return cached(f"{name}-{content}", lambda target: run([*javac, "-d", target, *sources]))
+
+
+def starter(boot):
+    """The class path entries of the client and the starter."""
+    own = "spring-boot-starter/src/boot3" if boot == 3 else "spring-boot4-starter/src/main"
+    folders = ["client/src/main", "spring-boot-starter/src/main", own]
+    sources = sorted(source for folder in folders for source in (CLIENTS / folder).rglob("*.java"))
+    return [compile_java("starter", sources, libraries(boot)), CLIENTS / "spring-boot-starter/src/main/resources"]
+
+
+def kit(boot):
+    folder = CLIENTS / "test-kit/src/main"
+    classpath = starter(boot) + libraries(boot)
+    return [compile_java("kit", sorted(folder.rglob("*.java")), classpath), folder / "resources"]
+
+
+def payouts_classpath(boot):
+    sources = sorted([*HERE.glob("payouts/*.java"), *HERE.glob(f"payouts/boot{boot}/*.java")])
+    classpath = starter(boot) + [jar for jar in libraries(boot) if not OPTIONAL.search(jar.name)]
+    return join([compile_java("payouts", sources, classpath), *classpath])
+
+
+def kotlin_beans():
+    """The classes of payouts/Beans.kt, and then Kotlin's libraries."""
+    folder, source = Path(jars(name="kotlin")), HERE / "payouts/Beans.kt"
+    runtime = [next(folder.glob(f"{name}-*.jar")) for name in ("kotlin-stdlib", "kotlin-reflect", "kotlinx-coroutines")]
+    compiler = [*JAVA, "-Xmx1g", *JVM_QUICK, "-cp", f"{folder}/*", "org.jetbrains.kotlin.cli.jvm.K2JVMCompiler"]
+    compiler += ["-no-stdlib", "-no-reflect", "-jvm-target", "17", "-cp", f"{payouts_classpath(3)}:{join(runtime)}"]
+    name = f"payouts-{folder.name}-{hashlib.sha256(source.read_bytes()).hexdigest()[:12]}"
+    return [cached(name, lambda target: run([*compiler, "-d", target, source])), *runtime]
+
+
+def mysql_jdbc_url(database, driver=None):
+    """For the driver `mysql` or `mariadb`; by default, for the server's own."""
+    driver = driver or ("mariadb" if database.server.is_mariadb else "mysql")
+    return database.jdbc_url().replace("jdbc:mysql:", f"jdbc:{driver}:")
