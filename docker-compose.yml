@@ -7,6 +7,7 @@
 #
 #   workers    a worker that removes files, one that delivers messages, and what their effects land in
 #   examples   a producer that asks for a delivery every two seconds, and a reader of the answers (examples/)
+#   royalties  the Spring example on localhost:8080, with a MySQL of its own (examples/spring)
 #   metrics    Prometheus on localhost:9090, Grafana on localhost:3000 (admin, deploy/secrets/grafana_password)
 #
 # From the host: PostgreSQL on localhost:5432, Kafka on localhost:9092, the coordinators' /metrics, /livez and /readyz
@@ -100,6 +101,9 @@ services:
       - file-server-secrets:/shared/file-server
       - file-worker-secrets:/shared/file-worker
       - grafana-secrets:/shared/grafana
+      - mysql-secrets:/shared/mysql
+      - royalties-guard-secrets:/shared/royalties-guard
+      - royalties-secrets:/shared/royalties
     restart: "no"
 
   postgres:
@@ -255,6 +259,71 @@ services:
     environment: {LEASE_BROKERS: "kafka:19092"}
     command: [python3, results.py]
 
+  mysql:
+    <<: *contained
+    profiles: [royalties]
+    image: mysql:8.4
+    user: mysql
+    environment:
+      MYSQL_DATABASE: royalties
+      MYSQL_ROOT_PASSWORD_FILE: /run/secrets/mysql_password
+    depends_on:
+      secrets: {condition: service_completed_successfully}
+    volumes:
+      - mysql-secrets:/run/secrets
+      - mysql-data:/var/lib/mysql
+      - ./examples/spring/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
+    healthcheck:
+      # By TCP: while the schema is being loaded, the server answers on its socket only.
+      test: [CMD, mysqladmin, ping, --silent, --host=127.0.0.1]
+      interval: 2s
+      timeout: 5s
+      retries: 5
+      start_period: 120s
+    stop_grace_period: 60s
+    restart: unless-stopped
+
+  # Guards the example's contracts. Runs at each `up` and ends.
+  royalties-guard:
+    <<: *leasehold
+    profiles: [royalties]
+    command: [sh, /guard.sh]
+    environment:
+      LEASE_APP_DATABASE_FILE: /run/secrets/royalties_database
+    volumes: ["royalties-guard-secrets:/run/secrets", "./examples/spring/guard.sh:/guard.sh:ro"]
+    depends_on:
+      init: {condition: service_completed_successfully}
+      mysql: {condition: service_healthy}
+    restart: "no"
+
+  royalties:
+    <<: *contained
+    profiles: [royalties]
+    build: {context: ., dockerfile: examples/spring/Dockerfile}
+    read_only: true
+    tmpfs: ["/tmp:exec"]
+    environment:
+      LEASE_BROKERS: kafka:19092
+      SERVER_ADDRESS: 0.0.0.0
+      SPRING_CONFIG_IMPORT: configtree:/run/secrets/
+      SPRING_DATASOURCE_URL: jdbc:mysql://mysql/royalties
+      SPRING_DATASOURCE_USERNAME: root
+      SPRING_DATASOURCE_PASSWORD: $${mysql_password}
+    volumes: ["royalties-secrets:/run/secrets"]
+    ports: ["127.0.0.1:${LEASE_PORT_ROYALTIES:-8080}:8080"]
+    depends_on:
+      royalties-guard: {condition: service_completed_successfully}
+      coordinator-1: {condition: service_healthy}
+    healthcheck:
+      test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/8080"]
+      interval: 2s
+      timeout: 5s
+      retries: 5
+      start_period: 120s
+    # Longer than the 30 s that a stop gives to a request.
+    stop_grace_period: 40s
+    restart: unless-stopped
+
   prometheus:
     <<: *contained
     profiles: [metrics]
@@ -298,6 +367,7 @@ services:
 volumes:
   postgres-data:
   kafka-data:
+  mysql-data:
   files:
   prometheus-data:
   grafana-data:
@@ -307,3 +377,6 @@ volumes:
   file-server-secrets:
   file-worker-secrets:
   grafana-secrets:
+  mysql-secrets:
+  royalties-guard-secrets:
+  royalties-secrets:

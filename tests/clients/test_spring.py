@@ -1,8 +1,7 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
-"""The starter, through the example application with the bean of docs/java.md added to it."""
+"""The starter as Maven installs it, in a web application on Spring Boot 3 that has the bean of docs/java.md."""
 
 import json
-import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from datetime import datetime
@@ -15,7 +14,7 @@ from java_client import JAVA, jdbc_url
 from kafka import JVM_QUICK
 from maven import copy, mvn, snippets
 from processes import Child, free_port
-from services import HERE, request, result_of, state_of, wait_for_state
+from services import request, result_of, state_of, wait_for_state
 from waiting import eventually
 
 SPRING = "beans.factory.annotation jdbc.core jdbc.datasource scheduling.annotation stereotype transaction.annotation"
@@ -25,9 +24,8 @@ IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 @pytest.fixture(scope="module")
 def project(installed_java_client, tmp_path_factory):
-    folder = copy("examples/spring", tmp_path_factory.mktemp("application"))
+    folder = copy("tests/clients/boot3", tmp_path_factory.mktemp("application"))
     sources = folder / "src/main/java/royalties"
-    shutil.copy(HERE / "TestEndpoints.java", sources)
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (sources / "Billing.java").write_text(f"package royalties; {imports} {snippets('java.md', 'java')[-1]}")
     mvn(folder, "package")

@@ -23,7 +23,7 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestParam;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Added to the example application, to call the guide's bean and to edit through JdbcTemplate. */
+/** Calls the guide's bean, and edits through JdbcTemplate. */
 @RestController
 @EnableScheduling
 class TestEndpoints {

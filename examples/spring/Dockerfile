@@ -1,0 +1,16 @@
+# The example, for the profile `royalties` of docker-compose.yml. The context is the repository's root.
+FROM debian:trixie-slim AS build
+RUN apt-get update \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends default-jdk-headless maven
+COPY clients/java /src/java
+COPY examples/spring /src/app
+RUN mvn --quiet --batch-mode -f /src/java install --projects spring-boot4-starter --also-make \
+ && mvn --quiet --batch-mode -f /src/app package
+
+FROM debian:trixie-slim
+RUN apt-get update \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends default-jre-headless \
+ && rm -rf /var/lib/apt/lists/*
+COPY --from=build /src/app/target/royalties.jar /
+USER 10001:10001
+CMD ["java", "-jar", "/royalties.jar"]
