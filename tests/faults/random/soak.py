@@ -93,6 +93,8 @@ class Soak(Storm):
     def begin(self):
         self.place.database.query(GUARDED)
         self.place.database.query("UPDATE lease.kind SET attempts_max = 1000, backoff_base_ms = 50, backoff_max_ms = 500 WHERE kind IN ('cleanup', 'delivery')")
+        self.place.database.query("UPDATE lease.kind SET max_held = %s, rerun = true WHERE kind = 'delivery'", (CREDIT * 3 // 2,))
+        self.place.database.query("UPDATE lease.kind SET max_held = 2 WHERE kind = 'share-ratio'")
         for account in range(20):
             self.files.open_account(f"a{account}")
             self.files.keep_folder(f"a{account}")
@@ -125,12 +127,16 @@ class Soak(Storm):
         self.events.flush()
 
     def operate(self, number):
-        """Generations, cancels and retries, on runs and items of their own; pauses of the deliveries."""
+        """Generations, cancels, retries and dismissals, on runs and items of their own; starts that meet a cap; pauses of the deliveries."""
         name = f"nightly-{self.chance.randrange(5)}"
         self.events.send("settlement", "start", name, {"holder": f"cron-{number}", "again": True, "ttl_ms": 500, "resources": [f"album/{number % CONTRACTS}"]})
         self.events.send("settlement", self.chance.choice(("cancel", "retry")), name, {})
+        self.events.send("settlement", self.chance.choice(("dismiss", "retire")), name, {})
+        for copy in range(3):
+            self.events.send("share-ratio", "start", f"{name}-{copy}", {"holder": f"cron-{number}", "recurring": True, "ttl_ms": 1500, "expect_every_ms": 5000,
+                                                                       "wait_ms": self.chance.choice((0, 1000))})
         self.events.send("delivery", "request", "bulk", {"items": [{"lease": name}], "again": True})
-        self.events.send("delivery", self.chance.choice(("cancel", "retry")), name, {"actor": "ann", "reason": "soak"})
+        self.events.send("delivery", self.chance.choice(("cancel", "retry", "dismiss")), name, {"actor": "ann", "reason": "soak"})
         if number % 100 in (50, 60):
             self.events.send("delivery", "pause" if number % 100 == 50 else "resume", "delivery", {})
         with contextlib.suppress(psycopg2.OperationalError):
