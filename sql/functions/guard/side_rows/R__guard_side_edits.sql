@@ -147,34 +147,23 @@ DECLARE
   v_row_fence bigint;
   v_table_fence bigint;
   v_wanted_until timestamptz;
-  -- An initializer, unlike PERFORM, needs no executor.
-  is_settled boolean := pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type)) IS NULL;
 BEGIN
-  IF NOT p_is_new AND current_setting('transaction_isolation') = 'read committed' THEN   -- most edits: one statement
-    SELECT r.fence, s.fence, s.wanted_until INTO v_row_fence, v_table_fence, v_wanted_until
-      FROM lease.side_row r, lease.guard_stripe s
-     WHERE r.id = p_id AND r.type = p_type AND s.type = p_type AND s.no = 0 FOR SHARE OF r;
-    is_settled := FOUND;
+  PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type));
+  IF current_setting('transaction_isolation') = 'read committed' THEN
+    SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
+      FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = 0;
+  ELSE
+    SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
+      FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = pg_backend_pid() % lease.stripe_count() FOR KEY SHARE;
   END IF;
-  IF NOT is_settled THEN
-    IF current_setting('transaction_isolation') = 'read committed' THEN
-      SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
-        FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = 0;
-    ELSE
-      SELECT s.fence, s.wanted_until INTO v_table_fence, v_wanted_until
-        FROM lease.guard_stripe s WHERE s.type = p_type AND s.no = pg_backend_pid() % lease.stripe_count() FOR KEY SHARE;
-    END IF;
-    IF NOT FOUND THEN
-      PERFORM lease.refuse_old_snapshot(p_type);
-      RETURN '{}'::bigint[];
-    END IF;
-    v_row_fence := lease.lock_side_row(p_type, p_id, p_is_new);
+  IF NOT FOUND THEN
+    PERFORM lease.refuse_old_snapshot(p_type);
+    RETURN '{}'::bigint[];
   END IF;
   IF v_wanted_until > clock_timestamp() THEN
     PERFORM lease.yield_to_queued_start(p_type);
-  ELSIF v_row_fence IS NULL AND v_table_fence IS NULL THEN
-    RETURN '{}'::bigint[];
   END IF;
+  v_row_fence := lease.lock_side_row(p_type, p_id, p_is_new);
   RETURN array_remove(ARRAY[
     CASE WHEN v_row_fence IS NULL THEN NULL WHEN lease.is_heeded(v_row_fence) THEN v_row_fence END,
     CASE WHEN nullif(v_table_fence, v_row_fence) IS NULL THEN NULL WHEN lease.is_heeded(v_table_fence) THEN v_table_fence END

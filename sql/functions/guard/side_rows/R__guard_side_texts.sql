@@ -170,6 +170,23 @@ LANGUAGE sql STABLE AS $$
     FROM lease.guard_member x WHERE x.type = m.type AND x.parent_no = m.no AND lease.access_of(x) = 'looked_up'
 $$;
 
+-- A shortcut through lease.lock_for_edit for the usual edit: an UPDATE under READ COMMITTED of a row that spells its id
+-- and keeps it. It returns if no run cares. Anything else goes on to the full check.
+CREATE OR REPLACE FUNCTION lease.text_of_shortcut(m lease.guard_member) RETURNS text
+LANGUAGE sql STABLE AS $$
+  SELECT format($body$
+  IF NOT is_relinked AND current_setting('transaction_isolation') = 'read committed'
+     AND pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(%1$L)) IS NOT NULL THEN
+    SELECT r.fence, s.fence INTO v_fence, v_table_fence FROM lease.side_row r, lease.guard_stripe s
+     WHERE r.id = v_old[1] AND r.type = %1$L AND s.type = %1$L AND s.no = 0 AND s.wanted_until IS NULL FOR SHARE OF r;
+    IF FOUND AND (v_fence IS NULL OR NOT lease.is_heeded(v_fence))
+       AND (v_table_fence IS NULL OR NOT lease.is_heeded(v_table_fence)) THEN
+      RETURN NULL;
+    END IF;
+  END IF;$body$, m.type)
+   WHERE lease.access_of(m) = 'spelled'
+$$;
+
 -- v_old and v_new: the resources that the row belongs to before and after the edit. Values are compared here rather than
 -- in a WHEN clause, which would depend on the columns. The blocks with a handler write nothing, so they take no
 -- transaction id. The first line lists the types: a session's plans outlive a change of type unless the text changes.
@@ -183,34 +200,35 @@ DECLARE
 BEGIN
   RETURN format($body$-- %1$s
 DECLARE
-  v_old text[] := '{}'::text[];
-  v_new text[] := '{}'::text[];
+  v_old text[];
+  v_new text[];
   v_id text;
   v_fence bigint;
-  is_relinked boolean := true;
+  v_table_fence bigint;
+  is_relinked boolean;
   is_orphan boolean;
 BEGIN
-  IF current_setting('session_replication_role') = 'replica' THEN
-    IF lease.is_replicated() THEN RETURN NULL; END IF;
-  END IF;
-  IF TG_OP = 'TRUNCATE' THEN
-    PERFORM lease.check_truncate(%2$L, %3$s, TG_RELID);
-    RETURN NULL;
+  IF TG_OP = 'TRUNCATE' OR current_setting('session_replication_role') = 'replica' THEN
+    IF current_setting('session_replication_role') = 'replica' AND lease.is_replicated() THEN
+      RETURN NULL;
+    ELSIF TG_OP = 'TRUNCATE' THEN
+      PERFORM lease.check_truncate(%2$L, %3$s, TG_RELID);
+      RETURN NULL;
+    END IF;
   END IF;
   BEGIN
-    IF TG_OP = 'UPDATE' THEN
-      IF %4$s THEN RETURN NULL; END IF;
+    IF TG_OP <> 'UPDATE' THEN
+      is_relinked := true;
+    ELSIF %4$s THEN
+      RETURN NULL;
+    ELSE
       is_relinked := NOT %5$s;
     END IF;%6$s
-    IF TG_OP = 'INSERT' THEN
-      v_new := %8$s;
-    ELSE
-      v_old := %7$s;
-      IF NOT is_relinked THEN v_new := v_old; ELSIF TG_OP = 'UPDATE' THEN v_new := %8$s; END IF;
-    END IF;
+    v_old := CASE TG_OP WHEN 'INSERT' THEN '{}'::text[] ELSE %7$s END;
+    v_new := CASE WHEN NOT is_relinked THEN v_old WHEN TG_OP = 'DELETE' THEN '{}'::text[] ELSE %8$s END;
     %9$s
   %10$s
-  END;
+  END;%12$s
   IF is_orphan THEN PERFORM lease.hold_starts(%2$L); END IF;
   FOREACH v_id IN ARRAY CASE WHEN v_old = v_new THEN v_old ELSE v_old || v_new END LOOP
     CONTINUE WHEN v_id IS NULL;
@@ -227,7 +245,7 @@ END$body$,
     lease.text_of_same(lease.present_names(m, lease.link_columns(m))),
     E'\n  ' || v_handler || E'\n  END;\n  ' || access.before || E'\n  BEGIN',
     lease.text_of_resources(m, 'OLD'), lease.text_of_resources(m, 'NEW'), access.after, v_handler,
-    lease.text_of_upkeep(m));
+    lease.text_of_upkeep(m), lease.text_of_shortcut(m));
 END
 $$;
 
