@@ -1,4 +1,4 @@
--- Pins: the calls with which a holder copies its grant into this database. docs/workers.md has the protocol.
+-- Pins: the calls with which a holder copies its grant into this database. docs/own-database.md has the protocol.
 -- Each is a READ COMMITTED transaction of its own and can be repeated. USAGE on the schema lease_guard allows all of them.
 
 CREATE OR REPLACE VIEW lease_guard.types AS SELECT g.type, true AS needs_pin FROM lease.guarded g;

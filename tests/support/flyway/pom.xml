@@ -7,6 +7,9 @@
   <artifactId>flyway</artifactId>
   <version>1</version>
   <packaging>pom</packaging>
+  <properties>
+    <lease.schema>lease</lease.schema>
+  </properties>
   <build>
     <plugins>
       <plugin>
@@ -17,7 +20,7 @@
           <url>${lease.url}</url>
           <user>${lease.user}</user>
           <password>${lease.password}</password>
-          <defaultSchema>lease</defaultSchema>
+          <defaultSchema>${lease.schema}</defaultSchema>
           <locations>
             <location>filesystem:${lease.folder}</location>
           </locations>
