@@ -133,7 +133,8 @@ static enum cli_exit run_add(struct cli *cli) {
     if (mysql_guard_applies(cli))
         return mysql_guard_add(cli, protection_columns);
     const struct arguments *arguments = &cli->arguments;
-    if (!arguments_has(arguments, "type") || !(arguments_has(arguments, "columns") || arguments_has(arguments, "query")))
+    if (!arguments_has(arguments, "type") ||
+        !(arguments_has(arguments, "columns") || arguments_has(arguments, "query")))
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'",
                         "--type is required, and so is --columns or --query");
     if (arguments_has(arguments, "print-sql"))

@@ -63,5 +63,9 @@ def guard_changes(bench):
     rare, popular = reference_ms(place.database, bench.sizes.guard_rounds)
     blocked, took = blocked_ms(place.database, bench.sizes.many)
     place.close()
-    yield "popular_reference_vs_rare", popular / rare, f"{popular:.2f} ms with {REFERRERS:,} referrers against {rare:.2f} with one"
+    yield (
+        "popular_reference_vs_rare",
+        popular / rare,
+        f"{popular:.2f} ms with {REFERRERS:,} referrers against {rare:.2f} with one",
+    )
     yield "add_guard_blocks_ms", blocked, f"of {took / 1000:.1f} s for {bench.sizes.many:,} rows"

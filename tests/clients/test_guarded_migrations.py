@@ -19,9 +19,9 @@ DJANGO_STEPS = {
         m.CreateModel("Deal", [("id", f.AutoField(primary_key=True)), ("rate", f.IntegerField()),
                                ("code", f.CharField(max_length=5)), ("memo", f.TextField(null=True))]),
         m.CreateModel("Cut", [("id", f.AutoField(primary_key=True)), ("deal", f.ForeignKey("shop.Deal", f.CASCADE)),
-                              ("note", f.TextField(null=True))]),
-        m.RunSQL("SELECT lease.add_guard('shop_deal', 'deal', '{rate,code}', '{shop_cut}')", m.RunSQL.noop)""",
-    "0002_rows": """
+                              ("note", f.TextField(null=True))])""",
+    "0002_guard": """
+        m.RunSQL("SELECT lease.add_guard('shop_deal', 'deal', '{rate,code}', '{shop_cut}')", m.RunSQL.noop),
         m.RunSQL("INSERT INTO shop_deal VALUES (1, 70, 'a'); INSERT INTO shop_cut VALUES (1, 1)", m.RunSQL.noop)""",
     "0003_changes": """
         m.AddField("Deal", "is_paid", f.BooleanField(default=False)),
@@ -37,7 +37,8 @@ CREATE TABLE shop_cut (id int PRIMARY KEY, deal_id int);
 INSERT INTO shop_deal VALUES (1, 70, 'a'); INSERT INTO shop_cut VALUES (1, 1);
 """
 FLYWAY_CHANGES = """
-ALTER TABLE shop_deal ADD is_paid boolean NOT NULL DEFAULT false, ALTER code TYPE varchar(20), ALTER id TYPE bigint, DROP memo;
+ALTER TABLE shop_deal ADD is_paid boolean NOT NULL DEFAULT false, ALTER code TYPE varchar(20),
+  ALTER id TYPE bigint, DROP memo;
 UPDATE shop_deal SET rate = 71;
 """
 
@@ -74,7 +75,9 @@ def test_django_migrates_and_flushes_a_guarded_table(database, build, tmp_path):
     (tmp_path / "settings.py").write_text(f"INSTALLED_APPS = ['shop']\nDATABASES = {json.dumps({'default': default})}")
     (tmp_path / "shop/migrations").mkdir(parents=True)
     (tmp_path / "shop/migrations/__init__.py").touch()
-    (tmp_path / "shop/models.py").write_text("from django.db.models import Model\nclass Deal(Model): pass\nclass Cut(Model): pass")
+    (tmp_path / "shop/models.py").write_text(
+        "from django.db.models import Model\nclass Deal(Model): pass\nclass Cut(Model): pass"
+    )
     earlier = []
     for name, operations in DJANGO_STEPS.items():
         (tmp_path / f"shop/migrations/{name}.py").write_text(
@@ -91,7 +94,9 @@ def test_django_migrates_and_flushes_a_guarded_table(database, build, tmp_path):
 
 def test_flyway_applies_the_printed_guard_and_repeats_it_after_a_clean(database, build, tmp_path):
     add = ("guard", "add", "shop_deal", "--type", "deal", "--columns", "rate,code", "--child", "shop_cut(deal_id)")
-    guard = run(pathlib.Path(build, "coordinator/cli/leasectl"), *add, "--app-database", database.conninfo, "--print-sql")
+    guard = run(
+        pathlib.Path(build, "coordinator/cli/leasectl"), *add, "--app-database", database.conninfo, "--print-sql"
+    )
     for number, text in enumerate((FLYWAY_TABLES, guard, FLYWAY_CHANGES), 1):
         (tmp_path / f"V{number}__step.sql").write_text(text, encoding="utf-8")
     login = psycopg2.extensions.parse_dsn(database.conninfo)
@@ -104,5 +109,14 @@ def test_flyway_applies_the_printed_guard_and_repeats_it_after_a_clean(database,
         "flyway.cleanDisabled": "false",
     }
     for fence in (1, 2):
-        run("mvn", "-B", "-q", "-f", POM, "flyway:clean", "flyway:migrate", *(f"-D{key}={value}" for key, value in settings.items()))
+        run(
+            "mvn",
+            "-B",
+            "-q",
+            "-f",
+            POM,
+            "flyway:clean",
+            "flyway:migrate",
+            *(f"-D{key}={value}" for key, value in settings.items()),
+        )
         assert_protects(database, fence)

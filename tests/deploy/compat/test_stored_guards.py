@@ -21,7 +21,11 @@ SELECT lease.add_guard('deal', 'deal', '{rate,code}', '{track,cut}', '{album}');
 SELECT lease.add_guard('broken', 'broken', '{rate,gone}');
 ALTER TABLE deal RENAME rate TO share; ALTER TABLE broken DROP gone CASCADE;
 """
-EDITS = ("UPDATE deal SET share = coalesce(share, 0) + 1 WHERE id = %s", "INSERT INTO cut VALUES (%s)", "UPDATE album SET price = coalesce(price, 0) + 1 WHERE id = %s")
+EDITS = (
+    "UPDATE deal SET share = coalesce(share, 0) + 1 WHERE id = %s",
+    "INSERT INTO cut VALUES (%s)",
+    "UPDATE album SET price = coalesce(price, 0) + 1 WHERE id = %s",
+)
 
 
 def refusal(database, sql, *parameters):
@@ -45,7 +49,11 @@ def fixture_database(postgres):
 
 def pending():
     paths = map(pathlib.Path, sql_files())
-    return [path.read_text(encoding="utf-8") for path in paths if path.name[0] == "R" or int(path.name[1:].split("_")[0]) > 26]
+    return [
+        path.read_text(encoding="utf-8")
+        for path in paths
+        if path.name[0] == "R" or int(path.name[1:].split("_")[0]) > 26
+    ]
 
 
 def test_stored_guards_protect_a_live_run_throughout_and_then_allow_migrations(database):
@@ -58,8 +66,12 @@ def test_stored_guards_protect_a_live_run_throughout_and_then_allow_migrations(d
         met = [refusal(database, sql, row) for sql in EDITS for row in (1, 2)]
         assert met == ["LE010", None] * 3, text[:300]
 
-    database.query("INSERT INTO broken VALUES (1); ALTER TABLE deal ALTER code TYPE varchar(20), ADD paid bool DEFAULT false")
-    assert database.query("SELECT type, code FROM lease.guard_findings WHERE NOT is_advice") == [("broken", "column_dropped")]
+    database.query(
+        "INSERT INTO broken VALUES (1); ALTER TABLE deal ALTER code TYPE varchar(20), ADD paid bool DEFAULT false"
+    )
+    assert database.query("SELECT type, code FROM lease.guard_findings WHERE NOT is_advice") == [
+        ("broken", "column_dropped")
+    ]
     database.query("SELECT lease.repair_guard('broken')")
     with contextlib.closing(Lane(database.conninfo)) as lane:
         number = lane.decide(grant.says("finish")).number

@@ -19,8 +19,12 @@ CREATE TABLE c1 PARTITION OF c FOR VALUES IN (1); INSERT INTO c VALUES (1, 1);
 SELECT lease.add_guard('p', 'p', '{rate}', '{c}');
 """
 HARMLESS = {
-    "column with a default": "ALTER TABLE album_contract ADD paid bool NOT NULL DEFAULT false; ALTER TABLE track ADD n int",
-    "unguarded column": "ALTER TABLE album_contract DROP memo, ADD memo varchar(9); ALTER TABLE history DROP memo, ADD memo text",
+    "column with a default": (
+        "ALTER TABLE album_contract ADD paid bool NOT NULL DEFAULT false; ALTER TABLE track ADD n int"
+    ),
+    "unguarded column": (
+        "ALTER TABLE album_contract DROP memo, ADD memo varchar(9); ALTER TABLE history DROP memo, ADD memo text"
+    ),
     "default and index": "ALTER TABLE album_contract ALTER rate SET DEFAULT 1; CREATE INDEX ON track (contract_id)",
     "foreign key made anew": "ALTER TABLE track DROP CONSTRAINT track_contract_id_fkey;"
     "ALTER TABLE track ADD CONSTRAINT other FOREIGN KEY (contract_id) REFERENCES album_contract ON DELETE CASCADE",
@@ -67,7 +71,8 @@ def outcomes_of_edits(editor):
 
 def swap(table):
     return (
-        f"CREATE TABLE fresh (LIKE {table} INCLUDING ALL); INSERT INTO fresh TABLE {table}; GRANT ALL ON fresh TO PUBLIC;"
+        f"CREATE TABLE fresh (LIKE {table} INCLUDING ALL); "
+        f"INSERT INTO fresh TABLE {table}; GRANT ALL ON fresh TO PUBLIC;"
         f"ALTER TABLE {table} RENAME TO retired; ALTER TABLE fresh RENAME TO {table}"
     )
 
@@ -111,7 +116,8 @@ def test_lifetime__damage_stops_starts_but_no_write(database, lane, code):
     assert code in codes(database)
     assert result(lane, start("r", resources=[ONE]))["reason"] == "guard_not_in_place"
     database.query(
-        "INSERT INTO album_contract VALUES (50); UPDATE album_contract SET album_id = 2; UPDATE track_share SET pct = 1;"
+        "INSERT INTO album_contract VALUES (50); "
+        "UPDATE album_contract SET album_id = 2; UPDATE track_share SET pct = 1;"
         "UPDATE studio SET fee = 1; DELETE FROM share_ratio; TRUNCATE track_share"
     )
     assert database.value("SELECT count(*) FROM album_contract WHERE album_id = 2") == 10
@@ -125,7 +131,9 @@ def test_lifetime__a_repair_moves_the_guard_to_the_table_that_took_the_name(data
     assert "table_replaced" in codes(database) and not run_over(lane, "next", ONE)
     database.query("SELECT lease.repair_guard('album-contract')")
     assert run_over(lane, "next", ONE) and outcomes_of_edits(editor) == {"LE010"}
-    assert database.value("SELECT count(*) FROM pg_trigger WHERE tgrelid = 'retired'::regclass AND tgname ~ '^lease'") == 0
+    assert (
+        database.value("SELECT count(*) FROM pg_trigger WHERE tgrelid = 'retired'::regclass AND tgname ~ '^lease'") == 0
+    )
 
 
 def test_lifetime__a_column_that_takes_a_retired_name_later_stops_starts(database, lane, editor):
@@ -140,7 +148,8 @@ def test_lifetime__a_column_that_takes_a_retired_name_later_stops_starts(databas
 def test_lifetime__a_renamed_enum_label_changes_the_basis(bare, connect):
     lane = connect(bare)
     bare.query(
-        "CREATE TYPE region AS ENUM ('kr'); CREATE TABLE p (id region PRIMARY KEY, rate int); INSERT INTO p VALUES ('kr');"
+        "CREATE TYPE region AS ENUM ('kr'); CREATE TABLE p (id region PRIMARY KEY, "
+        "rate int); INSERT INTO p VALUES ('kr');"
         "SELECT lease.add_guard('p', 'p', '{rate}')"
     )
     grant = run_over(lane, "r", "p/kr")
@@ -155,8 +164,17 @@ def test_lifetime__a_renamed_enum_label_changes_the_basis(bare, connect):
     [
         ("CREATE TABLE c2 PARTITION OF c FOR VALUES IN (2); INSERT INTO c VALUES (2, 2)", "unchanged"),
         ("CREATE TABLE c2 (LIKE c); ALTER TABLE c ATTACH PARTITION c2 FOR VALUES IN (2)", "unchanged"),
-        ("CREATE TABLE c2 (LIKE c); INSERT INTO c2 VALUES (1, 2); ALTER TABLE c ATTACH PARTITION c2 FOR VALUES IN (2)", "changed"),
-        ("ALTER TABLE c DETACH PARTITION c1; DELETE FROM c1; ALTER TABLE c ATTACH PARTITION c1 FOR VALUES IN (1)", "changed"),
+        (
+            (
+                "CREATE TABLE c2 (LIKE c); INSERT INTO c2 VALUES (1, "
+                "2); ALTER TABLE c ATTACH PARTITION c2 FOR VALUES IN (2)"
+            ),
+            "changed",
+        ),
+        (
+            "ALTER TABLE c DETACH PARTITION c1; DELETE FROM c1; ALTER TABLE c ATTACH PARTITION c1 FOR VALUES IN (1)",
+            "changed",
+        ),
     ],
 )
 def test_lifetime__a_partition_changes_the_basis_only_if_it_brings_or_takes_rows(bare, connect, migration, basis):
@@ -192,7 +210,8 @@ def test_lifetime__a_migration_can_be_repeated_after_its_schema_is_dropped(bare,
     lane = connect(bare)
     for run in ("first", "second"):
         bare.query(
-            "DROP SCHEMA IF EXISTS shop CASCADE; CREATE SCHEMA shop; CREATE TABLE shop.p (id int PRIMARY KEY, rate int);"
+            "DROP SCHEMA IF EXISTS shop CASCADE; CREATE SCHEMA shop; "
+            "CREATE TABLE shop.p (id int PRIMARY KEY, rate int);"
             f"SELECT lease.{form}('shop.p', 'p', '{{rate}}'); TRUNCATE shop.p; INSERT INTO shop.p VALUES (1)"
         )
         grant = run_over(lane, run, "p/1")
@@ -213,8 +232,16 @@ def test_lifetime__a_copy_of_the_schema_takes_writes_and_a_new_guard(database, s
         writer = connect(copy)
         for number, level in enumerate(LEVELS):
             begin(writer, level)
-            rows = "".join(f"INSERT INTO {t} VALUES ({number}, {number});" for t in ("studio", "album", "album_contract", "track", "track_share"))
-            assert edit(writer, rows + "UPDATE track SET contract_id = 0; UPDATE album SET price = 2; TRUNCATE share_ratio") is None
+            rows = "".join(
+                f"INSERT INTO {t} VALUES ({number}, {number});"
+                for t in ("studio", "album", "album_contract", "track", "track_share")
+            )
+            assert (
+                edit(
+                    writer, rows + "UPDATE track SET contract_id = 0; UPDATE album SET price = 2; TRUNCATE share_ratio"
+                )
+                is None
+            )
         assert edit(writer, "SELECT lease.add_guard('album_contract', 'album-contract', '{rate}', '{track}')") is None
         assert copy.value("SELECT count(*) FROM pg_trigger WHERE tgname ~ '^lease_guard'") == 4
         writer.close()
@@ -222,7 +249,9 @@ def test_lifetime__a_copy_of_the_schema_takes_writes_and_a_new_guard(database, s
         copy.drop()
 
 
-@pytest.mark.parametrize("first", ["INSERT INTO track_share VALUES (50, 1)", "DELETE FROM track_share WHERE id = %(n)s"])
+@pytest.mark.parametrize(
+    "first", ["INSERT INTO track_share VALUES (50, 1)", "DELETE FROM track_share WHERE id = %(n)s"]
+)
 def test_lifetime__the_guard_locks_none_of_the_users_rows(database, connect, editor, first):
     other = connect(database)
     database.query("INSERT INTO track_share VALUES (11, 1), (12, 1)")

@@ -77,7 +77,11 @@ def test_links__a_foreign_key_on_one_partition_links_the_whole_table(database, l
 def test_links__named_columns_link_tables_without_foreign_keys(database, lane):
     database.query(UNDECLARED)
     assert run_over(lane, "r", "account/1")
-    edits = ["UPDATE line SET amount = 9 WHERE bill_id = %s", "INSERT INTO plan SELECT plan_code FROM bill WHERE id = %s", "DELETE FROM bill WHERE id = %s"]
+    edits = [
+        "UPDATE line SET amount = 9 WHERE bill_id = %s",
+        "INSERT INTO plan SELECT plan_code FROM bill WHERE id = %s",
+        "DELETE FROM bill WHERE id = %s",
+    ]
     assert [edit(lane, sql, (bill,)) for sql in edits for bill in (1, 2)] == ["LE010", None] * 3
 
 
@@ -132,11 +136,18 @@ def test_query__guards_what_it_reads_through_views_and_needs_no_dismissal(databa
 
 
 def test_query__lists_what_it_cannot_link_or_follow(database):
-    database.query(SHOP + "CREATE FUNCTION won() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT won FROM exchange); END'")
-    query = "SELECT won() * amount FROM deal d JOIN tariff t ON t.id = d.tariff_id JOIN rebate r ON r.deal_id = d.id OR r.tariff_id = t.id"
+    database.query(
+        SHOP + "CREATE FUNCTION won() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT won FROM exchange); END'"
+    )
+    query = (
+        "SELECT won() * amount FROM deal d JOIN tariff t ON t.id = "
+        "d.tariff_id JOIN rebate r ON r.deal_id = d.id OR r.tariff_id = t.id"
+    )
     listed = database.query("SELECT * FROM lease.add_guard('deal', 'deal', p_reads => lease.reads(%s))", (query,))
     assert ("public.exchange", False) in [row[:2] for row in listed]
-    assert {("public.exchange", "read_not_guarded"), ("public.rebate", "related_not_guarded")} <= set(check(database, query))
+    assert {("public.exchange", "read_not_guarded"), ("public.rebate", "related_not_guarded")} <= set(
+        check(database, query)
+    )
     database.query("SELECT lease.add_guard('exchange', 'exchange', '{won}')")
     database.query("SELECT lease.ignore_links('deal')")
     assert check(database, query) == []

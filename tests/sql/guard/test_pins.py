@@ -29,7 +29,9 @@ class Pin:
 
     def call(self, name, *arguments):
         arguments = (self.fence, self.claim, *arguments)
-        (answer,) = self.lane.query(f"SELECT * FROM lease_guard.{name}({', '.join(['%s'] * len(arguments))})", arguments)
+        (answer,) = self.lane.query(
+            f"SELECT * FROM lease_guard.{name}({', '.join(['%s'] * len(arguments))})", arguments
+        )
         self.lane.commit()
         self.detail = answer[1]
         return answer[0]
@@ -190,13 +192,21 @@ def test_pin__is_lost_on_another_server_and_thaws_when_revoked(lane, editor):
 def test_pin__old_pins_are_purged(lane, editor):
     pin = Pin(lane, "s/crashed")
     assert pin.take("1") == "intact"
-    assert edit(lane, "UPDATE lease.pin SET since = now() - interval '2 days', lease_until = now() - interval '25 hours'") is None
+    assert (
+        edit(lane, "UPDATE lease.pin SET since = now() - interval '2 days', lease_until = now() - interval '25 hours'")
+        is None
+    )
     assert edit(editor, EDITS["row"]) is None and Pin(lane).take("2") == "intact"
-    counts = "SELECT (SELECT count(*) FROM lease.pin), (SELECT count(*) FROM lease.pin_part), count(*) FROM lease.admitted_edit"
+    counts = (
+        "SELECT (SELECT count(*) FROM lease.pin), "
+        "(SELECT count(*) FROM lease.pin_part), count(*) FROM lease.admitted_edit"
+    )
     assert lane.query(counts) == [(1, 1, 0)]
 
 
-def test_standalone__reloads_under_a_pin_and_keeps_its_calls_from_other_logins(lane, editor, application, connect, template):
+def test_standalone__reloads_under_a_pin_and_keeps_its_calls_from_other_logins(
+    lane, editor, application, connect, template
+):
     pin, stranger = Pin(lane), connect(application[0], application[0].login("lease_reader"))
     assert pin.take("1") == "intact" and edit(lane, GUARD.read_text(encoding="utf-8")) is None
     assert edit(editor, EDITS["row"]) == "LE010" and Pin(lane, "s/other").take("2") == "intact"
@@ -208,7 +218,8 @@ def test_standalone__reloads_under_a_pin_and_keeps_its_calls_from_other_logins(l
 
 def test_standalone__has_the_coordinators_columns_and_stays_out_of_its_database(lane, bare, connect):
     columns = (
-        "SELECT table_name, column_name, data_type, collation_name FROM information_schema.columns WHERE table_schema = 'lease'"
+        "SELECT table_name, column_name, data_type, "
+        "collation_name FROM information_schema.columns WHERE table_schema = 'lease'"
         " AND table_name IN ('guard_member', 'guard_ignored', 'side_row', 'guard_stripe', 'relinked', 'admitted_edit')"
     )
     assert set(lane.query(columns)) == set(bare.query(columns))

@@ -41,7 +41,10 @@ class Schema:
     def create(self):
         for n in range(TABLES):
             links = "".join(f", {column} {self.key}" for column in self.link_columns(n))
-            yield f"CREATE TABLE t{n} (id {self.key} PRIMARY KEY, v int, memo text{links})" + " PARTITION BY LIST (id)" * (n in self.partitioned)
+            yield (
+                f"CREATE TABLE t{n} (id {self.key} PRIMARY KEY, v int, memo text{links})"
+                + " PARTITION BY LIST (id)" * (n in self.partitioned)
+            )
             if n in self.partitioned:
                 yield f"CREATE TABLE t{n}_a PARTITION OF t{n} FOR VALUES IN ('1', '2', '3', '4')"
             for row in range(1, 5):
@@ -49,7 +52,9 @@ class Schema:
                 yield f"INSERT INTO t{n} VALUES ('{row}', {row}, NULL{parents})"
         for n in self.declared:
             source, target = self.ends(n)
-            action = self.draw.choice(["", "ON DELETE CASCADE ON UPDATE CASCADE", "ON DELETE SET NULL", "DEFERRABLE INITIALLY DEFERRED"])
+            action = self.draw.choice(
+                ["", "ON DELETE CASCADE ON UPDATE CASCADE", "ON DELETE SET NULL", "DEFERRABLE INITIALLY DEFERRED"]
+            )
             yield f"ALTER TABLE t{source} ADD CONSTRAINT f{n} FOREIGN KEY (k{n}) REFERENCES t{target} {action}"
 
     def guard(self):
@@ -58,7 +63,10 @@ class Schema:
             own, parents = (f"k{n}", "id") if role == "child" else ("id", f"k{n}")
             if n not in self.declared:
                 named.append(f"lease.link('t{n}', '{{{own}}}', 't{parent}', '{{{parents}}}', '{role}')")
-        return f"SELECT lease.add_guard('t0', 't', p_links => ARRAY[{', '.join(named)}]::lease.named_link[], p_reads => lease.reads(%s))"
+        return (
+            f"SELECT lease.add_guard('t0', 't', "
+            f"p_links => ARRAY[{', '.join(named)}]::lease.named_link[], p_reads => lease.reads(%s))"
+        )
 
     def query(self):
         """What a run over t/1 reads."""
@@ -69,16 +77,24 @@ class Schema:
                 source, target = self.ends(n)
                 joins += f" JOIN t{self.links[n][0]} ON t{source}.k{n} = t{target}.id"
                 n = self.links[n][0]
-            parts.append(f"ARRAY(SELECT concat(t{table}.id, ':', t{table}.v) FROM t{table}{joins} WHERE t0.id = '1' ORDER BY 1)")
+            parts.append(
+                f"ARRAY(SELECT concat(t{table}.id, ':', t{table}.v) FROM t{table}{joins} WHERE t0.id = '1' ORDER BY 1)"
+            )
         return "SELECT " + ", ".join(parts)
 
     def edit(self):
         n = self.draw.randrange(TABLES)
-        column, where = self.draw.choice(["v", "v", "memo", "id", *self.link_columns(n) * 2]), f"WHERE id = {self.value()}"
+        column, where = (
+            self.draw.choice(["v", "v", "memo", "id", *self.link_columns(n) * 2]),
+            f"WHERE id = {self.value()}",
+        )
         columns = ["id", "v", *self.link_columns(n)]
         insert = f"INSERT INTO t{n} ({', '.join(columns)}) VALUES ({', '.join(self.value() for _ in columns)})"
         update = f"UPDATE t{n} SET {column} = {self.value()}"
-        return self.draw.choice([f"{update} {where}"] * 4 + [update, insert, insert + " ON CONFLICT (id) DO UPDATE SET v = 9", f"DELETE FROM t{n} {where}"])
+        return self.draw.choice(
+            [f"{update} {where}"] * 4
+            + [update, insert, insert + " ON CONFLICT (id) DO UPDATE SET v = 9", f"DELETE FROM t{n} {where}"]
+        )
 
     def migration(self):
         n = self.draw.randrange(TABLES)
@@ -91,13 +107,22 @@ class Schema:
                 f"{table} DROP {self.draw.choice(['memo', column])} {self.draw.choice(['', 'CASCADE'])}",
                 f"{table} DROP v; {table} ADD v int DEFAULT 7",
                 f"{table} RENAME v TO retired; {table} ADD v int DEFAULT 8",
-                f"{table} RENAME {column} TO away; UPDATE t{n} SET away = '1' WHERE away = '2'; {table} RENAME away TO {column}",
+                (
+                    f"{table} RENAME {column} TO away; "
+                    f"UPDATE t{n} SET away = '1' WHERE away = '2'; {table} RENAME away TO {column}"
+                ),
                 f"{table} RENAME TO away; {self.edit()}; ALTER TABLE away RENAME TO t{n}",
                 f"{table} DROP CONSTRAINT f{self.draw.randrange(1, TABLES)}",
                 f"{table} DISABLE TRIGGER USER; UPDATE t{n} SET v = '0'; {table} ENABLE TRIGGER USER",
-                f"CREATE TABLE fresh (LIKE t{n} INCLUDING ALL); INSERT INTO fresh TABLE t{n}; {table} RENAME TO old{n}; ALTER TABLE fresh RENAME TO t{n}",
+                (
+                    f"CREATE TABLE fresh (LIKE t{n} INCLUDING ALL); INSERT INTO fresh TABLE t{n}; "
+                    f"{table} RENAME TO old{n}; ALTER TABLE fresh RENAME TO t{n}"
+                ),
                 f"CREATE TABLE t{n}_b PARTITION OF t{n} FOR VALUES IN ('5', '6')",
-                f"{table} DETACH PARTITION t{n}_a; UPDATE t{n}_a SET v = '3'; {table} ATTACH PARTITION t{n}_a FOR VALUES IN ('1', '2', '3', '4')",
+                (
+                    f"{table} DETACH PARTITION t{n}_a; UPDATE t{n}_a SET v = '3'; "
+                    f"{table} ATTACH PARTITION t{n}_a FOR VALUES IN ('1', '2', '3', '4')"
+                ),
                 f"TRUNCATE t{n} CASCADE; INSERT INTO t0 (id) VALUES ('1') ON CONFLICT DO NOTHING",
             ]
         )
@@ -156,7 +181,9 @@ def test_random__the_guard_harms_no_statement_and_misses_no_change(bare, connect
         tables = ";\n".join(schema.create())
         print(tables, schema.guard(), sep=";\n")
         for name, session in (("guarded", guarded), ("plain", copy)):
-            session.query(f"DROP SCHEMA IF EXISTS {name} CASCADE; CREATE SCHEMA {name}; SET search_path = {name}; {tables}")
+            session.query(
+                f"DROP SCHEMA IF EXISTS {name} CASCADE; CREATE SCHEMA {name}; SET search_path = {name}; {tables}"
+            )
             session.commit()
         guarded.query(schema.guard(), (schema.query(),))
         guarded.commit()

@@ -74,7 +74,8 @@ MOVE = "UPDATE track SET contract_id = 2 WHERE id = 1"
 
 
 @pytest.mark.parametrize(
-    "move", [MOVE, "SET CONSTRAINTS ALL DEFERRED; UPDATE track SET id = 50 WHERE id = 1; INSERT INTO track VALUES (1, 2)"]
+    "move",
+    [MOVE, "SET CONSTRAINTS ALL DEFERRED; UPDATE track SET id = 50 WHERE id = 1; INSERT INTO track VALUES (1, 2)"],
 )
 def test_related__an_open_grandchild_edit_cannot_be_moved_under_a_run(database, connect, lane, editor, move):
     editor.query(EDITS["grandchild update"])

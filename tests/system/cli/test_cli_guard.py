@@ -64,14 +64,24 @@ def test_guard__starts_from_a_query_in_the_applications_own_database(small_place
     place, own = small_place, postgres.create_database("lease_app")
     own.query(TABLES + "CREATE TABLE part (deal_no int, note text); CREATE TABLE other (deal int REFERENCES deal)")
     query, there = tmp_path / "정산.sql", ("--app-database", own.conninfo)
-    query.write_text("""SELECT rate, 'it''s \\' FROM deal JOIN "지분, 1" ON deal = id JOIN part ON deal_no = id -- 끝""", encoding="utf-8-sig")
-    add, check = ("guard", "add", "deal", "--type", "deal", "--query", str(query), *there), ("guard", "check", "--query", str(query), *there)
+    query.write_text(
+        """SELECT rate, 'it''s \\' FROM deal JOIN "지분, 1" ON deal = id JOIN part ON deal_no = id -- 끝""",
+        encoding="utf-8-sig",
+    )
+    add, check = (
+        ("guard", "add", "deal", "--type", "deal", "--query", str(query), *there),
+        ("guard", "check", "--query", str(query), *there),
+    )
     try:
-        assert ("public.part", False) in [(line["table"], line["protected"]) for line in place.ctl_json(*add, "--dry-run")]
+        assert ("public.part", False) in [
+            (line["table"], line["protected"]) for line in place.ctl_json(*add, "--dry-run")
+        ]
         with pytest.raises(RuntimeError, match="has no guard"):
             place.ctl("guard", "ls", *there)
         own.query(place.ctl(*add, "--print-sql"))
-        assert [(line["table"], line["code"]) for line in place.ctl_json(*check, ok=(1,))] == [("public.part", "read_not_guarded")]
+        assert [(line["table"], line["code"]) for line in place.ctl_json(*check, ok=(1,))] == [
+            ("public.part", "read_not_guarded")
+        ]
         place.ctl("guard", "remove", "deal", *there)
         own.query("DROP SCHEMA lease, lease_stamp, lease_guard, lease_gate CASCADE")
 
