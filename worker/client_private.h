@@ -83,6 +83,8 @@ struct lease_run {
     char *grant_texts, *answer_texts; /* what the two point into */
     size_t grant_texts_size;
     char *unguarded; /* NULL until the result of its grant has come */
+    const char *basis; /* for the finish; a constant */
+    bool is_rolled_back;
     bool has_partition;
     int32_t partition;
     unsigned calls; /* of callbacks, gathered or under way */

@@ -123,7 +123,8 @@ static struct lease_run *find_run(struct lease_client *client, uint64_t number) 
 static void take_start(struct lease_run *run, const struct messages_grant *read, uint64_t number, struct call_list *calls) {
     int64_t now_us = hold_clock_us();
     struct lease_answer answer = {.outcome = "granted", .until = read->until, .fence = read->grant.fence, .remaining_ms = -1,
-                                  .held_by = {.fence = -1, .remaining_ms = -1}, .basis = read->basis};
+                                  .held_by = {.fence = -1, .remaining_ms = -1}, .basis = read->basis,
+                                  .earlier_commits = read->earlier_commits};
     keep_grant(run, &read->grant);
     client_keep_answer(run, &answer);
     hold_init(&run->hold, &run->terms, sent_us(run, number), now_us);

@@ -280,8 +280,9 @@ struct lease_answer {
     bool has_blocker;
     struct lease_blocker held_by;
     const char *basis; /* finished, over rows of guarded tables: "unchanged", or "changed" if one was edited since the generation's
-                          first attempt. granted: the same so far, if an earlier attempt covered such rows */
+                          first attempt. granted: the same so far, if an earlier attempt covered such rows. See also THE BASIS */
     bool is_recovered; /* the result was lost, and a duplicate gave only its outcome: a basis, if there is one, is unknown */
+    bool earlier_commits; /* granted, and the answer to lease_run_report: an earlier attempt of the generation may have committed */
 };
 
 /* From the handle's own thread, once per command that returned LEASE_PENDING, unless the run is freed first; answer NULL: none
@@ -316,6 +317,8 @@ struct lease_run_options {
     bool require_guarded; /* refused as unknown unless every resource belongs to a guarded table */
     bool recurring;       /* `again`, and a generation whose holder crashed is recorded as failed instead of being continued */
     bool afresh;          /* this attempt discards or redoes what earlier ones wrote, so the basis counts from this start */
+    const char *const *pinned; /* "<type>": the holder will pin these resources in its own database, see THE BASIS; at most 100 */
+    size_t pinned_count;
 };
 LEASE_API void lease_run_options_init_sized(struct lease_run_options *options, size_t size);
 static inline void lease_run_options_init(struct lease_run_options *options) {
@@ -355,6 +358,19 @@ LEASE_API enum lease_status lease_run_finish(struct lease_run *run, const char *
 LEASE_API enum lease_status lease_run_fail(struct lease_run *run, const char *reason, bool retry, unsigned wait_ms,
                                            struct lease_error *error);
 LEASE_API enum lease_status lease_run_release(struct lease_run *run, unsigned wait_ms, struct lease_error *error);
+
+/* THE BASIS. The coordinator sees only the guards in its own database. A run that pins rows in another one, or watches a query, tells
+ * it what it found; the library connects to no database. After the grant, report a digest of what the work will read. If the answer
+ * has the basis "changed" and earlier_commits, going on would mix old and new values: set rolled back, and release. Otherwise report
+ * `committing` before the first commit, compare again at the end, and set the basis. A finish without it is published as "unknown". */
+
+/* A renewal that carries a digest (1 to 128 hexadecimal digits, or NULL), `committing`, or both. Work only if it is accepted. */
+LEASE_API enum lease_status lease_run_report(struct lease_run *run, const char *digest, bool committing, unsigned wait_ms,
+                                             struct lease_error *error);
+/* For lease_run_finish: whether the holder found a change. Once true, it stays so. */
+LEASE_API void lease_run_set_basis(struct lease_run *run, bool is_changed);
+/* For lease_run_fail and lease_run_release: this attempt left nothing behind, so it does not count for the basis. */
+LEASE_API void lease_run_set_rolled_back(struct lease_run *run);
 
 /* NULL before it was granted; borrowed until lease_run_free. */
 LEASE_API const struct lease_grant *lease_run_grant(const struct lease_run *run);

@@ -55,6 +55,7 @@ void messages_write_start(struct buf *data, const struct messages_start *start) 
     if (start->more)
         buf_append_text(data, ",\"more\":true");
     put_texts(data, "tables", start->tables, start->table_count);
+    put_texts(data, "pinned", start->pinned, start->pinned_count);
     if (start->payload) {
         buf_append_text(data, ",\"payload\":");
         buf_append_text(data, start->payload);
@@ -134,6 +135,14 @@ void messages_write_one(struct buf *data, const struct lease_grant *grant, const
     put_claim(data, grant);
     if (words->ttl_ms > 0)
         put_number(data, "ttl_ms", words->ttl_ms);
+    if (words->digest)
+        buf_appendf(data, ",\"digest\":\"%s\"", words->digest);
+    if (words->committing)
+        buf_append_text(data, ",\"committing\":true");
+    if (words->basis)
+        buf_appendf(data, ",\"basis\":\"%s\"", words->basis);
+    if (words->rolled_back)
+        buf_append_text(data, ",\"rolled_back\":true");
     put_words(data, words);
     buf_append_byte(data, '}');
 }
@@ -240,6 +249,10 @@ static int64_t number_of(const json_t *object, const char *name) {
     return json_is_integer(value) && json_integer_value(value) >= 0 ? json_integer_value(value) : -1;
 }
 
+static bool has_earlier_commits(const json_t *object) {
+    return json_is_true(json_object_get(object, "earlier_commits"));
+}
+
 static struct messages_command command_of(const json_t *root) {
     const json_t *command = json_object_get(root, "command");
     return (struct messages_command){.source = text_of(command, "source"), .id = text_of(command, "id")};
@@ -267,6 +280,7 @@ bool messages_read_grant(const struct message *record, struct messages_grant *re
         .refresh = refresh > 0 ? (uint64_t)refresh : 0,
         .until = text_of(root, "until"),
         .basis = text_of(root, "basis"),
+        .earlier_commits = has_earlier_commits(root),
         .document = document,
     };
     int64_t generation = number_of(root, "generation"), bundled = number_of(root, "count");
@@ -311,7 +325,7 @@ bool messages_read_result(const struct message *record, struct messages_result *
         .answer = {.outcome = text_of(root, "outcome"), .state = text_of(root, "state"), .reason = text_of(root, "reason"),
                    .field = text_of(root, "field"), .step = text_of(root, "step"), .until = text_of(root, "until"),
                    .remaining_ms = number_of(root, "remaining_ms"), .fence = number_of(root, "fence"),
-                   .basis = text_of(root, "basis")},
+                   .basis = text_of(root, "basis"), .earlier_commits = has_earlier_commits(root)},
         .refresh = refresh > 0 ? (uint64_t)refresh : 0,
         .item_count = json_array_size(json_object_get(root, "items")),
         .document = document,
@@ -347,6 +361,7 @@ bool messages_get_original(struct messages_result *result) {
         return false;
     result->outcome_name = result->answer.outcome = name;
     result->answer.is_recovered = basis == NULL;
+    result->answer.earlier_commits = has_earlier_commits(original);
     result->answer.basis = basis && strcmp(basis, "unguarded") != 0 ? basis : NULL;
     return true;
 }

@@ -28,6 +28,8 @@ struct messages_start {
     bool more;           /* covers will follow */
     const char *const *tables; /* with more */
     size_t table_count;
+    const char *const *pinned;
+    size_t pinned_count;
     bool again, recurring, afresh, require_guarded;
     uint64_t min_hold_ms;
 };
@@ -52,6 +54,10 @@ struct messages_words {
     const char *reason; /* fail */
     bool retry;         /* fail, with reason */
     int64_t delay_ms;   /* fail, with reason */
+    const char *digest; /* renew of a run */
+    bool committing;    /* likewise */
+    const char *basis;  /* finish of a run */
+    bool rolled_back;   /* fail or release of a run */
 };
 /* For one lease. */
 void messages_write_one(struct buf *data, const struct lease_grant *grant, const struct messages_words *words);
@@ -82,6 +88,7 @@ struct messages_grant {
     uint64_t refresh; /* 0: none */
     const char *until;
     const char *basis; /* NULL: no earlier attempt covered guarded rows */
+    bool earlier_commits;
     struct messages_document *document;
 };
 /* False: not a grant. messages_free(ret->document) otherwise. */

@@ -92,16 +92,22 @@ bool options_check_resource(const char *resource, struct error *error) {
     return error_set(error, ERROR_REJECT, "options", "a resource must be " EVENT_RULE_RESOURCE ", not '%s'", resource);
 }
 
+static bool check_tables(const char *const *tables, size_t count, struct error *error) {
+    if (count > LEASE_TABLES_MAX)
+        return error_set(error, ERROR_REJECT, "options", "%zu tables; the limit is %d", count, LEASE_TABLES_MAX);
+    for (size_t i = 0; i < count; i++)
+        if (event_text_table((struct slice){tables[i], strlen(tables[i])}) != EVENT_REASON_NONE)
+            return error_set(error, ERROR_REJECT, "options", "a table must be " EVENT_RULE_TABLE ", not '%s'", tables[i]);
+    return true;
+}
+
 static bool check_run_texts(const struct lease_run_options *run, struct error *error) {
     if (!run->lease || event_text_id((struct slice){run->lease, strlen(run->lease)}) != EVENT_REASON_NONE)
         return error_set(error, ERROR_REJECT, "options", "the run's name must be " EVENT_RULE_ID);
     if (run->next && run->resource_count > 0)
         return error_set(error, ERROR_REJECT, "options", "resources may be given as an array or by a callback, not both");
-    if (run->table_count > LEASE_TABLES_MAX)
-        return error_set(error, ERROR_REJECT, "options", "%zu tables; the limit is %d", run->table_count, LEASE_TABLES_MAX);
-    for (size_t i = 0; i < run->table_count; i++)
-        if (event_text_table((struct slice){run->tables[i], strlen(run->tables[i])}) != EVENT_REASON_NONE)
-            return error_set(error, ERROR_REJECT, "options", "a table must be " EVENT_RULE_TABLE ", not '%s'", run->tables[i]);
+    if (!check_tables(run->tables, run->table_count, error) || !check_tables(run->pinned, run->pinned_count, error))
+        return false;
     for (size_t i = 0; i < run->resource_count; i++)
         if (!options_check_resource(run->resources[i], error))
             return false;

@@ -144,7 +144,7 @@ static void write_start(struct buf *data, const struct lease_run *run, const str
         .holder = link_holder(run->client->link), .ttl_ms = run->ttl_ms, .payload = options->payload,
         .resources = options->resources, .resource_count = run->is_covering ? 0 : options->resource_count,
         .again = options->again, .min_hold_ms = options->min_hold_ms, .require_guarded = options->require_guarded,
-        .recurring = options->recurring, .afresh = options->afresh,
+        .recurring = options->recurring, .afresh = options->afresh, .pinned = options->pinned, .pinned_count = options->pinned_count,
         .more = run->is_covering, .tables = options->tables, .table_count = options->table_count};
     messages_write_start(data, &what);
 }
@@ -212,7 +212,10 @@ static enum lease_status ask_as_holder(struct lease_run *run, enum lease_command
         error_set(&error, ERROR_REJECT, "not_granted", "%s was not granted", run->lease);
     } else if (can_ask(run, wait_ms, &error)) {
         struct buf data = BUF_INIT;
-        messages_write_one(&data, &run->grant, words);
+        struct messages_words all = *words;
+        all.basis = command == LEASE_COMMAND_FINISH ? run->basis : NULL;
+        all.rolled_back = run->is_rolled_back && (command == LEASE_COMMAND_FAIL || command == LEASE_COMMAND_RELEASE);
+        messages_write_one(&data, &run->grant, &all);
         status = run_ask(run, command, &data, wait_ms);
     }
     pthread_mutex_unlock(&run->client->lock);
@@ -255,6 +258,31 @@ enum lease_status lease_run_fail(struct lease_run *run, const char *reason, bool
 enum lease_status lease_run_release(struct lease_run *run, unsigned wait_ms, struct lease_error *error) {
     struct messages_words words = {.delay_ms = -1};
     return ask_as_holder(run, LEASE_COMMAND_RELEASE, &words, wait_ms, error);
+}
+
+/* ---- the basis ---- */
+
+enum lease_status lease_run_report(struct lease_run *run, const char *digest, bool committing, unsigned wait_ms,
+                                   struct lease_error *ret_error) {
+    struct messages_words words = {.ttl_ms = run->ttl_ms, .digest = digest, .committing = committing, .delay_ms = -1};
+    struct error error = {0};
+    if (!digest || event_text_digest((struct slice){digest, strlen(digest)}) == EVENT_REASON_NONE)
+        return ask_as_holder(run, LEASE_COMMAND_RENEW, &words, wait_ms, ret_error);
+    error_set(&error, ERROR_REJECT, "options", "the digest must be " EVENT_RULE_DIGEST);
+    return fail(ret_error, &error);
+}
+
+void lease_run_set_basis(struct lease_run *run, bool is_changed) {
+    pthread_mutex_lock(&run->client->lock);
+    if (is_changed || !run->basis)
+        run->basis = is_changed ? "changed" : "unchanged";
+    pthread_mutex_unlock(&run->client->lock);
+}
+
+void lease_run_set_rolled_back(struct lease_run *run) {
+    pthread_mutex_lock(&run->client->lock);
+    run->is_rolled_back = true;
+    pthread_mutex_unlock(&run->client->lock);
 }
 
 /* ---- what it is ---- */
