@@ -188,3 +188,14 @@ def test_deleted_results__are_reported_and_the_state_topic_still_tells(site):
     assert site.start("june")["outcome"] == "final"
     assert ("settlement", "june") in site.place.database.query(re.search("SELECT .*'finished'", plan.err)[0])
     assert site.night() == 4
+
+
+def test_digest_and_commit__of_a_lost_attempt_still_count(site):
+    site.back_up()
+    site.say(site.take("june"), "renew", digest="aa", committing=True)
+    site.restore()
+    site.jump()
+    site.place.database.query("UPDATE lease.lease SET lease_until = now(), check_at = now() WHERE lease = 'june'")
+    second = site.take("june", "h2")
+    assert second["earlier_commits"] is True
+    assert site.say(second, "renew", digest="bb")["basis"] == "changed"
