@@ -26,7 +26,7 @@ const struct cli_command command_revoke = {
         "the item claimed, again. The old holder's commands become `stale`, and liblease-worker notices at\n"
         "its next renewal, within a third of the TTL. The holder may keep working until then. The new fence\n"
         "floor (min_fence) is published on lease.state, and gates that have it reject the old fence. If the\n"
-        "work has no gate, stop the process first.\n"
+        "work has no gate, stop the process first. With --app-database, the run's pin there is revoked too.\n"
         "\n"
         "Outcomes: `released`. `stale`: the fence has changed. `final`: the lease has ended. `out_of_step`:\n"
         "the lease has no grant to revoke, or the work is unfenced (see 'leasectl cases'). Exit code 1 if\n"

@@ -2,6 +2,7 @@
 #include "common/event_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/exchange.h"
+#include "coordinator/cli/pins.h"
 #include "coordinator/cli/tally.h"
 #include "coordinator/cli/word.h"
 #include "coordinator/report/report.h"
@@ -98,11 +99,18 @@ static enum cli_exit apply(struct cli *cli, const struct action *action, const s
     if (!word_read_wait(&cli->arguments, &settings.wait_ms, &error))
         return cli_fail_usage(cli, &error);
     cli_note(cli, "%zu selected", rows->count);
+    struct pins_revoker revoker = {.cli = cli};
+    const char *values[SELECTION_COLUMNS];
+    for (size_t i = 0; action->command == LEASE_COMMAND_CANCEL && i < rows->count; i++) {
+        report_read(rows, i, values);
+        if (strcmp(values[SELECTION_STATE], "held") == 0)
+            pins_revoke(&revoker, settings.kind, values[SELECTION_LEASE], 0);
+    }
     bool is_ok = rows->count == 0 ||
                  (exchange_open(cli, &settings, &exchange, &error) && send_all(exchange, rows, data, &error));
     exchange_free(exchange);
     enum cli_exit code = tally_print(&tally);
-    return is_ok ? code : cli_fail_with(cli, &error);
+    return pins_end_revoking(&revoker, is_ok ? code : cli_fail_with(cli, &error));
 }
 
 static bool append_data(const struct arguments *arguments, struct buf *data, struct error *error) {
@@ -210,6 +218,7 @@ const struct cli_command command_cancel = {
     .help = "Ends a lease as `cancelled`. Its holder becomes stale, but effects already made are not undone.\n"
             "--kind selects ready and free leases, including items in bundles, and cancels them even if they are\n"
             "claimed meanwhile; pause the kind first to avoid that. --state held selects running work instead.\n"
+            "With --app-database, a run's pin there is revoked first, so that it can no longer commit.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl cancel cleanup/file-18 --actor ann --reason 'legal hold'\n"
                 "  cancels one item\n"

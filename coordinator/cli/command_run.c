@@ -2,6 +2,7 @@
 #include "common/clock.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/holder.h"
+#include "coordinator/cli/run_basis.h"
 #include "coordinator/cli/script.h"
 
 #include <stdlib.h>
@@ -14,6 +15,7 @@ enum { WAIT_DEFAULT_MS = 30000, UNGUARDED_WAIT_MS = 2000 };
 static const struct argument_option options[] = {
     {"resource", 0, "TYPE/ID", "also cover this resource; repeatable"},
     {"require-guarded", 0, NULL, "do not run unless a guard protects every resource"},
+    RUN_BASIS_WATCH_OPTION,
     {"once", 0, NULL, "do not run if the name has ended; a failed run can be repeated"},
     {"afresh", 0, NULL, "the command redoes the work of earlier attempts, so edits before it do not count"},
     {"min-hold", 0, "DURATION", "do not run until this long after the previous run began"},
@@ -34,6 +36,8 @@ struct job {
     struct lease_client *client;
     struct lease_run *run;
     struct lease_error failure;
+    struct run_basis basis;
+    const char *basis_so_far; /* for the command; a constant */
 };
 
 static bool is(const char *text, const char *expected) {
@@ -134,15 +138,68 @@ static void warn_of_unguarded(const struct job *job) {
         cli_note(job->cli, "%s: no guard blocks edits of %s; --require-guarded refuses such a run", job->label, types);
 }
 
-/* ---- running and reporting ---- */
-
-static int64_t keep_alive(void *run) {
-    return lease_run_progress(run) ? lease_run_remaining_ms(run) : 0;
-}
+/* ---- the basis ---- */
 
 static const char *last_outcome(const struct job *job) {
     const struct lease_answer *answer = lease_run_answer(job->run);
     return answer != NULL ? answer->outcome : "no result in time";
+}
+
+static enum cli_exit explain_basis_error(const struct job *job, struct error *error) {
+    if (is(error->code, "usage"))
+        return cli_fail_with(job->cli, error);
+    (void)error_prefix(error, "%s was not run", job->label);
+    if (is(error->code, "pin"))
+        return cli_fail(job->cli, error->kind == ERROR_REJECT ? CLI_DATA : CLI_TEMPORARY, NULL, "%s", error->message);
+    return app_db_fail(job->cli, error);
+}
+
+/* By the last answer: the grant, then the result of the report. */
+static enum cli_exit check_basis(struct job *job) {
+    const struct lease_answer *answer = lease_run_answer(job->run);
+    if (is(answer->basis, "changed") && answer->earlier_commits)
+        return cli_fail(job->cli, CLI_DATA, "discard the earlier attempts' output, and run it with --afresh",
+                        "%s was not run: its basis changed after an earlier attempt that may have committed",
+                        job->label);
+    if (is(answer->basis, "changed"))
+        job->basis_so_far = "changed";
+    else if (is(answer->basis, "unchanged") && (answer->earlier_commits || is(answer->outcome, "granted")))
+        job->basis_so_far = "unchanged";
+    return CLI_YES;
+}
+
+/* leasectl cannot see the command's commits, so it announces them in advance. */
+static enum cli_exit establish_basis(struct job *job) {
+    struct error error;
+    enum cli_exit code = check_basis(job);
+    if (code != CLI_YES || !run_basis_exists(&job->basis))
+        return code;
+    if (!run_basis_take(&job->basis, job->run, &error))
+        return explain_basis_error(job, &error);
+    enum lease_status status = lease_run_report(job->run, job->basis.digest.data, true, job->wait_ms, &job->failure);
+    if (status != LEASE_ACCEPTED)
+        return cli_fail(job->cli, status == LEASE_REFUSED ? CLI_TEMPORARY : CLI_UNAVAILABLE, NULL,
+                        "%s was not run: its basis was not recorded (%s)", job->label, last_outcome(job));
+    if (run_basis_remaining_ms(&job->basis) == 0)
+        return cli_fail(job->cli, CLI_TEMPORARY, NULL, "%s was not run: its pin was lost", job->label);
+    return check_basis(job);
+}
+
+/* The command has not run, so this attempt must not count against the next. */
+static void give_back(struct job *job) {
+    run_basis_end(&job->basis, false);
+    lease_run_set_rolled_back(job->run);
+    if (lease_run_release(job->run, job->wait_ms, &job->failure) != LEASE_ACCEPTED)
+        cli_note(job->cli, "%s: the release was not confirmed (%s)", job->label, last_outcome(job));
+}
+
+/* ---- running and reporting ---- */
+
+static int64_t keep_alive(void *context) {
+    struct job *job = context;
+    int64_t lease_ms = lease_run_progress(job->run) ? lease_run_remaining_ms(job->run) : 0;
+    int64_t pin_ms = run_basis_remaining_ms(&job->basis);
+    return pin_ms < lease_ms ? pin_ms : lease_ms;
 }
 
 /* Without retry, the generation ends. */
@@ -152,33 +209,51 @@ static void record_failure(struct job *job, const char *reason, bool retry) {
 }
 
 static enum cli_exit finish(struct job *job) {
+    const char *found = run_basis_end(&job->basis, true);
+    if (found != NULL)
+        lease_run_set_basis(job->run, is(found, "changed"));
     if (lease_run_finish(job->run, NULL, job->wait_ms, &job->failure) != LEASE_ACCEPTED) {
         cli_note(job->cli, "%s: the command succeeded, but the finish was not confirmed (%s)", job->label,
                  last_outcome(job));
         record_failure(job, "the command succeeded, but the finish was not accepted", false);
         return CLI_LEASE_LOST;
     }
-    if (is(lease_run_answer(job->run)->basis, "changed"))
+    const struct lease_answer *answer = lease_run_answer(job->run);
+    if (is(answer->basis, "unknown"))
+        return cli_fail(job->cli, CLI_DATA, "check the command's output",
+                        "%s finished, but its basis is unknown: what it read may have changed", job->label);
+    if (is(answer->basis, "changed") && job->basis.digest.size > 0)
+        return cli_fail(
+            job->cli, CLI_DATA, "check the command's output, which may mix old and new values",
+            "%s finished, but its basis changed: its rows or watched queries differ since its first attempt",
+            job->label);
+    if (is(answer->basis, "changed"))
         return cli_fail(job->cli, CLI_DATA, "check the command's output against the view lease.admitted_edits",
                         "%s finished, but its basis changed: covered rows were edited since its first attempt began",
                         job->label);
-    if (lease_run_answer(job->run)->is_recovered && job->start.resource_count > 0)
+    if (answer->is_recovered && job->start.resource_count > 0)
         return cli_fail(job->cli, CLI_DATA, "check the command's output against the view lease.admitted_edits",
                         "%s finished, but covered rows may have changed: the result was lost", job->label);
     return CLI_YES;
 }
 
-/* Every path sends a finish or a fail. Freeing the run would only release it, as if the command had never run. */
+/* Once the command has run, every path sends a finish or a fail. Freeing the run would only release it. */
 static enum cli_exit execute(struct job *job) {
+    enum cli_exit code = establish_basis(job);
+    if (code != CLI_YES) {
+        give_back(job);
+        return code;
+    }
     const struct script script = {
         .arguments = job->cli->program,
         .grant = lease_run_grant(job->run),
         .name = job->start.lease,
-        .basis = lease_run_answer(job->run)->basis,
+        .basis = job->basis_so_far,
+        .verify = job->basis.verify.data,
         .grace_ms = job->holder.grace_ms,
         .timeout_ms = job->holder.timeout_ms,
         .keep_alive = keep_alive,
-        .lease = job->run,
+        .lease = job,
     };
     script_forward_signals();
     struct script_result result = script_run(&script);
@@ -186,6 +261,7 @@ static enum cli_exit execute(struct job *job) {
         cli_note(job->cli, "%s: %s", job->label, result.reason);
     else if (result.status == 0)
         return finish(job);
+    run_basis_end(&job->basis, false);
     record_failure(job, result.reason, !job->start.recurring);
     return result.end == SCRIPT_LOST ? CLI_LEASE_LOST : (enum cli_exit)result.status;
 }
@@ -196,6 +272,8 @@ static enum cli_exit run_job(struct job *job, const char *kind, const char *name
     lease_client_options_init(&client);
     if (!read_options(job, name, &error) || !holder_init(&job->holder, job->cli, kind, &client.connection, &error))
         return cli_fail_with(job->cli, &error);
+    if (!run_basis_plan(&job->basis, &job->holder, job->wait_ms, &job->start, &error))
+        return explain_basis_error(job, &error);
     client.kind = kind;
     client.name = job->holder.name;
     client.ttl_ms = job->holder.ttl_ms;
@@ -221,6 +299,7 @@ static enum cli_exit run(struct cli *cli) {
     char *kind =
         slash != NULL ? memory_copy_bytes(job.label, (size_t)(slash - job.label)) : memory_copy_text(DEFAULT_KIND);
     enum cli_exit code = run_job(&job, kind, slash != NULL ? slash + 1 : job.label);
+    run_basis_release(&job.basis);
     lease_run_free(job.run);
     lease_client_free(job.client);
     holder_release(&job.holder);
@@ -236,10 +315,14 @@ const struct cli_command command_run = {
             "default kind is " DEFAULT_KIND ". The command gets LEASEHOLD_FENCE, LEASEHOLD_CLAIM_ID and\n"
             "LEASEHOLD_GENERATION. If the lease cannot be renewed, all its processes are killed before the expiry.\n"
             "\n"
+            "With --app-database, rows that are guarded there are pinned while the command runs, and it gets\n"
+            "LEASEHOLD_VERIFY, a statement for its transactions. --watch compares a query's result there before\n"
+            "and after the command, with --app-replica also on the replica that the command reads.\n"
+            "\n"
             "Exits with the command's status, or: 75 not run, because the lease is held, the kind is paused or,\n"
             "with --once, the name has ended; 69 not run, because no coordinator answered; 76 the lease was lost\n"
-            "or the finish was not confirmed; 65 the start was invalid, or covered rows were or may have been\n"
-            "edited during the run; 124 the command exceeded --timeout; 128 + N it exited with 0 after signal N\n"
+            "or the finish was not confirmed; 65 the start was invalid, or covered rows or watched queries have\n"
+            "or may have changed; 124 the command exceeded --timeout; 128 + N it exited with 0 after signal N\n"
             "was forwarded, which is no success.\n",
     .examples = "$ leasectl run nightly-report --min-hold 10m -- ./report.sh\n"
                 "  in the crontab of several hosts, runs on one of them\n"

@@ -1,6 +1,7 @@
 /* leasectl who, leasectl can-edit: who has a resource, and may it be changed now? */
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
+#include "coordinator/cli/pins.h"
 
 #include <assert.h>
 #include <string.h>
@@ -24,6 +25,43 @@ static void keep_answer(void *context, const char **values) {
     snprintf(answer->can_edit, sizeof answer->can_edit, "%s", value_of(answer->report, values, "can_edit"));
 }
 
+/* In the columns of the coordinator's answer; those that the application's database cannot fill are absent. */
+static void print_pin(struct cli *cli, const char *resource, const struct pins_holder *pin, struct answer *answer) {
+    const bool is_taken = pin->run[0] != '\0';
+    char kind[LISTING_NAME_SIZE] = "", because[sizeof pin->run + 32] = "no live run has pinned it";
+    const char *lease = "", *values[OUTPUT_COLUMNS_MAX] = {0};
+    struct error unnamed;
+    if (is_taken && listing_split_lease(pin->run, kind, &lease, &unnamed))
+        snprintf(because, sizeof because, "%s %.1200s is using it", kind, lease);
+    const char *const cells[][2] = {
+        {"resource", resource}, {"state", is_taken ? "taken" : "free"}, {"because", because},
+        {"answer", is_taken ? "no" : "yes"}, {"can_edit", is_taken ? "false" : "true"},
+        {"id", pin->run}, {"kind", kind}, {"lease", lease}, {"holder", pin->holder}, {"fence", pin->fence},
+        {"lease_until", pin->until}, {"remaining_ms", pin->remaining_ms},
+        {"advice", is_taken ? "try again when the run has ended" : ""},
+    };
+    for (size_t i = 0; i < answer->report->column_count; i++)
+        for (size_t j = 0; j < sizeof cells / sizeof *cells; j++)
+            if (strcmp(answer->report->columns[i].name, cells[j][0]) == 0 && cells[j][1][0] != '\0')
+                values[i] = cells[j][1];
+    keep_answer(answer, values);
+    output_record(cli->out, cli->format, cli->colored, answer->report->columns, answer->report->column_count, values);
+}
+
+/* *ret_found is false for a type that needs no pin there: the coordinator knows about those. */
+static bool ask_application(struct cli *cli, const char *type, struct answer *answer, bool *ret_found, struct error *error) {
+    const char *resource = cli->arguments.words[0];
+    struct app_db *db = NULL;
+    enum pins_guard guard = PINS_UNGUARDED;
+    struct pins_holder pin;
+    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, error) && pins_find_guard(db, type, &guard, error);
+    *ret_found = is_ok && guard == PINS_NEEDED;
+    if (*ret_found && (is_ok = pins_find_holder(db, type, resource, &pin, error)))
+        print_pin(cli, resource, &pin, answer);
+    app_db_free(db);
+    return is_ok;
+}
+
 /* The row is always there: the name is what is asked about, not what must exist. */
 static enum cli_exit ask(struct cli *cli, struct answer *answer) {
     const struct listing_fill fill = {keep_answer, answer};
@@ -36,6 +74,13 @@ static enum cli_exit ask(struct cli *cli, struct answer *answer) {
         error_set(&error, ERROR_REJECT, "usage", "invalid resource '%s': use TYPE/ID, such as contract/42", name);
         return cli_fail_usage(cli, &error);
     }
+    if (cli->options.app_database != NULL && !ask_application(cli, type, answer, &is_found, &error))
+        return app_db_fail(cli, &error);
+    if (is_found)
+        return CLI_YES;
+    if (cli->options.app_database != NULL && cli->options.database == NULL)
+        return cli_fail(cli, CLI_DATA, "'leasectl guard ls' lists the types; add --database to ask the coordinator",
+                        "no table is guarded as %s in the application's database", type);
     if (!listing_show(cli, &listing, &name, &is_found, &error))
         return cli_fail_with(cli, &error);
     assert(is_found);
@@ -65,7 +110,8 @@ const struct cli_command command_who = {
     .summary = "show the lease that covers a resource",
     .help =
         "Shows the lease that covers a resource or guarded row, and how many starts and edits wait for it. It\n"
-        "also accepts a lease's KIND/ID if no resource has that name.\n"
+        "also accepts a lease's KIND/ID if no resource has that name. With --app-database, it shows the pin\n"
+        "on a row that is guarded there, as `taken` or `free`.\n"
         "\n"
         "  taken         a live lease covers it\n"
         "  free          no live lease covers it; one that has just expired is still shown\n"
@@ -89,7 +135,8 @@ const struct cli_command command_can_edit = {
     .help =
         "If the resource cannot be edited, shows its holder, the expiry and your options. Only the listed\n"
         "columns of a row are guarded. Operator exceptions for your login are taken into account. This check\n"
-        "is optional and can be outdated immediately: PostgreSQL enforces the guard on every edit.\n"
+        "is optional and can be outdated immediately: the database enforces the guard on every edit. With\n"
+        "--app-database, it looks for a pin on a row that is guarded there.\n"
         "\n"
         "Exit code 0: yes. 1: no. 65: no such row or type. 75: the table could not be read.\n",
     .examples =

@@ -25,7 +25,8 @@ enum {
     PIPE_BYTES = 65536, /* one read empties a pipe */
     SIGNALS = 6,
     STOP_SIGNALS = 4,
-    VARIABLES = 8,
+    VARIABLES = 9,
+    FIRST_OPTIONAL_VARIABLE = 7, /* these are unset instead of empty */
     CLAIM_VARIABLE = 3,
     TIMEOUT_STATUS = 124, /* as from timeout(1) */
 };
@@ -84,12 +85,14 @@ static char **make_environment(const struct script *script, struct buf own[stati
     buf_appendf(&own[5], "LEASEHOLD_ATTEMPT=%d", grant->attempt);
     buf_appendf(&own[6], "LEASEHOLD_BUNDLE=%s", grant->bundled > 0 ? grant->lease : "");
     buf_appendf(&own[7], "LEASEHOLD_BASIS=%s", script->basis != NULL ? script->basis : "");
+    buf_appendf(&own[8], "LEASEHOLD_VERIFY=%s", script->verify != NULL ? script->verify : "");
     size_t inherited = 0, count = 0;
     while (environ[inherited] != NULL)
         inherited++;
     char **list = memory_alloc_array(inherited + VARIABLES + 1, sizeof *list);
-    for (; count < VARIABLES - (script->basis == NULL); count++)
-        list[count] = own[count].data;
+    for (size_t j = 0; j < VARIABLES; j++)
+        if (j < FIRST_OPTIONAL_VARIABLE || strchr(own[j].data, '=')[1] != '\0')
+            list[count++] = own[j].data;
     for (size_t i = 0; i < inherited; i++) {
         bool is_replaced = false;
         for (size_t j = 0; j < VARIABLES; j++)

@@ -10,6 +10,7 @@ struct script {
     const struct lease_grant *grant;
     const char *name;                   /* of the run or item; in a bundle it is not the grant's */
     const char *basis;                  /* of a run that continues guarded work; otherwise NULL */
+    const char *verify;                 /* SQL that checks a run's guarded rows; otherwise NULL */
     const char *payload;                /* the command's stdin, and its stderr is recorded. NULL: both are inherited */
     unsigned grace_ms;                  /* between SIGTERM and SIGKILL */
     int64_t timeout_ms;                 /* how long the command may run; 0: no limit */

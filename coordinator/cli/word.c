@@ -4,7 +4,10 @@
 #include "common/lease.h"
 #include "coordinator/compose/compose.h"
 #include "coordinator/cli/listing.h"
+#include "coordinator/cli/pins.h"
 #include "coordinator/cli/send.h"
+
+#include <string.h>
 
 enum { WAIT_MS = 10000 };
 
@@ -75,5 +78,9 @@ enum cli_exit word_send_command(struct cli *cli, enum lease_command command, wor
         return cli_fail_usage(cli, &error);
     }
     snprintf(type, sizeof type, "%s.%s", kind, lease_command_name(command));
-    return send_composed(cli, &compose, wait_ms, false);
+    struct pins_revoker revoker = {.cli = cli};
+    const struct word *word = fill == compose_word ? context : NULL;
+    if (command == LEASE_COMMAND_CANCEL || (word != NULL && strcmp(word->verdict, "release") == 0))
+        pins_revoke(&revoker, kind, compose.subject, word != NULL ? word->fence : 0);
+    return pins_end_revoking(&revoker, send_composed(cli, &compose, wait_ms, false));
 }

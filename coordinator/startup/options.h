@@ -21,6 +21,7 @@ struct options {
     const char *brokers;
     const char *database; /* libpq conninfo, secret */
     const char *app_database; /* leasectl only: URL or conninfo, secret */
+    const char *app_replica;  /* likewise */
     const char *http;
     const char *console;       /* NULL: there is none */
     const char *console_names; /* NULL: none */
