@@ -50,6 +50,8 @@ void messages_write_start(struct buf *data, const struct messages_start *start) 
         buf_append_text(data, ",\"afresh\":true");
     if (start->again || start->recurring)
         buf_appendf(data, ",\"again\":true,\"min_hold_ms\":%" PRIu64, start->min_hold_ms);
+    if (start->expect_every_ms > 0)
+        buf_appendf(data, ",\"expect_every_ms\":%" PRIu64, start->expect_every_ms);
     if (start->require_guarded)
         buf_append_text(data, ",\"require_guarded\":true");
     if (start->more)

@@ -31,7 +31,7 @@ struct messages_start {
     const char *const *pinned;
     size_t pinned_count;
     bool again, recurring, afresh, require_guarded;
-    uint64_t min_hold_ms;
+    uint64_t min_hold_ms, expect_every_ms;
 };
 void messages_write_start(struct buf *data, const struct messages_start *start);
 /* The same start, which waits in line. A copy; MESSAGES_PATIENCE_MAX bytes longer at most. */

@@ -19,6 +19,7 @@ static const struct argument_option options[] = {
     {"once", 0, NULL, "do not run if the name has ended; a failed run can be repeated"},
     {"afresh", 0, NULL, "the command redoes the work of earlier attempts, so edits before it do not count"},
     {"min-hold", 0, "DURATION", "do not run until this long after the previous run began"},
+    {"expect-every", 0, "DURATION", "report the job as overdue unless it succeeds this often"},
     {"line", 0, "DURATION", "queue for up to this long instead of exiting with status 75"},
     HOLDER_TTL_OPTION,
     HOLDER_TIMEOUT_OPTION,
@@ -42,6 +43,17 @@ struct job {
 
 static bool is(const char *text, const char *expected) {
     return text != NULL && strcmp(text, expected) == 0;
+}
+
+static bool read_expectation(const struct arguments *arguments, uint64_t *ret_ms, struct error *error) {
+    int64_t every_ms = 0;
+    if (!arguments_duration_ms(arguments, "expect-every", &every_ms, error))
+        return false;
+    if (arguments_has(arguments, "expect-every") && (every_ms == 0 || every_ms > LEASE_EXPECT_MS_MAX))
+        return error_set(error, ERROR_REJECT, "usage", "--expect-every must be from 1ms to %dd",
+                         (int)(LEASE_EXPECT_MS_MAX / 86400000));
+    *ret_ms = (uint64_t)every_ms;
+    return true;
 }
 
 static bool read_options(struct job *job, const char *name, struct error *error) {
@@ -73,14 +85,15 @@ static bool read_options(struct job *job, const char *name, struct error *error)
     for (size_t i = 0; i < arguments->given_count; i++)
         if (is(arguments->given[i].option->name, "resource"))
             job->resources[job->start.resource_count++] = arguments->given[i].value;
-    return true;
+    return read_expectation(arguments, &job->start.expect_every_ms, error);
 }
 
 /* ---- taking the lease ---- */
 
 /* No other holder is doing the job then, so giving up would skip it. */
 static bool is_transient(const struct lease_answer *answer) {
-    return is(answer->outcome, "lapsed") || (is(answer->outcome, "busy") && !is(answer->reason, "paused"));
+    return is(answer->outcome, "lapsed") ||
+           (is(answer->outcome, "busy") && !is(answer->reason, "paused") && !is(answer->reason, "max_held"));
 }
 
 static enum lease_status start(struct job *job) {
@@ -114,6 +127,8 @@ static enum cli_exit explain_refusal(const struct job *job) {
     const char *advice = NULL;
     if (is(answer->reason, "wrong_kind"))
         advice = "name a kind of mode run, or use 'leasectl work' for a pool";
+    else if (is(answer->reason, "max_held"))
+        advice = "the kind's --max-held is reached: use --line to queue";
     else if (is(answer->reason, "ttl_above_maximum"))
         advice = "lower --ttl to the maximum that 'leasectl kind ls' shows";
     else if (is(answer->outcome, "unknown") || is(answer->reason, "not_guarded"))

@@ -233,6 +233,14 @@ def test_run__does_not_run_in_a_paused_kind(stage, ctl):
     assert "paused" in done.err and done.out == ""
 
 
+def test_run__states_how_often_it_is_due_and_respects_a_cap(stage, ctl):
+    ctl("run", "due", "--expect-every", "25h", *GENERATION).check(YES)
+    assert stage.place.database.value("SELECT expect_every_ms FROM lease.jobs WHERE lease = 'due'") == 90_000_000
+    ctl("kind", "set", "share-ratio", "--max-held", 1).check(YES)
+    done = ctl("run", "share-ratio/a", "--", ctl.program, "run", "share-ratio/b", *GENERATION).check(TEMPORARY)
+    assert "--line" in done.err and done.out == ""
+
+
 def test_run__does_not_run_without_a_result(stage, ctl):
     stage.place.make_topics(["unread.events"], 1)
     assert ctl("run", "unread/a", "--wait", "300ms", *GENERATION).check(UNAVAILABLE).out == ""
