@@ -5,7 +5,7 @@ import os
 import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Self, Unpack
+from typing import TYPE_CHECKING, Any
 
 from ._batch import Batch
 from ._errors import LeaseError, Unanswered
@@ -18,6 +18,9 @@ from ._run import Run, Runs, start
 from ._unmanaged import OBSERVERS
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
 from ._worker import Worker, WorkerOptions
+
+if TYPE_CHECKING:
+    from typing_extensions import Self, Unpack
 
 
 class Client:
@@ -46,7 +49,7 @@ class Client:
         self._workers: weakref.WeakSet[Worker] = weakref.WeakSet()
         self._is_closed = False
 
-    def __enter__(self) -> Self:
+    def __enter__(self) -> "Self":
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -85,7 +88,7 @@ class Client:
         terms = Terms(ttl, timeout, on_lost)
         return start(self._connect(), kind, name, resources, data, wait, terms)
 
-    def worker(self, kind: str, handler: Callable[[Item], Json | None], **options: Unpack[WorkerOptions]) -> Worker:
+    def worker(self, kind: str, handler: Callable[[Item], Json | None], **options: "Unpack[WorkerOptions]") -> Worker:
         """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
 
         A lease is renewed until the handler returns or `timeout` seconds pass without a `check`.
@@ -93,7 +96,7 @@ class Client:
         _check_handler(handler)
         return self._start_worker(kind, handler, False, options)
 
-    def batch_worker(self, kind: str, handler: Callable[[Batch], None], **options: Unpack[WorkerOptions]) -> Worker:
+    def batch_worker(self, kind: str, handler: Callable[[Batch], None], **options: "Unpack[WorkerOptions]") -> Worker:
         """Like `worker`, for a kind that leases its items in bundles."""
         _check_handler(handler)
         return self._start_worker(kind, lambda item: Batch(item)._handle(handler), True, options)

@@ -8,7 +8,7 @@ from ._link import Command, Link, clock
 from ._wire import Json, fields, millis
 
 CLAIMS_KEPT = 4096  # a grant that names an older claim is released
-SILENCE_S = 3600  # the coordinator forgets the totals of a worker that is silent for a day
+SILENCE_S = 3600  # far below the setting demand_keep, after which the coordinator forgets a worker's totals
 GRACE_S = 0.3  # grants and results are on different topics, so grants may follow the last claim's result
 
 

@@ -46,6 +46,19 @@ def savepoints(lease: "Lease") -> list[Callable[[], None]]:
     ]
 
 
+def drop_unusable() -> None:
+    """Comes before an item, as no request ends on a worker's thread. Django reopens a connection on its next use."""
+    for db in _connections():
+        if db.connection is not None and not db.in_atomic_block and not db.is_usable():
+            db.close()
+
+
+def return_pooled() -> None:
+    for db in _connections():
+        if db.settings_dict["OPTIONS"].get("pool") and not db.in_atomic_block:
+            db.close()
+
+
 def _undo(lease: "Lease", db: Any, savepoint: str | None, hooks: int) -> None:
     if savepoint is None or lease not in _managed.joined(db):
         return
@@ -55,11 +68,14 @@ def _undo(lease: "Lease", db: Any, savepoint: str | None, hooks: int) -> None:
     lease._ledger.end(_managed.joined(db).pop(lease), Outcome.UNDONE)
 
 
-def _in_atomic_blocks() -> list[Any]:
+def _connections() -> list[Any]:
     if not sys.modules["django.conf"].settings.configured:
         return []
-    connections = sys.modules[MODULE].connections.all(initialized_only=True)
-    return [db for db in connections if db.in_atomic_block and not _is_test(db)]
+    return list(sys.modules[MODULE].connections.all(initialized_only=True))
+
+
+def _in_atomic_blocks() -> list[Any]:
+    return [db for db in _connections() if db.in_atomic_block and not _is_test(db)]
 
 
 def _is_test(db: Any) -> bool:
@@ -120,7 +136,7 @@ def _savepoint_rollback(original: Callable[..., Any], db: Any, sid: str) -> None
 
 def _note_unnoticed(db: Any) -> None:
     """atomic() rolls back without an exception after set_rollback(), or after an error that was caught inside it."""
-    if sys.exception() is None:
+    if sys.exc_info()[1] is None:
         for lease, transaction in _managed.joined(db).items():
             is_keyed = transaction.has_effects or transaction.has_duplicate  # then the keys tell what is missing
             if (transaction.has_written or transaction.has_error) and not is_keyed:

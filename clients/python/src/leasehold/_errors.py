@@ -1,8 +1,6 @@
 """The exceptions of this package."""
 
-from datetime import datetime
-
-from ._wire import Json
+from ._wire import Json, parse_time
 
 
 class LeaseError(Exception):
@@ -50,7 +48,7 @@ class Held(Refused):
         self.lease: str | None = blocker.get("lease")
         self.resource: str | None = blocker.get("resource")
         self.holder: str | None = blocker.get("holder")
-        self.until = datetime.fromisoformat(blocker["until"]) if "until" in blocker else None
+        self.until = parse_time(blocker["until"]) if "until" in blocker else None
 
 
 class Final(Refused):

@@ -1,8 +1,9 @@
 """Finds the transactions of the frameworks that the application has imported. None of them is imported here."""
 
+import contextlib
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
@@ -45,6 +46,18 @@ def join_open(lease: "Lease") -> None:
     """Joins the transactions that enclose the lease's ending."""
     for framework in present():
         framework.join_open(lease)
+
+
+@contextlib.contextmanager
+def handling() -> Iterator[None]:
+    """Encloses a handler, as a request encloses a view."""
+    if _django in present():
+        _django.drop_unusable()
+    try:
+        yield
+    finally:
+        if _django in present():
+            _django.return_pooled()
 
 
 def savepoints(lease: "Lease") -> list[Callable[[], None]]:

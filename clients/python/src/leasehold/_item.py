@@ -93,8 +93,8 @@ class Item(Lease):
             self._abandon_effects()
 
     def _call(self, handler: Callable[["Item"], Json | None]) -> None:
-        _frameworks.present()
-        result = handler(self)
+        with _frameworks.handling():
+            result = handler(self)
         # After a loss the handler may have returned early, so only an explicit finish counts.
         if self._verdict is None and self.held:
             if is_undone(result):  # another attempt would end the same way

@@ -1,6 +1,7 @@
 """Creates Kafka clients from the user's properties and those that the protocol fixes."""
 
 import logging
+import sys
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -35,16 +36,28 @@ class Kafka:
             raise ValueError(f"the protocol fixes these Kafka properties: {', '.join(sorted(fixed))}")
 
     def producer(self) -> Producer:
+        _refuse_green_threads()
         properties: dict[str, Any] = {"linger.ms": 0, "message.timeout.ms": 20000, **_DEFAULTS, **self.properties}
         properties.pop("group.id", None)
         return Producer(properties | _PRODUCER)
 
     def consumer(self, reset: str, **more: object) -> Consumer:
         """The group is named for ACLs and never joined."""
+        _refuse_green_threads()
         own: dict[str, Any] = {"group.id": "lease-worker", "fetch.wait.max.ms": 100, "auto.offset.reset": reset}
         consumer = Consumer(own | more | _DEFAULTS | self.properties | _CONSUMER)
         consumer.poll(0)  # older confluent-kafka calls oauth_cb only from a poll, and cannot log in before it
         return consumer
+
+
+def _refuse_green_threads() -> None:
+    """librdkafka's calls never yield, so one of them would stop every other green thread, and the renewals too."""
+    gevent = sys.modules.get("gevent.monkey")
+    if gevent and gevent.is_module_patched("threading"):
+        raise LeaseError(
+            "gevent has patched threading, and the client needs real threads: use it in a process without gevent, "
+            "such as a gthread worker of Gunicorn or a prefork pool of Celery. leasehold.enqueue works under gevent"
+        )
 
 
 def count_partitions(consumer: Consumer, topic: str, timeout: float) -> int:

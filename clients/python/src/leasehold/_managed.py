@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ._lease import Lease
 
 _WRITE = re.compile(
-    r"(?:\s|--[^\n]*\n|/\*.*?\*/)*+"
+    r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
     r"(?:insert|update|delete|merge|replace|truncate|call|with\b.*[()]\s*(?:insert|update|delete|merge))\b",
     re.IGNORECASE | re.DOTALL,
 )
@@ -92,7 +92,7 @@ def commit(handle: object, driver: Any, do_commit: Callable[[], object], do_roll
 
 
 def rolled_back(handle: object) -> None:
-    end(handle, Outcome.DISCARDED if sys.exception() is None else Outcome.RAISED)
+    end(handle, Outcome.DISCARDED if sys.exc_info()[1] is None else Outcome.RAISED)
 
 
 def end(handle: object, outcome: Outcome) -> None:

@@ -6,13 +6,16 @@ import os
 import time
 from collections import OrderedDict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, Message, TopicPartition
 
 from ._errors import LeaseError
 from ._kafka import Kafka, count_partitions, find_end, log
 from ._wire import Json
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
 
 FENCES_KEPT = 100000
 _UNDER_A_GRANT = ("granted", "covered", "renewed", "advanced", "finished", "failed", "released")
@@ -54,7 +57,7 @@ class Results:
             consumer.close()
             raise LeaseError(f"cannot read results: {error}") from error
 
-    def __enter__(self) -> Self:
+    def __enter__(self) -> "Self":
         return self
 
     def __exit__(self, *_: object) -> None:

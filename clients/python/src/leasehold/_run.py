@@ -1,7 +1,7 @@
 """Runs: starting, queueing, covering resources, and ending. Everything here blocks the caller's thread."""
 
 from collections.abc import Callable, Iterable
-from typing import Self
+from typing import TYPE_CHECKING
 
 from . import _frameworks, _managed
 from ._errors import BasisChanged, LeaseError, NotCommitted, Unanswered, refusal
@@ -9,6 +9,9 @@ from ._kafka import log
 from ._lease import Lease, Renewals, Terms
 from ._link import RETRY_S, Command, Link, clock
 from ._wire import VALUES, Json, check_name, fields, millis, reason_of, split
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
 
 BUSY_S = 2  # how long a start that does not queue retries a locked row
 
@@ -62,7 +65,7 @@ class Run(Lease):
         self._has_ending = False
         self._undo: list[Callable[[], None]] = []
 
-    def __enter__(self) -> Self:
+    def __enter__(self) -> "Self":
         try:
             self._undo = _frameworks.savepoints(self)
         except BaseException as error:

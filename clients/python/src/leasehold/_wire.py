@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import Iterable, Iterator
-from datetime import date, time
+from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Any, TypeVar
 from uuid import UUID
@@ -45,6 +45,11 @@ def _plain(value: object) -> object:
 
 def millis(seconds: float | None) -> int | None:
     return None if seconds is None else round(seconds * 1000)
+
+
+def parse_time(text: str) -> datetime:
+    """Reads RFC 3339, which `fromisoformat` does only from Python 3.11."""
+    return datetime.strptime(text, "%Y-%m-%dT%H:%M:%S.%f%z" if "." in text else "%Y-%m-%dT%H:%M:%S%z")
 
 
 def fields(**values: object) -> Json:

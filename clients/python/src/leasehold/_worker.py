@@ -8,7 +8,7 @@ import time
 from collections import Counter, defaultdict
 from collections.abc import Callable
 from functools import partial
-from typing import Self, TypedDict
+from typing import TYPE_CHECKING, TypedDict
 
 from ._demand import Demand
 from ._item import Item
@@ -16,6 +16,9 @@ from ._kafka import log
 from ._lease import Renewals, Terms
 from ._link import RETRY_S, TICK_S, Command, Link, clock
 from ._wire import Json, split
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
 
 HUNG_MAX = 256  # each keeps a thread, and perhaps a database connection
 
@@ -71,7 +74,7 @@ class Worker:
         for _ in range(concurrency):
             self._add_thread()
 
-    def __enter__(self) -> Self:
+    def __enter__(self) -> "Self":
         return self
 
     def __exit__(self, *_: object) -> None:
