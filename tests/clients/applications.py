@@ -38,6 +38,8 @@ SCHEMA = """
 CREATE TABLE contract (name text PRIMARY KEY, rate int NOT NULL);
 CREATE TABLE payout (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), name text, part int, rate int);
 CREATE TABLE doom (id int UNIQUE DEFERRABLE INITIALLY DEFERRED);
+CREATE FUNCTION pay(text) RETURNS void LANGUAGE sql AS
+  'INSERT INTO payout (name, rate) SELECT name, rate FROM contract WHERE name = $1';
 SELECT lease.add_guard('contract', 'contract', '{rate}');
 UPDATE lease.kind SET attempts_max = 1 WHERE kind = 'delivery'"""
 
@@ -46,13 +48,17 @@ def digest(paths):
     return hashlib.sha256(b"".join(map(Path.read_bytes, paths))).hexdigest()[:12]
 
 
-def python():
+def python_environment():
     def install(folder):
         run([sys.executable, "-m", "venv", folder])
         run([folder / "bin/pip", "install", "--quiet", "--requirement", SOURCES / "requirements.txt"])
 
     name = f"payouts-{sys.implementation.cache_tag}-{digest([SOURCES / 'requirements.txt'])}"
-    return ["env", f"PYTHONPATH={ROOT}/clients/python/src", cached(name, install) / "bin/python", "-B"]
+    return cached(name, install)
+
+
+def python():
+    return ["env", f"PYTHONPATH={ROOT}/clients/python/src", python_environment() / "bin/python", "-B"]
 
 
 def parse(script):

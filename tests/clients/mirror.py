@@ -11,11 +11,13 @@ from topics import Record, ends_of
 
 
 class Mirror:
-    """`rule` maps each grant or result to the records that the clients get. `commands` has what they sent."""
+    """`rule` maps each grant or result to the records that the clients get. `commands` has what they sent,
+    of which the coordinator gets those that `forwards` accepts."""
 
     def __init__(self, place):
         self.place, self.prefix = place, f"m{secrets.token_hex(3)}."
         self.rule = lambda record: [record]
+        self.forwards = lambda command: True
         self.commands, self.lost = [], []
         self._is_over = False
         self._thread = threading.Thread(target=self._copy, daemon=True)
@@ -57,7 +59,8 @@ class Mirror:
                 continue
             if message.topic().startswith(self.prefix):
                 self.commands.append(Record.of(message, self.prefix))
-                self.publish(self.commands[-1], self.place.prefix)
+                if self.forwards(self.commands[-1]):
+                    self.publish(self.commands[-1], self.place.prefix)
             else:
                 record = Record.of(message, self.place.prefix)
                 for copy in [record] if record.is_mark else self.rule(record):

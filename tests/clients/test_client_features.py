@@ -233,12 +233,24 @@ def test_mistakes__are_named(services, name):
     assert "NFC" in worker.ask("request cleanup e\u0301")["message"]
 
 
-def test_unanswered_start__is_released_when_its_grant_arrives(place, services, mirror, name):
+def test_unanswered_start__is_released_when_its_grant_arrives_and_has_no_basis(place, albums, services, mirror, name):
     mirror.lose_first(lambda record: record.topic == "lease.grants")
     service = services.run(ttl_ms=LONG, answer_timeout_ms=5000)
-    assert service.ask(f"start {name} 0")["error"] == "Unanswered"
+    assert service.ask(f"start {name} 0 album/1")["error"] == "Unanswered"
     mirror.publish(eventually(lambda: mirror.lost)[0])
     assert result_of(place, name, "released")["holder"] == service.holder
+    place.database.query("UPDATE album SET rate = rate + 1")
+    service.ask(f"start {name} 0 album/1")
+    assert service.ask("finish 0")["status"] == "accepted"
+
+
+def test_unanswered_finish__is_resent_after_it_has_raised(place, services, mirror, name):
+    service = services.run(ttl_ms=LONG, answer_timeout_ms=5000)
+    service.ask(f"start {name} 0")
+    mirror.forwards = lambda command: command.headers["ce_type"] != b"settlement.finish"
+    assert service.ask("finish 0")["error"] == "Unanswered" and state_of(place, name) == "held"
+    mirror.forwards = lambda command: True
+    assert result_of(place, name, "finished")["result"] == {"rows": 3}
 
 
 def test_results__drop_duplicates_and_stale_fences_and_resume(services, mirror):

@@ -4,7 +4,7 @@
 import pytest
 
 from applications import Application
-from services import result_of
+from services import result_of, state_of
 
 # The script, then the call's error, the lease's state, and the committed payouts and effect keys.
 COMMON = {
@@ -42,6 +42,7 @@ DJANGO = {
     "tx(run(savepoint(pay bad_orm)))": ("NotCommitted", "free", 0, 0),
     "run(pay cancel pay)": ("LeaseLost", "cancelled", 1, 0),
     "test_case(run(tx(once pay)))": (None, "finished", 0, 0),
+    "test_case(run(tx(once pay rollback_only)))": ("NotCommitted", "free", 0, 0),
 }
 SQLALCHEMY = {
     "run(core(once pay))": (None, "finished", 1, 1),
@@ -100,11 +101,35 @@ def test_unknown_outcome__finishes_with_a_warning(applications, name):
     assert "cannot tell whether its gated transaction committed: it is still open" in app.process.log_tail()
 
 
-def test_basis__a_later_attempt_learns_of_an_edit_and_cannot_end_unchanged(applications, name):
-    app = applications("django")
-    assert app.call(name, "run(tx(once:a pay) expire)")["error"] == "LeaseLost"
+@pytest.mark.parametrize(
+    ("framework", "first"),
+    [
+        ("psycopg2", "run(plain(once:a pay) throw)"),
+        ("sqlalchemy", "run(tx(once:a pay) throw)"),
+        ("django", "run(pay throw)"),
+        ("django", "run(tx(pay_in_select) throw)"),
+        ("django", "run(tx(once:a pay) expire)"),
+    ],
+)
+def test_basis__committed_work_is_not_continued_at_another_rate(place, applications, name, framework, first):
+    app = applications(framework)
+    app.call(name, first)
+    app.set_rate(name, 10)
     answer = app.call(name, "run(tx(once:a pay) tx(once:b pay))")
-    assert (answer["basis"], answer["error"], app.rates(name)) == ("changed", "BasisChanged", [70, 71])
+    assert (answer["error"], app.rates(name), state_of(place, name)) == ("BasisChanged", [70], "free")
+    assert "afresh" in answer["message"]
+    assert app.call(name, "run(tx(clear pay_in_select))", afresh=True)["error"] is None and app.rates(name) == [10]
+
+
+@pytest.mark.parametrize("loss", ["cancel", "expire"])
+def test_basis__a_loss_that_committed_nothing_does_not_block_the_retry(place, applications, name, loss):
+    app = applications("django")
+    assert app.call(name, f"run(tx(read) tx(once pay {loss}))")["error"] == "LeaseLost"
+    if loss == "cancel":
+        place.ctl("retry", f"settlement/{name}", "--actor", "test", "--reason", "test")
+    app.set_rate(name, 10)
+    app.call(name, "run(tx(once pay))")
+    assert (app.rates(name), state_of(place, name)) == ([10], "finished")
 
 
 @pytest.mark.parametrize(
@@ -113,14 +138,13 @@ def test_basis__a_later_attempt_learns_of_an_edit_and_cannot_end_unchanged(appli
         ("run(tx(pay throw))", "run(tx(pay))", None),
         ("tx(run(pay throw))", "run(tx(pay))", None),
         ("run(pay tx(pay throw))", "run(tx(pay))", "BasisChanged"),
-        ("run(tx(pay) throw)", "run(tx(clear pay))", None),
     ],
 )
-def test_basis__leaves_out_attempts_that_rolled_back_or_are_redone(applications, name, first, second, error):
+def test_basis__leaves_out_attempts_that_rolled_back(applications, name, first, second, error):
     app = applications("django")
     app.call(name, first)
     app.set_rate(name, 10)
-    assert app.call(name, second, afresh="clear" in second)["error"] == error
+    assert app.call(name, second)["error"] == error
 
 
 @pytest.mark.parametrize("lease", ["run", "item"])

@@ -13,18 +13,21 @@ from applications import SHORT_S, Application
 from services import state_of
 from waiting import eventually
 
-PAYOUTS, ROUNDS, PARTS = 30, 3, [1, 2, 3]
+PAYOUTS, ROUNDS, PARTS = 42, 3, [1, 2, 3]
 # A fault can take the place of `_` inside a transaction, and of `-` outside one.
 FAULTS = {"-": ["cancel", "expire", "throw", "hang"]}
 FAULTS["_"] = [*FAULTS["-"], "bad_sql", "doom", "rollback_only"]
 ALL = "_ pay:1 _ pay:2 _ pay:3 _"
 RESUMED = "run(stop_if_changed - tx(_ once:1 _ pay:1 _) - tx(once:2 _ pay:2 _) - tx(once:3 pay:3 _) -)"
+CHUNKED = RESUMED.replace("stop_if_changed ", "")  # the client itself must refuse to continue at another rate
 REDONE = "run(- tx(gate _ clear _) - tx(gate pay:1 _ pay:2 _) - tx(_ gate pay:3 _) -)"
 # Without a gate, a loss between the commit and the finish repeats the work, so those shapes have no fault there.
 SHAPES = {
     "jpa": [f"own(after_commit(-) _ once {ALL})", f"own({ALL})", f"run(- tx(_ once {ALL}) -)", RESUMED, REDONE],
     "django": [f"tx(run(_ once {ALL}) _)", f"run(- tx({ALL}))", f"run(- tx(_ once {ALL}) -)", RESUMED, REDONE],
 }
+SHAPES["jpa"] += [CHUNKED, CHUNKED.replace("run(", "leased(")]
+SHAPES["django"] += [CHUNKED, CHUNKED]
 
 
 def with_fault(shape, chance, framework):
@@ -81,6 +84,8 @@ def test_every_finished_payout_is_there_once_at_one_rate(place, framework):
             place.wait_idle()
             finished = check(place, app, shapes)
             for name in shapes:
-                if chance.random() < 0.3:
+                if chance.random() < (0.6 if "once:2" in shapes[name] else 0.3):
                     app.set_rate(name, chance.randrange(100))
-    assert {shapes[name] for name in shapes.keys() - finished} <= {RESUMED}  # these stop when their rate has changed
+    for name in shapes.keys() - finished:  # only work in chunks may stop, and then it has not mixed rates either
+        assert "once:2" in shapes[name] and len(set(app.rates(name))) <= 1, name
+        assert app.rates(name) or shapes[name] == RESUMED, f"{name} committed nothing, and was refused all the same"

@@ -201,6 +201,8 @@ class Call:
         match word:
             case "pay":
                 self.db.pay(self.name, int(argument or 0))
+            case "pay_in_select":
+                self.db.execute("SELECT pay(%s)", self.name)
             case "read":
                 self.db.execute("SELECT 1")
             case "gate":

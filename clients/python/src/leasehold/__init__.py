@@ -2,13 +2,15 @@
 
 from ._batch import Batch, Entry
 from ._client import Client
+from ._enqueue import aenqueue, enqueue
 from ._errors import BasisChanged, Final, Held, LeaseError, LeaseLost, NotCommitted, Refused, Unanswered
 from ._item import Item
 from ._lease import Lease
 from ._permit import Permit
 from ._results import Position, Result, Results
+from ._row_leased import RowLeased
 from ._run import Run
-from ._sql import enqueue
+from ._watch import Watch
 from ._worker import Worker
 
 __all__ = [
@@ -28,8 +30,11 @@ __all__ = [
     "Refused",
     "Result",
     "Results",
+    "RowLeased",
     "Run",
     "Unanswered",
+    "Watch",
     "Worker",
+    "aenqueue",
     "enqueue",
 ]

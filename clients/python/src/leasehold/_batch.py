@@ -2,9 +2,10 @@
 
 from collections import defaultdict
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 
+from . import _bridge
 from ._errors import Rollback
 from ._item import Item, is_undone
 from ._kafka import log
@@ -61,6 +62,12 @@ class Batch:
         for item in new:
             item._is_recorded = True
         return new
+
+    def atransaction(self, connection: Connection) -> AbstractAsyncContextManager[None]:
+        return self._lease.atransaction(connection)
+
+    async def aonce(self, connection: Connection, effect: str) -> list[Entry]:
+        return await _bridge.call(connection, lambda one: self.once(one, effect))
 
     def _handle(self, handler: Callable[["Batch"], object]) -> Json | None:
         try:

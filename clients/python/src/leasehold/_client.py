@@ -1,20 +1,25 @@
 """The entry point."""
 
-import inspect
+import contextlib
 import os
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from . import _async
+from ._basis import Basis
 from ._batch import Batch
+from ._database import Source
 from ._errors import LeaseError, Unanswered
+from ._handlers import adapt
 from ._item import Item
 from ._kafka import Kafka, log
 from ._lease import Terms
 from ._link import Link
 from ._results import Results
-from ._run import Run, Runs, start
+from ._run import Run, Runs
+from ._start import start
 from ._unmanaged import OBSERVERS
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
 from ._worker import Worker, WorkerOptions
@@ -28,6 +33,7 @@ class Client:
 
     `brokers` and `topic_prefix` default to LEASE_BROKERS and LEASE_TOPIC_PREFIX. `name` begins the holder names.
     `kafka` has librdkafka properties. A call raises Unanswered after `answer_timeout` seconds without a result.
+    `database` is the default for runs. Methods with the prefix a are the asyncio forms of the others.
     """
 
     def __init__(
@@ -38,11 +44,13 @@ class Client:
         topic_prefix: str | None = None,
         kafka: Mapping[str, Any] | None = None,
         answer_timeout: float = 30,
+        database: Source = None,
     ) -> None:
         brokers = brokers or os.environ.get("LEASE_BROKERS", "localhost:9092")
         prefix = os.environ.get("LEASE_TOPIC_PREFIX", "") if topic_prefix is None else topic_prefix
         self._kafka = Kafka({"bootstrap.servers": brokers, **(kafka or {})}, prefix)
         self._name, self._timeout = check_name(name, 150), answer_timeout
+        self._database = database
         self._lock = threading.Lock()
         self._renewals: Runs | None = None
         self._pid: int | None = None
@@ -54,6 +62,12 @@ class Client:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    async def __aenter__(self) -> "Self":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
 
     @property
     def holder(self) -> str:
@@ -72,7 +86,10 @@ class Client:
         resume: bool = False,
         afresh: bool = False,
         min_hold: float | None = None,
+        expect_every: float | None = None,
         require_guarded: bool = False,
+        database: Source = None,
+        watch: Any = None,
         ttl: float = 30,
         timeout: float = 3600,
         on_lost: Callable[[Run], object] | None = None,
@@ -81,25 +98,50 @@ class Client:
 
         With `again`, each start is a new generation, unless `resume` is set and the last one is unfinished.
         `afresh` declares that the work discards or redoes all that earlier attempts wrote, so the basis starts here.
+        The run is reported as overdue if `expect_every` seconds pass without a finish.
+        `database` has the guarded rows: a Django alias, a SQLAlchemy engine or a function that opens a connection.
+        `watch` is a query, a Watch or a list of them, whose results must not change.
         The lease is renewed until the run ends or `timeout` seconds pass without a `check`.
         """
         data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded or None)
         data |= fields(min_hold_ms=millis(min_hold), recurring=(again and not resume) or None, afresh=afresh or None)
-        terms = Terms(ttl, timeout, on_lost)
-        return start(self._connect(), kind, name, resources, data, wait, terms)
+        data |= fields(expect_every_ms=millis(expect_every))
+        terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database
+        return start(
+            self._connect(), kind, name, resources, data, wait, terms, lambda names: Basis(source, watch, names)
+        )
 
-    def worker(self, kind: str, handler: Callable[[Item], Json | None], **options: "Unpack[WorkerOptions]") -> Worker:
+    @contextlib.asynccontextmanager
+    async def arun(self, kind: str, name: str, resources: Iterable[str] = (), **options: Any) -> AsyncIterator[Run]:
+        """`run` for `async with`. If the task is cancelled, the start leaves the queue or releases its lease."""
+        started: list[Run] = []
+        try:
+            await _async.in_thread(lambda: started.append(self.run(kind, name, resources, **options)))
+        except BaseException:
+            if started:
+                await _async.in_thread(lambda: started[0]._abandon(waits=True))
+            raise
+        async with started[0] as run:
+            yield run
+
+    def worker(
+        self,
+        kind: str,
+        handler: Callable[[Item], Json | None | Awaitable[Json | None]],
+        **options: "Unpack[WorkerOptions]",
+    ) -> Worker:
         """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
 
         A lease is renewed until the handler returns or `timeout` seconds pass without a `check`.
+        A coroutine function runs on the caller's event loop, or without one on a loop of the client's.
         """
-        _check_handler(handler)
         return self._start_worker(kind, handler, False, options)
 
-    def batch_worker(self, kind: str, handler: Callable[[Batch], None], **options: "Unpack[WorkerOptions]") -> Worker:
+    def batch_worker(
+        self, kind: str, handler: Callable[[Batch], Awaitable[None] | None], **options: "Unpack[WorkerOptions]"
+    ) -> Worker:
         """Like `worker`, for a kind that leases its items in bundles."""
-        _check_handler(handler)
-        return self._start_worker(kind, lambda item: Batch(item)._handle(handler), True, options)
+        return self._start_worker(kind, handler, True, options)
 
     def request(
         self, kind: str, name: str, payload: Json | None = None, *, delay: float | None = None, again: bool = False
@@ -139,6 +181,20 @@ class Client:
         """Cancels an item or run, so that its holder becomes stale. Raises Final if it has ended."""
         data = fields(actor=self.holder, reason=reason_of(reason) if reason else None)
         self._connect().link.call(kind, "cancel", name, data, "cancelled")
+
+    async def arequest(self, kind: str, name: str, payload: Json | None = None, **options: Any) -> None:
+        await _async.in_thread(lambda: self.request(kind, name, payload, **options))
+
+    async def arequest_many(
+        self, kind: str, items: Iterable[str] | Mapping[str, Json], **options: Any
+    ) -> dict[str, str]:
+        return await _async.in_thread(lambda: self.request_many(kind, items, **options))
+
+    async def acancel(self, kind: str, name: str, reason: str | None = None) -> None:
+        await _async.in_thread(lambda: self.cancel(kind, name, reason))
+
+    async def aclose(self) -> None:
+        await _async.in_thread(self.close)
 
     def send(self, kind: str, command: str, subject: str, data: Json | None = None) -> str:
         """Sends any command and returns its id once Kafka has it, without waiting for the result."""
@@ -186,13 +242,12 @@ class Client:
     def _new_link(self) -> Link:
         return Link(self._kafka, self._name, self._timeout)
 
-    def _start_worker(
-        self, kind: str, handler: Callable[[Item], Json | None], bundles: bool, options: WorkerOptions
-    ) -> Worker:
+    def _start_worker(self, kind: str, handler: Any, bundles: bool, options: WorkerOptions) -> Worker:
+        handler, loop = adapt(handler, bundles)
         self._check_process()
         with self._lock:
             self._check_usable()
-            worker = Worker(self._new_link, kind, handler, bundles, **options)
+            worker = Worker(self._new_link, kind, handler, bundles, loop, **options)
             self._workers.add(worker)
         return worker
 
@@ -202,8 +257,3 @@ class Client:
             self._check_usable()
             self._renewals = self._renewals or Runs(self._new_link())
             return self._renewals
-
-
-def _check_handler(handler: object) -> None:
-    if not callable(handler) or inspect.iscoroutinefunction(handler) or inspect.isgeneratorfunction(handler):
-        raise TypeError("the handler must be an ordinary function; for a coroutine, call asyncio.run inside one")

@@ -2,6 +2,7 @@
 
 import functools
 import importlib
+import itertools
 import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
@@ -20,6 +21,7 @@ def install() -> None:
     cursor = importlib.import_module("django.db.backends.utils").CursorWrapper
     _managed.wrap(wrapper, commit=_commit, rollback=_rollback, close=_close, savepoint_rollback=_savepoint_rollback)
     _managed.wrap(cursor, execute=_execute, executemany=_execute)
+    _managed.wrap(importlib.import_module("django.db.transaction").Atomic, __exit__=_exit)
 
 
 def join(lease: "Lease", connection: Any) -> Transaction | None:
@@ -39,11 +41,10 @@ def join_open(lease: "Lease") -> None:
 def savepoints(lease: "Lease") -> list[Callable[[], None]]:
     """For a run that begins inside atomic(). Returns the calls that undo its work, so that the block can go on."""
     join_open(lease)
-    return [
-        functools.partial(_undo, lease, db, db.savepoint(), len(db.run_on_commit))
-        for db in _in_atomic_blocks()
-        if not db.needs_rollback
-    ]
+    usable = [db for db in _in_atomic_blocks() if not db.needs_rollback]
+    for db in usable:
+        lease._check_snapshot(db.connection)
+    return [functools.partial(_undo, lease, db, db.savepoint(), len(db.run_on_commit)) for db in usable]
 
 
 def drop_unusable() -> None:
@@ -60,7 +61,7 @@ def return_pooled() -> None:
 
 
 def _undo(lease: "Lease", db: Any, savepoint: str | None, hooks: int) -> None:
-    if savepoint is None or lease not in _managed.joined(db):
+    if savepoint is None or lease not in _managed.joined(db) or _managed.is_aborted(db):
         return
     if not db.needs_rollback:  # else the whole block will roll back
         db.savepoint_rollback(savepoint)
@@ -75,34 +76,59 @@ def _connections() -> list[Any]:
 
 
 def _in_atomic_blocks() -> list[Any]:
-    return [db for db in _connections() if db.in_atomic_block and not _is_test(db)]
+    return [db for db in _connections() if _depth(db)]
 
 
 def _is_test(db: Any) -> bool:
-    """A TestCase never commits."""
+    """A TestCase never commits, so the outermost atomic() inside it stands for the transaction."""
     return any(block._from_testcase for block in db.atomic_blocks)
 
 
+def _depth(db: Any) -> int:
+    """The number of the application's own atomic blocks."""
+    return sum(1 for _ in itertools.takewhile(lambda block: not block._from_testcase, reversed(db.atomic_blocks)))
+
+
 def _join(lease: "Lease", db: Any) -> Transaction | None:
-    return None if _is_test(db) else _managed.join(db, lease, f"Django database {db.alias}")
+    is_outside = _is_test(db) and not _depth(db)
+    return None if is_outside else _managed.join(db, lease, f"Django database {db.alias}")
 
 
 def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any, **options: Any) -> Any:
     db, leases = cursor.db, _managed.leases()
     is_write = bool(leases) and _managed.is_write(sql)
-    if is_write and db.autocommit and not db.in_atomic_block:
-        _managed.before_autocommit()
-        leases = []
-    transactions = [_join(lease, db) for lease in leases if is_write or db.in_atomic_block]
+    if is_write and not _depth(db) and (db.autocommit or _is_test(db)):
+        with _managed.autocommitting():
+            return original(cursor, sql, *more, **options)
+    transactions = list(filter(None, (_join(lease, db) for lease in leases if is_write or db.in_atomic_block)))
     try:
+        for transaction in () if db.needs_rollback else transactions:
+            if is_write:
+                transaction.before_write(db.connection)
+            elif _managed.is_read(sql):
+                transaction.before_read(db.connection)
         result = original(cursor, sql, *more, **options)
-    except Exception:
-        for transaction in filter(None, transactions):
+    except Exception as error:
+        _managed.note_error(db, error)
+        for transaction in transactions:
             transaction.has_error = True
         raise
-    for transaction in filter(None, transactions):
+    for transaction in transactions:
         transaction.has_written |= is_write
     return result
+
+
+def _exit(original: Callable[..., Any], atomic: Any, *raised: Any) -> None:
+    db = sys.modules["django.db.transaction"].get_connection(atomic.using)
+    if not (_managed.joined(db) and _is_test(db) and _depth(db) == 1):
+        original(atomic, *raised)
+    elif raised[0] is None and not db.needs_rollback:
+        _managed.commit(db, db.connection, lambda: original(atomic, *raised), lambda: original(atomic, *sys.exc_info()))
+    else:
+        try:
+            original(atomic, *raised)
+        finally:
+            _managed.rolled_back(db)
 
 
 def _commit(original: Callable[..., Any], db: Any) -> None:
@@ -131,6 +157,8 @@ def _close(original: Callable[..., Any], db: Any) -> None:
 
 def _savepoint_rollback(original: Callable[..., Any], db: Any, sid: str) -> None:
     _note_unnoticed(db)
+    if _managed.is_aborted(db):  # else "no such savepoint" would hide the cause. The commit is refused all the same
+        db._savepoint(sid)
     original(db, sid)
 
 

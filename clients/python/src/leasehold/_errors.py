@@ -1,6 +1,11 @@
 """The exceptions of this package."""
 
+from typing import TYPE_CHECKING
+
 from ._wire import Json, parse_time
+
+if TYPE_CHECKING:
+    from ._lease import Lease
 
 
 class LeaseError(Exception):
@@ -56,16 +61,28 @@ class Final(Refused):
 
 
 class BasisChanged(LeaseError):
-    """The run finished, but guarded rows changed under it. `changes` is empty if the result was lost."""
+    """Guarded rows or a watched query changed under a run. `changes` has the edits that the coordinator recorded.
 
-    def __init__(self, result: Json) -> None:
-        super().__init__(result)
+    If `has_finished`, the run's output is committed and needs a check. Otherwise a start or a commit was refused.
+    """
+
+    def __init__(self, result: Json, cause: str | None = None) -> None:
+        super().__init__(result, cause)
         self.result = result
         self.changes: list[Json] = result.get("changes", [])
+        self.has_finished = cause is None
+
+    @classmethod
+    def of(cls, run: "Lease", cause: str) -> "BasisChanged":
+        return cls({"kind": run.kind, "lease": run.name, "basis": "changed"}, cause)
 
     def __str__(self) -> str:
-        what = "changed" if "basis" in self.result else "may have changed: the result was lost"
-        return f"{self.result['kind']}/{self.result['lease']} finished, but its rows {what}"
+        name = f"{self.result['kind']}/{self.result['lease']}"
+        if not self.has_finished:
+            return f"{name} has not finished: {self.args[1]}"
+        doubts = {None: "the result was lost", "unknown": "they could not be checked"}
+        doubt = doubts.get(self.result.get("basis"))
+        return f"{name} finished, but its rows {f'may have changed: {doubt}' if doubt else 'changed'}"
 
 
 def refusal(result: Json) -> LeaseError:

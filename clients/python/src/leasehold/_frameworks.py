@@ -1,6 +1,7 @@
 """Finds the transactions of the frameworks that the application has imported. None of them is imported here."""
 
 import contextlib
+import importlib
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -58,6 +59,17 @@ def handling() -> Iterator[None]:
     finally:
         if _django in present():
             _django.return_pooled()
+
+
+async def before_coroutine() -> None:
+    """Django runs a coroutine's queries on a thread that they all share."""
+    if _django in present():
+        await importlib.import_module("asgiref.sync").sync_to_async(_django.drop_unusable)()
+
+
+async def join_async_sessions(lease: "Lease") -> None:
+    if _sqlalchemy in present():
+        await _sqlalchemy.join_async_sessions(lease)
 
 
 def savepoints(lease: "Lease") -> list[Callable[[], None]]:

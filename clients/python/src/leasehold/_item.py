@@ -4,7 +4,7 @@ import inspect
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 
-from . import _frameworks, _managed
+from . import _frameworks, _managed, _trace
 from ._errors import LeaseLost, NotCommitted, Rollback
 from ._kafka import log
 from ._lease import Lease
@@ -93,7 +93,7 @@ class Item(Lease):
             self._abandon_effects()
 
     def _call(self, handler: Callable[["Item"], Json | None]) -> None:
-        with _frameworks.handling():
+        with _trace.continuing(self.traceparent), _frameworks.handling():
             result = handler(self)
         # After a loss the handler may have returned early, so only an explicit finish counts.
         if self._verdict is None and self.held:

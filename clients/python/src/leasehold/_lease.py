@@ -4,18 +4,20 @@ import math
 import os
 from collections import defaultdict
 from collections.abc import Callable
-from contextlib import AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from . import _frameworks, _managed, _sql
+from . import _async, _block, _bridge, _frameworks, _sql
+from ._bridge import Bridge, bridge_of
 from ._errors import LeaseLost, NotCommitted
+from ._gate import Pass
 from ._kafka import log
 from ._ledger import Ledger
 from ._link import Command, Link, clock, credentials
-from ._pass import Pass
 from ._permit import Permit
+from ._trace import UNSAMPLED
 from ._wire import Json, check_payload, fields, millis, reason_of, split
 
 TRUSTED = 0.9  # of the TTL; the rest is the margin in which a holder stops
@@ -44,19 +46,23 @@ class Lease:
         self.attempt: int = grant.get("attempt", 1)
         self.generation: int = grant.get("generation", 1)
         self.payload: Json = grant.get("payload", {})
+        self.traceparent: str | None = None if grant.get("traceparent") == UNSAMPLED else grant.get("traceparent")
         self._credentials = credentials(grant)
         self._is_bundle = "count" in grant
         self._terms = terms
         self._deadline = asked + terms.ttl * TRUSTED
         self._renew_at = asked + terms.ttl / 3
         self._progressed = clock()
-        self._is_over = self._is_ending = self._is_in_scope = False
+        self._is_over = self._is_ending = self._is_in_scope = self._has_checks = self._has_pin = False
+        self._loss: str | None = None
         self._pid: int | None = os.getpid()
         self._ledger = Ledger(self.kind, repr(self))
 
     def __getstate__(self) -> dict[str, Any]:
         """A copy keeps what the gate needs, and neither the token nor the client."""
-        state = {name: value for name, value in vars(self).items() if name not in ("_ledger", "_owner")}
+        self._hand_out()
+        local = ("_ledger", "_owner", "_basis", "_announcing")
+        state = {name: value for name, value in vars(self).items() if name not in local}
         return state | {"_pid": None, "_credentials": {}, "_terms": replace(self._terms, on_lost=None), "_undo": []}
 
     def __setstate__(self, state: dict[str, Any]) -> None:
@@ -76,22 +82,23 @@ class Lease:
     def check(self) -> None:
         """Reports progress, which restarts the timeout. Raises LeaseLost unless the lease is held."""
         if not self.held:
-            raise LeaseLost(f"{self} is no longer held")
+            raise LeaseLost(self._loss or f"{self} is no longer held")
         self._progressed = clock()
 
     @property
     def permit(self) -> Permit:
         """For another process that writes under this lease."""
-        return Permit(self.kind, self.name, self.fence, self.claim_id, self.generation)
+        self._hand_out()
+        return self._permit(self._has_pin)
 
     def transaction(self, connection: _sql.Connection) -> AbstractContextManager[None]:
-        """A block that commits a psycopg connection if the lease is still held, and otherwise rolls back and raises.
+        """A block that commits a driver's connection if the lease is still held, and otherwise rolls back and raises.
 
         Statements that the connection has not yet committed become part of the transaction.
         """
         if _frameworks.owns(connection):
             raise TypeError("use the framework's own atomic() or begin(); the lease is checked before their commit")
-        return _managed.transaction(self, connection)
+        return _block.transaction(self, _sql.driver_of(connection))
 
     def gate(self, connection: _sql.Connection, resource: str | None = None) -> None:
         """Fences the connection's transaction: raises LeaseLost if a successor has written to the resource."""
@@ -101,24 +108,67 @@ class Lease:
         """Like `gate`, and returns False if an attempt of this generation has already committed the effect."""
         return self._require(connection, [f"{self.kind}/{self.name}"], effect)[0]
 
+    def atransaction(self, connection: _sql.Connection) -> AbstractAsyncContextManager[None]:
+        """`transaction` for a connection of asyncpg or async psycopg."""
+        return _async.entered(self.transaction(connection if _frameworks.owns(connection) else bridge_of(connection)))
+
+    async def agate(self, connection: _sql.Connection, resource: str | None = None) -> None:
+        await _bridge.call(connection, lambda one: self.gate(one, resource))
+
+    async def aonce(self, connection: _sql.Connection, effect: str) -> bool:
+        return await _bridge.call(connection, lambda one: self.once(one, effect))
+
+    def _permit(self, has_pin: bool) -> Permit:
+        return Permit(self.kind, self.name, self.fence, self.claim_id, self.generation, has_pin)
+
     def _require(self, connection: _sql.Connection, resources: list[str], effect: str | None) -> list[bool]:
-        if not self._is_here:  # no renewal reaches this copy, so only the gate can tell
+        if not self._is_here:  # no renewal reaches this copy, so only the database can tell
             return self.permit._require(connection, resources, effect)[0]
         self.check()
-        permit = self.permit
+        permit, driver = self._permit(False), _sql.driver_of(connection)
+        _sql.require_transaction(driver)
+        transaction, is_mysql = _frameworks.join(self, connection), _sql.dialect(driver) == _sql.MYSQL
+        is_unmanaged = not (transaction or _frameworks.owns(connection) or _block.is_in_test(driver))
+        if is_unmanaged and (is_mysql or isinstance(driver, Bridge)):
+            block = "with transaction" if is_mysql else "async with atransaction"
+            raise ValueError(f"pass the gate inside `{block}(connection)`, or {self} cannot tell whether it commits")
         try:
             is_new, xid = permit._require(connection, resources, effect)
-        except LeaseLost:
-            self._is_over = True
+        except Exception as error:
+            self._is_over |= isinstance(error, LeaseLost)
+            if transaction:
+                transaction.is_aborted |= is_mysql
             raise
         admitted = [Pass(one, permit._key_of(effect)) for one, new in zip(resources, is_new, strict=True) if new]
-        if transaction := _frameworks.join(self, connection):
+        if transaction:
             transaction.passes.update(admitted)
             transaction.has_duplicate |= not all(is_new)
-        elif not _frameworks.owns(connection):
+        elif is_unmanaged:
             self._ledger.has_output = True
-            self._ledger.unmanaged.record(_sql.driver_of(connection), xid, admitted)
+            self._ledger.unmanaged.record(driver, xid, admitted)
+            with self._committing(driver, True):  # the last that this client sees of the transaction
+                pass
         return is_new
+
+    def _check_snapshot(self, driver: _sql.Connection) -> None:
+        """Comes before the first use of a transaction that is older than the lease."""
+
+    def _verifies_first(self, driver: _sql.Connection) -> bool:
+        """Whether `_before_write` must come before the transaction's first read."""
+        return False
+
+    def _before_write(self, driver: _sql.Connection) -> None:
+        """Comes before a transaction's first write."""
+
+    def _committing(self, driver: _sql.Connection, has_written: bool) -> AbstractContextManager[None]:
+        """Encloses a commit, or raises to prevent it. `driver` is None for a statement that commits by itself."""
+        return nullcontext()
+
+    def _hand_out(self) -> None:
+        """Another process may now commit for this lease."""
+
+    def _note_renewal(self, is_renewed: bool) -> None:
+        """Called under the link's lock."""
 
     @property
     def _is_here(self) -> bool:
@@ -192,5 +242,7 @@ class Renewals:
             if answer["outcome"] == "renewed" and lease.held:
                 lease._deadline = max(lease._deadline, command.sent + lease._terms.ttl * TRUSTED)
                 lease._renew_at = max(lease._renew_at, command.sent + lease._terms.ttl / 3)
+                lease._note_renewal(True)
             elif answer["outcome"] != "busy":
+                lease._note_renewal(False)
                 self.lose(lease)

@@ -1,5 +1,6 @@
 """What became of a lease's transactions, which decides whether it may finish."""
 
+import contextlib
 import enum
 import threading
 from collections.abc import Callable
@@ -7,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from . import _sql
 from ._errors import LeaseError, NotCommitted
+from ._gate import Pass, missing
 from ._kafka import log
-from ._pass import Pass, missing
 from ._unmanaged import Unmanaged
 
 if TYPE_CHECKING:
@@ -29,16 +30,35 @@ class Transaction:
         self.lease, self.name = lease, name
         self.passes: set[Pass] = set()
         self.undone: set[Pass] = set()
-        self.has_written = self.has_error = self.has_duplicate = False
+        self.has_written = self.has_error = self.has_duplicate = self._has_read = self._is_verified = False
+        self.is_aborted = False
+        """Whether MySQL has rolled it back, savepoints included, and let the connection go on."""
         lease._ledger.begin(self)
 
-    def before_commit(self, driver: _sql.Connection) -> None:
-        """Comes last before the commit. If it raises, the caller rolls back."""
-        if _sql.status(driver) == _sql.ABORTED:  # the commit would roll back, and report success
+    def before_read(self, driver: _sql.Connection) -> None:
+        if not (self._has_read or self._is_verified):
+            self._has_read = True
+            if self.lease._verifies_first(driver):
+                self.before_write(driver)
+
+    def before_write(self, driver: _sql.Connection) -> None:
+        if not self._is_verified:
+            self._is_verified = True
+            try:
+                self.lease._before_write(driver)
+            except Exception:
+                self.is_aborted |= _sql.dialect(driver) == _sql.MYSQL
+                raise
+
+    def before_commit(self, driver: _sql.Connection, held: contextlib.ExitStack) -> None:
+        """Comes last before the commit, after which `held` is closed. If it raises, the caller rolls back."""
+        if self.is_aborted or _sql.is_aborted(driver):  # the commit would report success without the earlier writes
             raise NotCommitted(f"{self.lease}: its transaction cannot commit, because a statement in it has failed")
         self.undone = missing(driver, self.passes)
         if any(map(self.lease._ledger.is_given_up, self.passes - self.undone)):
             raise self.lease._given_up()
+        self.lease.check()
+        held.enter_context(self.lease._committing(driver, self.has_written or bool(self.passes)))
         self.lease.check()
 
     @property
@@ -103,6 +123,10 @@ class Ledger:
         """Notes writes that were rolled back without an exception."""
         with self._lock:
             self._discarded.add(name)
+
+    @property
+    def has_open(self) -> bool:
+        return bool(self._open)
 
     def defer(self, ending: Callable[[], None]) -> bool:
         """Leaves the call to the end of the last open transaction. False if none is open."""

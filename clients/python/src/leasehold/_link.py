@@ -13,8 +13,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
-from confluent_kafka import KafkaException
+from confluent_kafka import KafkaException, Producer
 
+from . import _trace
 from ._errors import LeaseError, Unanswered, refusal
 from ._kafka import Kafka, log
 from ._reader import Reader
@@ -41,6 +42,7 @@ class Command:
     expires: float
     due: float
     is_followed: bool
+    traceparent: str | None
     is_delivered: bool = False
     sent: float = math.inf  # when it was first sent
     resend_s: float = RESEND_S
@@ -67,8 +69,7 @@ class Link:
         self.timers: list[Callable[[float], None]] = []
         self.on_grant: Callable[[Json], None] = self._match_grant
         self._prefix = kafka.prefix
-        self._producer = kafka.producer()
-        self._reader = Reader(kafka, self.holder, self._incarnation + "-")
+        self._producer, self._reader = self._connect(kafka)
         self._numbers = itertools.count(1)
         self._commands: dict[str, Command] = {}
         self._callbacks: list[Callable[[], object]] = []
@@ -106,6 +107,7 @@ class Link:
                 expires=clock() + lifetime,
                 due=clock() + delay,
                 is_followed=self._reader.is_following(topic, subject),
+                traceparent=_trace.for_claim() if verb == "claim" else _trace.current(),
             )
             self._commands[command.id] = command
         self.wake.set()
@@ -181,6 +183,9 @@ class Link:
         self._producer.poll(0)
         del self._producer  # closes its connections
 
+    def _connect(self, kafka: Kafka) -> tuple[Producer, Reader]:
+        return kafka.producer(), Reader(kafka, self.holder, self._incarnation + "-")
+
     def _repeat(self, step: Callable[[], None]) -> None:
         while not self._is_closed:
             try:
@@ -228,6 +233,7 @@ class Link:
                     "ce_type": command.type.encode(),
                     "ce_subject": command.subject.encode(),
                     "content-type": b"application/json",
+                    **({"ce_traceparent": command.traceparent.encode()} if command.traceparent else {}),
                 },
             )
         except (BufferError, KafkaException) as error:

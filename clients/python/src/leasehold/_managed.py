@@ -2,27 +2,33 @@
 
 import contextlib
 import functools
+import os
 import re
-import sys
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, MutableMapping
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
-from . import _sql
+from . import _async, _sql
+from ._errors import LeaseError
 from ._ledger import Outcome, Transaction
 
 if TYPE_CHECKING:
     from ._lease import Lease
 
+_COMMENTS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
+_READ = re.compile(_COMMENTS + r"(?:\(|select\b|with\b)", re.IGNORECASE)
 _WRITE = re.compile(
-    r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-    r"(?:insert|update|delete|merge|replace|truncate|call|with\b.*[()]\s*(?:insert|update|delete|merge))\b",
+    _COMMENTS + r"(?:insert|update|delete|merge|replace|truncate|call|with\b.*[()]\s*(?:insert|update|delete|merge))\b",
     re.IGNORECASE | re.DOTALL,
 )
 
 _scope: ContextVar[tuple["Lease", ...]] = ContextVar("leasehold", default=())
 _joined: weakref.WeakKeyDictionary[Any, dict["Lease", Transaction]] = weakref.WeakKeyDictionary()
+_joined_strongly: dict[Any, dict["Lease", Transaction]] = {}  # sqlite3's connections allow no weak reference
+
+test_connections: list[object] = []
+"""Those in a test's transaction, which never commits. Their outermost savepoints count as transactions."""
 
 
 def enter(lease: "Lease") -> None:
@@ -40,6 +46,15 @@ def leases() -> list["Lease"]:
     return [lease for lease in _scope.get() if lease._is_in_scope and lease._is_here and not lease._is_ending]
 
 
+def _before_fork() -> None:
+    for lease in leases():
+        with contextlib.suppress(LeaseError):  # it is lost, which the work learns at its next check
+            lease._hand_out()
+
+
+os.register_at_fork(before=_before_fork)
+
+
 def wrap(owner: type, **wrappers: Callable[..., Any]) -> None:
     """Replaces the named methods. A wrapper gets the original as its first argument."""
 
@@ -54,73 +69,75 @@ def is_write(statement: object) -> bool:
     return not isinstance(statement, str) or bool(_WRITE.match(statement))
 
 
+def is_read(statement: object) -> bool:
+    """Unlike SET TRANSACTION, it may follow a query of this package."""
+    return isinstance(statement, str) and bool(_READ.match(statement))
+
+
+def _registry(handle: object) -> MutableMapping[Any, dict["Lease", Transaction]]:
+    return _joined if type(handle).__weakrefoffset__ else _joined_strongly
+
+
 def join(handle: object, lease: "Lease", name: str) -> Transaction:
-    transactions = _joined.setdefault(handle, {})
+    transactions = _registry(handle).setdefault(handle, {})
     if lease not in transactions:
         transactions[lease] = Transaction(lease, name)
     return transactions[lease]
 
 
 def joined(handle: object) -> dict["Lease", Transaction]:
-    return _joined.get(handle, {})
+    return _registry(handle).get(handle, {})
 
 
-def before_autocommit() -> None:
-    """Comes before a write that commits by itself."""
-    for lease in leases():
-        lease.check()
-        lease._ledger.has_output = True
+def is_aborted(handle: object) -> bool:
+    return any(transaction.is_aborted for transaction in joined(handle).values())
+
+
+def note_error(handle: object, error: BaseException) -> None:
+    for transaction in joined(handle).values():
+        transaction.is_aborted |= _sql.has_rolled_back(error)
+
+
+@contextlib.contextmanager
+def autocommitting() -> Iterator[None]:
+    """Encloses a write that commits by itself."""
+    with contextlib.ExitStack() as held:
+        for lease in leases():
+            lease.check()
+            held.enter_context(lease._committing(None, True))
+            lease.check()
+            lease._ledger.has_output = True
+        yield
 
 
 def commit(handle: object, driver: Any, do_commit: Callable[[], object], do_rollback: Callable[[], object]) -> None:
+    outcome = Outcome.RAISED
     try:
-        for transaction in joined(handle).values():
-            transaction.before_commit(driver)
-    except BaseException:
-        with contextlib.suppress(Exception):  # a broken connection has rolled back
-            do_rollback()
-        end(handle, Outcome.RAISED)
-        raise
-    try:
-        do_commit()
-    except BaseException as error:
-        for lease in joined(handle):
-            lease._ledger.has_output |= not _sql.is_refusal(error)
-        end(handle, Outcome.RAISED)
-        raise
-    end(handle, Outcome.COMMITTED)
+        with contextlib.ExitStack() as held:
+            try:
+                for transaction in joined(handle).values():
+                    transaction.before_commit(driver, held)
+            except BaseException:
+                with contextlib.suppress(Exception):  # a broken connection has rolled back
+                    do_rollback()
+                raise
+            try:
+                do_commit()
+            except BaseException as error:
+                for lease in joined(handle):
+                    lease._ledger.has_output |= not _sql.is_refusal(error)
+                raise
+            outcome = Outcome.COMMITTED
+    finally:
+        end(handle, outcome)
 
 
 def rolled_back(handle: object) -> None:
-    end(handle, Outcome.DISCARDED if sys.exc_info()[1] is None else Outcome.RAISED)
+    if joined(handle):
+        end(handle, Outcome.RAISED if _async.is_handling_exception() else Outcome.DISCARDED)
 
 
 def end(handle: object, outcome: Outcome) -> None:
     with contextlib.ExitStack() as stack:  # every lease learns of it, whichever raises
-        for lease, transaction in _joined.pop(handle, {}).items():
+        for lease, transaction in _registry(handle).pop(handle, {}).items():
             stack.callback(lease._ledger.end, transaction, outcome)
-
-
-@contextlib.contextmanager
-def transaction(lease: "Lease", driver: Any) -> Iterator[None]:
-    """See `Lease.transaction`."""
-    is_autocommit = getattr(driver, "autocommit", False) is True
-    if joined(driver) or (is_autocommit and _sql.status(driver) in (_sql.OPEN, _sql.ABORTED)):
-        raise ValueError("the connection is already in a transaction block, so this one could not commit")
-
-    def ending(verb: str) -> Callable[[], object]:
-        return (lambda: _sql.execute(driver, verb)) if is_autocommit else getattr(driver, verb)
-
-    lease.check()
-    if is_autocommit:
-        _sql.execute(driver, "begin")
-    for one in dict.fromkeys([*leases(), lease]):
-        join(driver, one, "transaction()").has_written = True
-    try:
-        yield
-    except BaseException:
-        with contextlib.suppress(Exception):  # a broken connection has rolled back
-            ending("rollback")()
-        end(driver, Outcome.RAISED)
-        raise
-    commit(driver, driver, ending("commit"), ending("rollback"))

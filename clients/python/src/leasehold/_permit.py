@@ -2,11 +2,8 @@
 
 from dataclasses import dataclass
 
-from . import _sql
+from . import _bridge, _gate, _pin, _sql
 from ._errors import LeaseLost
-
-_REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
-                FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""
 
 
 @dataclass(frozen=True)
@@ -22,6 +19,8 @@ class Permit:
     fence: int
     claim_id: str
     generation: int
+    has_pin: bool = False
+    """Whether its calls also verify the run's guarded rows. They must then go to the run's database."""
 
     def gate(self, connection: _sql.Connection, resource: str | None = None) -> None:
         """See `Lease.gate`."""
@@ -31,16 +30,24 @@ class Permit:
         """See `Lease.once`."""
         return self._require(connection, [f"{self.kind}/{self.name}"], effect)[0][0]
 
+    async def agate(self, connection: _sql.Connection, resource: str | None = None) -> None:
+        await _bridge.call(connection, lambda one: self.gate(one, resource))
+
+    async def aonce(self, connection: _sql.Connection, effect: str) -> bool:
+        return await _bridge.call(connection, lambda one: self.once(one, effect))
+
     def _key_of(self, effect: str | None) -> str | None:
         return effect if effect is None or self.generation == 1 else f"{effect}#{self.generation}"
 
     def _require(self, connection: _sql.Connection, resources: list[str], effect: str | None) -> tuple[list[bool], str]:
-        """Whether each resource was admitted, and PostgreSQL's id of the transaction."""
-        _sql.require_transaction(connection)
+        """Whether each resource was admitted, and on PostgreSQL the id of the transaction."""
+        driver, label = _sql.driver_of(connection), f"{self.kind}/{self.name} (fence {self.fence})"
+        _sql.require_transaction(driver)
+        if self.has_pin and (cause := _pin.verify(driver, self.fence, self.claim_id, False)):
+            raise LeaseLost(f"{label} no longer holds its rows: {cause}")
         try:
-            is_new, xid = _sql.select(connection, _REQUIRE, resources, self.fence, self.claim_id, self._key_of(effect))
+            return _gate.require(connection, resources, self.fence, self.claim_id, self._key_of(effect))
         except Exception as error:
             if _sql.sqlstate(error) != "LE101":
                 raise
-            raise LeaseLost(f"{self.kind}/{self.name} (fence {self.fence}) is stale at the gate") from error
-        return list(is_new), xid
+            raise LeaseLost(f"{label} is stale at the gate") from error

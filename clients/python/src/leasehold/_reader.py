@@ -84,7 +84,11 @@ class Reader:
                         yield False, json.loads(value)
                 elif message.key() == holder and (grant := json.loads(value))["number"] > self._last_grant:
                     self._last_grant = grant["number"]
-                    yield True, grant
+                    traceparent = dict(message.headers() or ()).get("ce_traceparent")
+                    yield (
+                        True,
+                        grant | ({"traceparent": traceparent.decode()} if isinstance(traceparent, bytes) else {}),
+                    )
             except (ValueError, KeyError, TypeError):
                 log.warning("skipped an invalid record on %s at offset %s", message.topic(), message.offset())
 

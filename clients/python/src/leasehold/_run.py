@@ -1,19 +1,20 @@
-"""Runs: starting, queueing, covering resources, and ending. Everything here blocks the caller's thread."""
+"""A run that was granted: its commits and its ending. Calls without the prefix a block the caller's thread."""
 
-from collections.abc import Callable, Iterable
+import contextlib
+import threading
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from . import _frameworks, _managed
-from ._errors import BasisChanged, LeaseError, NotCommitted, Unanswered, refusal
+from . import _async, _frameworks, _managed, _sql
+from ._basis import Basis
+from ._errors import BasisChanged, LeaseError, LeaseLost, NotCommitted, Unanswered
 from ._kafka import log
 from ._lease import Lease, Renewals, Terms
-from ._link import RETRY_S, Command, Link, clock
-from ._wire import VALUES, Json, check_name, fields, millis, reason_of, split
+from ._link import Link
+from ._wire import Json, fields, millis, reason_of
 
 if TYPE_CHECKING:
     from typing_extensions import Self
-
-BUSY_S = 2  # how long a start that does not queue retries a locked row
 
 
 class Runs(Renewals):
@@ -47,7 +48,14 @@ class Run(Lease):
     """
 
     def __init__(
-        self, runs: Runs, grant: Json, asked: float, terms: Terms, has_resources: bool, is_recurring: bool
+        self,
+        runs: Runs,
+        grant: Json,
+        asked: float,
+        terms: Terms,
+        basis: Basis,
+        resources: list[str],
+        is_recurring: bool,
     ) -> None:
         super().__init__(grant, asked, terms)
         self.unguarded: set[str] = set()
@@ -55,12 +63,17 @@ class Run(Lease):
         self.step: str | None = None
         """The last recorded step, which may be a predecessor's."""
         self.basis: str | None = grant.get("basis")
-        """Whether covered rows were edited since the generation's first attempt: "unchanged" or "changed".
+        """Whether guarded rows or watched queries changed since the first attempt: "unchanged" or "changed".
 
-        None if no earlier attempt left work over guarded rows. After "changed", the finish will report that too.
+        It may be None if no earlier attempt counts. After "changed", the finish will report that too.
         """
-        self._owner = runs
-        self._has_resources = has_resources
+        self._owner, self._basis = runs, basis
+        self._types = {resource.partition("/")[0] for resource in resources}
+        self._has_checks = self._ledger.unmanaged.must_have_ended = basis.has_checks
+        self._has_pin = basis.pin is not None
+        self._has_earlier_commits = bool(grant.get("earlier_commits"))
+        self._announcing, self._has_announced = threading.Lock(), False
+        self._verdict: Json | None = None
         self._is_recurring = is_recurring
         self._has_ending = False
         self._undo: list[Callable[[], None]] = []
@@ -76,6 +89,25 @@ class Run(Lease):
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
         _managed.leave(self)
+        self._exit(error)
+
+    async def __aenter__(self) -> "Self":
+        _frameworks.present()
+        _managed.enter(self)
+        return self
+
+    async def __aexit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
+        _managed.leave(self)
+        try:
+            if error is None:
+                await _frameworks.join_async_sessions(self)
+        except BaseException as second:
+            error = second
+            raise
+        finally:
+            await _async.in_thread(lambda: self._exit(error))
+
+    def _exit(self, error: BaseException | None) -> None:
         if self._has_ending or not self._is_here:
             return
         if error is not None:
@@ -95,7 +127,7 @@ class Run(Lease):
     def finish(self, result: Json | None = None) -> None:
         """Reports success, even after an expiry. If the work did not commit, fails the run and raises NotCommitted.
 
-        Raises BasisChanged if guarded rows changed since the first attempt.
+        Raises BasisChanged if guarded rows or watched queries changed since the first attempt.
         """
         self._ledger.accept_exceptions()
         self._finish(self._result(result))
@@ -109,6 +141,70 @@ class Run(Lease):
         """Returns the lease without an outcome."""
         self._give_up("release", {}, "released")
 
+    async def aadvance(self, step: str) -> None:
+        await _async.in_thread(lambda: self.advance(step))
+
+    async def afinish(self, result: Json | None = None) -> None:
+        await _frameworks.join_async_sessions(self)
+        await _async.in_thread(lambda: self.finish(result))
+
+    async def afail(self, reason: str | BaseException, *, retry: bool | None = None) -> None:
+        await _async.in_thread(lambda: self.fail(reason, retry=retry))
+
+    async def arelease(self) -> None:
+        await _async.in_thread(self.release)
+
+    def _check_snapshot(self, driver: _sql.Connection) -> None:
+        self._basis.check_snapshot(driver)
+
+    def _verifies_first(self, driver: _sql.Connection) -> bool:
+        return self._basis.verifies_first(driver)
+
+    def _before_write(self, driver: _sql.Connection) -> None:
+        self._basis.before_write(driver)
+
+    @contextlib.contextmanager
+    def _committing(self, driver: _sql.Connection, has_written: bool) -> Iterator[None]:
+        found = _sql.Description(identity=object())
+        if driver is not None and (self._has_checks or (self._must_announce and not has_written)):
+            found = _sql.describe(driver)
+        with self._basis.committing(driver, found._replace(may_have_written=found.may_have_written or has_written)):
+            if self._must_announce and (has_written or found.may_have_written):
+                _async.blocking(self._announce)
+            yield
+
+    def _hand_out(self) -> None:
+        if self._is_here and self.held:
+            self._ledger.has_output = True
+            self._announce()
+
+    @property
+    def _must_announce(self) -> bool:
+        return not self._has_announced and (self._has_checks or bool(self._types - self.unguarded))
+
+    def _announce(self) -> None:
+        """Tells the coordinator of the first commit, so that no later attempt continues it on another basis."""
+        with self._announcing:
+            if self._must_announce:
+                data = {"holder": self.holder, "ttl_ms": millis(self._terms.ttl), "committing": True}
+                try:
+                    self._renewals.link.call(self.kind, "renew", self.name, data | self._credentials, "renewed")
+                except LeaseLost:
+                    with self._renewals.link.lock:
+                        self._renewals.lose(self)
+                    raise
+                self._has_announced = True
+
+    def _note_renewal(self, is_renewed: bool) -> None:
+        if self._basis.pin:
+            (self._basis.pin.wake if is_renewed else self._basis.pin.drop)()
+
+    def _lose_rows(self, loss: LeaseLost) -> None:
+        """The lease itself may still be live, so the end of the work will fail it."""
+        with self._renewals.link.lock:
+            self._loss = self._loss or str(loss)
+            self._renewals.lose(self)
+
     @property
     def _renewals(self) -> Runs:
         if not self._is_here:
@@ -117,16 +213,22 @@ class Run(Lease):
 
     def _finish(self, data: Json) -> None:
         def ending() -> None:
+            if refusal := self._basis.refusal:
+                self._abort(refusal)
+                raise refusal
             if objection := self._ledger.objection():
                 self._abort(objection)
                 raise NotCommitted(f"{self} has not finished: {objection}")
+            if self._verdict is None:  # a repeated finish says the same
+                self._verdict = fields(basis=self._basis.verdict())
+            data.update(self._verdict)
             try:
                 answer = self._end("finish", data, "finished")
             except Unanswered:  # a late finish still keeps the work from being repeated
                 self._renewals.link.tell(self.kind, "finish", self.name, self._credentials | data)
                 raise
-            is_unknown = self._has_resources and "original" in answer and "basis" not in answer
-            if is_unknown or answer.get("basis") == "changed":
+            is_lost = bool(self._types or self._has_checks) and "original" in answer and "basis" not in answer
+            if is_lost or answer.get("basis") in ("changed", "unknown"):
                 raise BasisChanged(answer)
 
         _frameworks.join_open(self)
@@ -134,6 +236,7 @@ class Run(Lease):
 
     def _give_up(self, verb: str, data: Json, expected: str) -> None:
         def ending() -> None:
+            self._basis.give_up(is_blocked=False)
             self._end(verb, data, expected)
 
         if self._is_here:
@@ -143,7 +246,7 @@ class Run(Lease):
     def _after_transactions(self, ending: Callable[[], None]) -> None:
         def whole() -> None:
             try:
-                ending()
+                _async.blocking(ending)
             finally:
                 self._renewals.let_go(self)
 
@@ -161,8 +264,10 @@ class Run(Lease):
         except Exception as error:
             log.warning("could not roll back the work of %s: %s", self, error)
         self._abandon_effects()
+        self._basis.give_up(is_blocked=self._ledger.has_open)
+        self._basis.disconnect()
         try:
-            if self.held:
+            if self.held or (self._loss and not self._is_ending):
                 self._has_ending = True
                 self._end("fail", {"reason": reason_of(cause), "retry": not self._is_recurring}, "failed")
         except LeaseError as second:
@@ -171,6 +276,7 @@ class Run(Lease):
     def _note(self, result: Json) -> Json:
         self.unguarded.update(result.get("unguarded", ()))
         self.basis = result.get("basis", self.basis)
+        self._has_earlier_commits |= bool(result.get("earlier_commits"))
         self.step = result.get("step", self.step)
         return result
 
@@ -190,70 +296,16 @@ class Run(Lease):
         finally:
             with self._renewals.link.lock:
                 self._renewals.remove(self)
+            self._basis.disconnect()
 
-    def _abandon(self) -> None:
+    def _abandon(self, waits: bool) -> None:
+        """Releases a run whose work has not begun."""
+        self._basis.give_up(is_blocked=False)
+        self._basis.disconnect()
         with self._renewals.link.lock:
             self._renewals.remove(self)
+        if waits:
+            with contextlib.suppress(LeaseError):
+                self._call("release", {"rolled_back": True}, "released")
+        else:
             self._renewals.link.tell(self.kind, "release", self.name, self._credentials | {"rolled_back": True})
-
-
-def start(renewals: Runs, kind: str, name: str, resources: Iterable[str], data: Json, wait: float, terms: Terms) -> Run:
-    link = renewals.link
-    if isinstance(resources, str):
-        raise TypeError("resources must be a list of names, not one string")
-    parts = [part for _, part in split(((None, check_name(one), one) for one in dict.fromkeys(resources)), VALUES // 2)]
-    data |= fields(holder=link.holder, ttl_ms=millis(terms.ttl), resources=parts[0] if parts else None)
-    if len(parts) > 1:
-        data["more"] = True
-    with link.lock:
-        grant, granted = _obtain(link, kind, name, data, wait, min(terms.ttl / 6, 2))
-        run = Run(renewals, grant, granted.sent, terms, bool(parts), "recurring" in data)
-        renewals.add(run)
-    try:
-        run._note(link.result(granted))
-        for part in parts[1:]:
-            run.check()
-            run._call("cover", {"resources": part}, "covered")
-        if len(parts) > 1:
-            run._call("begin", {"count": sum(map(len, parts))}, "granted")
-        run.check()
-    except BaseException:
-        run._abandon()
-        raise
-    if run.unguarded:
-        log.warning("%s: no guard blocks edits of %s", run, ", ".join(sorted(run.unguarded)))
-    return run
-
-
-def _obtain(link: Link, kind: str, name: str, data: Json, wait: float, interval: float) -> tuple[Json, Command]:
-    """A queued start is repeated, because the deadline counts from the start that the grant names."""
-    starts: list[Command] = []
-    until = clock() + wait
-
-    def granted() -> Command | None:
-        return next((start for start in starts if start.grant or start.outcome == "granted"), None)
-
-    try:
-        while not (winner := granted()):
-            if len(starts) > 1:
-                link.forget(starts.pop(0))
-            left = until - clock()
-            queue = {"wait_ms": millis(3 * interval)} if left > 0 else {}
-            starts.append(link.ask(kind, "start", name, data | queue))
-            result = link.result(starts[-1])
-            if left > 0 and result["outcome"] in ("waiting", "held", "busy"):
-                link.lock.wait_for(granted, min(interval, left))
-            elif result["outcome"] == "busy" and result.get("reason") != "paused" and left > -BUSY_S:
-                link.lock.wait_for(granted, RETRY_S)
-            elif not granted():
-                raise refusal(result)
-        link.wait(winner, lambda: winner.grant)
-        link.lock.wait_for(lambda: winner.outcome == "granted", interval)  # only the result has `unguarded`
-        grant, winner.grant = winner.grant, None
-        assert grant
-        return grant, winner
-    finally:
-        if wait > 0 and starts and starts[-1].outcome in (None, "waiting"):
-            link.tell(kind, "leave", name, {})
-        for start in starts:
-            link.forget(start)

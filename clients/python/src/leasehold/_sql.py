@@ -1,12 +1,56 @@
-"""Calls on the application's own PostgreSQL connection: psycopg 2 or 3, Django's or SQLAlchemy's."""
+"""Calls on the application's own connections: a driver's, Django's or SQLAlchemy's."""
 
-from typing import Any
+import contextlib
+import functools
+import itertools
+import re
+from collections.abc import Iterator
+from typing import Any, NamedTuple
 
-from ._wire import Json, check_payload, encode
+from . import _async
+from ._bridge import Bridge
 
 Connection = Any
 
 IDLE, OPEN, ABORTED = 0, 2, 3  # libpq's transaction statuses
+POSTGRESQL, MYSQL = "PostgreSQL", "MySQL"
+SIGNALLED = 1644  # MySQL's number for the errors that routines and triggers raise
+_ROLLED_BACK = (1020, 1213)  # a snapshot conflict and a deadlock, after which InnoDB has ended the transaction
+
+_DIALECTS = {
+    POSTGRESQL: {"psycopg", "psycopg2", "asyncpg", "pg8000", "_bridge"},
+    MYSQL: {"pymysql", "MySQLdb", "mysql", "mariadb"},
+}
+_DESCRIBE_POSTGRESQL = """
+    SELECT current_database() || ' ' || extract(epoch FROM pg_postmaster_start_time()) AS a, pg_is_in_recovery() AS b,
+           current_setting('transaction_isolation') IN ('read committed', 'read uncommitted') AS c,
+           current_setting('transaction_read_only') = 'on' AS d, txid_current_if_assigned() IS NOT NULL AS e"""
+_DESCRIBE_MYSQL = """
+    SELECT @@hostname, @@port, @@server_id, DATABASE(),
+           CAST(@@read_only AS CHAR) NOT IN ('0', 'OFF') OR CAST(@@innodb_read_only AS CHAR) NOT IN ('0', 'OFF')"""
+
+
+class Description(NamedTuple):
+    """A connection's database and transaction. What a server cannot tell has the value that causes more checks."""
+
+    identity: object
+    is_replica: bool = False
+    sees_commits: bool = False
+    is_read_only: bool = False
+    may_have_written: bool = True
+
+
+@functools.cache
+def _modules(driver: type) -> set[str]:
+    return {part for base in driver.__mro__ for part in base.__module__.split(".")}
+
+
+def is_from(driver: Any, module: str) -> bool:
+    return module in _modules(driver.__class__)  # unlike type(), this sees through the proxies of tracing libraries
+
+
+def dialect(driver: Any) -> str | None:
+    return next((name for name, modules in _DIALECTS.items() if modules & _modules(driver.__class__)), None)
 
 
 def is_sqlalchemy(connection: object) -> bool:
@@ -21,34 +65,103 @@ def sqlalchemy_connection(connection: Connection) -> Connection:
     return connection
 
 
-def cursor_of(connection: Connection) -> Any:
-    return (sqlalchemy_connection(connection).connection if is_sqlalchemy(connection) else connection).cursor()
+def refuse_async(connection: Connection) -> None:
+    if _async.is_async(connection):
+        name = type(connection).__name__
+        raise TypeError(f"{name} is an asyncio connection: use aonce, agate, atransaction or aenqueue")
 
 
 def driver_of(connection: Connection) -> Any:
-    with cursor_of(connection) as cursor:
-        return cursor.connection
+    refuse_async(connection)
+    if isinstance(connection, Bridge):
+        return connection
+    if is_sqlalchemy(connection):
+        return sqlalchemy_connection(connection).connection.dbapi_connection
+    with contextlib.closing(connection.cursor()) as cursor:
+        return getattr(cursor, "connection", connection)
 
 
-def status(driver: Any) -> int | None:
-    """None for another driver than psycopg."""
-    return getattr(getattr(driver, "info", None), "transaction_status", None)
+def rows(connection: Connection, query: str, parameters: Any = None) -> list[tuple[Any, ...]]:
+    """Runs a statement whose placeholders are %s."""
+    if is_sqlalchemy(connection):
+        connection = driver_of(connection)
+    if parameters and (is_from(connection, "asyncpg") or (isinstance(connection, Bridge) and connection.is_asyncpg)):
+        numbers = itertools.count(1)
+        query = re.sub("%[s%]", lambda found: "%" if found[0] == "%%" else f"${next(numbers)}", query)
+    if isinstance(connection, Bridge):
+        return list(map(values_of, connection.rows(query, parameters or None)))
+    with contextlib.closing(connection.cursor()) as cursor:
+        cursor.execute(query, *[parameters] if parameters else [])
+        found = list(map(values_of, cursor.fetchall())) if cursor.description else []
+        while query.startswith("CALL") and cursor.nextset():  # an error may follow the procedure's result
+            pass
+    return found
 
 
-def execute(driver: Any, statement: str) -> None:
-    driver.cursor().execute(statement)
-
-
-def select(connection: Connection, query: str, *parameters: object) -> tuple[Any, ...]:
-    with cursor_of(connection) as cursor:
-        cursor.execute(query, parameters)
-        row = cursor.fetchone()
+def values_of(row: Any) -> tuple[Any, ...]:
     return tuple(row.values() if isinstance(row, dict) else row)
 
 
-def require_transaction(connection: Connection) -> None:
-    driver = driver_of(connection)
-    if driver.autocommit and status(driver) == IDLE:
+def text_of(value: Any) -> Any:
+    """MySQL's drivers return the text of binary columns as bytes."""
+    return value.decode() if isinstance(value, bytes | bytearray) else value
+
+
+def select(connection: Connection, query: str, *parameters: object) -> tuple[Any, ...]:
+    return rows(connection, query, parameters)[0]
+
+
+def describe(driver: Any) -> Description:
+    if dialect(driver) == POSTGRESQL:
+        return Description(*select(driver, _DESCRIBE_POSTGRESQL))
+    if dialect(driver) == MYSQL:
+        *identity, is_replica = select(driver, _DESCRIBE_MYSQL)
+        return Description(identity, bool(is_replica))
+    return Description(object())
+
+
+def status(driver: Any) -> int | None:
+    """None if the driver does not tell."""
+    if isinstance(driver, Bridge) and driver.is_asyncpg:
+        return OPEN if driver.connection.is_in_transaction() else IDLE
+    if is_from(driver, "sqlite3"):
+        return OPEN if driver.in_transaction else IDLE
+    if is_from(driver, "pymysql"):
+        return OPEN if driver.server_status & 1 else IDLE
+    return getattr(getattr(driver, "info", None), "transaction_status", None)
+
+
+def is_aborted(driver: Any) -> bool:
+    """Whether PostgreSQL would answer a commit with a rollback."""
+    if dialect(driver) != POSTGRESQL:
+        return False
+    if getattr(driver, "info", None) is not None:
+        return status(driver) == ABORTED
+    try:
+        rows(driver, "SELECT 1")
+    except Exception as error:
+        if sqlstate(error) == "25P02":
+            return True
+        raise
+    return False
+
+
+def is_autocommit(driver: Any) -> bool:
+    if hasattr(driver, "get_autocommit"):
+        return bool(driver.get_autocommit())
+    is_legacy_sqlite = is_from(driver, "sqlite3") and getattr(driver, "autocommit", -1) == -1
+    return driver.isolation_level is None if is_legacy_sqlite else getattr(driver, "autocommit", False) is True
+
+
+def set_autocommit(driver: Any, is_on: bool) -> None:
+    if callable(driver.autocommit):
+        driver.autocommit(is_on)
+    else:
+        driver.autocommit = is_on
+
+
+def require_transaction(driver: Any) -> None:
+    if is_autocommit(driver) and status(driver) not in (OPEN, ABORTED):
         raise ValueError("the gate must share a transaction with the effect, but autocommit is on")
 
 
@@ -57,21 +170,40 @@ def is_refusal(error: BaseException) -> bool:
     return (sqlstate(error) or "").startswith(("23", "40001", "40P01"))
 
 
+def has_rolled_back(error: BaseException) -> bool:
+    """Whether MySQL ended the transaction with this error. Later statements would then commit without the earlier."""
+    return number_of(error) in _ROLLED_BACK
+
+
+def causes(error: BaseException) -> Iterator[BaseException]:
+    """The error, and those that frameworks have wrapped in it."""
+    seen: set[int] = set()
+    cause: BaseException | None = error
+    while cause is not None and id(cause) not in seen:
+        seen.add(id(cause))
+        yield cause
+        cause = cause.__cause__
+
+
+def number_of(error: BaseException) -> int | None:
+    """MySQL's error number."""
+    firsts = (one.args[0] for one in causes(error) if one.args and dialect(one) == MYSQL)
+    return next((first for first in firsts if isinstance(first, int)), None)
+
+
+def message_of(error: BaseException) -> str:
+    """The server's own text."""
+    *_, first = causes(error)
+    return str(first.args[1] if number_of(first) and len(first.args) > 1 else first)
+
+
 def sqlstate(error: BaseException) -> str | None:
-    codes = (getattr(cause, name, None) for cause in (error, error.__cause__) for name in ("sqlstate", "pgcode"))
-    return next(filter(None, codes), None)
-
-
-def enqueue(
-    connection: Connection,
-    kind: str,
-    name: str,
-    payload: Json | None = None,
-    *,
-    delay: float | None = None,
-    again: bool = False,
-) -> None:
-    """Requests an item if the connection's transaction commits. Needs the role lease_producer."""
-    text = None if payload is None else encode(check_payload(payload)).decode()
-    query = "SELECT lease.enqueue(%s, %s, %s::jsonb, %s::float8 * interval '1 s', %s)"
-    select(connection, query, kind, name, text, delay, again)
+    codes = (getattr(cause, name, None) for cause in causes(error) for name in ("sqlstate", "pgcode"))
+    code: str | None = next(filter(None, codes), None)
+    if code is None and number_of(error) == SIGNALLED:  # mysqlclient drops the SQLSTATE
+        message = message_of(error)
+        if re.match(r"(stale|changed|expired|superseded|revoked|ended|lost|incomplete)\b(:|$| )", message):
+            return "LE101"
+        if " is in use by " in message:
+            return "LE010"
+    return code

@@ -14,8 +14,8 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 
 from . import _sql
+from ._gate import Pass, missing
 from ._kafka import log
-from ._pass import Pass, missing
 
 T = TypeVar("T")
 Login = tuple[str, tuple[tuple[str, str], ...]]  # the driver's module and its parameters
@@ -75,12 +75,16 @@ class Unmanaged:
     """Those of one lease. Thread-safe."""
 
     def __init__(self, kind: str, label: str) -> None:
+        self.must_have_ended = False
+        """Whether a transaction that is still open counts as not committed, instead of causing a warning."""
         self._kind, self._label = kind, label
         self._lock = threading.Lock()
         self._xids: defaultdict[Login, dict[Pass, str]] = defaultdict(dict)
         self._last: weakref.WeakKeyDictionary[Any, tuple[Login, str]] = weakref.WeakKeyDictionary()
 
     def record(self, driver: Any, xid: str, admitted: list[Pass]) -> None:
+        if not hasattr(driver, "info"):
+            return self._warn("its driver is not psycopg")
         with self._lock:
             login = self._last[driver][0] if driver in self._last else _login_of(driver)
             self._last[driver] = login, xid
@@ -104,6 +108,8 @@ class Unmanaged:
         for driver, (other, xid) in self._last.items():
             if other == login and statuses.get(xid) == "in progress" and _sql.status(driver) == _sql.ABORTED:
                 statuses[xid] = "aborted"  # inside a savepoint, a failed statement leaves it in progress
+        if self.must_have_ended:
+            statuses = {xid: "aborted" if status == "in progress" else status for xid, status in statuses.items()}
         outcomes |= {one: statuses[xid] == "committed" for one, xid in xids.items() if statuses[xid] != "in progress"}
         committed = [one for one in xids if outcomes.get(one) and one.effect is not None]
         outcomes |= dict.fromkeys(OBSERVERS.ask(login, lambda observer: missing(observer, committed)), False)
@@ -118,7 +124,7 @@ class Unmanaged:
                 try:
                     if has_key and _sql.status(driver) == _sql.OPEN and _statuses(login, [xid])[xid] == "in progress":
                         log.warning("%s was given up after once(), so its transaction is rolled back", self._label)
-                        _sql.execute(driver, "ROLLBACK AND CHAIN")  # the driver still expects to be in one
+                        _sql.rows(driver, "ROLLBACK AND CHAIN")  # the driver still expects to be in one
                 except sys.modules[login[0]].Error as error:
                     log.warning("could not roll back the transaction of %s: %s", self._label, error)
 

@@ -1,16 +1,20 @@
 """A pool worker: hands granted items to threads and reports how they ended."""
 
+import asyncio
+import contextlib
 import os
 import queue
 import signal
 import threading
 import time
 from collections import Counter, defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, TypedDict
 
+from . import _async
 from ._demand import Demand
+from ._errors import LeaseError
 from ._item import Item
 from ._kafka import log
 from ._lease import Renewals, Terms
@@ -41,6 +45,7 @@ class Worker:
         kind: str,
         handler: Callable[[Item], Json | None],
         bundles: bool,
+        loop: asyncio.AbstractEventLoop | None,
         *,
         concurrency: int = 4,
         prefetch: int = 0,
@@ -54,7 +59,7 @@ class Worker:
         self._terms = Terms(ttl, timeout, on_lost)
         self._link = link = connect()
         self.holder = link.holder
-        self._kind, self._handler, self._on_settled = kind, handler, on_settled
+        self._kind, self._handler, self._loop, self._on_settled = kind, handler, loop, on_settled
         self._concurrency, self._credit = concurrency, concurrency + prefetch
         self._demand = Demand(link, kind, ttl, bundles)
         self._renewals = Renewals(link, self._give_back)
@@ -80,6 +85,12 @@ class Worker:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    async def __aenter__(self) -> "Self":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
     @property
     def outcomes(self) -> Counter[str]:
         """Grants by the coordinator's answer (`finished`, `failed`, `stale`, ...), or else `lost` or `unanswered`."""
@@ -91,21 +102,47 @@ class Worker:
 
         Raises LeaseError if the worker cannot claim items of its kind.
         """
+        self._refuse_blocking("serve")
+        try:
+            with self._serving(until_idle) as goes_on:
+                while goes_on():
+                    time.sleep(RETRY_S)
+        finally:
+            self.close(drain)
+
+    async def aserve(self, *, until_idle: float | None = None, drain: float = 30) -> None:
+        try:
+            with self._serving(until_idle) as goes_on:
+                while goes_on():
+                    await asyncio.sleep(RETRY_S)
+        finally:
+            await self.aclose(drain)
+
+    async def aclose(self, drain: float = 30) -> None:
+        await _async.in_thread(lambda: self.close(drain))
+
+    def _refuse_blocking(self, call: str) -> None:
+        if self._loop and self._loop is _async.running_loop():
+            raise LeaseError(f"{call}() would block the loop on which the handlers run: await a{call}() instead")
+
+    @contextlib.contextmanager
+    def _serving(self, until_idle: float | None) -> Iterator[Callable[[], bool]]:
+        def goes_on() -> bool:
+            with self._link.lock:
+                if received or self._is_draining:
+                    return False
+                if error := self._demand.error:
+                    raise error
+                return until_idle is None or bool(self._busy) or clock() - self._active_at < until_idle
+
         received: list[int] = []
         signals = (signal.SIGTERM, signal.SIGINT) if threading.current_thread() is threading.main_thread() else ()
         previous = {number: signal.signal(number, lambda got, _: received.append(got)) for number in signals}
         try:
-            while not received and not self._is_draining:
-                with self._link.lock:
-                    if error := self._demand.error:
-                        raise error
-                    if until_idle is not None and not self._busy and clock() - self._active_at >= until_idle:
-                        return
-                time.sleep(RETRY_S)
+            yield goes_on
         finally:
             for number, handler in previous.items():
                 signal.signal(number, handler)
-            self.close(drain)
 
     def close(self, drain: float = 30) -> None:
         """Releases unstarted items and waits up to `drain` seconds for the others, which are then lost."""
@@ -114,6 +151,8 @@ class Worker:
         until = clock() + drain
         with self._link.lock:
             self._stop_claiming()
+            if self._running:
+                self._refuse_blocking("close")
             while (self._busy or not self._demand.is_closed) and clock() < until:
                 self._link.lock.wait(TICK_S)
             self._tick(clock())
@@ -158,6 +197,9 @@ class Worker:
 
     def _work(self) -> None:
         while (item := self._ready.get()) is not None:
+            if self._loop and self._loop.is_closed() and not self._is_draining:  # else every item would fail
+                log.error("the worker for %s stops, because its event loop was closed", self._kind)
+                self._stop_claiming()
             if self._unstarted.pop(item, False):
                 item._progressed = clock()
                 self._running[item] = True

@@ -1,0 +1,53 @@
+"""The calls of the SQL gate, on PostgreSQL and MySQL."""
+
+import json
+from collections import defaultdict
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from . import _sql
+
+_REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
+                FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""
+_RECORDED = "SELECT resource FROM lease_gate.effect WHERE effect = %s AND resource IN ({})"
+
+
+class Pass(NamedTuple):
+    """A call that the gate admitted. It counts only once it has committed."""
+
+    resource: str
+    effect: str | None
+
+    def __str__(self) -> str:
+        what = "the gated write to" if self.effect is None else f"the effect {self.effect} on"
+        return f"{what} {self.resource}"
+
+
+def require(
+    connection: _sql.Connection, resources: list[str], fence: int, claim_id: str, effect: str | None
+) -> tuple[list[bool], str]:
+    """Whether each resource was admitted, and on PostgreSQL the id of the transaction."""
+    if _sql.dialect(_sql.driver_of(connection)) == _sql.MYSQL:
+        values = json.dumps(resources, ensure_ascii=False), fence, claim_id, effect
+        verdicts = sorted(_sql.rows(connection, "CALL lease_gate.require_each(%s, %s, %s, %s)", values))
+        return [_sql.text_of(verdict) == "admit" for _, _, verdict in verdicts], ""
+    is_new, xid = _sql.select(connection, _REQUIRE, resources, fence, claim_id, effect)
+    return list(is_new), xid
+
+
+def recorded(driver: _sql.Connection, effect: str, resources: list[str]) -> set[str]:
+    found = _sql.rows(driver, _RECORDED.format(", ".join(["%s"] * len(resources))), [effect, *resources])
+    return {_sql.text_of(resource) for (resource,) in found}
+
+
+def missing(driver: _sql.Connection, passes: Iterable[Pass]) -> set[Pass]:
+    """The passes whose effect key the connection does not see, as after a rollback to a savepoint."""
+    by_effect = defaultdict(set)
+    for one in passes:
+        if one.effect is not None:
+            by_effect[one.effect].add(one.resource)
+    return {
+        Pass(resource, effect)
+        for effect, resources in by_effect.items()
+        for resource in resources - recorded(driver, effect, list(resources))
+    }

@@ -1,0 +1,103 @@
+"""Starting a run: queueing, covering its resources, and taking its basis. It blocks the caller's thread."""
+
+from collections.abc import Callable, Iterable
+
+from . import _async
+from ._basis import Basis
+from ._errors import BasisChanged, Refused, refusal
+from ._kafka import log
+from ._lease import Terms
+from ._link import RETRY_S, Command, Link, clock
+from ._run import Run, Runs
+from ._wire import VALUES, Json, check_name, fields, millis, split
+
+BUSY_S = 2  # how long a start that does not queue retries a locked row
+
+
+def start(
+    renewals: Runs,
+    kind: str,
+    name: str,
+    resources: Iterable[str],
+    data: Json,
+    wait: float,
+    terms: Terms,
+    basis_of: Callable[[list[str]], Basis],
+) -> Run:
+    link, until = renewals.link, clock() + wait
+    if isinstance(resources, str):
+        raise TypeError("resources must be a list of names, not one string")
+    names = sorted(map(check_name, dict.fromkeys(resources)), key=lambda one: not one.endswith("/*"))
+    parts = [part for _, part in split(((None, one, one) for one in names), VALUES // 2)]
+    basis = basis_of(names)
+    data |= fields(holder=link.holder, ttl_ms=millis(terms.ttl), resources=parts[0] if parts else None)
+    data |= fields(more=len(parts) > 1 or None, pinned=basis.pinned or None)
+    try:
+        with link.lock:
+            grant, granted = _obtain(link, kind, name, data, wait, min(terms.ttl / 6, 2))
+            run = Run(renewals, grant, granted.sent, terms, basis, names, "recurring" in data)
+            renewals.add(run)
+    except BaseException:
+        basis.disconnect()
+        raise
+    try:
+        run._note(link.result(granted))
+        for part in parts[1:]:
+            run.check()
+            run._call("cover", {"resources": part}, "covered")
+        if len(parts) > 1:
+            run._call("begin", {"count": len(names)}, "granted")
+        _refuse_mixture(run)
+        if digest := basis.take(run, names, until):
+            run._call("renew", {"digest": digest, "ttl_ms": millis(terms.ttl)}, "renewed")
+            _refuse_mixture(run)
+        run.check()
+    except BaseException as error:
+        run._abandon(waits=isinstance(error, BasisChanged | Refused))
+        raise
+    if run.unguarded:
+        log.warning("%s: no guard blocks edits of %s", run, ", ".join(sorted(run.unguarded)))
+    return run
+
+
+def _refuse_mixture(run: Run) -> None:
+    if run.basis == "changed" and run._has_earlier_commits:
+        raise BasisChanged.of(
+            run,
+            "an earlier attempt committed work, and its guarded rows or watched queries have changed since. "
+            "To discard or redo that work, start with afresh=True",
+        )
+
+
+def _obtain(link: Link, kind: str, name: str, data: Json, wait: float, interval: float) -> tuple[Json, Command]:
+    """A queued start is repeated, because the deadline counts from the start that the grant names."""
+    starts: list[Command] = []
+    until = clock() + wait
+
+    def granted() -> Command | None:
+        return next((start for start in starts if start.grant or start.outcome == "granted"), None)
+
+    try:
+        while not (winner := granted()):
+            if len(starts) > 1:
+                link.forget(starts.pop(0))
+            left = -BUSY_S if _async.is_cancelled() else until - clock()
+            queue = {"wait_ms": millis(3 * interval)} if left > 0 else {}
+            starts.append(link.ask(kind, "start", name, data | queue))
+            result = link.result(starts[-1])
+            if left > 0 and result["outcome"] in ("waiting", "held", "busy"):
+                link.lock.wait_for(granted, min(interval, left))
+            elif result["outcome"] == "busy" and result.get("reason") not in ("paused", "max_held") and left > -BUSY_S:
+                link.lock.wait_for(granted, RETRY_S)
+            elif not granted():
+                raise refusal(result)
+        link.wait(winner, lambda: winner.grant)
+        link.lock.wait_for(lambda: winner.outcome == "granted", interval)  # only the result has `unguarded`
+        grant, winner.grant = winner.grant, None
+        assert grant
+        return grant, winner
+    finally:
+        if wait > 0 and starts and starts[-1].outcome in (None, "waiting"):
+            link.tell(kind, "leave", name, {})
+        for start in starts:
+            link.forget(start)
