@@ -1,0 +1,233 @@
+"""Edits against runs that pin their rows, through the Python client and a coordinator.
+
+The checks use only what the clients saw and when, and none of the guard's tables.
+"""
+
+import contextlib
+import itertools
+import os
+import random
+import secrets
+import time
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+from frameworks import leasehold, stack_of
+from shops import run_on
+from waiting import eventually, pause
+
+LEVELS = ["READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"]
+EDITS = [
+    "UPDATE contract SET rate = rate + 1 WHERE id = {0}",
+    "DELETE FROM contract WHERE id = {0}",
+    "INSERT INTO share VALUES ({0} + 5, {0}, 'bo')",
+    "UPDATE share SET payee = 'bo' WHERE id = {0}",
+    "DELETE FROM share WHERE id = {0}",
+    "UPDATE share SET contract_id = {0} + 1 WHERE id = {0}",
+    "UPDATE share SET contract_id = {0} WHERE id = {0} + 1",
+]
+CONTRACTS, HOLDERS, EDITORS = 8, 3, 2
+
+
+def new_chance():
+    seed = int(os.environ.get("LEASE_TEST_SEED", random.randrange(2**32)))
+    print("LEASE_TEST_SEED", seed)
+    return random.Random(seed)
+
+
+def levels_of(shop):
+    return LEVELS + ["READ UNCOMMITTED"] * (shop.dialect == "mysql")
+
+
+def begin(shop, connection, level):
+    if shop.dialect == "mysql":
+        run_on(connection, f"SET TRANSACTION ISOLATION LEVEL {level}")
+    run_on(connection, "BEGIN" if shop.dialect == "mysql" else f"BEGIN ISOLATION LEVEL {level}")
+
+
+def reading(contracts):
+    join = "contract c LEFT JOIN share s ON s.contract_id = c.id"
+    return f"SELECT c.id, rate, s.id, payee FROM {join} WHERE c.id IN ({', '.join(map(str, contracts))}) ORDER BY 1, 3"
+
+
+def interleavings(shop):
+    """The editor's isolation level, its edit, whether the whole table is pinned, who is first, and an old snapshot."""
+    return list(itertools.product(levels_of(shop), EDITS, [False, True], ["edit", "run"], [False, True]))
+
+
+@contextlib.contextmanager
+def pin_outcomes():
+    """Collects what the database answers to the client, which tells a test that a start is waiting."""
+    outcomes, call = [], leasehold._pin.Pin._call
+
+    def note(*arguments):
+        outcomes.append((answer := call(*arguments))[0])
+        return answer
+
+    with mock.patch.object(leasehold._pin.Pin, "_call", note):
+        yield outcomes
+
+
+def interleave(client, shop, stack, editor, case):
+    level, edit, is_table, first, has_old_snapshot = case
+    contract, name = shop.contract(), secrets.token_hex(8)
+    edit, is_deleted = edit.format(contract), edit.startswith("DELETE FROM contract")
+    if is_deleted:
+        run_on(editor, f"DELETE FROM share WHERE id = {contract}")
+
+    def start():
+        resource = f"contract/{'*' if is_table else contract}"
+        return client.run("settlement", name, [resource], database=stack.database, wait=60, require_guarded=True)
+
+    begin(shop, editor, level)
+    if has_old_snapshot:
+        run_on(editor, "SELECT count(*) FROM album")
+    if first == "edit":
+        run_on(editor, edit)
+        with pin_outcomes() as outcomes, ThreadPoolExecutor(1) as pool:
+            starting = pool.submit(start)
+            try:
+                eventually(lambda: "busy" in outcomes or starting.done(), 60, "the start has met the edit")
+                assert not starting.done(), (case, starting.exception())
+            finally:
+                run_on(editor, "COMMIT")
+        if is_deleted and not is_table:
+            assert starting.exception().outcome == "unknown", case
+        else:
+            starting.result().finish()
+        return
+    before = shop.query(reading([contract]))
+    with start() as run:
+        try:
+            run_on(editor, edit)
+        except editor.Error as error:
+            is_conflict = getattr(error, "pgcode", None) == "40001" or error.args[0] == 1020
+            assert leasehold.RowLeased.find(error) or (is_conflict and has_old_snapshot), (case, error)
+        finally:
+            run_on(editor, "COMMIT")
+        with stack.transaction(run):
+            assert stack.execute(reading([contract])) == before, case
+    run_on(editor, edit)
+
+
+class Race:
+    """Editors and holders at random. A holder's run may be cancelled, revoked or left to expire at any step."""
+
+    def __init__(self, client, shop, chance):
+        self.client, self.shop, self.chance = client, shop, chance
+        self.contracts = [shop.contract() for _ in range(CONTRACTS)]
+        self.edits = []  # when the commit was sent, when it was acknowledged, and the contracts that it changed
+        self.claims = []  # from when to when a holder was told that its contracts were unchanged, and its readings
+        self.counts, self.committed, self.fences = Counter(), Counter(), set()
+        self._numbers, self._is_over = itertools.count(self.contracts[0] * 10**5), False
+
+    def play(self, is_enough):
+        parts = [self.edit] * EDITORS + [self.hold] * HOLDERS
+        with ThreadPoolExecutor(len(parts)) as pool:
+            players = [pool.submit(part, random.Random(self.chance.random())) for part in parts]
+            try:
+                eventually(lambda: is_enough(self) or any(one.done() for one in players), 600, "enough", every=0.2)
+            finally:
+                self._is_over = True
+        for player in players:
+            player.result()
+        print(dict(self.counts))
+        return self
+
+    def has_seen(self, claims):
+        return len(self.claims) >= claims and all(self.counts[one] for one in ("edit", "RowLeased", "LeaseLost"))
+
+    def wrong_claims(self):
+        def is_wrong(since, until, contracts, readings):
+            has_edit = any(since < sent and done < until and contracts & changed for sent, done, changed in self.edits)
+            return has_edit or readings.count(readings[0]) < len(readings)
+
+        return [claim for claim in list(self.claims) if is_wrong(*claim)]
+
+    def check(self):
+        assert not self.wrong_claims()
+        stored = Counter(fence for (fence,) in self.shop.query("SELECT fence FROM payout") if fence in self.fences)
+        assert stored == self.committed
+
+    def edit(self, chance):
+        with contextlib.closing(self.shop.connect()) as editor:
+            while not self._is_over:
+                pause(chance.random() * 0.05)
+                try:
+                    self._edit_once(editor, chance)
+                except editor.Error as error:
+                    self.counts["RowLeased" if leasehold.RowLeased.find(error) else "edit conflict"] += 1
+                    run_on(editor, "ROLLBACK")
+
+    def _edit_once(self, editor, chance):
+        begin(self.shop, editor, chance.choice(levels_of(self.shop)))
+        if chance.random() < 0.4:
+            run_on(editor, "SELECT count(*) FROM album")
+            pause(chance.random() * 0.05)
+        (a, b), number = chance.sample(self.contracts, 2), next(self._numbers)
+        ((share,),) = run_on(editor, f"SELECT coalesce(max(id), 0) FROM share WHERE contract_id = {a}")
+        statement, changed = chance.choice(
+            [
+                (f"UPDATE contract SET rate = {number} WHERE id = {a}", {a}),
+                (f"INSERT INTO share VALUES ({number}, {a}, 'bo')", {a}),
+                (f"DELETE FROM share WHERE id = {share} AND contract_id = {a}", {a}),
+                (f"UPDATE share SET contract_id = {b} WHERE id = {share} AND contract_id = {a}", {a, b}),
+            ]
+        )
+        with editor.cursor() as cursor:
+            cursor.execute(statement)
+            is_kept = cursor.rowcount > 0 and chance.random() < 0.8
+        pause(chance.random() * 0.02)
+        sent = time.monotonic()
+        run_on(editor, "COMMIT" if is_kept else "ROLLBACK")
+        if is_kept:
+            self.edits.append((sent, time.monotonic(), changed))
+            self.counts["edit"] += 1
+
+    def hold(self, chance):
+        while not self._is_over:
+            with stack_of(self.shop, chance.choice(["django", "sqlalchemy", "driver"])) as stack:
+                try:
+                    self._hold_once(stack, chance)
+                except leasehold.LeaseError as error:
+                    self.counts[type(error).__name__] += 1
+                except Exception as error:
+                    if leasehold._sql.sqlstate(error) != "40P01" and not leasehold._sql.has_rolled_back(error):
+                        raise
+                    self.counts["holder deadlock"] += 1
+            pause(chance.random() * 0.1)
+
+    def _hold_once(self, stack, chance):
+        is_table, stalls, name = chance.random() < 0.05, chance.random() < 0.1, secrets.token_hex(8)
+        contracts = set(self.contracts if is_table else chance.sample(self.contracts, 2))
+        resources = ["contract/*"] if is_table else [f"contract/{one}" for one in contracts]
+        terms = {"ttl": 1, "timeout": 0.001} if stalls else {}
+        with self.client.run("settlement", name, resources, database=stack.database, **terms) as run:
+            since, readings = time.monotonic(), [self.shop.query(reading(contracts))]
+            self.fences.add(run.fence)
+            for _ in range(3):
+                self._disturb(run, chance)
+                with stack.transaction(run):
+                    stack.execute(f"INSERT INTO payout (fence) VALUES ({run.fence})")
+                    pause(chance.choice([0, 0, 0.05, 1 if stalls else 0]))
+                    readings.append(self.shop.query(reading(contracts)))
+                    until = time.monotonic()
+                self.committed[run.fence] += 1
+                self.claims.append((since, until, contracts, list(readings)))
+            self._disturb(run, chance)
+            pause(1.2 if stalls else 0)
+            readings.append(self.shop.query(reading(contracts)))
+            until = time.monotonic()
+            run.finish()
+        self.claims.append((since, until, contracts, readings))
+        self.counts["finished"] += 1
+
+    def _disturb(self, run, chance):
+        """The holder is not told. It learns of a cancel at its next renewal."""
+        fault = chance.choice(["cancel", "revoke", *[None] * 12])
+        if fault == "cancel":
+            self.client.cancel(run.kind, run.name)
+        elif fault == "revoke":
+            self.shop.revoke(f"{run.kind}/{run.name}")
+        pause(chance.random() * (0.5 if fault else 0.02))

@@ -1,0 +1,14 @@
+# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 300
+"""The Python client's pins, gate and races on MySQL itself."""
+
+import pytest
+
+from shops import shop_on
+from test_pin_races_in_full import *  # noqa: F403
+from test_python_pins import *  # noqa: F403
+
+
+@pytest.fixture(scope="module")
+def shop(request, place):
+    with shop_on("mysql", request) as shop:
+        yield shop.guard(place)
