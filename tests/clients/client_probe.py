@@ -17,7 +17,11 @@ FIRST_TRIES = {}
 def say(what, lease=None, **fields):
     if lease:
         fields |= {"lease": lease.name, "fence": lease.fence, "attempt": lease.attempt, "mine": lease.held}
-    os.write(1, json.dumps({"what": what, "at": time.monotonic(), **fields}).encode() + b"\n")
+    write(json.dumps({"what": what, "at": time.monotonic(), **fields}).encode() + b"\n")
+
+
+def write(line):
+    os.write(1, line)
 
 
 def seconds(setting, default):
@@ -168,12 +172,17 @@ def describe(error):
     return fields | {"changes": getattr(error, "changes", None)}
 
 
-probe = Probe()
-with probe.client:
-    for line in sys.stdin:
-        if line == "end\n":
-            break
-        try:
-            say("answer", status="accepted", **probe.obey(line.split()) or {})
-        except (leasehold.LeaseError, ValueError) as error:
-            say("answer", status="refused", **describe(error))
+def serve(lines):
+    probe = Probe()
+    with probe.client:
+        for line in lines:
+            if line == "end\n":
+                break
+            try:
+                say("answer", status="accepted", **probe.obey(line.split()) or {})
+            except (leasehold.LeaseError, ValueError) as error:
+                say("answer", status="refused", **describe(error))
+
+
+if __name__ == "__main__":
+    serve(sys.stdin)

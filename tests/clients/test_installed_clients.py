@@ -1,10 +1,9 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
 """The clients, installed outside the checkout, run the programs in their guides."""
 
-import sys
-
 import pytest
 
+import conda
 from java_client import JAVA
 from kafka import JVM_QUICK
 from maven import copy, mvn, snippets
@@ -39,19 +38,22 @@ def test_guides__need_at_most_ten_lines_for_a_run_and_a_worker():
     assert max(len(program.splitlines()) for program in programs) <= 10
 
 
-@pytest.mark.parametrize("source", ["wheel", "git"])
-def test_python__runs_the_guide(place, source, tmp_path):
+@pytest.mark.parametrize(("source", "version"), [("wheel", "3.10"), ("git", "3.14")])
+def test_python__runs_the_guide(place, source, version, tmp_path):
+    prefix = conda.environment(f"python-{version}", f"python={version}", alternative="leave this test out")
     clone, pip = tmp_path / "clone", tmp_path / "venv/bin/pip"
     package = copy("clients/python", clone)
-    run([sys.executable, "-m", "venv", tmp_path / "venv"])
+    run([prefix / "bin/python", "-m", "venv", tmp_path / "venv"])
     if source == "wheel":
         run([pip, "wheel", "--no-deps", package], cwd=tmp_path)
         (target,) = tmp_path.glob("*.whl")
     else:
         run(["sh", "-ec", "git init; git add .; git -c user.name=test -c user.email= commit -m test"], cwd=clone)
         target = f"git+{clone.as_uri()}#subdirectory=clients/python"
-    run([pip, "install", "--no-compile", target, "psycopg"])
+    run([pip, "install", "--no-compile", target, "psycopg", "pytest"])
     assert list(tmp_path.glob("venv/lib/*/site-packages/leasehold/py.typed"))
+    (tmp_path / "test_guide.py").write_text(snippets("testing.md", "python")[0])
+    run([tmp_path / "venv/bin/python", "-I", "-m", "pytest", "test_guide.py"], cwd=tmp_path)
     python = [tmp_path / "venv/bin/python", "-I", "-u", "-c"]
     settle, deliver, refund, read = ([*python, program] for program in snippets("python.md", "python"))
 

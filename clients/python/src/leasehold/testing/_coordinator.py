@@ -1,0 +1,287 @@
+"""The coordinator's decisions, in memory. A kind needs no definition, and every resource counts as guarded."""
+
+import itertools
+import math
+import threading
+import uuid
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta, timezone
+
+from .._link import clock
+from .._wire import Json, fields
+
+FINAL = ("finished", "failed", "dead", "cancelled")
+BACKOFF_S = 0.05
+
+
+@dataclass
+class Record:
+    """A lease as the kit knows it. `state` is one of held, ready, free, finished, failed, dead and cancelled."""
+
+    kind: str
+    name: str
+    is_item: bool
+    state: str
+    payload: Json | None = None
+    result: Json | None = None
+    reason: str | None = None
+    attempt: int = 0
+    generation: int = 1
+    resources: list[str] = field(default_factory=list)
+    step: str | None = None
+    _grant: Json = field(default_factory=dict, repr=False)  # of the holder that may still finish
+    _since: float = field(default=-math.inf, repr=False)
+    _due: float = field(default=-math.inf, repr=False)  # when it expires if held, and when it may be granted if ready
+    _until: str = field(default="", repr=False)
+    _attempts: dict[int, bool] = field(default_factory=dict, repr=False)  # those that count, and if they committed
+    _is_changed: bool = field(default=False, repr=False)
+
+
+@dataclass
+class Asker:
+    """A claim or a queued start."""
+
+    kind: str
+    subject: str
+    data: Json
+    command: Json
+    until: float
+    granted: int = 0
+
+
+class Coordinator:
+    """Thread-safe. `publish` gets each grant and result, with a flag that is true for a grant."""
+
+    def __init__(self, attempts: int, publish: Callable[[bool, Json], None]) -> None:
+        self.lock = threading.RLock()
+        self.records: dict[tuple[str, str], Record] = {}
+        self.results: list[Json] = []
+        self._attempts_max, self._publish = attempts, publish
+        self._fences = itertools.count(1)
+        self._claims: dict[str, Asker] = {}
+        self._queue: dict[tuple[str, str], Asker] = {}
+
+    def apply(self, kind: str, verb: str, subject: str, data: Json, command_id: str = "") -> Json:
+        command = {"id": command_id, "type": f"{kind}.{verb}"}
+        with self.lock:
+            self._reap()
+            if verb in ("claim", "start"):
+                asker = Asker(kind, subject, data, command, clock() + data.get("wait_ms", 0) / 1000)
+                answer = self._claim(asker) if verb == "claim" else self._start(asker)
+            elif "items" in data:
+                answer = {
+                    "outcome": "answered",
+                    "items": [self._one_of(kind, verb, data, one) for one in data["items"]],
+                }
+            else:
+                answer = self._decide(kind, verb, subject, data)
+            self._report(kind, subject, answer, command)
+            self.tick()
+            return answer
+
+    def tick(self) -> None:
+        """Does what time or another command has made due."""
+        with self.lock:
+            self._reap()
+            for key, asker in list(self._queue.items()):
+                if clock() >= asker.until:
+                    del self._queue[key]
+                elif (answer := self._start(asker))["outcome"] != "waiting":
+                    self._report(asker.kind, asker.subject, answer, asker.command)
+            for claim in self._claims.values():
+                if clock() < claim.until:
+                    self._serve(claim)
+
+    def ready(self, kind: str) -> list[Record]:
+        return [record for record in self.records.values() if (record.kind, record.state) == (kind, "ready")]
+
+    def grant(self, record: Record, holder: str, ttl_ms: float) -> Json:
+        record.state, record._since = "held", clock()
+        record.attempt += 1
+        record._due = -math.inf
+        self._extend(record, ttl_ms)
+        record._grant = fields(kind=record.kind, lease=record.name, holder=holder, fence=next(self._fences))
+        record._grant |= fields(claim_id=str(uuid.uuid4()), token="", payload=record.payload, step=record.step)
+        record._grant |= fields(attempt=record.attempt, generation=record.generation, until=record._until)
+        return dict(record._grant)
+
+    def expire(self, record: Record) -> None:
+        self._reopen(record, has_failed=True)
+        self._report(record.kind, record.name, {"outcome": "lapsed", "fence": record._grant["fence"]}, {})
+
+    def _report(self, kind: str, subject: str, answer: Json, command: Json) -> None:
+        result = {"number": len(self.results) + 1, "kind": kind, "command": command} | answer | {"lease": subject}
+        self.results.append(result)
+        self._publish(False, result)
+
+    def _reap(self) -> None:
+        for record in self.records.values():
+            if record.state == "held" and clock() >= record._due:
+                self.expire(record)
+
+    def _extend(self, record: Record, ttl_ms: float) -> None:
+        record._due = max(record._due, clock() + ttl_ms / 1000)
+        until = datetime.now(timezone.utc) + timedelta(seconds=record._due - clock())
+        record._until = until.strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+
+    def _reopen(self, record: Record, has_failed: bool) -> None:
+        is_spent = has_failed and record.attempt >= self._attempts_max
+        record.state = ("dead" if is_spent else "ready") if record.is_item else "free"
+        record._due = clock() + BACKOFF_S * has_failed
+
+    def _one_of(self, kind: str, verb: str, data: Json, item: Json) -> Json:
+        answer = self._decide(kind, verb, item["lease"], data | item)
+        if verb != "renew":
+            self._report(kind, item["lease"], answer, {})
+        return {"lease": item["lease"], "outcome": answer["outcome"]}
+
+    def _decide(self, kind: str, verb: str, name: str, data: Json) -> Json:
+        record = self.records.get((kind, name))
+        if verb == "request":
+            return self._request(kind, name, record, data)
+        if verb == "leave":
+            return {"outcome": "left" if self._queue.pop((name, data["holder"]), None) else "unknown"}
+        if verb not in ("cancel", "renew", "cover", "begin", "advance", "finish", "fail", "release"):
+            return {"outcome": "malformed", "detail": f"the test kit has no command {verb}"}
+        if record is None:
+            return {"outcome": "unknown"}
+        is_holder = verb != "cancel" and record._grant.get("claim_id") == data["claim_id"]
+        if record.state in FINAL and (verb == "cancel" or record.state != "cancelled"):
+            return {"outcome": "final", "state": record.state}
+        if verb == "cancel":
+            record.state, record.reason = "cancelled", data.get("reason")
+            return {"outcome": "cancelled"}
+        if not is_holder or record.state == "cancelled" or (record.state != "held" and verb != "finish"):
+            return {"outcome": "stale"}
+        decide: Callable[[Record, Json], Json] = getattr(self, f"_{verb}")
+        return {"fence": data["fence"], "holder": record._grant["holder"]} | decide(record, data)
+
+    def _begin_generation(self, kind: str, name: str, last: Record | None, is_item: bool, data: Json) -> Record:
+        record = Record(kind, name, is_item, "ready" if is_item else "free", data.get("payload"))
+        record.generation = last.generation + 1 if last else 1
+        self.records[kind, name] = record
+        return record
+
+    def _request(self, kind: str, name: str, record: Record | None, data: Json) -> Json:
+        if record and record.state == "held":
+            return {"outcome": "held", "held_by": self._describe(record)}
+        if record and record.state in FINAL and not data.get("again"):
+            return {"outcome": "final", "state": record.state}
+        if not record or record.state in FINAL:
+            self._begin_generation(kind, name, record, True, data)._due = clock() + data.get("delay_ms", 0) / 1000
+        return {"outcome": "requested"}
+
+    def _claim(self, claim: Asker) -> Json:
+        claim.granted = last.granted if (last := self._claims.get(claim.subject)) else 0
+        self._claims[claim.subject] = claim
+        if clock() < claim.until:
+            self._serve(claim)
+        return {"outcome": "waiting"}
+
+    def _serve(self, claim: Asker) -> None:
+        for record in self.ready(claim.kind):
+            if claim.granted < claim.data["credit_total"] and clock() >= record._due:
+                claim.granted += 1
+                grant = self.grant(record, claim.subject, claim.data["ttl_ms"])
+                self._publish(True, grant | {"refresh": claim.data["refresh"]})
+
+    def _start(self, start: Asker) -> Json:
+        data, record = start.data, self.records.get((start.kind, start.subject))
+        place, resources = (start.subject, data["holder"]), data.get("resources", [])
+        if record and record.state in FINAL and not data.get("again"):
+            self._queue.pop(place, None)
+            return {"outcome": "final", "state": record.state}
+        is_new = not record or record.state in FINAL or (record.attempt > 0 and data.get("recurring"))
+        refusal = self._conflict(resources, None)
+        if record and record.state == "held":
+            refusal = {"outcome": "held", "held_by": self._describe(record)}
+        elif record and clock() < record._since + data.get("min_hold_ms", 0) / 1000:
+            if record.state in FINAL or record._grant:  # it has ended or expired
+                refusal = {"outcome": "held", "reason": "min_hold"}
+        if refusal and data.get("wait_ms"):
+            self._queue[place] = start
+            return refusal | {"outcome": "waiting"}
+        self._queue.pop(place, None)
+        if refusal:
+            return refusal
+        if is_new or not record:
+            record = self._begin_generation(start.kind, start.subject, record, False, data)
+        if data.get("afresh") or not record._attempts:
+            record._attempts, record._is_changed = {}, False
+        record.resources, record.payload = [], data.get("payload", record.payload)
+        grant = self.grant(record, data["holder"], data["ttl_ms"])
+        self._cover(record, {"resources": resources})
+        grant |= self._basis(record) if record._attempts and (resources or record._is_changed) else {}
+        record._attempts[grant["fence"]] = False
+        self._publish(True, grant | {"command": start.command})
+        return grant | {"outcome": "granted"}
+
+    def _describe(self, record: Record) -> Json:
+        return {key: record._grant[key] for key in ("kind", "lease", "holder", "fence")} | {"until": record._until}
+
+    def _overlaps(self, resources: list[str], own: Record | None) -> list[tuple[Record, str]]:
+        wanted, types = set(resources), {one.partition("/")[0] + "/*" for one in resources}
+        return [
+            (other, resource)
+            for other in self.records.values()
+            for resource in (other.resources if other is not own else ())
+            if resource in wanted or resource in types or resource.partition("/")[0] + "/*" in wanted
+        ]
+
+    def _conflict(self, resources: list[str], own: Record | None) -> Json | None:
+        for other, resource in self._overlaps(resources, own):
+            if other.state == "held":
+                return {"outcome": "held", "held_by": self._describe(other) | {"resource": resource}}
+        return None
+
+    def _basis(self, record: Record) -> Json:
+        earlier = (has for fence, has in record._attempts.items() if fence != record._grant["fence"])
+        return fields(basis="changed" if record._is_changed else "unchanged", earlier_commits=any(earlier) or None)
+
+    def _cover(self, record: Record, data: Json) -> Json:
+        if refusal := self._conflict(data["resources"], record):
+            return refusal
+        for other, _ in self._overlaps(data["resources"], record):
+            if other.state == "free":  # its holder can no longer finish late
+                other._grant = {}
+        record.resources += data["resources"]
+        return {"outcome": "covered"}
+
+    def _begin(self, _record: Record, _data: Json) -> Json:
+        return {"outcome": "granted"}
+
+    def _renew(self, record: Record, data: Json) -> Json:
+        self._extend(record, data["ttl_ms"])
+        if data.get("committing"):
+            record._attempts[data["fence"]] = True
+        return {"outcome": "renewed"}
+
+    def _advance(self, record: Record, data: Json) -> Json:
+        record.step = data["step"]
+        return {"outcome": "advanced", "step": record.step}
+
+    def _finish(self, record: Record, data: Json) -> Json:
+        record.state, record.result = "finished", data.get("result")
+        basis = self._basis(record)["basis"] if record.resources or "basis" in data else None
+        return fields(outcome="finished", result=record.result, basis=basis)
+
+    def _fail(self, record: Record, data: Json) -> Json:
+        record.reason = data["reason"]
+        self._give_up(record, data, has_failed=True)
+        if not data["retry"]:
+            record.state = "dead" if record.is_item else "failed"
+        elif record.state == "ready" and "delay_ms" in data:
+            record._due = clock() + data["delay_ms"] / 1000
+        return {"outcome": "failed", "reason": record.reason}
+
+    def _release(self, record: Record, data: Json) -> Json:
+        record.attempt -= 1
+        self._give_up(record, data, has_failed=False)
+        return {"outcome": "released"}
+
+    def _give_up(self, record: Record, data: Json, has_failed: bool) -> None:
+        if data.get("rolled_back"):
+            record._attempts.pop(data["fence"], None)
+        self._reopen(record, has_failed)
+        record._grant = {}

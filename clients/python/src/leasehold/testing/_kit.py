@@ -1,0 +1,240 @@
+"""The test kit. While it is entered, it replaces the few functions through which the package leaves the process."""
+
+import contextlib
+import itertools
+import json
+import sys
+import traceback
+from collections import Counter
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any
+from unittest import mock
+
+from .. import _async, _client, _enqueue, _gate, _managed, _sql
+from .._batch import Batch
+from .._client import Client
+from .._errors import LeaseError, refusal
+from .._handlers import Handler, adapt
+from .._item import Item
+from .._lease import Lease, Renewals, Terms
+from .._link import clock, credentials
+from .._run import Run, Runs
+from .._wire import Json, check_name, check_payload, fields, millis
+from ._basis import LocalBasis
+from ._coordinator import Coordinator, Record
+from ._effects import Effects
+from ._transport import LocalLink, LocalResults, Transport
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+_DAY = Terms(ttl=86400, timeout=86400, on_lost=None)  # so that no breakpoint costs a lease
+_RUNNERS = ("_pytest.", "unittest.")
+
+
+class Kit:
+    """Inside its `with` block, every Client of the process talks to a coordinator in memory.
+
+    Each item gets `attempts` before it is dead. Only code that pytest or unittest has called can enter a kit.
+    """
+
+    def __init__(self, *, attempts: int = 5) -> None:
+        self.client = Client(name="test")
+        self._coordinator = Coordinator(attempts, self._publish)
+        self._links: dict[LocalLink, Client] = {}
+        self._connections: dict[Client, Runs | None] = {}  # what each had before
+        self._leases: dict[tuple[str, str], tuple[Lease, Renewals | None]] = {}
+        self._enqueued: dict[Item, tuple[str, str, Json]] = {}
+        self._numbers = itertools.count(1)
+        self._patches = contextlib.ExitStack()
+
+    def __enter__(self) -> "Self":
+        callers = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(sys._getframe()))
+        if not any(name.startswith(_RUNNERS) for name in callers):
+            raise LeaseError("the test kit excludes no other process, so only pytest or unittest may enter it")
+        effects, connect, add = Effects(), Client._connect, Renewals.add
+
+        def reconnect(client: Client) -> Runs:
+            with self._coordinator.lock:
+                if client not in self._connections:
+                    self._connections[client], client._renewals = client._renewals, None
+            return connect(client)
+
+        def note(renewals: Renewals, lease: Lease) -> None:
+            self._leases[lease.kind, lease.name] = lease, renewals
+            add(renewals, lease)
+
+        def results(_: Client, positions: Any = None, *, from_end: bool = False) -> LocalResults:
+            return LocalResults(self._coordinator.results, positions or {}, from_end)
+
+        replacements: dict[Any, dict[str, Any]] = {
+            Client: {"_connect": reconnect, "_new_link": lambda client: self._link(client), "results": results},
+            Renewals: {"add": note},
+            _client: {"Basis": LocalBasis},
+            _gate: {"require": effects.require, "recorded": effects.recorded},
+            _enqueue: {"_store": self._enqueue},
+            _managed: {"test_connections": []},
+        }
+        for owner, attributes in replacements.items():
+            self._patches.enter_context(mock.patch.multiple(owner, **attributes))
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self._patches:
+            for link, client in self._links.items():
+                for worker in [one for one in client._workers if one._link is link]:
+                    worker.close(0)
+                link.close()
+            for client, connection in self._connections.items():
+                client._renewals = connection
+
+    def lease(self, kind: str, name: str) -> Record | None:
+        """What became of a run or an item. None if nothing has started or requested it."""
+        self._tick()
+        return self._coordinator.records.get((kind, name))
+
+    def state(self, kind: str, name: str) -> str | None:
+        return record.state if (record := self.lease(kind, name)) else None
+
+    def hold(self, kind: str, name: str, resources: Iterable[str] = ()) -> Run:
+        """Starts a run as another process would, so that the code under test is refused."""
+        return Client(name="other").run(kind, name, resources, ttl=_DAY.ttl, timeout=_DAY.timeout)
+
+    def expire(self, kind: str, name: str) -> None:
+        """Lets a held lease expire now. Its holder knows at once."""
+        with self._coordinator.lock:
+            if not (record := self._coordinator.records.get((kind, name))) or record.state != "held":
+                raise ValueError(f"{kind}/{name} is not held")
+            self._coordinator.expire(record)
+        self._lose(kind, name)
+
+    def cancel(self, kind: str, name: str) -> None:
+        """Cancels a lease as an operator would. Its holder knows at once."""
+        self._apply(kind, "cancel", name, {}, "cancelled")
+        self._lose(kind, name)
+
+    def change_basis(self, kind: str, name: str) -> None:
+        """Acts as if a guarded row or a watched query of the run had changed, during an attempt or after it."""
+        if not (record := self.lease(kind, name)) or record.is_item:
+            raise ValueError(f"{kind}/{name} is not a run that has started")
+        record._is_changed = True
+        lease, _ = self._leases[kind, name]
+        if isinstance(lease, Run) and isinstance(lease._basis, LocalBasis):
+            lease._basis.is_changed = True
+
+    def inside(self, connection: _sql.Connection) -> None:
+        """Names a connection whose transaction the test will roll back. Its savepoints then count as transactions.
+
+        It is a SQLAlchemy Connection or a driver's. Django's TestCase needs no such call.
+        """
+        _managed.test_connections.append(getattr(connection, "sync_connection", connection))
+
+    def work(self, kind: str, handler: Any, *, batches: bool = False) -> Counter[str]:
+        """Gives each waiting item one attempt, on this thread and whatever its delay. Returns the outcomes."""
+        handle, loop = adapt(handler, batches)
+        if loop and loop is _async.running_loop():
+            raise LeaseError("work() would block the loop on which the handler runs: await awork() instead")
+        return self._work(kind, handle, batches)
+
+    async def awork(self, kind: str, handler: Any, *, batches: bool = False) -> Counter[str]:
+        handle, _ = adapt(handler, batches)
+        return await _async.in_thread(lambda: self._work(kind, handle, batches))
+
+    def run(self, kind: str = "test", name: str = "test", resources: Iterable[str] = (), **options: Any) -> Run:
+        """A run to pass to the function under test."""
+        return self.client.run(kind, name, resources, **options)
+
+    def item(self, payload: Json | None = None, *, kind: str = "test", name: str = "test", attempt: int = 1) -> Item:
+        """An item to pass to a handler."""
+        record = self._request(kind, name, payload)
+        record.attempt = attempt - 1
+        return self._grant([record], is_bundle=False)[0]
+
+    def batch(self, items: Mapping[str, Json], *, kind: str = "test") -> Batch:
+        """A batch of names and payloads to pass to a handler."""
+        return Batch(self._grant([self._request(kind, *pair) for pair in items.items()], is_bundle=True)[0])
+
+    def _apply(self, kind: str, verb: str, name: str, data: Json, expected: str) -> None:
+        self._tick()
+        if (answer := self._coordinator.apply(kind, verb, check_name(name), data))["outcome"] != expected:
+            raise refusal({"kind": kind, "lease": name} | answer)
+
+    def _request(self, kind: str, name: str, payload: Json | None) -> Record:
+        self._apply(kind, "request", name, fields(payload=check_payload(payload), again=True), "requested")
+        return self._coordinator.records[kind, name]
+
+    def _grant(self, records: list[Record], is_bundle: bool) -> tuple[Item, list[Json]]:
+        """Also returns the grant of each record."""
+        with self._coordinator.lock:
+            grants = [self._coordinator.grant(record, "test", _DAY.ttl * 1000) for record in records]
+        grant = grants[-1] | {"payload": check_payload(records[-1].payload) or {}}
+        if is_bundle:
+            listed = [{"lease": record.name, "payload": check_payload(record.payload)} for record in records]
+            grant |= {"lease": f"bundle-{grant['fence']}", "count": len(listed), "payload": {"items": listed}}
+        item = Item(grant, clock(), _DAY)
+        self._leases.update({(record.kind, record.name): (item, None) for record in records})
+        return item, grants
+
+    def _work(self, kind: str, handle: Handler, batches: bool) -> Counter[str]:
+        self._tick()
+        ready, outcomes = self._coordinator.ready(kind), Counter[str]()
+        for part in [ready] if batches else [[record] for record in ready]:
+            if not (waiting := [record for record in part if record.state == "ready"]):
+                continue
+            item, grants = self._grant(waiting, batches)
+            item._handle(handle)
+            for position, grant in enumerate(grants):
+                if item._verdict is None or (item._is("fail") and not item.held):
+                    outcomes["lost"] += 1
+                    continue
+                verb, data = _ending_of(position, *item._verdict) if batches else item._verdict
+                outcomes[self._coordinator.apply(kind, verb, grant["lease"], credentials(grant) | data)["outcome"]] += 1
+            item._is_over = True
+        return outcomes
+
+    def _lose(self, kind: str, name: str) -> None:
+        lease, renewals = self._leases.get((kind, name), (None, None))
+        if lease and renewals:
+            with renewals.link.lock:
+                renewals.lose(lease)
+            renewals.link._run_callbacks()
+        elif lease:
+            lease._is_over = True
+
+    def _link(self, client: Client) -> LocalLink:
+        link = LocalLink(Transport(self._coordinator, self._tick), client._name, client._timeout)
+        self._links[link] = client
+        return link
+
+    def _publish(self, is_grant: bool, record: Json) -> None:
+        for link in list(self._links):
+            if not link._is_closed and (not is_grant or record["holder"] == link.holder):
+                link.transport.records.put((is_grant, json.loads(json.dumps(record))))
+
+    def _enqueue(
+        self, connection: _sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
+    ) -> None:
+        """An item that nobody sees records an effect in the transaction, and so learns whether that commits."""
+        grant = fields(kind="enqueue", lease=str(next(self._numbers)), holder="", fence=1, claim_id="", token="")
+        carrier = Item(grant, clock(), _DAY)
+        carrier._ledger.unmanaged.must_have_ended = True
+        with contextlib.suppress(ValueError):  # autocommit, or a transaction whose end the client cannot see
+            carrier.once(connection, "enqueue")
+        data = fields(payload=text and json.loads(text), delay_ms=millis(delay), again=again)
+        self._enqueued[carrier] = kind, check_name(name), data
+
+    def _tick(self) -> None:
+        with self._coordinator.lock:
+            for carrier, (kind, name, data) in list(self._enqueued.items()):
+                if not carrier._ledger.objection():
+                    del self._enqueued[carrier]
+                    self._coordinator.apply(kind, "request", name, data)
+            self._coordinator.tick()
+
+
+def _ending_of(position: int, verb: str, data: Json) -> tuple[str, Json]:
+    """That of one item of a bundle."""
+    failures = [one for one in data.get("result", {}).get("failed", ()) if position in one["items"]]
+    if failures:
+        return "fail", {key: failures[0][key] for key in ("reason", "retry")}
+    return verb, {} if verb == "finish" else data
