@@ -50,7 +50,7 @@ struct column_reader {
 };
 
 static void add_column(void *context, const struct app_row *row) {
-    enum { NAME, KIND, CHARSET, PLACE_IN_KEY, IS_VIRTUAL, ENGINE };
+    enum { NAME, KIND, CHARSET, PLACE_IN_KEY, IS_VIRTUAL, ENGINE, SCHEMA, TABLE };
     struct column_reader *reader = context;
     struct mysql_table *table = reader->table;
     size_t place = row->values[PLACE_IN_KEY] != NULL ? strtoul(row->values[PLACE_IN_KEY], NULL, 10) : 0;
@@ -59,6 +59,8 @@ static void add_column(void *context, const struct app_row *row) {
         table->primary_key.size++;
     }
     table->engine = name_of(row->values[ENGINE]);
+    table->schema = name_of(row->values[SCHEMA]);
+    table->name = name_of(row->values[TABLE]);
     table->columns = memory_resize(table->columns, table->column_count + 1, sizeof *table->columns);
     table->columns[table->column_count++] = (struct mysql_column){
         .name = name_of(row->values[NAME]),

@@ -188,16 +188,27 @@ static bool is_in_place(struct session *session, const struct mysql_plan *plan, 
                         parameters, 3, &(struct app_reader){keep_number, ret_is_in_place}, &session->error);
 }
 
+static bool upgrade(struct session *session) {
+    struct buf script = BUF_INIT;
+    if (!session->is_current)
+        mysql_script_install(&script);
+    session->is_current = run_script(session, &script);
+    buf_release(&script);
+    return session->is_current;
+}
+
 static bool add_guard(struct session *session, const struct mysql_plan *plan) {
     long is_done = 0;
-    if (session->is_current && !arguments_has(&session->cli->arguments, "print-sql") &&
-        !is_in_place(session, plan, &is_done))
+    if (!arguments_has(&session->cli->arguments, "print-sql") &&
+        !(upgrade(session) && is_in_place(session, plan, &is_done)))
         return false;
+    if (is_done)
+        return true;
     struct drops drops = {0};
     struct buf steps = BUF_INIT;
-    bool is_ok = is_done || find_drops(session, plan->type, &drops);
+    bool is_ok = find_drops(session, plan->type, &drops);
     mysql_script_add_guard(&steps, plan, &drops.script);
-    is_ok = is_ok && (is_done || deliver(session, "guard", plan->type, &steps));
+    is_ok = is_ok && deliver(session, "guard", plan->type, &steps);
     buf_release(&drops.script);
     buf_release(&steps);
     return is_ok;

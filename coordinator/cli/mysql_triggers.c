@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+enum { BULK_LOOKUPS = 500 }; /* by then it holds a tenth of the slots anyway */
+
 enum event { EVENT_INSERT, EVENT_UPDATE, EVENT_DELETE, EVENT_COUNT };
 
 static const char *const event_names[] = {"insert", "update", "delete"};
@@ -12,8 +14,8 @@ static const char *const event_names[] = {"insert", "update", "delete"};
 /* The handler keeps the application working when a column was renamed or dropped (1054), or when the table was copied
  * to a server without lease_guard (1049, 1146, 1305). The variable that could not be computed is then NULL. */
 static const char declarations[] = "  DECLARE v_old, v_new, v_fences mediumblob;\n"
-                                   "  DECLARE v_is_same boolean;\n"
-                                   "  DECLARE CONTINUE HANDLER FOR 1049, 1054, 1146, 1305 BEGIN END;\n";
+                                   "  DECLARE v_no, v_is_same int;\n"
+                                   "  DECLARE CONTINUE HANDLER FOR 1049, 1054, 1146, 1305, NOT FOUND BEGIN END;\n";
 
 void mysql_triggers_append_stem(const struct mysql_plan *plan, const struct mysql_table *table, const char *definition,
                                 struct buf *text) {
@@ -27,15 +29,35 @@ static void append_key(const struct mysql_node *node, const char *variable, cons
     buf_append_text(sql, ", '');\n");
 }
 
-/* The key '' has no slot, and NULL has slot 4096. */
+/* The key '' has no slot, and no pin has it. NULL has slot 4096. */
 static void append_lookup(const struct mysql_plan *plan, const struct mysql_node *node, const char *variable,
                           struct buf *sql) {
+    buf_appendf(
+        sql,
+        "  SET v_no = IF(%s = '', -1, COALESCE(CRC32(%s) %% 4096, 4096));\n"
+        "  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
+        "  SELECT fences INTO v_fences FROM lease_guard.slot WHERE type = '%s' AND no = v_no LOCK IN SHARE MODE;\n"
+        "  IF v_fences <> '' THEN CALL lease_guard.meet('%s', v_fences, %s, %s); END IF;\n",
+        variable, variable, plan->type, plan->type, variable, node->is_owned ? "true" : "false");
+}
+
+/* A lookup costs twenty times as much as an edit in bulk. So once a statement has made BULK_LOOKUPS, it locks all
+ * slots, and if they list no pin its further rows skip the trigger. A statement is known by the microsecond of its
+ * start, unless the session has set its clock to a whole second. */
+static void append_bulk_lock(const struct mysql_plan *plan, struct buf *sql) {
+    const char *type = plan->type;
     buf_appendf(sql,
-                "  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
-                "  SELECT MAX(fences) INTO v_fences FROM lease_guard.slot\n"
-                "   WHERE type = '%s' AND no = IF(%s = '', -1, COALESCE(CRC32(%s) %% 4096, 4096)) LOCK IN SHARE MODE;\n"
-                "  IF v_fences <> '' THEN CALL lease_guard.meet('%s', v_fences, %s, %s); END IF;\n",
-                plan->type, variable, variable, plan->type, variable, node->is_owned ? "true" : "false");
+                "  IF NOT @`lease_guard_start_%s` <=> @@timestamp THEN\n"
+                "    SET @`lease_guard_start_%s` = @@timestamp, @`lease_guard_rows_%s` = 1;\n"
+                "  ELSE\n"
+                "    SET @`lease_guard_rows_%s` = @`lease_guard_rows_%s` + 1;\n"
+                "    IF @`lease_guard_rows_%s` = %d AND @@timestamp <> FLOOR(@@timestamp) THEN\n"
+                "      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
+                "      SELECT IF(MAX(LENGTH(fences)) = 0, @@timestamp, 0) INTO @`lease_guard_free_%s`\n"
+                "        FROM lease_guard.slot WHERE type = '%s' AND no < 4096 LOCK IN SHARE MODE;\n"
+                "    END IF;\n"
+                "  END IF;\n",
+                type, type, type, type, type, type, BULK_LOOKUPS, type, type);
 }
 
 /* Equality alone would let a collation hide a change of case; the bytes alone would round floats. */
@@ -90,6 +112,7 @@ static void append_node(const struct mysql_plan *plan, const struct mysql_node *
         append_lookup(plan, node, "v_new", sql);
         buf_append_text(sql, event == EVENT_UPDATE ? "  END IF;\n" : "");
     }
+    append_bulk_lock(plan, sql);
     buf_append_text(sql, compares ? "  END IF;\n" : "");
 }
 
@@ -106,11 +129,13 @@ static void add_trigger(struct buf *script, const struct mysql_plan *plan, const
     mysql_append_name(plan->database, table->schema.text, name.data, script);
     buf_appendf(script, " AFTER %s ON ", event_names[event]);
     mysql_append_name(plan->database, table->schema.text, table->name.text, script);
-    buf_appendf(script, " FOR EACH ROW\nBEGIN\n%s", declarations);
+    buf_appendf(script, " FOR EACH ROW\nBEGIN IF NOT @`lease_guard_free_%s` <=> @@timestamp THEN BEGIN\n%s", plan->type,
+                declarations);
     for (size_t no = 0; no < plan->node_count; no++)
         if (plan->nodes[no].table == table)
             append_node(plan, &plan->nodes[no], event, script);
-    buf_append(script, "END", sizeof "END");
+    buf_append_text(script, "END; END IF; END");
+    buf_append_byte(script, '\0');
     buf_release(&name);
 }
 

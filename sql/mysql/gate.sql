@@ -35,8 +35,8 @@ CREATE TABLE IF NOT EXISTS lease_gate.resource (
   KEY (fence)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
 
--- The first transaction of a fence inserts its row here, and locks the resource exclusively. Later ones find the row and
--- share the lock, so the partitions of a run write in parallel. An insert tells them apart without a lock upgrade.
+-- The first transaction of a fence inserts its row here, and locks the resource exclusively. Later ones find the row
+-- and share the lock, so the partitions of a run write in parallel. An insert tells them apart without a lock upgrade.
 CREATE TABLE IF NOT EXISTS lease_gate.passage (
   fence    bigint,
   resource varbinary(1300),
@@ -161,7 +161,8 @@ BEGIN
     SET v_initials = INSERT(v_initials, v_ord, 1, LEFT(v_verdict, 1));
   END WHILE;
   SELECT j.ord, j.name AS resource,
-         CASE SUBSTRING(v_initials, j.ord, 1) WHEN 'a' THEN 'admit' WHEN 'd' THEN 'duplicate' ELSE 'stale' END AS verdict
+         CASE SUBSTRING(v_initials, j.ord, 1) WHEN 'a' THEN 'admit' WHEN 'd' THEN 'duplicate' ELSE 'stale' END
+         AS verdict
     FROM JSON_TABLE(p_resources, '$[*]' COLUMNS (ord FOR ORDINALITY, name text CHARSET utf8mb4 PATH '$')) j
    ORDER BY j.ord;
 END //

@@ -91,8 +91,9 @@ CREATE PROCEDURE lease_guard.pin_rows(p_fence bigint, p_claim_id text, p_type te
 BEGIN
   CALL require_grant(p_fence, p_claim_id);
   CALL require_argument(p_type IS NOT NULL, 'the type is NULL');
-  CALL require_argument(IF(JSON_VALID(p_ids), JSON_TYPE(p_ids) = 'ARRAY' AND JSON_LENGTH(p_ids) <= 10000, p_ids IS NULL),
-                        'ids is a JSON array of at most 10000 strings, or NULL for the whole table');
+  CALL require_argument(
+    IF(JSON_VALID(p_ids), JSON_TYPE(p_ids) = 'ARRAY' AND JSON_LENGTH(p_ids) <= 10000, p_ids IS NULL),
+    'ids is a JSON array of at most 10000 strings, or NULL for the whole table');
   CALL transact('rows', p_fence, p_claim_id, p_type, p_ids, NULL);
 END //
 
@@ -133,7 +134,7 @@ DROP PROCEDURE IF EXISTS lease_guard.verify //
 CREATE PROCEDURE lease_guard.verify(p_fence bigint, p_claim_id text, p_compares boolean)
 BEGIN
   DECLARE v_is_in_transaction boolean DEFAULT true;
-  DECLARE v_state, v_detail, v_digest text;
+  DECLARE v_state, v_detail, v_digest, v_change text;
   DECLARE v_until datetime(6);
   DECLARE v_message varchar(128);
   DECLARE EXIT HANDLER FOR SQLEXCEPTION
@@ -159,19 +160,22 @@ BEGIN
     SET v_state = 'incomplete', v_detail = 'the pin was not sealed when this transaction began';
   ELSEIF v_state = 'intact' THEN
     IF p_compares THEN
-      CALL find_change(p_fence, v_digest, v_message);
+      CALL find_change(p_fence, v_digest, v_change);
     END IF;
     SET v_state = 'lost';
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT state, detail INTO v_state, v_detail FROM verdict WHERE fence = p_fence LOCK IN SHARE MODE;
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-    SELECT until INTO v_until FROM term
+    SELECT until INTO v_until FROM term FORCE INDEX (PRIMARY)
      WHERE fence = p_fence AND until > UTC_TIMESTAMP(6) ORDER BY until LIMIT 1 LOCK IN SHARE MODE;
-  END IF;
-  IF v_state = 'intact' AND v_message IS NOT NULL THEN
-    SET v_state = 'changed', v_detail = v_message;
-  ELSEIF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
-    SET v_state = 'expired', v_detail = 'the pin was not extended in time';
+    IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
+      SET v_state = 'expired', v_detail = 'the pin was not extended in time';
+    ELSEIF v_state = 'intact' THEN
+      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+      SELECT COALESCE(MAX(e.detail), v_change) INTO v_detail
+        FROM (SELECT detail FROM late_edit WHERE no > 64 * p_fence ORDER BY no LIMIT 63 LOCK IN SHARE MODE) e;
+      SET v_state = IF(v_detail IS NULL, 'intact', 'changed');
+    END IF;
   END IF;
   IF v_state <> 'intact' THEN
     SET v_message = LEFT(CONCAT_WS(': ', v_state, v_detail), 128);

@@ -10,12 +10,22 @@ CREATE PROCEDURE lease_guard.read_verdict(p_fence bigint, p_claim_id text, OUT o
                                           OUT o_digest text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_server varchar(64);
+  DECLARE v_late_edit text;
 
   CALL read_server(v_server);
-  SELECT COALESCE(MAX(v.state), 'lost'), IF(COUNT(*) = 0, 'this server has no such pin', MAX(v.detail)), MAX(v.digest)
-    INTO o_state, o_detail, o_digest
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+  SELECT MAX(v.state), MAX(v.detail), MAX(v.digest) INTO o_state, o_detail, o_digest
     FROM pin p JOIN verdict v ON v.fence = p.fence
    WHERE p.fence = p_fence AND p.claim_id = LOWER(p_claim_id) AND p.server = v_server;
+  IF o_state IS NULL THEN
+    SET o_state = 'lost', o_detail = 'this server has no such pin';
+  ELSE
+    -- With LIMIT and no upper bound, a locking read (SERIALIZABLE) leaves the gap before the next pin free.
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    SELECT MAX(e.detail) INTO v_late_edit
+      FROM (SELECT detail FROM late_edit WHERE no > 64 * p_fence ORDER BY no LIMIT 63) e;
+    SET o_state = IF(v_late_edit IS NULL, o_state, 'changed'), o_detail = COALESCE(v_late_edit, o_detail);
+  END IF;
 END //
 
 -- Gives a final state to those of the comma-separated pins that are intact. It does not wait, because the caller holds
@@ -35,6 +45,19 @@ BEGIN
     UPDATE verdict SET state = p_state, detail = p_detail, ended_at = UTC_TIMESTAMP(6)
      WHERE fence = v_fence AND state = 'intact';
   END WHILE;
+END //
+
+DROP PROCEDURE IF EXISTS lease_guard.add_term //
+CREATE PROCEDURE lease_guard.add_term(p_fence bigint, p_until datetime(6)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_locked boolean;
+
+  INSERT IGNORE INTO term (fence, until, run, holder)
+  SELECT fence, p_until, LEFT(CONVERT(run USING utf8mb4), 100), LEFT(holder, 100) FROM pin WHERE fence = p_fence;
+  SELECT COUNT(*) INTO v_is_locked FROM term WHERE fence = p_fence AND until = '1000-01-01' FOR UPDATE SKIP LOCKED;
+  IF v_is_locked THEN
+    UPDATE term SET latest = p_until WHERE fence = p_fence AND until = '1000-01-01';
+  END IF;
 END //
 
 -- Outcomes: stale, intact. Supersedes the run's earlier pins. Locks: the floor, their verdicts.
@@ -66,16 +89,19 @@ BEGIN
     CALL read_server(v_server);
     INSERT INTO pin VALUES (p_fence, LOWER(p_claim_id), p_run, p_holder, v_server);
     INSERT INTO verdict (fence, state) VALUES (p_fence, 'intact');
-    INSERT INTO term VALUES (p_fence, '1000-01-01'), (p_fence, v_until), (p_fence, '9999-12-31');
-    INSERT INTO last_term VALUES (p_fence, v_until);
+    INSERT INTO late_edit (no)
+    SELECT 64 * p_fence + j.ord - 1
+      FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', 63), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j;
+    INSERT INTO term (fence, until) VALUES (p_fence, '1000-01-01'), (p_fence, '9999-12-31');
+    CALL add_term(p_fence, v_until);
     INSERT INTO pinned_key VALUES (p_fence, REPEAT(0x00, 16), NULL, false), (p_fence, REPEAT(0xFF, 16), NULL, false);
   END IF;
 END //
 
 -- Outcomes in order: a final state, incomplete, intact with the digest. Locks: the verdict.
 DROP PROCEDURE IF EXISTS lease_guard.seal //
-CREATE PROCEDURE lease_guard.seal(p_fence bigint, p_claim_id text, p_parts bigint, OUT o_outcome text, OUT o_detail text)
-SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.seal(p_fence bigint, p_claim_id text, p_parts bigint, OUT o_outcome text,
+                                  OUT o_detail text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_parts int;
   DECLARE v_digest text;
@@ -107,18 +133,15 @@ BEGIN
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
   SELECT MAX(until) INTO v_until FROM term WHERE fence = p_fence AND until < '9999-01-01';
   IF o_outcome = 'intact' AND v_until <= UTC_TIMESTAMP(6) THEN
-    SELECT COUNT(state), MAX(state), MAX(detail) INTO v_is_locked, o_outcome, o_detail
-      FROM verdict WHERE fence = p_fence /*!80000 FOR SHARE */ /*M! LOCK IN SHARE MODE */ SKIP LOCKED;
+    SELECT COUNT(*) = 64 INTO v_is_locked FROM late_edit WHERE no BETWEEN 64 * p_fence AND 64 * p_fence + 63
+       /*!80000 FOR SHARE */ /*M! LOCK IN SHARE MODE */ SKIP LOCKED;
     IF NOT v_is_locked THEN
       SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'the pin has expired, and an admitted edit is still open';
     END IF;
+    CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
   END IF;
   IF o_outcome = 'intact' AND v_wanted > v_until THEN
-    INSERT IGNORE INTO term VALUES (p_fence, v_wanted);
-    SELECT COUNT(until) INTO v_is_locked FROM last_term WHERE fence = p_fence FOR UPDATE SKIP LOCKED;
-    IF v_is_locked THEN
-      UPDATE last_term SET until = v_wanted WHERE fence = p_fence;
-    END IF;
+    CALL add_term(p_fence, v_wanted);
     SELECT until INTO v_oldest FROM term
      WHERE fence = p_fence AND until BETWEEN '1000-01-02' AND UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE
      ORDER BY until LIMIT 1 FOR UPDATE SKIP LOCKED;

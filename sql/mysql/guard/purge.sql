@@ -24,13 +24,14 @@ this: BEGIN
   IF io_budget > 0 THEN
     DELETE FROM part WHERE fence = p_fence;
     DELETE FROM pinned_type WHERE fence = p_fence;
-    DELETE FROM last_term WHERE fence = p_fence;
     DELETE FROM term WHERE fence = p_fence;
+    DELETE FROM late_edit WHERE no BETWEEN 64 * p_fence AND 64 * p_fence + 63 ORDER BY no LIMIT 64;
     DELETE FROM verdict WHERE fence = p_fence;
     DELETE FROM pin WHERE fence = p_fence;
   END IF;
 END //
 
+-- Ends the pins that nobody can continue, frees the slots of final pins, and purges old ones.
 -- p_budget: how many keys it may delete. It stops at the first lock that it cannot get; a later call continues.
 DROP PROCEDURE IF EXISTS lease_guard.tidy //
 CREATE PROCEDURE lease_guard.tidy(p_budget bigint) SQL SECURITY INVOKER
@@ -42,8 +43,18 @@ BEGIN
     SELECT t.fence, t.type FROM pinned_type t STRAIGHT_JOIN verdict v ON v.fence = t.fence
      WHERE t.is_in_slots = true AND v.ended_at IS NOT NULL ORDER BY t.fence DESC LIMIT 16;
   DECLARE old CURSOR FOR SELECT fence FROM verdict WHERE ended_at < v_long_ago ORDER BY ended_at LIMIT 4;
-  DECLARE EXIT HANDLER FOR 1205, 1213, SQLSTATE 'LE022' ROLLBACK;
+  DECLARE EXIT HANDLER FOR 1205, 1213 ROLLBACK;
 
+  BEGIN
+    DECLARE EXIT HANDLER FOR SQLSTATE 'LE022' BEGIN END;
+    SELECT GROUP_CONCAT(DISTINCT p.fence) INTO v_abandoned
+      FROM (SELECT fence, until FROM intact_pins WHERE until < UTC_TIMESTAMP(6) LIMIT 100) p
+      STRAIGHT_JOIN JSON_TABLE(CONCAT('[0', REPEAT(',0', 63), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j
+      STRAIGHT_JOIN late_edit e ON e.no = 64 * p.fence + j.ord - 1
+     WHERE p.until < v_long_ago OR e.detail IS NOT NULL;
+    CALL end_pins(v_abandoned, 'lost', 'the pin expired more than an hour ago');
+  END;
+  COMMIT AND CHAIN;
   BEGIN
     DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
     OPEN listed;
@@ -61,6 +72,4 @@ BEGIN
       COMMIT AND CHAIN;
     END WHILE;
   END;
-  SELECT GROUP_CONCAT(fence) INTO v_abandoned FROM intact_pins WHERE until < v_long_ago;
-  CALL end_pins(v_abandoned, 'lost', 'the pin expired more than an hour ago');
 END //

@@ -59,7 +59,8 @@ BEGIN
     CALL run_sql(CONCAT(
       'SELECT MAX(k.fence), GROUP_CONCAT(DISTINCT k.fence) INTO @lease_guard_high, @lease_guard_result',
       ' FROM (SELECT UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)) AS hash FROM (', p_keys_sql, ') s',
-      ' LIMIT 10000) h STRAIGHT_JOIN JSON_TABLE(''[', v_candidates, ']'', ''$[*]'' COLUMNS (fence bigint PATH ''$'')) c',
+      ' LIMIT 10000) h STRAIGHT_JOIN JSON_TABLE(''[', v_candidates, ']'',',
+      ' ''$[*]'' COLUMNS (fence bigint PATH ''$'')) c',
       ' STRAIGHT_JOIN pinned_key k ON k.fence = c.fence AND k.hash = h.hash'));
     IF @lease_guard_high > p_fence THEN
       SET o_higher = @lease_guard_high;

@@ -4,8 +4,8 @@
 -- Adds the fence to those of the slots that no transaction has locked, or removes it, and commits. Leaves the others
 -- in io_slots.
 DROP PROCEDURE IF EXISTS lease_guard.update_free_slots //
-CREATE PROCEDURE lease_guard.update_free_slots(p_type varbinary(64), p_fence bigint, p_adds boolean, INOUT io_slots text)
-SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.update_free_slots(p_type varbinary(64), p_fence bigint, p_adds boolean,
+                                               INOUT io_slots text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_entry varbinary(24) DEFAULT CONCAT(',', p_fence, ',');
   DECLARE v_slots text DEFAULT CONCAT('[', io_slots, ']');

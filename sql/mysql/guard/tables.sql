@@ -57,10 +57,11 @@ CREATE TABLE IF NOT EXISTS lease_guard.slot (
 -- ---- pins ----
 
 -- The highest purged fence. open_pin locks this row.
-CREATE TABLE IF NOT EXISTS lease_guard.fence_floor (singleton boolean PRIMARY KEY, fence bigint NOT NULL) ENGINE = InnoDB //
+CREATE TABLE IF NOT EXISTS lease_guard.fence_floor (singleton boolean PRIMARY KEY, fence bigint NOT NULL)
+ENGINE = InnoDB //
 INSERT IGNORE INTO lease_guard.fence_floor VALUES (true, 0) //
 
--- Never updated, so an edit may share-lock it. `server` makes a pin worthless after a failover.
+-- `server` makes a pin worthless after a failover.
 CREATE TABLE IF NOT EXISTS lease_guard.pin (
   fence    bigint PRIMARY KEY,
   claim_id char(36) NOT NULL,
@@ -70,7 +71,7 @@ CREATE TABLE IF NOT EXISTS lease_guard.pin (
   KEY (run)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
 
--- Whatever invalidates a run updates this row, and verify share-locks it. Every state but intact is final.
+-- Whatever ends a pin updates this row, and verify share-locks it. Every state but intact is final.
 CREATE TABLE IF NOT EXISTS lease_guard.verdict (
   fence    bigint PRIMARY KEY,
   state    varchar(10) NOT NULL COMMENT 'intact, changed, superseded, revoked, ended or lost',
@@ -80,12 +81,24 @@ CREATE TABLE IF NOT EXISTS lease_guard.verdict (
   KEY (ended_at)
 ) ENGINE = InnoDB //
 
+-- The rest of the verdict: a detail in any of a pin's rows makes it `changed`. verify share-locks them all. An edit
+-- after the expiry updates the row of its connection, so editors wait for results but rarely for each other.
+-- The first of the 64 rows is unused, and keeps gap locks away from other pins.
+CREATE TABLE IF NOT EXISTS lease_guard.late_edit (no bigint PRIMARY KEY COMMENT '64 * fence + 0 to 63', detail text)
+ENGINE = InnoDB //
+
 -- The expiry, in UTC. A rejected edit keeps its lock on the first unexpired term until its transaction ends, so a
 -- renewal inserts a later term. The terms of the years 1000 and 9999 keep gap locks away from other pins.
-CREATE TABLE IF NOT EXISTS lease_guard.term (fence bigint, until datetime(6), PRIMARY KEY (fence, until)) ENGINE = InnoDB //
-
--- The latest term, for error messages only. A renewal skips the row if it is locked.
-CREATE TABLE IF NOT EXISTS lease_guard.last_term (fence bigint PRIMARY KEY, until datetime(6) NOT NULL) ENGINE = InnoDB //
+-- Locking reads need FORCE INDEX, or MySQL begins at the pin's first row.
+-- The other columns are for error messages. They are here because each table that a trigger may read slows every edit.
+CREATE TABLE IF NOT EXISTS lease_guard.term (
+  fence  bigint,
+  until  datetime(6),
+  run    varchar(100),
+  holder varchar(100),
+  latest datetime(6) COMMENT 'in the year 1000: the latest term, unless the row was locked at that renewal',
+  PRIMARY KEY (fence, until)
+) ENGINE = InnoDB //
 
 CREATE TABLE IF NOT EXISTS lease_guard.pinned_type (
   fence       bigint,

@@ -1,7 +1,9 @@
--- What the guards protect and leave open: type, table, is protected, detail. The caller puts `WITH node AS (...)` first.
+-- What the guards protect and leave open: type, table, is protected, detail.
+-- The caller puts `WITH node AS (...)` first.
 , foreign_key AS (
   SELECT CONVERT(CONCAT(constraint_schema, '.', table_name) USING utf8mb4) COLLATE utf8mb4_bin AS child,
-         CONVERT(CONCAT(unique_constraint_schema, '.', referenced_table_name) USING utf8mb4) COLLATE utf8mb4_bin AS parent,
+         CONVERT(CONCAT(unique_constraint_schema, '.', referenced_table_name) USING utf8mb4) COLLATE utf8mb4_bin
+           AS parent,
          CONVERT(constraint_name USING utf8mb4) COLLATE utf8mb4_bin AS name,
          delete_rule IN ('CASCADE', 'SET NULL') OR update_rule IN ('CASCADE', 'SET NULL') AS cascades
     FROM information_schema.referential_constraints
@@ -14,9 +16,11 @@ SELECT type, name, is_protected, detail FROM (
   SELECT type, name, 'true' AS is_protected, protects COLLATE utf8mb4_bin AS detail, no FROM named
   UNION
   SELECT n.type, n.name, 'false',
-         CONCAT('UPDATE of ', GROUP_CONCAT(CONVERT(c.column_name USING utf8mb4) ORDER BY c.ordinal_position SEPARATOR ', ')), 0
+         CONCAT('UPDATE of ',
+                GROUP_CONCAT(CONVERT(c.column_name USING utf8mb4) ORDER BY c.ordinal_position SEPARATOR ', ')), 0
     FROM named n
-    JOIN information_schema.columns c ON HEX(c.table_schema) = HEX(n.table_schema) AND HEX(c.table_name) = HEX(n.table_name)
+    JOIN information_schema.columns c
+      ON HEX(c.table_schema) = HEX(n.table_schema) AND HEX(c.table_name) = HEX(n.table_name)
    WHERE n.no = 0 AND NOT JSON_CONTAINS(n.column_names, JSON_QUOTE(CONVERT(c.column_name USING utf8mb4)))
    GROUP BY n.type, n.name
   UNION

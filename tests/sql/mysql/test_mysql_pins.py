@@ -65,6 +65,21 @@ def test_pin__freezes_its_rows_and_their_relatives_until_it_is_closed(shop):
     assert whole.close() == "unchanged"
 
 
+def test_bulk_edit__skips_lookups_only_for_itself_and_only_without_pins(shop):
+    numbers = "JSON_TABLE(CONCAT('[0', REPEAT(',0', 599), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) j"
+    editor, bulk = shop.session(), "UPDATE contract SET rate = rate + 1 WHERE id > 3 ORDER BY id"
+    editor(f"INSERT INTO contract SELECT j.n + 3, 70, NULL, NULL FROM {numbers}")
+    for clock in ("DEFAULT", "UNIX_TIMESTAMP()"):
+        editor(f"SET timestamp = {clock}")
+        editor(bulk)
+        pin = shop.pin().take([603])
+        assert (editor.tries(bulk), editor.tries("DELETE FROM contract WHERE id = 603")) == (False, False)
+        assert pin.close() == "unchanged"
+    shop.session().begin()(bulk)
+    pin = shop.pin()
+    assert (pin.open(), pin.rows([603])) == ("intact", "busy")
+
+
 def test_rejection__names_resource_run_holder_and_latest_expiry(shop):
     pin = shop.pin(run="settlement/6월 정산", holder="배치-1").take([1], ttl_ms=60_000)
     assert pin.extend(3_600_000) == "intact"
@@ -84,6 +99,7 @@ def test_expiry__admits_edits_and_no_result_commits_after_one(shop):
     assert pin.verify(shop.sql) == "expired"
     editor = shop.session().begin()
     editor(EDIT)
+    assert shop.session().tries("UPDATE line SET amount = 1 WHERE id = 1"), "editors do not wait for each other"
     assert pin.extend() == "busy"
     editor("ROLLBACK")
     assert (pin.extend(), pin.verify(shop.sql), shop.sql.tries(EDIT)) == ("intact", "intact", False)
@@ -93,6 +109,7 @@ def test_expiry__admits_edits_and_no_result_commits_after_one(shop):
     shop.sql("UPDATE line SET amount = 100 WHERE id = 2")
     assert late.extend() == late.close() == "changed"
     assert "contract/2 was edited by admin@" in late.detail
+    assert shop.sql("SELECT DISTINCT fences FROM lease_guard.slot WHERE fences <> ''") == [(b"%d," % pin.fence,)]
 
     results = shop.session().begin()
     results("INSERT INTO payout (amount) VALUES (1)")
@@ -217,7 +234,7 @@ def test_old_pins__are_purged_behind_a_floor(shop):
         "pin",
         "verdict",
         "term",
-        "last_term",
+        "late_edit",
         "pinned_type",
         "part",
         "pinned_key",
