@@ -1,0 +1,105 @@
+# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 60
+"""Pins across a crash and a failover of the application's database, in clusters, and over a million rows."""
+
+import uuid
+
+from leasectl import DATA
+from mysql import MysqlDatabase
+from mysql_fixtures import chosen_flavor, running_server
+from mysql_guard import GUARD, SCHEMA, Shop
+from processes import free_port
+from waiting import eventually
+
+EDIT = "UPDATE contract SET rate = 60 WHERE id = 1"
+ROWS = 1_000_000
+PART = 10_000
+
+
+def follow(replica, primary):
+    if replica.is_mariadb:
+        replica.query(
+            "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = %s, MASTER_USER = %s, MASTER_PASSWORD = %s",
+            (primary.port, primary.user, primary.password),
+        )
+    else:
+        replica.query(
+            "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = %s, SOURCE_USER = %s,"
+            " SOURCE_PASSWORD = %s, GET_SOURCE_PUBLIC_KEY = 1",
+            (primary.port, primary.user, primary.password),
+        )
+    replica.query("START REPLICA")
+
+
+def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
+    with (
+        running_server(chosen_flavor(), "--log-bin=log", "--server-id=1") as primary,
+        running_server(chosen_flavor(), "--log-bin=log", "--server-id=2") as replica,
+    ):
+        follow(replica, primary)
+        database = primary.create_database()
+        database.script(SCHEMA)
+        shop = Shop(database, build)
+        shop.guard()
+        pin, late = shop.pin().take([1]), shop.pin().take([2], ttl_ms=0)
+        shop.sql("UPDATE contract SET rate = 50 WHERE id = 2")
+        shop.sql("CALL lease_gate.require('r', %s, %s, 'e')", late.fence, late.claim_id)
+        shop.sql("CREATE TABLE caught_up (id int)")
+        caught_up = "SELECT 1 FROM information_schema.tables WHERE table_name = 'caught_up'"
+        eventually(lambda: replica.query(caught_up), 120, "the replica has caught up")
+        replica.query("STOP REPLICA")
+
+        primary.kill()
+        shop = Shop(MysqlDatabase(primary.start(), database.name), build)
+        pin.session = shop.pins
+        assert (pin.extend(), pin.verify(shop.sql), shop.sql.tries(EDIT)) == ("intact", "intact", False)
+
+        primary.kill()
+        shop = Shop(MysqlDatabase(replica, database.name), build)
+        pin.session = shop.pins
+        assert shop.sql("SELECT rate FROM contract ORDER BY id") == [(70,), (50,), (70,)]
+        assert pin.verify(shop.sql) == pin.extend() == pin.close() == "lost"
+        again = shop.pin(run=pin.run).take([1])
+        assert (again.digest, shop.sql.tries(EDIT), shop.findings()) == (pin.digest, False, [])
+        assert shop.sql("CALL lease_gate.admit('r', %s, %s, 'e')", again.fence, again.claim_id) == [("duplicate",)]
+        assert (again.close(), shop.sql.tries(EDIT)) == ("unchanged", True)
+
+
+def test_multi_primary_clusters__are_refused(build):
+    galera = [
+        "--wsrep-on=ON",
+        "--wsrep-provider=/usr/lib/galera/libgalera_smm.so",
+        "--wsrep-cluster-address=gcomm://",
+        "--wsrep-node-address=127.0.0.1",
+        f"--wsrep-provider-options=gmcast.listen_addr=tcp://127.0.0.1:{free_port()};gcache.size=8M",
+        "--binlog-format=ROW",
+    ]
+    group = [
+        "--plugin-load-add=group_replication.so",
+        f"--group-replication-group-name={uuid.uuid4()}",
+        "--group-replication-single-primary-mode=OFF",
+        "--group-replication-start-on-boot=OFF",
+    ]
+    with running_server(chosen_flavor(), *(galera if chosen_flavor() == "mariadb" else group)) as server:
+        shop = Shop(server.create_database(), build)
+        shop.database.script(SCHEMA)
+        assert "row locks do not hold" in shop.leasectl("guard", "add", *GUARD).check(DATA).err
+        assert shop.sql("SHOW TRIGGERS") == []
+
+
+def test_million_rows__are_pinned_in_parts_and_purged_by_the_next_run(empty_shop):
+    shop = empty_shop
+    thousand = "JSON_TABLE(CONCAT('[0', REPEAT(',0', 999), ']'), '$[*]' COLUMNS (n FOR ORDINALITY))"
+    shop.sql("CREATE TABLE contract (id bigint PRIMARY KEY, rate int)")
+    shop.sql(f"INSERT INTO contract SELECT (a.n - 1) * 1000 + b.n, 70 FROM {thousand} a, {thousand} b")
+    shop.guard("contract", "--type", "contract", "--columns", "rate")
+    pin = shop.pin()
+    assert pin.open(3_600_000) == "intact"
+    for first in range(1, ROWS, PART):
+        assert pin.rows(range(max(first, 2), first + PART)) == "pinned"
+    assert pin.seal(ROWS // PART) == "intact"
+    free = [id for id in (1, 2, ROWS // 2, ROWS) if shop.sql.tries(f"DELETE FROM contract WHERE id = {id}")]
+    assert (free, pin.close()) == ([1], "unchanged")
+
+    shop.pins("SET timestamp = UNIX_TIMESTAMP() + 2 * 3600")
+    shop.pin().take(range(1, PART + 1))
+    assert shop.sql("SELECT COUNT(*) FROM lease_guard.pinned_key")[0][0] < ROWS - PART
