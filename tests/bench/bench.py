@@ -22,6 +22,7 @@ from history import history
 from pool import peak_rss_mb, workers
 from guard import guard
 from line import line
+from mysql_costs import mysql_costs
 from ctl import ctl
 
 # name, aim, which way is better, what is measured
@@ -42,6 +43,8 @@ ROWS = [
     ("table_start_1e6_vs_1", 2, "lower", "a start over a whole guarded table as one resource: 10^6 rows against one"),
     ("guard_vs_none", 1.4, "lower", "a single-row edit of a guarded row that no run covers against the same table without a guard"),
     ("bulk_guard_vs_none", 5, "lower", "the same for 1,000 rows in one statement"),
+    ("mysql_guard_vs_none", 1.4, "lower", "a single-row edit with its commit, guarded against unguarded: the worse of MySQL and MariaDB"),
+    ("mysql_bulk_guard_vs_none", 10, "lower", "the same for 10,000 rows in one statement, without the commit"),
     ("popular_reference_vs_rare", 3, "lower", "an edit of a reference with 20,000 referrers against one with a single referrer, with no run live"),
     ("add_guard_blocks_ms", 250, "lower", "the longest wait of an edit while a guard is added to 10^6 rows"),
     ("dead_stamp_us", 10, "lower", "what the stamp of a run that has finished adds to an edit of its row"),
@@ -235,8 +238,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "line": line, "workers": workers, "ctl": ctl}
-BY_NAME = ("guard", "workers", "ctl")      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "line": line, "workers": workers, "ctl": ctl}
+BY_NAME = ("guard", "mysql", "workers", "ctl")      # run only when asked for
 
 
 def show(found):
