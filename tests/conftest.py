@@ -1,4 +1,9 @@
 """Offers the shared fixtures to every test."""
 
+import skips
 from fixtures import *  # noqa: F403
 from mysql_fixtures import *  # noqa: F403
+
+
+def pytest_configure(config):
+    config.pluginmanager.register(skips)

@@ -13,6 +13,7 @@ import tempfile
 import pytest
 
 import kafka as kafka_module
+from postgres import program_folder
 from processes import command_line, descendants, is_gone
 from system import data_parent
 from waiting import eventually
@@ -119,11 +120,41 @@ def run_dev(tmp_path, *words, program=ROOT / "dev", **programs):
 
 
 def test_missing_packages__are_named_in_one_line_to_who_is_not_root(tmp_path):
-    said = run_dev(tmp_path, "build", dpkg_query="exit 1", id="echo 1000")
+    said = run_dev(tmp_path, "build", dpkg_query="exit 1", id="echo 1000", sudo='exec "$@"')
     assert said.returncode == 69
     line = said.stdout.splitlines()[-1]
-    assert line.startswith("sudo apt-get install -y") and "librdkafka-dev" in line and "python3-confluent-kafka" in line
+    assert line.startswith(f"sudo {ROOT}/dev install ") and "librdkafka-dev" in line and "python3-confluent-kafka" in line
     assert "libpq-dev" in line and "maven" not in line, "a program that is there needs no package"
+    said = run_dev(tmp_path, *line.split()[2:], "no-such-package", dpkg_query="exit 1", id="echo 1000")
+    assert said.returncode == 69 and "no-such-package" in said.stderr
+
+
+def test_without_dpkg__the_tools_themselves_are_looked_for(tmp_path):
+    shutil.copy(ROOT / "dev", tmp_path)
+    folder = tmp_path / "bin"
+    folder.mkdir()
+    for path in [*pathlib.Path("/usr/bin").iterdir(), *pathlib.Path(program_folder()).glob("postgres"), *pathlib.Path("/usr/sbin").iterdir()]:
+        if not path.name.startswith(("dpkg", "apt", "cmake")) and not (folder / path.name).is_symlink():
+            (folder / path.name).symlink_to(path)
+
+    def build():
+        return subprocess.run([tmp_path / "dev", "build"], env={"PATH": str(folder)}, capture_output=True, text=True, timeout=60)
+
+    said = build()
+    assert said.returncode == 69 and said.stderr.endswith("packages: cmake\n")
+    (folder / "cmake").symlink_to("/usr/bin/true")
+    assert build().returncode == 0
+
+
+@pytest.mark.parametrize("ci, code", [("", 0), ("true", 1)])
+def test_a_test_that_lacks_conda__is_skipped_by_name_except_in_ci(tmp_path, ci, code):
+    (tmp_path / "test_new.py").write_text("import conda\ndef test_it(): conda.environment('a', 'a', alternative='do without')\n")
+    settings = {"PATH": str(tmp_path), "CI": ci, "LEASE_CACHE": str(tmp_path), "LEASE_TEST_SKIPS": str(tmp_path / "skips"),
+                "PYTHONPATH": f"{ROOT}/tools/local:{ROOT}/tests/support", "PYTHONDONTWRITEBYTECODE": "1"}
+    (tmp_path / "skips").touch()
+    done = subprocess.run([sys.executable, "-m", "pytest", "-p", "skips"], cwd=tmp_path, env=settings, capture_output=True, text=True, timeout=60)
+    assert done.returncode == code, done.stdout
+    assert ("test_new.py::test_it: cannot install a from conda-forge" in (tmp_path / "skips").read_text()) == (not ci)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root installs packages")

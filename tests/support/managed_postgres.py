@@ -1,9 +1,9 @@
-"""PostgreSQL 17 as a managed host provides it: the administrator has CREATEDB and CREATEROLE but is no superuser."""
+"""PostgreSQL 16 or later as on a managed host: the administrator has CREATEDB and CREATEROLE but is no superuser."""
 
 import contextlib
 import secrets
 
-from postgres import GivenPostgres, Postgres, fetched_programs
+from postgres import GivenPostgres, Postgres, fetched_programs, installed_programs
 from system import temporary_folder
 
 
@@ -27,7 +27,7 @@ def managed_postgres(**options):
     """
     with temporary_folder(in_memory=True) as folder:
         provider = Postgres(f"{folder}/postgres", **options)
-        provider.programs = fetched_programs("17")
+        provider.programs = installed_programs(at_least=16) or fetched_programs("17")
         try:
             yield ManagedPostgres(provider.start())
         finally:

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cache import cached
+from optional import Missing, may_skip
 from processes import run
 
 if TYPE_CHECKING:
@@ -23,7 +24,7 @@ TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "wo
 
 def require_history(commit: str = COMMIT) -> None:
     if subprocess.run(["git", "cat-file", "-e", commit], cwd=ROOT, capture_output=True, check=False).returncode:
-        raise RuntimeError(
+        raise Missing(
             f"the released commit {commit[:7]} is not in {ROOT}: use a full git clone, or run `git fetch --unshallow`"
         )
 
@@ -87,4 +88,5 @@ if __name__ == "__main__":
         build()
         build(SECOND)
     except RuntimeError as error:
-        raise SystemExit(f"dev: {error}") from error
+        if not (isinstance(error, Missing) and may_skip()):  # otherwise the tests say so themselves
+            raise SystemExit(f"dev: {error}") from error

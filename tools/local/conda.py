@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 
 from cache import cached
+from optional import Missing
 from processes import is_root, run
 
 CLIENTS = ("micromamba", "mamba", "conda")
@@ -17,7 +18,7 @@ def environment(name: str, *packages: str, alternative: str) -> Path:
     def install(prefix: Path) -> None:
         client = next(filter(None, map(shutil.which, CLIENTS)), None)
         if client is None:
-            raise RuntimeError(
+            raise Missing(
                 f"cannot install {' '.join(packages)} from conda-forge: none of {', '.join(CLIENTS)} is in PATH. "
                 f"Install micromamba ({INSTRUCTIONS}), or {alternative}."
             )

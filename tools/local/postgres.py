@@ -43,17 +43,23 @@ def fetched_programs(version):
     return str(conda.environment(f"postgresql-{version}", f"postgresql={version}", alternative=alternative) / "bin")
 
 
+def installed_programs(at_least):
+    """The programs of the newest installed server, or None if that is older."""
+    versions = [path.split("/")[-3] for path in glob.glob("/usr/lib/postgresql/*/bin/postgres")]
+    newest = max((int(version) for version in versions if version.isdigit()), default=0)
+    return f"/usr/lib/postgresql/{newest}/bin" if newest >= at_least else None
+
+
 def program_folder():
     """Where the programs are that LEASE_TEST_POSTGRES (`./dev test --postgres`) names by their version or folder; or else those of the newest
     installed server, 14 or later."""
     wanted = os.environ.get("LEASE_TEST_POSTGRES", "")
     if "/" in wanted:
         return wanted
-    installed = {folder.split("/")[-2]: folder for folder in glob.glob("/usr/lib/postgresql/*/bin") if os.access(f"{folder}/postgres", os.X_OK)}
     if wanted:
-        return installed.get(wanted) or fetched_programs(wanted)
-    newest = max((int(version) for version in installed if version.isdigit() and int(version) >= 14), default=None)
-    return installed[str(newest)] if newest else os.path.dirname(find_program("postgres"))
+        folder = f"/usr/lib/postgresql/{wanted}/bin"
+        return folder if os.access(f"{folder}/postgres", os.X_OK) else fetched_programs(wanted)
+    return installed_programs(at_least=14) or os.path.dirname(find_program("postgres"))
 
 
 def is_open(connection):

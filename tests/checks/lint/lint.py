@@ -13,6 +13,7 @@ from pathlib import Path
 
 import release
 from cache import cached
+from optional import Missing, may_skip
 from processes import run
 
 HERE = Path(__file__).resolve().parent
@@ -136,7 +137,13 @@ def main() -> int:
         parser.error(f"no such file: {missing[0]}")
     files = [os.path.relpath(name) for name in options.files]
     if not files:
-        release.require_history()
+        try:
+            release.require_history()
+        except Missing as error:
+            if options.action == "format" or not may_skip():
+                raise
+            print(f"lint: skipped, because {error}")
+            return 0
         os.chdir(ROOT)
         files = new_files(ROOT, release.COMMIT)
     if options.action == "format":
