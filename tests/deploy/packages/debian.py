@@ -1,4 +1,5 @@
 """Debian packages, and systems to install them in: the smallest there is, and this machine's with a layer on it that is forgotten."""
+import fcntl
 import io
 import os
 import pathlib
@@ -15,6 +16,7 @@ PACKAGES = ROOT / "build-package"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 
 # In a mount namespace of its own: $1 is the system's folder, $2 a cache; the rest is run in there.
+# Systems share apt's cache, and apt fails instead of waiting for its locks there, so commands that use it take turns.
 IN_SYSTEM = """
 root=$1 cache=$2; shift 2
 mount --rbind /dev "$root/dev" && mount -t proc proc "$root/proc"
@@ -79,7 +81,11 @@ class System:
                 "env", *settings, *account, *map(str, words)]
 
     def run(self, *words, limit=600):
-        return run(self.command(*words), limit=limit)
+        if not any("apt-get" in str(word) for word in words):
+            return run(self.command(*words), limit=limit)
+        with open(f"{self.cache}.lock", "w", encoding="ascii") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            return run(self.command(*words), limit=limit)
 
     def write(self, path, text, owner="root:root", mode="644"):
         """A file as its administrator would write it."""
