@@ -222,7 +222,7 @@ def play(commands, world, place, seen=tuple(SEEN), **more):
     work.mkdir()
     (folder / "files" / "ann").mkdir(parents=True)
     (folder / "files" / "ann" / "file-18.v0").write_text("text", encoding="ascii")
-    for path in ("sql", "examples"):
+    for path in ("sql", "examples", "clients"):
         (work / path).symlink_to(ROOT / path)
     (work / "token.key").write_text(place.token_key, encoding="ascii")
     (work / "token.key").chmod(0o600)
