@@ -1,4 +1,4 @@
-# ctest: LABEL lifecycle,sanitize TIMEOUT 600 TAKES 15
+# ctest: LABEL lifecycle,sanitize TIMEOUT 600 TAKES 45
 """leasectl run over the application's own database: watched queries and pins, with psql and mariadb as scripts."""
 
 import shlex
@@ -162,8 +162,8 @@ def test_watch__refuses_what_it_cannot_use(stage, tmp_path):
     assert ctl(*words, LEASE_APP_DATABASE=f"host={tmp_path}").check(UNAVAILABLE).out == ""
 
 
-def test_pin__blocks_edits_beyond_the_ttl_and_until_the_end(app, guarded):
-    app.start(app.pay(verify=True), *guarded, "--ttl", "3s")
+def test_pin__is_extended_and_blocks_edits_until_the_end(app, guarded):
+    app.start(app.pay(verify=True), *guarded)
     resource = guarded[1]
     first = app.ctl("who", resource, "-o", "json", LEASE_DATABASE=None).check(YES).json
     assert (first["state"], first["kind"], first["lease"]) == ("taken", "settlement", app.name)
