@@ -68,6 +68,7 @@ class World:
         self._renewed_together()
         self._reopened()
         self._capped_and_rerun()
+        self._pinned()
         self._last_words()
         self._come_to_rest()
         self.head = place.database.value("SELECT max(number) FROM lease.timeline")
@@ -196,6 +197,12 @@ class World:
         grant = stage.grant(stage.ask("settlement", "start", "weekly", {"holder": "a", "ttl_ms": HOUR_MS, "expect_every_ms": 1})["fence"])
         stage.ask("settlement", "fail", "weekly", stage.as_holder(grant, retry=False))
         assert [stage.ask("settlement", command, "weekly", {})["outcome"] for command in ("dismiss", "retire")] == ["dismissed", "retired"]
+
+    def _pinned(self):
+        """One run pins a whole table of another database and one a row of it: only their pins would meet."""
+        for name, resource in (("table", "invoice/*"), ("row", "invoice/1")):
+            start = {"holder": "a", "ttl_ms": HOUR_MS, "resources": [resource], "pinned": ["invoice"]}
+            assert self.stage.ask("settlement", "start", f"pinned-{name}", start)["outcome"] == "granted"
 
     def _last_words(self):
         """Runs that go on, and the very last message: a renewal whose token is none."""

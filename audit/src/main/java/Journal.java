@@ -89,7 +89,7 @@ final class Journal {
 
     private void stamp(String resource, long fence) throws java.io.IOException {
         books.resources.stamp(resource, fence);
-        if (fence != Fact.NONE && !resource.equals(resource.split("/", 2)[0] + ResourceBook.WHOLE_TABLE)) {
+        if (fence != Fact.NONE) { // also <type>/*: a pinned table counts as a resource
             books.fences.stamp(fence);
         }
     }
