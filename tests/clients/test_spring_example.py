@@ -35,7 +35,7 @@ class Royalties:
         is_mysql = hasattr(database, "jdbc_url")
         (database.script if is_mysql else database.query)((project / "schema.sql").read_text())
         path = f"{Path(place.program('leasectl')).parent}:{os.environ['PATH']}"
-        for _ in range(2):
+        for _ in range(2 if is_mysql else 1):  # Compose repeats it
             address = database.url() if is_mysql else database.uri()
             run([project / "guard.sh"], env={"PATH": path, "LEASE_APP_DATABASE": address})
         url = mysql_jdbc_url(database) if is_mysql else jdbc_url(database.conninfo)

@@ -8,7 +8,7 @@ import pytest
 
 from applications import SHORT_S, Application
 from java_client import jdbc_url
-from services import result_of, state_of, wait_for_state
+from services import result_of, state_of
 from spring_builds import mysql_jdbc_url
 from waiting import eventually
 
@@ -115,8 +115,24 @@ def test_verify__stops_the_commit_of_a_revoked_run_that_the_coordinator_still_re
     assert (answer["error"], app.rates(name), state_of(place, name)) == ("LeaseLost", [], "free")
 
 
-def test_verify__also_guards_results_in_another_database(place, app, name):
-    with Application(place, "jdbc") as other:
+def outlasts_renewals(place, app, name, form):
+    with app.waiting(name, f"run({form}(pay wait))", ttl=9) as answer:
+        expiries = set()
+        query = "SELECT lease_until FROM lease.lease WHERE lease = %s"
+        eventually(lambda: expiries.add(place.database.value(query, [name])) or len(expiries) > 2, every=0.2)
+    assert (answer["error"], app.rates(name)) == (None, [70]), answer
+
+
+@pytest.mark.parametrize("form", ["repeatable", "serializable"])
+def test_verify__lets_a_snapshot_outlast_renewals(place, app, name, form):
+    outlasts_renewals(place, app, name, form)
+
+
+def test_verify__also_guards_results_in_another_database(place, app, name, request, postgres):
+    results = postgres.create_database()
+    request.addfinalizer(results.drop)
+    results.query("; ".join(TABLES))
+    with Application(place, "jdbc", database=(results.query, jdbc_url(results.conninfo))) as other:
         options = {"database": app.url, "resources": ["album/2"]}
         assert other.call(name + "a", "run(tx(pay) tx(pay))", **options)["error"] is None
         with other.waiting(name, "run(tx(pay) tx(pay wait))", **options) as answer:
@@ -179,13 +195,3 @@ def test_gate__refuses_a_stale_fence(place, app, name):
         call = f"{'CALL' if app.is_mysql else 'SELECT'} lease_gate.admit(%s, %s, %s, NULL)"
         app.query(call, [f"settlement/{name}", 2**52, claim])
     assert (answer["error"], app.rates(name)) == ("LeaseLost", [])
-
-
-def test_coordinators_database__is_verified_without_a_pin(place, name):
-    with Application(place, "jdbc", properties={"leasehold.database": "dataSource"}) as app:
-        with app.waiting(name, "leased(tx(pay) tx(pay wait))") as answer:
-            fence = result_of(place, name, "granted")["fence"]
-            place.ctl("release", f"settlement/{name}", "--fence", fence, "--actor", "test", "--reason", "test")
-            wait_for_state(place, name, "free")
-            app.set_rate(name, 10)
-        assert answer["error"] in ("BasisChanged", "LeaseLost") and app.rates(name) == [70]

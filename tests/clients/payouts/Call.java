@@ -130,6 +130,8 @@ final class Call implements Runnable {
                 return billing.lenient(name, leased);
             case "tx":
                 return billing.tx(work);
+            case "repeatable":
+                return billing.repeatable(work);
             case "separate":
                 return billing.separate(work);
             case "job":
@@ -159,6 +161,12 @@ final class Call implements Runnable {
                     new DataSourceTransactionManager(beans.getBean(DataSource.class)))
                     .execute(status -> unchecked(work));
             case "helper" -> lease.transaction(OTHER, connection -> on(connection, work));
+            case "serializable" -> {
+                try (Connection connection = OTHER.getConnection()) {
+                    connection.setTransactionIsolation(Connection.TRANSACTION_SERIALIZABLE);
+                    lease.transaction(connection, same -> on(same, work));
+                }
+            }
             case "connection" -> {
                 try (Connection connection = OTHER.getConnection()) {
                     connection.setAutoCommit(false);

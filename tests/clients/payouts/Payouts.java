@@ -22,6 +22,7 @@ import leasehold.spring.ItemHandler;
 import leasehold.spring.Leased;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 
@@ -99,6 +100,11 @@ public class Payouts {
 
         @Transactional
         public Object tx(Callable<?> work) throws Exception {
+            return work.call();
+        }
+
+        @Transactional(isolation = Isolation.REPEATABLE_READ)
+        public Object repeatable(Callable<?> work) throws Exception {
             return work.call();
         }
 

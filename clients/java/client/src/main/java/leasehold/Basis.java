@@ -6,6 +6,7 @@ import java.sql.SQLException;
 import java.util.Collection;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
@@ -14,6 +15,7 @@ import javax.sql.DataSource;
 final class Basis {
     /** The least time for which a locked row or a lagging replica is waited for. */
     static final long PATIENCE_MS = 5000;
+    private static final int BEGINNINGS = 5; // each fails only if a renewal falls between two statements
     // Drivers put their own words before the database's message.
     private static final Pattern CAUSE =
             Pattern.compile("\\b(changed|expired|superseded|revoked|ended|lost|incomplete)\\b");
@@ -53,8 +55,23 @@ final class Basis {
         run.renew(Wire.object().put("digest", HexFormat.of().formatHex(digest)));
     }
 
+    /**
+     * Above READ COMMITTED, PostgreSQL refuses a transaction's first verify if there was a renewal since its snapshot.
+     * Other transactions wait until their commit, so that a paused holder does not keep the rows frozen.
+     */
+    void afterBegin(Supplier<Collection<Connection>> used) {
+        try {
+            for (Connection connection : plan.guards == null ? List.<Connection>of() : used.get()) {
+                verifyWithSnapshot(connection);
+            }
+        } catch (SQLException error) {
+            throw new NotCommittedException(run + ": cannot verify its rows: " + error.getMessage(), error);
+        }
+    }
+
     /** Throws unless the transaction may commit. */
     void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {
+        afterBegin(() -> used); // in case its beginning was not seen
         requireSameRows();
         announce();
         try {
@@ -68,6 +85,7 @@ final class Basis {
 
     /** For a transaction whose commit the client will not see. */
     void atGate(Connection connection) throws SQLException {
+        afterBegin(() -> List.of(connection));
         announce();
         if (plan.guards != null && plan.guards.areBehind(connection)) {
             verify(connection, false);
@@ -152,6 +170,30 @@ final class Basis {
             }
         }
         return transaction.borrow(plan.guards.source());
+    }
+
+    private void verifyWithSnapshot(Connection connection) throws SQLException {
+        if (Dialect.of(connection) != Dialect.POSTGRESQL || connection.getAutoCommit()) {
+            return;
+        }
+        boolean isEmpty = "IDLE".equals(Unmanaged.stateOf(connection));
+        if (connection.getTransactionIsolation() <= Connection.TRANSACTION_READ_COMMITTED) {
+            return;
+        }
+        for (int tries = 1; plan.guards.areBehind(connection); tries++) {
+            try {
+                verify(connection, false);
+                return;
+            } catch (SQLException | LeaseException error) {
+                if (isEmpty) {
+                    connection.rollback();
+                }
+                boolean isConflict = error instanceof SQLException sql && "40001".equals(sql.getSQLState());
+                if (!isEmpty || !isConflict || tries == BEGINNINGS) {
+                    throw error;
+                }
+            }
+        }
     }
 
     private void verify(Connection connection, boolean compares) throws SQLException {

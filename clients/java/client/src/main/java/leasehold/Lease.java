@@ -9,6 +9,7 @@ import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
 
@@ -149,6 +150,9 @@ public abstract class Lease {
     void noteLoss() {
         client.observer.lost(kind());
     }
+
+    /** Called before a managed transaction's first statement. Throws if it is already known that it cannot commit. */
+    void afterBegin(Supplier<Collection<Connection>> used) {}
 
     /** Throws unless a managed transaction may commit. */
     void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {}

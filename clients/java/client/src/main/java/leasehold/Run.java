@@ -9,6 +9,7 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
+import java.util.function.Supplier;
 
 /**
  * A run in progress. Call {@link #finish} last in its try block: closing a run that has not ended fails it. If one of
@@ -210,6 +211,11 @@ public final class Run extends Lease implements AutoCloseable {
                 Thread.currentThread().interrupt();
             }
         }
+    }
+
+    @Override
+    void afterBegin(Supplier<Collection<Connection>> used) {
+        reads.afterBegin(used);
     }
 
     @Override

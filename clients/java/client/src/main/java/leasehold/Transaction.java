@@ -9,6 +9,7 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 import javax.sql.DataSource;
 
 /**
@@ -54,6 +55,7 @@ public final class Transaction {
     private final Map<Connection, List<Pass>> connections = new IdentityHashMap<>();
     private boolean hasDuplicate;
     private Borrowed verdict;
+    private LeaseException refusal;
 
     public Transaction(Lease lease, String name) {
         this(lease, name, false);
@@ -99,11 +101,23 @@ public final class Transaction {
         return passes.stream().anyMatch(pass -> pass.effect() != null);
     }
 
+    /** Call it before the first statement. It does not throw; {@link #beforeCommit} does in its place. */
+    public void afterBegin(Supplier<Collection<Connection>> used) {
+        try {
+            lease.afterBegin(used);
+        } catch (LeaseException error) {
+            refusal = error;
+        }
+    }
+
     /**
      * Call it last before the commit, with the transaction's connections. If it throws, roll back. For one chunk of
      * many, pinned rows are not read again; the finish does that.
      */
     public void beforeCommit(Collection<Connection> used, boolean isChunk) {
+        if (refusal != null) {
+            throw refusal;
+        }
         try {
             for (Connection connection : used) {
                 requireIntact(connection);
@@ -165,6 +179,7 @@ public final class Transaction {
         var transaction = new Transaction(lease, "JDBC");
         lease.ledger.own.put(connection, transaction);
         try {
+            lease.afterBegin(() -> List.of(connection));
             work.handle(connection);
             transaction.beforeCommit(List.of(connection), false);
             connection.commit();

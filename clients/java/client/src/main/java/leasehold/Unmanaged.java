@@ -142,7 +142,7 @@ final class Unmanaged {
     }
 
     /** IDLE, OPEN or FAILED, which JDBC has no call for. Null if the connection is closed or from another driver. */
-    private static String stateOf(Connection connection) {
+    static String stateOf(Connection connection) {
         try {
             Class<?> driver = Class.forName("org.postgresql.core.BaseConnection");
             return connection.isClosed() ? null

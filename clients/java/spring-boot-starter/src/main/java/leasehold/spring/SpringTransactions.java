@@ -72,7 +72,8 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
         if (failure == null && execution.isNewTransaction() && !execution.isReadOnly()
                 && TransactionSynchronizationManager.isSynchronizationActive()
                 && !execution.getTransactionName().startsWith(JOB_REPOSITORY)) {
-            leases().forEach(lease -> Participant.register(lease, execution));
+            leases().forEach(lease -> Participant.register(lease, execution).transaction
+                    .afterBegin(SpringTransactions::connections));
         }
     }
 
