@@ -167,7 +167,7 @@ BEGIN
     SELECT state, detail INTO v_state, v_detail FROM verdict WHERE fence = p_fence LOCK IN SHARE MODE;
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT until INTO v_until FROM term FORCE INDEX (PRIMARY)
-     WHERE fence = p_fence AND until > UTC_TIMESTAMP(6) ORDER BY until LIMIT 1 LOCK IN SHARE MODE;
+     WHERE fence = p_fence AND until > UTC_TIMESTAMP(6) LIMIT 1 LOCK IN SHARE MODE;
     IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
       SET v_state = 'expired', v_detail = 'the pin was not extended in time';
     ELSEIF v_state = 'intact' THEN

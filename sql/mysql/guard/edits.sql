@@ -58,7 +58,7 @@ BEGIN
   IF v_state IS NULL OR v_state = 'intact' THEN
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT t.until, t.run, t.holder INTO v_until, v_run, v_holder FROM term t FORCE INDEX (PRIMARY)
-     WHERE t.fence = p_fence AND t.until > UTC_TIMESTAMP(6) ORDER BY t.until LIMIT 1 LOCK IN SHARE MODE;
+     WHERE t.fence = p_fence AND t.until > UTC_TIMESTAMP(6) LIMIT 1 LOCK IN SHARE MODE;
     IF v_until < '9999-01-01' THEN
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
       SELECT t.latest INTO v_latest FROM term t WHERE t.fence = p_fence AND t.until = '1000-01-01';

@@ -89,7 +89,7 @@ ENGINE = InnoDB //
 
 -- The expiry, in UTC. A rejected edit keeps its lock on the first unexpired term until its transaction ends, so a
 -- renewal inserts a later term. The terms of the years 1000 and 9999 keep gap locks away from other pins.
--- Locking reads need FORCE INDEX, or MySQL begins at the pin's first row.
+-- Locking reads rely on the index's order: with ORDER BY or without FORCE INDEX, MySQL begins at the pin's first row.
 -- The other columns are for error messages. They are here because each table that a trigger may read slows every edit.
 CREATE TABLE IF NOT EXISTS lease_guard.term (
   fence  bigint,
