@@ -86,6 +86,6 @@ def test_every_finished_payout_is_there_once_at_one_rate(place, framework):
             for name in shapes:
                 if chance.random() < (0.6 if "once:2" in shapes[name] else 0.3):
                     app.set_rate(name, chance.randrange(100))
-    for name in shapes.keys() - finished:  # only work in chunks may stop, and then it has not mixed rates either
-        assert "once:2" in shapes[name] and len(set(app.rates(name))) <= 1, name
+    for name in shapes.keys() - finished:  # it may stop only if it has committed at a rate that was then edited
+        assert shapes[name] != REDONE and len(set(app.rates(name))) <= 1, name
         assert app.rates(name) or shapes[name] == RESUMED, f"{name} committed nothing, and was refused all the same"
