@@ -81,7 +81,7 @@ def test_named_links__follow_the_collation_in_tables_with_korean_names(empty_sho
     shop.database.script("""
         CREATE TABLE `앨범 계약` (코드 varchar(9) PRIMARY KEY, `요율'%` varchar(9), 앨범 int)
           COLLATE utf8mb4_unicode_ci;
-        CREATE TABLE 지분 (id int, 계약 char(9), KEY (계약)) COLLATE utf8mb4_unicode_ci;
+        CREATE TABLE 지분 (id int, 계약 varchar(9), KEY (계약)) COLLATE utf8mb4_unicode_ci;
         CREATE TABLE 내역 (지분 bigint);
         CREATE TABLE 앨범 (id int PRIMARY KEY);
         INSERT INTO `앨범 계약` VALUES ('Abc가', '칠십a', 5), ('Abc나', '칠십', NULL);
