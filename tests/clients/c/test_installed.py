@@ -52,10 +52,11 @@ def test_installed__is_found_by_pkg_config(installed):
 
 
 def test_installed__compiles_the_example_of_the_documentation(installed):
-    blocks = re.findall(r"```c\n(.*?)```", (ROOT / "docs" / "workers.md").read_text(), re.DOTALL)
-    example, = [block for block in blocks if "lease_worker.h" in block]
-    (installed / "example.c").write_text(example)
-    run("cc", "-Wall", "-Wextra", "-Werror", "-std=gnu11", f"-I{installed}/include", "-c", "example.c", cwd=installed)
+    blocks = re.findall(r"```c\n(.*?)```", (ROOT / "docs" / "c.md").read_text(), re.DOTALL)
+    assert len(blocks) == 2
+    for example in blocks:
+        (installed / "example.c").write_text(example)
+        run("cc", "-Wall", "-Wextra", "-Werror", "-std=gnu11", f"-I{installed}/include", "-c", "example.c", cwd=installed)
 
 
 def test_installed__is_found_by_cmake(installed):
