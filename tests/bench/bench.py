@@ -47,6 +47,7 @@ ROWS = [
     ("mysql_bulk_guard_vs_none", 10, "lower", "the same for 10,000 rows in one statement, without the commit"),
     ("popular_reference_vs_rare", 3, "lower", "an edit of a reference with 20,000 referrers against one with a single referrer, with no run live"),
     ("add_guard_blocks_ms", 250, "lower", "the longest wait of an edit while a guard is added to 10^6 rows"),
+    ("standalone_vs_built_in", 1.1, "lower", "a single-row edit under the standalone guard against one in the coordinator's database"),
     ("dead_stamp_us", 10, "lower", "what the stamp of a run that has finished adds to an edit of its row"),
     ("lapse_to_edit_ms", 10, "lower", "from a killed run's expiry to the first edit that is let through"),
     ("longest_gap_ms", 250, "lower", "the longest wait of another lease's renewal or start while a run covers a whole table"),

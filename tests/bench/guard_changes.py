@@ -1,5 +1,6 @@
-"""What a guard costs an application while no run is live: a much-used reference, and adding the guard."""
+"""What a guard costs an application while no run is live: a much-used reference, adding it, and its own database."""
 
+import pathlib
 import statistics
 import threading
 import time
@@ -58,9 +59,29 @@ def blocked_ms(database, rows):
     return max(waits), took
 
 
+def single_edit_ms(databases, rounds):
+    """Medians of an edit with its commit, in each database in turn."""
+    cursors = [database.connect().cursor() for database in databases]
+    for cursor in cursors:
+        cursor.execute(
+            "CREATE TABLE public.plain (id int PRIMARY KEY, rate int);"
+            "INSERT INTO public.plain SELECT generate_series(1, 1000), 0;"
+            "SELECT lease.add_guard('public.plain', 'plain', '{rate}')"
+        )
+    edit = "UPDATE public.plain SET rate = rate + 1 WHERE id = %s"
+    turns = [[ms_of(cursor, edit, (turn % 1000 + 1,)) for cursor in cursors] for turn in range(rounds * 50)]
+    for cursor in cursors:
+        cursor.connection.close()
+    return [statistics.median(values) for values in zip(*turns, strict=True)]
+
+
 def guard_changes(bench):
     place = bench.place()
     rare, popular = reference_ms(place.database, bench.sizes.guard_rounds)
+    application = bench.postgres.create_database("lease_app")
+    application.query(pathlib.Path(bench.build, "sql/guard.sql").read_text(encoding="utf-8"))
+    built_in, standalone = single_edit_ms([place.database, application], bench.sizes.guard_rounds)
+    application.drop()
     blocked, took = blocked_ms(place.database, bench.sizes.many)
     place.close()
     yield (
@@ -69,3 +90,4 @@ def guard_changes(bench):
         f"{popular:.2f} ms with {REFERRERS:,} referrers against {rare:.2f} with one",
     )
     yield "add_guard_blocks_ms", blocked, f"of {took / 1000:.1f} s for {bench.sizes.many:,} rows"
+    yield "standalone_vs_built_in", standalone / built_in, f"{standalone:.3f} ms against {built_in:.3f}"
