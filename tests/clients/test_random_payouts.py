@@ -36,6 +36,8 @@ def with_fault(shape, chance, framework):
     letters = list(shape)
     for at in places:
         faults = FAULTS[shape[at]] + (["checked"] if framework == "jpa" else [])
+        if shape.startswith("leased"):  # that method has no form that stalls
+            faults.remove("expire")
         letters[at] = chance.choice(faults) if at == chosen else "read"
     return "".join(letters)
 
