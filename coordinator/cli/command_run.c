@@ -200,11 +200,17 @@ static enum cli_exit establish_basis(struct job *job) {
     return check_basis(job);
 }
 
-/* The command has not run, so this attempt must not count against the next. */
+/* The command has not run, so this attempt must not count against the next. A run that cannot be continued fails, so
+ * that operators see it. */
 static void give_back(struct job *job) {
+    static const char reason[] =
+        "its rows changed after an earlier attempt committed; discard that output, then start it afresh";
+    const struct lease_answer *answer = lease_run_answer(job->run);
+    bool would_mix = is(answer->basis, "changed") && answer->earlier_commits;
     run_basis_end(&job->basis, false);
     lease_run_set_rolled_back(job->run);
-    if (lease_run_release(job->run, job->wait_ms, &job->failure) != LEASE_ACCEPTED)
+    if ((would_mix ? lease_run_fail(job->run, reason, true, job->wait_ms, &job->failure)
+                   : lease_run_release(job->run, job->wait_ms, &job->failure)) != LEASE_ACCEPTED)
         cli_note(job->cli, "%s: the release was not confirmed (%s)", job->label, last_outcome(job));
 }
 

@@ -5,6 +5,7 @@ CREATE OR REPLACE VIEW lease.guard_run AS
   SELECT p.fence, p.claim_id, split_part(p.run, '/', 1) AS kind, substr(p.run, strpos(p.run, '/') + 1) AS lease, p.holder,
          p.state, p.since, p.lease_until, ARRAY(SELECT DISTINCT x.type FROM lease.pin_part x WHERE x.fence = p.fence) AS types,
          CASE WHEN p.state <> 'held' THEN p.state
+              WHEN p.is_revoking THEN 'revoked'
               WHEN p.server <> pg_postmaster_start_time() THEN 'lost'
               WHEN p.digest IS NULL THEN 'incomplete' END AS obstacle
     FROM lease.pin p;

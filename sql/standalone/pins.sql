@@ -24,6 +24,7 @@ CREATE OR REPLACE FUNCTION lease.pin_state(p_fence bigint, p_claim_id text) RETU
 LANGUAGE plpgsql AS $$
 BEGIN
   RETURN coalesce((SELECT CASE WHEN p.state <> 'held' THEN p.state
+                               WHEN p.is_revoking THEN 'revoked'
                                WHEN p.server <> pg_postmaster_start_time() THEN 'lost'
                                WHEN EXISTS (SELECT FROM lease.admitted_edit e WHERE e.fence = p_fence) THEN 'changed'
                                ELSE 'intact' END
@@ -249,7 +250,8 @@ EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
 END
 $$;
 
--- For operators. After it, no result of the run can commit, and its rows are editable.
+-- For operators. After it, no result of the run can commit, and its rows are editable. If it is busy, only transactions
+-- that are past their last verify can still commit.
 CREATE OR REPLACE FUNCTION lease_guard.revoke_pin(p_run text, OUT outcome text, OUT detail text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
 BEGIN
@@ -257,6 +259,7 @@ BEGIN
   detail := nullif(lease.end_pins(ARRAY(SELECT p.fence FROM lease.pin p WHERE p.run = p_run), 'revoked'), 0);
   outcome := CASE WHEN detail IS NULL THEN 'none' ELSE 'revoked' END;
 EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  UPDATE lease.pin p SET is_revoking = true WHERE p.run = p_run AND p.state = 'held';
   outcome := 'busy';
   detail := 'the run is committing its results';
 END

@@ -119,6 +119,7 @@ BEGIN
     lease_until timestamptz NOT NULL,
     -- When the server started. After a failover or a restore, the run's own results may be missing.
     server      timestamptz NOT NULL DEFAULT pg_postmaster_start_time(),
+    is_revoking boolean NOT NULL DEFAULT false,   -- a revocation is waiting for a verified transaction
     digest      text   -- NULL until it is sealed
   ) WITH (fillfactor = 70);
   CREATE INDEX pin_by_run ON lease.pin (run, fence);

@@ -53,12 +53,14 @@ def check(place, app, names):
     return set(finished)
 
 
-def play_round(place, app, shapes, chance):
+def play_round(place, app, shapes, chance, doomed):
     calls = {}
     for name, shape in shapes.items():
         if state_of(place, name) in (None, "free"):
             script = with_fault(shape, chance, app.framework)
             print(name, script)
+            if "doom" in script and app.framework == "jpa":  # Spring cannot tell that a failed commit left nothing
+                doomed.add(name)
             calls[name] = app.begin(name, script, afresh=shape == REDONE)
 
     def is_over(number):
@@ -78,11 +80,11 @@ def play_round(place, app, shapes, chance):
 def test_every_finished_payout_is_there_once_at_one_rate(place, framework):
     seed = int(os.environ.get("LEASE_TEST_SEED", random.randrange(2**32)))
     print("LEASE_TEST_SEED", seed)
-    chance = random.Random(seed)
+    chance, doomed = random.Random(seed), set()
     shapes = {f"{framework}-{at}": SHAPES[framework][at % len(SHAPES[framework])] for at in range(PAYOUTS)}
     with Application(place, framework) as app:
         for number in range(ROUNDS + 1):
-            play_round(place, app, shapes, chance if number < ROUNDS else None)
+            play_round(place, app, shapes, chance if number < ROUNDS else None, doomed)
             place.wait_idle()
             finished = check(place, app, shapes)
             for name in shapes:
@@ -90,4 +92,6 @@ def test_every_finished_payout_is_there_once_at_one_rate(place, framework):
                     app.set_rate(name, chance.randrange(100))
     for name in shapes.keys() - finished:  # it may stop only if it has committed at a rate that was then edited
         assert shapes[name] != REDONE and len(set(app.rates(name))) <= 1, name
-        assert app.rates(name) or shapes[name] == RESUMED, f"{name} committed nothing, and was refused all the same"
+        assert app.rates(name) or shapes[name] == RESUMED or name in doomed, (
+            f"{name} reached no commit, but was refused"
+        )

@@ -107,7 +107,9 @@ def test_ending(app, name, script):
 def test_job(app, name, script):
     outcome = app.outcome(name, script)
     status = app.process.find("answer")[-1]["job"]
-    if "threads" in script and status == "UNKNOWN":  # Spring Batch loses the step's version after a failed commit
+    # Spring Batch reports whichever thread ends first: the one whose commit was refused, one that then met the step's
+    # outdated version, or one that saw the stop.
+    if "threads" in script and status in ("UNKNOWN", "STOPPED"):
         status = "FAILED"
     assert (status, *outcome) == JOBS[script]
 
@@ -158,6 +160,9 @@ def test_basis__committed_work_is_never_continued_at_another_rate(place, app, na
         answer = app.call(name, "leased(tx(once:a pay) tx(once:b pay))")
         assert (answer["error"], app.rates(name), state_of(place, name)) == ("BasisChanged", [70], "free")
         assert "afresh" in answer["message"]
+    assert "start it afresh" in place.ctl("show", f"settlement/{name}")
+    if "once:a" in first:
+        assert "would skip" in app.call(name, "leased(tx(clear once:a pay))", afresh=True)["message"]
     assert app.call(name, "leased(tx(gate clear pay))", afresh=True)["error"] is None
     assert app.rates(name) == [10]
 
@@ -168,6 +173,13 @@ def test_basis__a_retry_is_not_blocked_by_an_attempt_that_committed_nothing(plac
     if loss == "cancel":
         place.ctl("retry", f"settlement/{name}", "--actor", "test", "--reason", "test")
     wait_for_state(place, name, "free")
+    app.set_rate(name, 10)
+    app.call(name, "own(once pay)")
+    assert (app.rates(name), state_of(place, name)) == ([10], "finished")
+
+
+def test_basis__a_retry_is_not_blocked_by_a_transaction_that_only_read(place, app, name):
+    app.call(name, "leased(tx(read) throw)")
     app.set_rate(name, 10)
     app.call(name, "own(once pay)")
     assert (app.rates(name), state_of(place, name)) == ([10], "finished")

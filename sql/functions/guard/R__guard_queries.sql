@@ -126,7 +126,7 @@ BEGIN
          CASE WHEN had.type IS NULL THEN 'the query reads it, and no guard includes it'
               ELSE format('the query reads %s, editable during a run', array_to_string(open.columns, ', ')) END,
          CASE WHEN had.type IS NULL
-              THEN 'name the columns that link it, guard it as a type of its own, or let the run watch the query'
+              THEN 'link it by its columns, guard it as a type of its own, or watch that query and leave it out of this file'
               ELSE 'remove the guard, and add it with these columns' END
     FROM unnest(p_reads) r
     LEFT JOIN (SELECT g.type, coalesce(m.relation, g.relation) AS relation,

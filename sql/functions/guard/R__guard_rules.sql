@@ -24,7 +24,7 @@ BEGIN
   EXCEPTION WHEN SQLSTATE 'LE000' THEN NULL;
   END;
   IF NOT is_ours THEN   -- somebody has it in hand; or it was granted anew a moment ago, and this fence has no lease any more
-    SELECT l.state, NULL INTO v_state, v_until FROM lease.guard_run l WHERE l.fence = p_fence;
+    SELECT l.state, NULL::timestamptz INTO v_state, v_until FROM lease.guard_run l WHERE l.fence = p_fence;
   END IF;
   RETURN coalesce(v_state = 'held' AND (v_until IS NULL OR v_until > clock_timestamp()), false);
 END

@@ -2,6 +2,7 @@
 
 import os
 import re
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,6 +14,10 @@ from system import System, temporary_folder
 ROOT = Path(__file__).resolve().parents[3]
 
 SCRIPTS = [ROOT / "sql" / name / f"{name}.sql" for name in ("gate", "fileserver", "royalty")]
+STANDALONE = ROOT / "sql/standalone"
+GUARDED = (
+    "CREATE TABLE checked (id int PRIMARY KEY, rate int); SELECT lease.guard_table('checked', 'checked', '{rate}')"
+)
 DEFINES_PLPGSQL = re.compile(r"\bLANGUAGE\s+'?plpgsql\b", re.IGNORECASE)
 
 # A function belongs to the file that holds its body. A trigger function is checked for each table that uses it.
@@ -33,7 +38,7 @@ FROM public.plpgsql_check_function_tb(%s::oid::regprocedure, %s::oid::regclass, 
 
 def findings(database: Database, path: Path) -> Iterator[str]:
     text = path.read_text(encoding="utf-8")
-    if path not in (*SCRIPTS, *map(Path, rules.sql_files())):
+    if path not in (*SCRIPTS, *map(Path, rules.sql_files())) and path.parent != STANDALONE:
         database.query(text)
     for function, name, is_trigger, table, old_rows, new_rows in database.query(FUNCTIONS, (text,)):
         if is_trigger and not table:
@@ -53,8 +58,17 @@ def main(names: list[str]) -> int:
         rules.install(database)
         for script in SCRIPTS:
             database.query(script.read_text(encoding="utf-8"))
-        database.query("CREATE EXTENSION plpgsql_check SCHEMA public")
-        found = [finding for path in paths for finding in findings(database, path)]
+        database.query(GUARDED)
+        application, assembled = system.postgres.create_database(), Path(folder, "guard.sql")
+        subprocess.run(["cmake", f"-DOUTPUT={assembled}", "-P", STANDALONE / "assemble.cmake"], check=True)
+        application.query(assembled.read_text(encoding="utf-8"))
+        for one in (database, application):
+            one.query("CREATE EXTENSION plpgsql_check SCHEMA public")
+        found = [
+            finding
+            for path in paths
+            for finding in findings(application if path.parent == STANDALONE else database, path)
+        ]
     print("\n".join(found))
     return 1 if found else 0
 

@@ -130,10 +130,19 @@ def test_pin__verified_results_keep_edits_and_successors_out_but_not_renewals(la
     pin.expire()
     assert edit(editor, EDITS["row"]) == "LE010" and edit(editor, "TRUNCATE share_ratio") == "LE011"
     assert successor.take("1") == other.take("1") == "busy"
-    assert lane.value("SELECT outcome FROM lease_guard.revoke_pin('settlement/r')") == "busy"
     assert pin.verify(results) is None
     results.commit()
     assert successor.take("1") == "intact" and pin.verify(results) == pin.call("close_pin") == "superseded"
+
+
+def test_pin__a_busy_revocation_stops_later_commits_and_keeps_the_rows(lane, editor, open_session):
+    pin, results = Pin(lane), open_session()
+    assert pin.take("1") == "intact" and pin.verify(results) is None
+    assert lane.value("SELECT outcome FROM lease_guard.revoke_pin('settlement/r')") == "busy"
+    lane.commit()
+    assert edit(editor, EDITS["row"]) == "LE010"
+    assert pin.verify(results) == pin.call("extend_pin", 1) == pin.call("close_pin") == "revoked"
+    assert edit(editor, EDITS["row"]) is None
 
 
 def test_pin__a_lower_fence_is_stale_and_a_whole_table_waits_for_its_rows(lane):

@@ -17,7 +17,9 @@ from test_registration import dump
 @pytest.mark.parametrize("published", ["TABLE studio, album, album_contract, track, track_share", "ALL TABLES"])
 def test_subscriber__applies_every_write(published):
     with contextlib.ExitStack() as stack:
-        server = Postgres(stack.enter_context(temporary_folder(in_memory=True)) + "/server", settings={"wal_level": "logical"})
+        server = Postgres(
+            stack.enter_context(temporary_folder(in_memory=True)) + "/server", settings={"wal_level": "logical"}
+        )
         stack.callback(server.start().stop)
         source, copy = server.create_database("source"), server.create_database("copy")
         rules.install(source)
@@ -27,9 +29,13 @@ def test_subscriber__applies_every_write(published):
         source.query(f"ALTER TABLE track_share REPLICA IDENTITY FULL; CREATE PUBLICATION p FOR {published}")
         source.query("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
         copy.query("CREATE SUBSCRIPTION s CONNECTION %s PUBLICATION p WITH (create_slot = false)", (source.conninfo,))
-        rules.eventually(lambda: copy.value("SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel"), 120, "the copy is made")
+        rules.eventually(
+            lambda: copy.value("SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel"), 120, "the copy is made"
+        )
 
         assert run_over(stack.enter_context(contextlib.closing(rules.Lane(source.conninfo))), "r", label.ONE)
         source.query("INSERT INTO album_contract VALUES (50, 2); UPDATE track SET contract_id = 50 WHERE id = 2")
         source.query("DELETE FROM album_contract WHERE id = 3; UPDATE album_contract SET rate = 1 WHERE id = 50")
-        rules.eventually(lambda: copy.query("SELECT rate FROM album_contract WHERE id IN (3, 50)") == [(1,)], 60, "the writes arrive")
+        rules.eventually(
+            lambda: copy.query("SELECT rate FROM album_contract WHERE id IN (3, 50)") == [(1,)], 60, "the writes arrive"
+        )

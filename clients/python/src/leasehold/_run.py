@@ -76,6 +76,7 @@ class Run(Lease):
         self._verdict: Json | None = None
         self._is_recurring = is_recurring
         self._has_ending = False
+        self._own_effects: set[str] | None = None  # of an attempt that is afresh
         self._undo: list[Callable[[], None]] = []
 
     def __enter__(self) -> "Self":
@@ -118,6 +119,21 @@ class Run(Lease):
             self._abort(loss)
             raise
         self._finish({})
+
+    def once(self, connection: _sql.Connection, effect: str) -> bool:
+        """Like `gate`, and returns False if an attempt of this generation has already committed the effect.
+
+        With `afresh`, it raises rather than skip an earlier attempt's effect, whose output may have been discarded.
+        """
+        is_new = super().once(connection, effect)
+        if self._own_effects is not None:
+            if not is_new and effect not in self._own_effects:
+                raise LeaseError(
+                    f"{self} is afresh, but once would skip {effect!r}, which an earlier attempt committed. "
+                    "Use gate for work that is redone"
+                )
+            self._own_effects.add(effect)
+        return is_new
 
     def advance(self, step: str) -> None:
         """Records the kind's next step."""
@@ -298,13 +314,21 @@ class Run(Lease):
                 self._renewals.remove(self)
             self._basis.disconnect()
 
+    @property
+    def _would_mix(self) -> bool:
+        return self.basis == "changed" and self._has_earlier_commits
+
     def _abandon(self, waits: bool) -> None:
-        """Releases a run whose work has not begun."""
+        """Releases a run whose work has not begun. One that cannot be continued fails, so that operators see it."""
         self._basis.give_up(is_blocked=False)
         self._basis.disconnect()
         with self._renewals.link.lock:
             self._renewals.remove(self)
-        if waits:
+        if self._would_mix:
+            reason = "its rows changed after an earlier attempt committed; discard that output, then start it afresh"
+            with contextlib.suppress(LeaseError):
+                self._call("fail", {"reason": reason, "retry": True, "rolled_back": True}, "failed")
+        elif waits:
             with contextlib.suppress(LeaseError):
                 self._call("release", {"rolled_back": True}, "released")
         else:

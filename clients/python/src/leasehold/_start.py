@@ -36,6 +36,7 @@ def start(
         with link.lock:
             grant, granted = _obtain(link, kind, name, data, wait, min(terms.ttl / 6, 2))
             run = Run(renewals, grant, granted.sent, terms, basis, names, "recurring" in data)
+            run._own_effects = set() if "afresh" in data else None
             renewals.add(run)
     except BaseException:
         basis.disconnect()
@@ -55,17 +56,21 @@ def start(
     except BaseException as error:
         run._abandon(waits=isinstance(error, BasisChanged | Refused))
         raise
+    if run.basis == "changed":
+        log.warning(
+            "%s: its rows changed after an earlier attempt, whose unseen writes would be on the old values", run
+        )
     if run.unguarded:
         log.warning("%s: no guard blocks edits of %s", run, ", ".join(sorted(run.unguarded)))
     return run
 
 
 def _refuse_mixture(run: Run) -> None:
-    if run.basis == "changed" and run._has_earlier_commits:
+    if run._would_mix:
         raise BasisChanged.of(
             run,
             "an earlier attempt committed work, and its guarded rows or watched queries have changed since. "
-            "To discard or redo that work, start with afresh=True",
+            "Discard that work, and redo it in a run with afresh=True that uses gate instead of once",
         )
 
 

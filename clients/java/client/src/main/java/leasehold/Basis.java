@@ -29,7 +29,7 @@ final class Basis {
     private final Object announcing = new Object();
     private volatile List<String> digests = List.of();
     private volatile String change;
-    private boolean isAnnounced;
+    private volatile boolean isAnnounced;
 
     Basis(Run run, Plan plan) {
         this.run = run;
@@ -73,8 +73,10 @@ final class Basis {
     void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {
         afterBegin(() -> used); // in case its beginning was not seen
         requireSameRows();
-        announce();
         try {
+            if (mustAnnounce() && (transaction.mayWriteLate || mayHaveWritten(used))) {
+                announce();
+            }
             if (plan.guards != null) {
                 verify(lockingConnection(transaction, used), mayBeLast);
             }
@@ -95,7 +97,7 @@ final class Basis {
     /** Tells the coordinator, once, that this attempt leaves output, which a later one must not mix with other rows. */
     void announce() {
         synchronized (announcing) {
-            if (!isAnnounced && (isHolders() || run.coversGuardedRows())) {
+            if (mustAnnounce()) {
                 run.renew(Wire.object().put("committing", true));
                 isAnnounced = true;
             }
@@ -125,6 +127,22 @@ final class Basis {
         if (pin != null) {
             pin.abandon();
         }
+    }
+
+    private boolean mustAnnounce() {
+        return !isAnnounced && (isHolders() || run.coversGuardedRows());
+    }
+
+    /** A transaction that only read, as a repository's finder does, must not keep a later attempt from running. */
+    private static boolean mayHaveWritten(Collection<Connection> used) throws SQLException {
+        for (Connection connection : used) {
+            if (connection.getAutoCommit() || (Dialect.of(connection) == Dialect.POSTGRESQL
+                    ? Dialect.query(connection, "SELECT txid_current_if_assigned()").get(0).get(0) != null
+                    : !connection.isReadOnly())) {
+                return true;
+            }
+        }
+        return used.isEmpty();
     }
 
     private String readOnceReplicated(Watch watch, long until) {

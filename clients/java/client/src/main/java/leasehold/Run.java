@@ -25,6 +25,8 @@ public final class Run extends Lease implements AutoCloseable {
     private final Set<String> types;
     private final boolean isRecurring;
     private final Set<String> unguarded = new ConcurrentSkipListSet<>();
+    /** The effects that this attempt has recorded; null unless it is afresh. */
+    private final Set<String> ownEffects;
     private volatile String step;
     private volatile String basis;
     private volatile boolean hasEarlierCommits;
@@ -36,6 +38,7 @@ public final class Run extends Lease implements AutoCloseable {
         renewals = options.renewals;
         types = options.types();
         isRecurring = options.isRecurring();
+        ownEffects = options.isAfresh() ? new ConcurrentSkipListSet<>() : null;
         reads = new Basis(this, plan);
         note(grant);
         note(start.result);
@@ -64,6 +67,18 @@ public final class Run extends Lease implements AutoCloseable {
     public Permit permit() {
         reads.announce();
         return super.permit();
+    }
+
+    /** In an attempt that is afresh, it throws rather than skip an effect whose output may have been discarded. */
+    @Override
+    public boolean once(Connection connection, String effect) throws SQLException {
+        boolean isNew = super.once(connection, effect);
+        if (ownEffects != null && ownEffects.add(effect) && !isNew) {
+            ownEffects.remove(effect);
+            throw new LeaseException(this + " is afresh, but once would skip \"" + effect + "\", which an earlier "
+                    + "attempt committed. Use gate for work that is redone", null);
+        }
+        return isNew;
     }
 
     /** Records the kind's next step. */
@@ -294,6 +309,15 @@ public final class Run extends Lease implements AutoCloseable {
         }
     }
 
+    /** Fails a grant under which no work has begun. */
+    void failUnused(String reason) {
+        try {
+            despiteInterrupt(() -> end("fail", Wire.failure(reason, true).put("rolled_back", true), "failed"));
+        } catch (LeaseException error) {
+            Link.LOG.warn("{}", error.getMessage());
+        }
+    }
+
     JsonNode call(String verb, ObjectNode data, String expected) {
         data.put("holder", holder()).setAll(Wire.credentials(grant));
         return note(renewals.link.call(kind(), verb, name(), data, expected));
@@ -308,7 +332,9 @@ public final class Run extends Lease implements AutoCloseable {
     }
 
     private JsonNode end(String verb, ObjectNode data, String expected) {
-        Wire.flag(data, "rolled_back", !verb.equals("finish") && ledger.hasLeftNothing());
+        if (!verb.equals("finish") && ledger.hasLeftNothing()) {
+            data.put("rolled_back", true);
+        }
         if (!verb.equals("finish")) {
             reads.abandon();
         }

@@ -221,16 +221,20 @@ public final class RunBuilder {
         try {
             cover(run, parts);
             run.reads.fix(Math.max(0, until - Link.now()));
-            refuseMixing(run);
             run.check();
         } catch (RuntimeException error) {
             run.giveBack();
             throw error;
         }
+        refuseMixing(run);
         if (!run.unguarded().isEmpty()) {
             Link.LOG.warn("{}: no guard blocks edits of {}", run, String.join(", ", run.unguarded()));
         }
         return run;
+    }
+
+    boolean isAfresh() {
+        return options.has("afresh");
     }
 
     Set<String> types() {
@@ -266,10 +270,18 @@ public final class RunBuilder {
         }
     }
 
+    /** It fails rather than releases the run, so that operators see the half-done work. */
     private void refuseMixing(Run run) {
         if (run.wouldMix() && !allowsMixing) {
+            run.failUnused("its rows changed after an earlier attempt committed; discard that output, then start it "
+                    + "afresh");
             throw new BasisChangedException(run + " did not begin: an earlier attempt committed part of the work, and "
-                    + "its rows have changed since. Discard or redo that output in an attempt with afresh", null);
+                    + "its rows have changed since. Discard that output, and redo it in an attempt with afresh that "
+                    + "uses gate instead of once", null);
+        }
+        if ("changed".equals(run.basis())) {
+            Link.LOG.warn("{}: its rows changed after an earlier attempt, whose writes outside a transaction would "
+                    + "be on the old values", run);
         }
     }
 

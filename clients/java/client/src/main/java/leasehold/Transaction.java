@@ -51,6 +51,7 @@ public final class Transaction {
     final boolean isJob;
     final Set<Pass> passes = new HashSet<>();
     final Set<Pass> undone = new HashSet<>();
+    boolean mayWriteLate;
     private final Lease lease;
     private final Map<Connection, List<Pass>> connections = new IdentityHashMap<>();
     private boolean hasDuplicate;
@@ -90,6 +91,11 @@ public final class Transaction {
     /** Says that a rollback may not mean that nothing was written, so that the attempt counts for the basis. */
     public void assumeOutput() {
         lease.ledger.assumeOutput();
+    }
+
+    /** Says that the framework may still write after {@link #beforeCommit}, as JPA does unless it was flushed. */
+    public void assumeLateWrites() {
+        mayWriteLate = true;
     }
 
     public boolean hasPassedGate() {

@@ -54,6 +54,8 @@ final class Participant implements TransactionSynchronization {
                 return; // JPA's commit reports that itself
             }
             status.flush(); // JPA would write after the check, and may wait for locks
+        } else {
+            transaction.assumeLateWrites();
         }
         try {
             transaction.beforeCommit(SpringTransactions.connections(), isChunk());
