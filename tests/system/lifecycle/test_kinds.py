@@ -77,6 +77,7 @@ def test_kind__settings_are_stored_or_refused_with_the_cause(bare_place):
         "keep_final_ms": 90 * 86400000,
         "bundle_max": 7,
         "require_guarded": False,
+        "rerun": False,
         "summary": "it's",
     }
     assert (kinds["settlement"]["require_guarded"], kinds["settlement"]["finish_after"]) == (True, "paid")
