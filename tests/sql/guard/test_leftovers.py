@@ -2,11 +2,12 @@
 """What a trigger of a guarded table may leave behind in the coordinator's session or transaction, and that nothing of it counts: it would run with the
 coordinator's rights, or hold up everybody. Rows that leave their lease, and leases that are finished late over such rows.
 """
+
 import psycopg2
 import pytest
 
 from contracts import edit, pass_by, run_over
-from rules import command, start
+from rules import BASE, command, start
 
 # What a trigger does, beside the code that a commit would run for it.
 LEFT = {
@@ -168,7 +169,8 @@ def test_F24_a_table_stays_guarded_while_a_renewal_is_under_way(lane, connect, d
     """The lease seems to be over, and its renewal is decided."""
     grant = run_over(lane, "r1", "album-contract/1", ttl=300)
     renewing = connect(database)
-    assert renewing.apply(grant.says("renew", ttl_ms=600000)).outcome == "renewed"
+    just_before = (grant.until - BASE).total_seconds() - 0.001
+    assert renewing.apply(grant.says("renew", ttl_ms=600000), at=just_before).outcome == "renewed"
     pass_by(lane, grant)
     with pytest.raises(psycopg2.Error) as refused:
         lane.query("SELECT lease.unguard_table('album-contract')")

@@ -20,6 +20,13 @@ RATES = """
 """
 
 
+@pytest.fixture(name="database")
+def fixture_database(bare):
+    """One wiped database for all tests: making a new one for each took most of the file's time."""
+    bare.query("DELETE FROM lease.resource; DELETE FROM lease.dedup; DELETE FROM lease.journal")
+    return bare
+
+
 @pytest.fixture(name="shop")
 def fixture_shop(lane):
     """A lane on a database with two guarded tables."""
