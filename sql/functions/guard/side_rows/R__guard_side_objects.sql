@@ -244,6 +244,8 @@ BEGIN
   PERFORM lease.grant_reading(m.relation) FROM lease.guard_member m WHERE m.type = p_type;
   INSERT INTO lease.guard_stripe (type, no) SELECT p_type, generate_series(-1, lease.stripe_count() - 1)
   ON CONFLICT DO NOTHING;
+  -- A session's first calls compile and plan, which would otherwise be most of the time under the lock.
+  PERFORM count(*), lease.has_unseen_changes(p_type, lease.catalog_facts(p_type)) FROM lease.outdated_functions(p_type);
 
   PERFORM lease.lock_side_guard(p_type);
   IF was_in_doubt OR lease.has_unseen_changes(p_type, lease.catalog_facts(p_type)) THEN
