@@ -8,7 +8,6 @@
   <modules>
     <module>client</module>
     <module>spring-boot-starter</module>
-    <module>spring-boot4-starter</module>
     <module>test-kit</module>
   </modules>
   <properties>

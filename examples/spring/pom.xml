@@ -13,7 +13,7 @@
   <dependencies>
     <dependency>
       <groupId>leasehold</groupId>
-      <artifactId>leasehold-spring-boot4-starter</artifactId>
+      <artifactId>leasehold-spring-boot-starter</artifactId>
       <version>0.3.0</version>
     </dependency>
     <dependency>

@@ -1,4 +1,4 @@
-"""Compiles test applications with a starter, for Spring Boot 3 or 4, once per content and without Maven."""
+"""Compiles test applications with the starter, for Spring Boot 3 or 4, once per content and without Maven."""
 
 import hashlib
 import re
@@ -15,6 +15,22 @@ CLIENTS = ROOT / "clients/java"
 OPTIONAL = re.compile(
     "jooq|mybatis|actuator|health|tracing|brave|micrometer-metrics|spring.*kafka|kotlin|test|junit|^h2-"
 )
+# What a user changes when moving to Spring Boot 4 and Spring Batch 6.
+BOOT_4 = {
+    r"\bLeasedJobListener\b": "LeasedJobListener6",
+    r"autoconfigure\.orm\.jpa": "hibernate.autoconfigure",
+    r"core\.JobExecution;": "core.job.JobExecution;",
+    r"core\.JobExecutionListener": "core.listener.JobExecutionListener",
+    r"core\.JobParameters": "core.job.parameters.JobParameters",
+    r"core\.Step;": "core.step.Step;",
+    r"batch\.item": "batch.infrastructure.item",
+    r"import .*JobExplorer;": "import org.springframework.batch.core.configuration.support.MapJobRegistry;",
+    "JobExplorer": "JobRepository",
+    "TaskExecutorJobLauncher": "TaskExecutorJobOperator",
+    r"launcher\.afterP": "launcher.setJobRegistry(new MapJobRegistry()); launcher.afterP",
+    r"launcher\.run": "launcher.start",
+    r">chunk\(1, ": ">chunk(1).transactionManager(",
+}
 
 
 def libraries(boot):
@@ -31,23 +47,36 @@ def compile_java(name, sources, classpath):
     return cached(f"{name}-{content}", lambda target: run([*javac, "-d", target, *sources]))
 
 
-def starter(boot):
+def starter():
     """The class path entries of the client and the starter."""
-    own = "spring-boot-starter/src/boot3" if boot == 3 else "spring-boot4-starter/src/main"
-    folders = ["client/src/main", "spring-boot-starter/src/main", own]
+    folders = ["client/src/main", "spring-boot-starter/src/main"]
     sources = sorted(source for folder in folders for source in (CLIENTS / folder).rglob("*.java"))
-    return [compile_java("starter", sources, libraries(boot)), CLIENTS / "spring-boot-starter/src/main/resources"]
+    both = libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("*.jar"))
+    return [compile_java("starter", sources, both), CLIENTS / "spring-boot-starter/src/main/resources"]
 
 
-def kit(boot):
+def kit():
     folder = CLIENTS / "test-kit/src/main"
-    classpath = starter(boot) + libraries(boot)
+    classpath = starter() + libraries(3)
     return [compile_java("kit", sorted(folder.rglob("*.java")), classpath), folder / "resources"]
 
 
+def migrate(source):
+    """A copy of the source for Spring Boot 4."""
+    text = source.read_text(encoding="utf-8")
+    for old, new in BOOT_4.items():
+        text = re.sub(old, new, text)
+
+    def write(folder):
+        folder.mkdir()
+        (folder / source.name).write_text(text, encoding="utf-8")
+
+    return cached(f"boot4-{hashlib.sha256(text.encode()).hexdigest()[:12]}", write) / source.name
+
+
 def payouts_classpath(boot):
-    sources = sorted([*HERE.glob("payouts/*.java"), *HERE.glob(f"payouts/boot{boot}/*.java")])
-    classpath = starter(boot) + [jar for jar in libraries(boot) if not OPTIONAL.search(jar.name)]
+    sources = [source if boot == 3 else migrate(source) for source in sorted(HERE.glob("payouts/*.java"))]
+    classpath = starter() + [jar for jar in libraries(boot) if not OPTIONAL.search(jar.name)]
     return join([compile_java("payouts", sources, classpath), *classpath])
 
 

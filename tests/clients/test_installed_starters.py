@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
-"""The starters and the test kit as Maven installs them: their metadata, and the Spring Boot versions that they fit."""
+"""The starter and the test kit as Maven installs them: the metadata, and the Spring Boot versions that they fit."""
 
 import json
 import re
@@ -20,22 +20,21 @@ MAIN = """@org.springframework.boot.autoconfigure.EnableAutoConfiguration public
         org.springframework.boot.SpringApplication.run(Main.class).close();
     }
 }"""
-THREE, FOUR = "leasehold-spring-boot-starter", "leasehold-spring-boot4-starter"
+STARTER = "leasehold-spring-boot-starter"
 
 
 @pytest.mark.parametrize(
-    ("starter", "boot", "status", "message"),
+    ("boot", "status", "message"),
     [
-        (THREE, "2.7.18", 1, "needs Spring Boot 3.2 or later, but this is 2.7.18"),
-        (THREE, "3.0.13", 1, "needs Spring Boot 3.2 or later, but this is 3.0.13"),
-        (THREE, "4.2.0", 0, f"use {FOUR}"),
-        (FOUR, "3.5.16", 1, f"use {THREE}"),
-        (FOUR, "4.2.0", 0, "Started Main"),
+        ("2.7.18", 1, "needs Spring Boot 3.2 or later, but this is 2.7.18"),
+        ("3.0.13", 1, "needs Spring Boot 3.2 or later, but this is 3.0.13"),
+        ("3.5.16", 0, "Started Main"),
+        ("4.2.0", 0, "Started Main"),
     ],
 )
-def test_starter(installed_java_client, tmp_path, starter, boot, status, message):
+def test_starter(installed_java_client, tmp_path, boot, status, message):
     client, kit = (snippets(page, "xml")[0] for page in ("java.md", "testing-java.md"))
-    (tmp_path / "pom.xml").write_text(POM.format(boot, client.replace("leasehold-client", starter) + kit))
+    (tmp_path / "pom.xml").write_text(POM.format(boot, client.replace("leasehold-client", STARTER) + kit))
     mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
     (tmp_path / "Main.java").write_text(MAIN)
     subprocess.run(["javac", "-proc:none", "-cp", "target/dependency/*", "Main.java"], cwd=tmp_path, check=True)
@@ -44,7 +43,7 @@ def test_starter(installed_java_client, tmp_path, starter, boot, status, message
     said = done.stdout + done.stderr
     assert done.returncode == status and message in said and "test kit" not in said, said
 
-    with zipfile.ZipFile(next(tmp_path.glob(f"target/dependency/{starter}-*.jar"))) as jar:
+    with zipfile.ZipFile(next(tmp_path.glob(f"target/dependency/{STARTER}-*.jar"))) as jar:
         properties = json.loads(jar.read("META-INF/spring-configuration-metadata.json"))["properties"]
     documented = re.findall(r"`(leasehold\.[a-z-]+)", (ROOT / "docs/java.md").read_text(encoding="utf-8"))
     assert {one["name"] for one in properties} <= set(documented) and len(properties) == 10

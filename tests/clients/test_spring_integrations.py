@@ -27,7 +27,7 @@ def junit(boot, folder, classes, environment):
     (folder / "schema.sql").write_text('CREATE TABLE bill ("month" text, id int)')
     (folder / "application.properties").write_text(PROPERTIES)
     sources = [*sorted(HERE.glob("junit/*.java")), folder / "Guides.java"]
-    classpath = starter(boot) + kit(boot) + libraries(boot)
+    classpath = starter() + kit() + libraries(boot)
     classpath = [compile_java("junit", sources, classpath), folder, *classpath, kotlin_beans()[0]]
     said = run([*JAVA, *JVM_QUICK, "-cp", join(classpath), "shop.Launch", *classes], env=environment)
     failures = re.findall(r"(?m)^junit FAILED.*(?:\n(?!junit ).*){0,12}|^Caused by.*", said)

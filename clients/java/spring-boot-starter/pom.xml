@@ -7,7 +7,10 @@
     <version>0.3.0</version>
   </parent>
   <artifactId>leasehold-spring-boot-starter</artifactId>
-  <description>Leasehold for Spring Boot 3</description>
+  <description>Leasehold for Spring Boot 3 and 4</description>
+  <properties>
+    <and>${path.separator}${project.build.directory}/dependency/</and>
+  </properties>
   <dependencyManagement>
     <dependencies>
       <dependency>
@@ -59,6 +62,12 @@
       <optional>true</optional>
     </dependency>
     <dependency>
+      <groupId>tools.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+      <version>3.1.8</version>
+      <optional>true</optional>
+    </dependency>
+    <dependency>
       <groupId>io.micrometer</groupId>
       <artifactId>micrometer-core</artifactId>
       <optional>true</optional>
@@ -88,13 +97,49 @@
   </dependencies>
   <build>
     <plugins>
+      <!-- Maven resolves one version of an artifact, so Spring Boot 4's jars are added to the compiler's class path. -->
+      <plugin>
+        <artifactId>maven-dependency-plugin</artifactId>
+        <version>3.8.1</version>
+        <executions>
+          <execution>
+            <phase>generate-sources</phase>
+            <goals>
+              <goal>copy</goal>
+              <goal>build-classpath</goal>
+            </goals>
+            <configuration>
+              <artifactItems>
+                <artifactItem>
+                  <groupId>org.springframework.batch</groupId>
+                  <artifactId>spring-batch-core</artifactId>
+                  <version>6.1.0</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.springframework.batch</groupId>
+                  <artifactId>spring-batch-infrastructure</artifactId>
+                  <version>6.1.0</version>
+                </artifactItem>
+                <artifactItem>
+                  <groupId>org.springframework.boot</groupId>
+                  <artifactId>spring-boot-health</artifactId>
+                  <version>4.2.0</version>
+                </artifactItem>
+              </artifactItems>
+              <stripVersion>true</stripVersion>
+              <overWriteReleases>true</overWriteReleases>
+              <outputProperty>boot3</outputProperty>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <compileSourceRoots>
-            <root>${project.basedir}/src/main/java</root>
-            <root>${project.basedir}/src/boot3/java</root>
-          </compileSourceRoots>
+          <compilerArgs combine.children="append">
+            <arg>-classpath</arg>
+            <arg>${boot3}${and}spring-batch-core.jar${and}spring-batch-infrastructure.jar${and}spring-boot-health.jar</arg>
+          </compilerArgs>
           <annotationProcessorPaths>
             <path>
               <groupId>org.springframework.boot</groupId>

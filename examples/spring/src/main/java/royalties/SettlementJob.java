@@ -5,7 +5,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Map;
 import leasehold.Leasehold;
-import leasehold.spring.LeasedJobListener;
+import leasehold.spring.LeasedJobListener6;
 import org.springframework.batch.core.configuration.annotation.StepScope;
 import org.springframework.batch.core.job.Job;
 import org.springframework.batch.core.job.builder.JobBuilder;
@@ -38,8 +38,8 @@ class SettlementJob {
 
     /** Contracts are frozen. Sales have no guard, so that other periods can be recorded; this one's are watched. */
     @Bean
-    LeasedJobListener lease(Leasehold client, @Value("${royalties.ttl}") Duration ttl) {
-        return new LeasedJobListener(jobs, job -> {
+    LeasedJobListener6 lease(Leasehold client, @Value("${royalties.ttl}") Duration ttl) {
+        return new LeasedJobListener6(jobs, job -> {
             String period = job.getJobParameters().getString("period");
             return client.run("settlement", period).ttl(ttl).afresh(true).requireGuarded(true)
                     .resources("album-contract/*", "track-contract/*", "video-contract/*")
@@ -48,7 +48,7 @@ class SettlementJob {
     }
 
     @Bean
-    Job settlement(Step clear, Step pay, LeasedJobListener lease) {
+    Job settlement(Step clear, Step pay, LeasedJobListener6 lease) {
         return new JobBuilder("settlement", jobs).listener(lease).start(clear).next(pay).build();
     }
 

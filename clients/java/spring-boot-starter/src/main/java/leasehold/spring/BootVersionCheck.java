@@ -1,6 +1,5 @@
 package leasehold.spring;
 
-import org.slf4j.LoggerFactory;
 import org.springframework.boot.SpringBootVersion;
 import org.springframework.context.ApplicationContextInitializer;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -15,15 +14,6 @@ final class BootVersionCheck implements ApplicationContextInitializer<Configurab
         if (major < 3 || major == 3 && Integer.parseInt(parts[1]) < 2) {
             throw new IllegalStateException("Leasehold's starter needs Spring Boot 3.2 or later, but this is " + version
                     + "; upgrade it, or use leasehold-client alone");
-        }
-        if (major < Generation.BOOT) {
-            throw new IllegalStateException("leasehold-spring-boot4-starter needs Spring Boot 4, but this is " + version
-                    + "; use leasehold-spring-boot-starter");
-        }
-        if (major > 3 && Generation.BOOT == 3) { // released programs run like this
-            LoggerFactory.getLogger("leasehold").warn("This is Spring Boot {}: use leasehold-spring-boot4-starter. "
-                    + "With leasehold-spring-boot-starter, leases do not see Spring Batch jobs, and there is no "
-                    + "health indicator.", version);
         }
     }
 }

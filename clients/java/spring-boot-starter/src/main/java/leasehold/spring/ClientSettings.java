@@ -1,5 +1,6 @@
 package leasehold.spring;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.HashMap;
 import java.util.Map;
 import leasehold.LeaseObserver;
@@ -7,6 +8,7 @@ import leasehold.Leasehold;
 import leasehold.Mapper;
 import leasehold.Tracing;
 import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.boot.SpringBootVersion;
 import org.springframework.kafka.core.KafkaAdmin;
 
 /** Configures a client from the application's properties and beans. */
@@ -31,13 +33,21 @@ record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties,
     /** On Spring Boot 3, items that are already queued were written with the client's own mapper. */
     private Mapper mapper() {
         if (uses.useApplicationMapper() == null) {
-            return Generation.BOOT > 3 ? Generation.mapper(beans) : null;
+            return SpringBootVersion.getVersion().startsWith("3.") ? null : applicationMapper();
         }
-        Mapper mapper = uses.useApplicationMapper() ? Generation.mapper(beans) : null;
+        Mapper mapper = uses.useApplicationMapper() ? applicationMapper() : null;
         if (uses.useApplicationMapper() && mapper == null) {
             throw new IllegalStateException("leasehold.use-application-mapper needs one primary Jackson mapper bean");
         }
         return mapper;
+    }
+
+    /** Jackson 3's, or else Jackson 2's. Null if the application has no single mapper. */
+    private Mapper applicationMapper() {
+        Mapper found = SpringTransactions.isPresent("tools.jackson.databind.json.JsonMapper")
+                ? Jackson3Mapper.find(beans) : null;
+        ObjectMapper older = beans.getBeanProvider(ObjectMapper.class).getIfUnique();
+        return found != null || older == null ? found : Mapper.of(older);
     }
 
     private Map<String, Object> springKafka() {

@@ -4,27 +4,25 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import leasehold.Run;
 import leasehold.RunBuilder;
-import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.scope.context.JobContext;
 import org.springframework.batch.core.scope.context.JobSynchronizationManager;
-import org.springframework.batch.core.scope.context.StepContext;
-import org.springframework.batch.core.scope.context.StepSynchronizationManager;
 
-/** The runs of one {@link LeasedJobListener}, in any version of Spring Batch. */
+/** The runs of one {@link LeasedJobListener} or {@link LeasedJobListener6}. */
 final class JobRuns {
     volatile boolean allowsRestart;
     private final Map<Long, Run> runs = new ConcurrentHashMap<>();
 
     Run current() {
-        StepContext step = StepSynchronizationManager.getContext();
-        Run run = step == null ? null : runs.get(step.getStepExecution().getJobExecution().getId());
+        Execution execution = Execution.ofStep();
+        Run run = execution == null ? null : runs.get(execution.id());
         if (run == null) {
             throw new IllegalStateException("this thread is not in a step of a job that has this listener");
         }
         return run;
     }
 
-    void start(Execution execution, RunBuilder options, boolean isRestart) {
+    void start(Execution execution, RunBuilder options, Object explorer) {
+        boolean isRestart = execution.isRestart(explorer);
         boolean isChecked = isRestart && !allowsRestart;
         if (isChecked && options.isRecurring()) {
             throw refusal(execution, "a new generation would follow its earlier steps");
@@ -37,9 +35,9 @@ final class JobRuns {
             run.release();
             throw refusal(execution, objection);
         }
-        execution.job().getExecutionContext().putLong(Jobs.GENERATION, run.generation());
-        execution.job().getExecutionContext().putLong(Jobs.ATTEMPT, run.attempt());
-        runs.put(execution.job().getId(), run);
+        execution.put(Jobs.GENERATION, run.generation());
+        execution.put(Jobs.ATTEMPT, run.attempt());
+        runs.put(execution.id(), run);
         // Spring Batch skips afterJob once another listener's has thrown.
         Jobs.add(execution, run, () -> end(execution));
         JobContext context = JobSynchronizationManager.getContext();
@@ -55,32 +53,27 @@ final class JobRuns {
     }
 
     void end(Execution execution) {
-        var job = execution.job();
-        Run run = runs.remove(job.getId());
-        if (run == null) {
-            return;
+        Run run = runs.remove(execution.id());
+        if (run != null) {
+            Jobs.failOnError(execution, () -> run.complete(execution.failure()));
         }
-        Throwable failure = job.getStatus() == BatchStatus.COMPLETED ? null : job.getAllFailureExceptions().stream()
-                .findFirst().orElse(new IllegalStateException("the job is " + job.getStatus()));
-        Jobs.failOnError(execution, () -> run.complete(failure));
     }
 
     /** Why the work that an earlier execution left cannot be continued, or null. */
     private static String objection(Execution execution, Run run, boolean isWatched) {
-        var earlier = execution.job().getExecutionContext();
         if ("changed".equals(run.basis())) {
             return "its resources have changed since its earlier steps";
         }
-        if (run.basis() == null || !isWatched && !run.unguarded().isEmpty() || !earlier.containsKey(Jobs.ATTEMPT)) {
+        if (run.basis() == null || !isWatched && !run.unguarded().isEmpty() || execution.get(Jobs.ATTEMPT) == null) {
             return "its resources may have changed since its earlier steps";
         }
-        boolean isNext = run.generation() == earlier.getLong(Jobs.GENERATION)
-                && run.attempt() <= earlier.getLong(Jobs.ATTEMPT) + 1;
+        boolean isNext = run.generation() == execution.get(Jobs.GENERATION).longValue()
+                && run.attempt() <= execution.get(Jobs.ATTEMPT).longValue() + 1;
         return isNext ? null : "another attempt has held the lease since its earlier steps";
     }
 
     private static IllegalStateException refusal(Execution execution, String cause) {
-        return new IllegalStateException("cannot restart the job " + execution.job().getJobInstance().getJobName()
+        return new IllegalStateException("cannot restart the job " + execution.jobName()
                 + ": " + cause + "; launch a new job instance, or set allowRestart on the listener");
     }
 }

@@ -1,6 +1,5 @@
 package leasehold.spring;
 
-import java.util.ArrayList;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -17,10 +16,7 @@ import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvis
 import org.springframework.aop.support.NameMatchMethodPointcutAdvisor;
 import org.springframework.aop.support.RootClassFilter;
 import org.springframework.batch.core.BatchStatus;
-import org.springframework.batch.core.ExitStatus;
 import org.springframework.batch.core.repository.JobRepository;
-import org.springframework.batch.core.scope.context.StepContext;
-import org.springframework.batch.core.scope.context.StepSynchronizationManager;
 
 /**
  * The leases of running Spring Batch jobs. A job that leased work launches counts as one of its transactions, on
@@ -42,7 +38,7 @@ final class Jobs {
     static final class PostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
         PostProcessor() {
             var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) Jobs::watch);
-            watch.setMappedNames("createJobExecution", Execution.ADD_STEP, "update");
+            watch.setMappedNames("createJobExecution", "add", "createStepExecution", "update");
             watch.setClassFilter(new RootClassFilter(JobRepository.class));
             advisor = watch;
             setBeforeExistingAdvisors(true);
@@ -63,47 +59,33 @@ final class Jobs {
     }
 
     static List<Lease> leasesOfStep() {
-        StepContext step = StepSynchronizationManager.getContext();
-        List<Lease> leases = new ArrayList<>();
-        if (step != null) {
-            HOLDERS.getOrDefault(step.getStepExecution().getJobExecution(), List.of())
-                    .forEach(holder -> leases.add(holder.lease));
-        }
-        return leases;
-    }
-
-    /** A fault-tolerant step would otherwise take a refused commit for a passing error, and drop the chunk. */
-    static void stopStep() {
-        StepContext step = StepSynchronizationManager.getContext();
-        if (step != null) {
-            step.getStepExecution().setTerminateOnly();
-        }
+        Execution execution = Execution.ofStep();
+        return execution == null ? List.of()
+                : HOLDERS.getOrDefault(execution.job(), List.of()).stream().map(Holder::lease).toList();
     }
 
     static boolean isFailedJob(Object result) {
         Execution execution = Execution.of(result);
-        return execution != null && execution.job().getStatus() != BatchStatus.COMPLETED;
+        return execution != null && execution.status() != BatchStatus.COMPLETED;
     }
 
     static void failOnError(Execution execution, Runnable ending) {
         try {
             ending.run();
         } catch (LeaseException error) { // Spring Batch would only log it
-            execution.job().addFailureException(error);
-            execution.job().setStatus(BatchStatus.FAILED);
-            execution.job().setExitStatus(ExitStatus.FAILED.addExitDescription(error));
+            execution.fail(error);
         }
     }
 
     private static Object watch(MethodInvocation call) throws Throwable {
         Execution updated = Execution.of(call.getArguments()[0]);
-        if (updated != null && !updated.job().isRunning()) {
+        if (updated != null && !updated.isRunning()) {
             end(updated);
         }
         // Spring Batch would save the job's context only after the first step, which a crash may prevent.
-        Execution begun = call.getMethod().getName().equals(Execution.ADD_STEP) ? Execution.ofFirstStep(call) : null;
-        if (begun != null && begun.job().getExecutionContext().containsKey(ATTEMPT)) {
-            ((JobRepository) ((ProxyMethodInvocation) call).getProxy()).updateExecutionContext(begun.job());
+        Execution begun = Execution.ofFirstStep(call);
+        if (begun != null && begun.get(ATTEMPT) != null) {
+            begun.saveContext(((ProxyMethodInvocation) call).getProxy());
         }
         Object result = call.proceed();
         Execution created = Execution.of(result);
@@ -114,10 +96,9 @@ final class Jobs {
     }
 
     private static void launch(Execution execution, Lease lease) {
-        var job = execution.job();
-        var instance = job.getJobInstance();
-        var work = Transaction.ofJob(lease, "instance " + instance.getId() + " of the job " + instance.getJobName());
+        String name = "instance " + execution.instanceId() + " of the job " + execution.jobName();
+        var work = Transaction.ofJob(lease, name);
         add(execution, lease, () -> failOnError(execution,
-                () -> work.end(job.getStatus() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED)));
+                () -> work.end(execution.status() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED)));
     }
 }

@@ -61,12 +61,22 @@ public class LeaseholdAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = Generation.HEALTH_CLASS_NAME)
+    @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
     @ConditionalOnProperty(name = "management.health.leasehold.enabled", matchIfMissing = true)
-    static class Health {
+    static class Health3 {
         @Bean
-        Generation.Indicator leaseholdHealthIndicator(Leasehold client) {
-            return new Generation.Indicator(client);
+        HealthIndicators.Boot3 leaseholdHealthIndicator(Leasehold client) {
+            return new HealthIndicators.Boot3(client);
+        }
+    }
+
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
+    @ConditionalOnProperty(name = "management.health.leasehold.enabled", matchIfMissing = true)
+    static class Health4 {
+        @Bean
+        HealthIndicators.Boot4 leaseholdHealthIndicator(Leasehold client) {
+            return new HealthIndicators.Boot4(client);
         }
     }
 
@@ -92,7 +102,7 @@ public class LeaseholdAutoConfiguration {
     }
 
     @Configuration(proxyBeanMethods = false)
-    @ConditionalOnClass(name = Execution.CLASS_NAME)
+    @ConditionalOnClass(name = "org.springframework.batch.core.repository.JobRepository")
     static class Batch {
         @Bean
         static Jobs.PostProcessor leaseholdJobRepositories() {

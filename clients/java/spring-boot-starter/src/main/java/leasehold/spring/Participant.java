@@ -61,7 +61,7 @@ final class Participant implements TransactionSynchronization {
             transaction.beforeCommit(SpringTransactions.connections(), isChunk());
         } catch (LeaseException refusal) {
             if (SpringTransactions.HAS_BATCH) {
-                Jobs.stopStep();
+                Execution.stopStep();
             }
             throw refusal;
         }

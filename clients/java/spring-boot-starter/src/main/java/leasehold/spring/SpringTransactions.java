@@ -22,7 +22,7 @@ import org.springframework.util.ClassUtils;
  */
 public final class SpringTransactions implements Transaction.Finder, TransactionExecutionListener {
     static final SpringTransactions LISTENER = new SpringTransactions();
-    static final boolean HAS_BATCH = isPresent(Execution.CLASS_NAME);
+    static final boolean HAS_BATCH = isPresent(Execution.IN_BATCH_5) || isPresent(Execution.IN_BATCH_6);
     static final boolean HAS_JDBC = isPresent("org.springframework.jdbc.datasource.ConnectionHolder");
     private static final boolean HAS_MYBATIS = isPresent("org.mybatis.spring.SqlSessionHolder");
     // The job repository must be able to record that a job failed for the loss of its lease.

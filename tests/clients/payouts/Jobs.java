@@ -20,6 +20,7 @@ import org.springframework.transaction.PlatformTransactionManager;
 /**
  * The step job:FEATURE.FEATURE(chunk(...) chunk(...)), which launches a Spring Batch job of one step. The features:
  * listener (the job is a run), notifier (another listener throws), skip, threads, async, and other (another instance).
+ * spring_builds.py migrates it to Spring Batch 6.
  */
 record Jobs(Call call, List<String> features) {
     static final String JPA_CONFIGURATION =
@@ -66,6 +67,7 @@ record Jobs(Call call, List<String> features) {
         var launcher = new TaskExecutorJobLauncher();
         launcher.setJobRepository(repository);
         launcher.setTaskExecutor(features.contains("async") ? new SimpleAsyncTaskExecutor() : new SyncTaskExecutor());
+        launcher.afterPropertiesSet();
         JobExecution execution = launcher.run(job.start(step(repository, listener, chunks)).build(),
                 new JobParametersBuilder().addString("name", call.name + features.contains("other")).toJobParameters());
         JobExecution stored = call.beans.getBean(JobExplorer.class).getJobExecution(execution.getId());

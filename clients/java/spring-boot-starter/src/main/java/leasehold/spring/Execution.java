@@ -1,0 +1,140 @@
+package leasehold.spring;
+
+import java.lang.reflect.InvocationTargetException;
+import java.util.Collection;
+import java.util.List;
+import java.util.stream.Stream;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.batch.core.BatchStatus;
+import org.springframework.batch.core.ExitStatus;
+import org.springframework.batch.core.scope.context.StepContext;
+import org.springframework.batch.core.scope.context.StepSynchronizationManager;
+import org.springframework.util.MethodInvoker;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * A JobExecution of Spring Batch 5 or 6. Version 6 moved the classes and kept the names of their methods, so these are
+ * called by name.
+ */
+record Execution(Object job) {
+    static final String IN_BATCH_5 = "org.springframework.batch.core.JobExecution";
+    static final String IN_BATCH_6 = "org.springframework.batch.core.job.JobExecution";
+
+    /** Null for any other object. */
+    static Execution of(Object object) {
+        for (Class<?> type = object == null ? null : object.getClass(); type != null; type = type.getSuperclass()) {
+            if (type.getName().equals(IN_BATCH_5) || type.getName().equals(IN_BATCH_6)) {
+                return new Execution(object);
+            }
+        }
+        return null;
+    }
+
+    /** Null if this thread is not in a step. */
+    static Execution ofStep() {
+        Object step = step();
+        return step == null ? null : of(call(step, "getJobExecution"));
+    }
+
+    /** The execution whose first step a call of the job repository records, or null. */
+    static Execution ofFirstStep(MethodInvocation recording) {
+        return switch (recording.getMethod().getName()) {
+            case "add" -> Stream.of(of(call(recording.getArguments()[0], "getJobExecution")))
+                    .filter(one -> one.steps() == 1).findFirst().orElse(null);
+            case "createStepExecution" -> Stream.of(recording.getArguments()).map(Execution::of)
+                    .filter(one -> one != null && one.steps() == 0).findFirst().orElse(null);
+            default -> null;
+        };
+    }
+
+    /** A fault-tolerant step would otherwise take a refused commit for a passing error, and drop the chunk. */
+    static void stopStep() {
+        Object step = step();
+        if (step != null) {
+            call(step, "setTerminateOnly");
+        }
+    }
+
+    long id() {
+        return (Long) call(job, "getId");
+    }
+
+    long instanceId() {
+        return (Long) call(instance(), "getId");
+    }
+
+    String jobName() {
+        return (String) call(instance(), "getJobName");
+    }
+
+    BatchStatus status() {
+        return (BatchStatus) call(job, "getStatus");
+    }
+
+    boolean isRunning() {
+        return (Boolean) call(job, "isRunning");
+    }
+
+    /** Whether any execution of its instance has begun a step. */
+    boolean isRestart(Object explorer) {
+        List<?> all = (List<?>) call(explorer, "getJobExecutions", instance());
+        return all.stream().anyMatch(one -> of(one).steps() > 0);
+    }
+
+    /** Null if the job completed. */
+    Throwable failure() {
+        List<?> failures = (List<?>) call(job, "getAllFailureExceptions");
+        if (status() == BatchStatus.COMPLETED) {
+            return null;
+        }
+        return failures.isEmpty() ? new IllegalStateException("the job is " + status()) : (Throwable) failures.get(0);
+    }
+
+    void fail(Throwable error) {
+        call(job, "addFailureException", error);
+        call(job, "setStatus", BatchStatus.FAILED);
+        call(job, "setExitStatus", ExitStatus.FAILED.addExitDescription(error));
+    }
+
+    /** A number in its execution context, or null. */
+    Number get(String key) {
+        return (Number) call(call(job, "getExecutionContext"), "get", key);
+    }
+
+    void put(String key, long value) {
+        call(call(job, "getExecutionContext"), "put", key, value);
+    }
+
+    void saveContext(Object repository) {
+        call(repository, "updateExecutionContext", job);
+    }
+
+    private Object instance() {
+        return call(job, "getJobInstance");
+    }
+
+    private int steps() {
+        return ((Collection<?>) call(job, "getStepExecutions")).size();
+    }
+
+    private static Object step() {
+        StepContext context = StepSynchronizationManager.getContext();
+        return context == null ? null : call(context, "getStepExecution");
+    }
+
+    private static Object call(Object target, String method, Object... arguments) {
+        var invoker = new MethodInvoker();
+        invoker.setTargetObject(target);
+        invoker.setTargetMethod(method);
+        invoker.setArguments(arguments);
+        try {
+            invoker.prepare();
+            return invoker.invoke();
+        } catch (InvocationTargetException thrown) {
+            ReflectionUtils.handleInvocationTargetException(thrown);
+            throw new AssertionError(thrown);
+        } catch (ReflectiveOperationException missing) {
+            throw new IllegalStateException("Leasehold's starter needs Spring Batch 5 or 6", missing);
+        }
+    }
+}
