@@ -107,11 +107,12 @@ class Application(Probes):
         self.process = self._start(self.framework, "settlement", **self.properties)
 
     def begin(self, name, script, **options):
-        """Returns the call's number. Options: `ttl` in seconds, `afresh`, and `resources` instead of the contract."""
+        """Returns the call's number. Options: `ttl` in seconds, `afresh`, `transactional`, and `resources`."""
         if not self.query("SELECT 1 FROM contract WHERE name = %s", [name]):
             self.query("INSERT INTO contract VALUES (%s, 70)", [name])
         is_lost = re.search(r"\b(cancel|expire|hang)\b", script)
         call = {"number": next(self._numbers), "name": name, "steps": parse(script), "afresh": False}
+        call |= {"transactional": False}
         call |= {"ttl": SHORT_S if is_lost else 30, "stalls": "expire" in script, "resources": [f"contract/{name}"]}
         self.process.say(json.dumps(call | options))
         return call["number"]

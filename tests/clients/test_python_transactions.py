@@ -105,7 +105,14 @@ def test_unknown_outcome__finishes_with_a_warning(applications, name):
     ("framework", "first"),
     [
         ("psycopg2", "run(plain(once:a pay) throw)"),
+        ("psycopg2", "autocommit(run(pay throw))"),
+        ("psycopg2", "autocommit(run(pay tx(pay throw)))"),
         ("sqlalchemy", "run(tx(once:a pay) throw)"),
+        ("sqlalchemy", "run(try(tx(pay throw)) autocommit(pay_in_select) throw)"),
+        ("django", "run(pay_by_driver throw)"),
+        ("django", "run(pay tx(pay throw))"),
+        ("django", "run(pay_in_select tx(pay throw))"),
+        ("django", "run(pay_by_callproc tx(pay throw))"),
         ("django", "run(pay throw)"),
         ("django", "run(tx(pay_in_select) throw)"),
         ("django", "run(tx(once:a pay) expire)"),
@@ -127,7 +134,7 @@ def test_basis__committed_work_is_not_continued_at_another_rate(place, applicati
 @pytest.mark.parametrize("loss", ["cancel", "expire"])
 def test_basis__a_loss_that_committed_nothing_does_not_block_the_retry(place, applications, name, loss):
     app = applications("django")
-    assert app.call(name, f"run(tx(read) tx(once pay {loss}))")["error"] == "LeaseLost"
+    assert app.call(name, f"run(tx(read) tx(once pay {loss}))", transactional=True)["error"] == "LeaseLost"
     if loss == "cancel":
         place.ctl("retry", f"settlement/{name}", "--actor", "test", "--reason", "test")
     app.set_rate(name, 10)
@@ -135,19 +142,12 @@ def test_basis__a_loss_that_committed_nothing_does_not_block_the_retry(place, ap
     assert (app.rates(name), state_of(place, name)) == ([10], "finished")
 
 
-@pytest.mark.parametrize(
-    ("first", "second", "error"),
-    [
-        ("run(tx(pay throw))", "run(tx(pay))", None),
-        ("tx(run(pay throw))", "run(tx(pay))", None),
-        ("run(pay tx(pay throw))", "run(tx(pay))", "BasisChanged"),
-    ],
-)
-def test_basis__leaves_out_attempts_that_rolled_back(applications, name, first, second, error):
+@pytest.mark.parametrize("first", ["run(read_orm tx(pay throw))", "tx(run(pay throw))"])
+def test_basis__leaves_out_attempts_that_rolled_back(applications, name, first):
     app = applications("django")
     app.call(name, first)
     app.set_rate(name, 10)
-    assert app.call(name, second)["error"] == error
+    assert app.outcome(name, "run(tx(pay))") == (None, "finished", 1, 0)
 
 
 @pytest.mark.parametrize("lease", ["run", "item"])

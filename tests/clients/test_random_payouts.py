@@ -61,7 +61,7 @@ def play_round(place, app, shapes, chance, doomed):
             print(name, script)
             if "doom" in script and app.framework == "jpa":  # Spring cannot tell that a failed commit left nothing
                 doomed.add(name)
-            calls[name] = app.begin(name, script, afresh=shape == REDONE)
+            calls[name] = app.begin(name, script, afresh=shape == REDONE, transactional=True)
 
     def is_over(number):
         return app.process.find("answer", number=number) or app.process.find("hangs", number=number)

@@ -150,6 +150,11 @@ def test_restart__is_refused_otherwise(place, app, name, cause):
         "run(helper(once:a pay) throw)",
         "connection(run(plain(once:a pay) throw))",
         "job:listener(chunk(once:a pay) chunk(throw))",
+        "leased(pay throw)",
+        "leased(pay tx(pay throw))",
+        "run(pay helper(pay throw))",
+        "own(outside(pay) throw)",
+        "own(pay_elsewhere throw)",
     ],
 )
 def test_basis__committed_work_is_never_continued_at_another_rate(place, app, name, first):
@@ -179,7 +184,7 @@ def test_basis__a_retry_is_not_blocked_by_an_attempt_that_committed_nothing(plac
 
 
 def test_basis__a_retry_is_not_blocked_by_a_transaction_that_only_read(place, app, name):
-    app.call(name, "leased(tx(read) throw)")
+    app.call(name, "leased(tx(read) throw)", transactional=True)
     app.set_rate(name, 10)
     app.call(name, "own(once pay)")
     assert (app.rates(name), state_of(place, name)) == ([10], "finished")
@@ -200,19 +205,11 @@ def test_watch__rolls_back_over_an_edit_and_the_retry_pays_the_new_rate(place, a
     assert (app.rates(name), result_of(place, name, "finished")["basis"]) == ([10], "unchanged")
 
 
-@pytest.mark.parametrize(
-    ("first", "second", "error"),
-    [
-        ("own(pay throw)", "own(pay)", None),
-        ("run(helper(pay throw))", "own(pay)", None),
-        ("leased(pay tx(pay throw))", "own(pay)", "BasisChanged"),
-        ("leased(tx(pay) throw)", "leased(tx(clear pay))", None),
-    ],
-)
-def test_basis__leaves_out_attempts_that_rolled_back_or_are_redone(app, name, first, second, error):
-    app.call(name, first)
+@pytest.mark.parametrize("first", ["own(pay throw)", "leased(tx(pay throw))", "run(helper(pay throw))"])
+def test_basis__leaves_out_attempts_that_rolled_back(app, name, first):
+    app.call(name, first, transactional=True)
     app.set_rate(name, 10)
-    assert app.call(name, second, afresh="clear" in second)["error"] == error
+    assert app.outcome(name, "own(pay)") == (None, "finished", 1, 0)
 
 
 @pytest.mark.parametrize("bean", ["InjectedSelf", "TransactionalSelf", "LazySelf"])

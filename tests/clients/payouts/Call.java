@@ -98,7 +98,7 @@ final class Call implements Runnable {
 
     RunBuilder options() {
         var options = client.run("settlement", name).ttl(Duration.ofSeconds(call.get("ttl").asInt()))
-                .afresh(call.get("afresh").asBoolean());
+                .afresh(call.get("afresh").asBoolean()).transactional(call.get("transactional").asBoolean());
         call.get("resources").forEach(resource -> options.resources(resource.asText()));
         call.path("watch").forEach(query -> options.watch(query.asText()));
         if (call.has("database")) {
@@ -123,6 +123,7 @@ final class Call implements Runnable {
                         : isBrief ? billing.ownBriefly(name, leased) : billing.own(name, leased);
             case "leased":
                 return call.get("afresh").asBoolean() ? billing.leasedAfresh(name, leased)
+                        : call.get("transactional").asBoolean() ? billing.leasedTransactional(name, leased)
                         : isBrief ? billing.leasedBriefly(name, leased) : billing.leased(name, leased);
             case "watching":
                 return billing.watching(name, List.of(name, "'"), leased);
@@ -134,6 +135,8 @@ final class Call implements Runnable {
                 return billing.repeatable(work);
             case "separate":
                 return billing.separate(work);
+            case "outside":
+                return billing.outside(work);
             case "job":
                 return new Jobs(this, argument).launch(steps);
             default:
@@ -192,6 +195,7 @@ final class Call implements Runnable {
     private Object step(String word, String argument) throws Exception {
         switch (word) {
             case "pay" -> pay(argument.isEmpty() ? 0 : Integer.parseInt(argument));
+            case "pay_elsewhere" -> new JdbcTemplate(OTHER).queryForList("SELECT pay(?)", name);
             case "read" -> jdbc().execute("SELECT 1");
             case "gate" -> lease.gate(connection());
             case "clear" -> jdbc().update("DELETE FROM payout WHERE name = ?", name);

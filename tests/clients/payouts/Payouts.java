@@ -98,6 +98,16 @@ public class Payouts {
             return work.call();
         }
 
+        @Leased(kind = KIND, name = NAME, resources = CONTRACT, ttl = "6s", transactional = true)
+        public Object leasedTransactional(String name, Callable<?> work) throws Exception {
+            return work.call();
+        }
+
+        @Transactional(propagation = Propagation.NOT_SUPPORTED)
+        public Object outside(Callable<?> work) throws Exception {
+            return work.call();
+        }
+
         @Transactional
         public Object tx(Callable<?> work) throws Exception {
             return work.call();

@@ -83,6 +83,9 @@ class Django:
     def pay(self, name, part):
         Payout.objects.create(name=name, part=part, rate=Contract.objects.get(name=name).rate)
 
+    def read_orm(self):
+        return Contract.objects.count(), Contract.objects.exists(), list(Contract.objects.all())
+
     def bad_orm(self):
         with contextlib.suppress(django.db.DataError):
             Payout.objects.create(name="", part=2**40, rate=0)
@@ -187,7 +190,7 @@ class Call:
     def context(self, word):
         match word:
             case "run":
-                options = {key: self.call[key] for key in ("resources", "ttl", "afresh")}
+                options = {key: self.call[key] for key in ("resources", "ttl", "afresh", "transactional")}
                 return self.client.run(
                     "settlement", self.name, timeout=0.001 if self.call["stalls"] else 600, **options
                 )
@@ -203,6 +206,11 @@ class Call:
                 self.db.pay(self.name, int(argument or 0))
             case "pay_in_select":
                 self.db.execute("SELECT pay(%s)", self.name)
+            case "pay_by_callproc":
+                self.db.connection.cursor().callproc("pay", [self.name])
+            case "pay_by_driver":
+                with psycopg.connect(DATABASE, autocommit=True) as connection:
+                    connection.execute(PAY, [0, self.name])
             case "read":
                 self.db.execute("SELECT 1")
             case "gate":

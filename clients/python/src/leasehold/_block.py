@@ -45,6 +45,7 @@ def transaction(lease: "Lease", driver: Any) -> Iterator[None]:
             for one in dict.fromkeys([*_managed.leases(), lease]):
                 joined = _managed.join(driver, one, "transaction()")
                 joined.has_written = True
+                one._ledger.has_output |= not one._is_transactional  # the driver's other statements are not seen
                 joined.before_write(driver)
             if is_mysql:
                 _sql.rows(driver, _MARK)

@@ -1,6 +1,7 @@
 """The entry point."""
 
 import contextlib
+import functools
 import os
 import threading
 import weakref
@@ -85,6 +86,7 @@ class Client:
         again: bool = False,
         resume: bool = False,
         afresh: bool = False,
+        transactional: bool = False,
         min_hold: float | None = None,
         expect_every: float | None = None,
         require_guarded: bool = False,
@@ -98,6 +100,8 @@ class Client:
 
         With `again`, each start is a new generation, unless `resume` is set and the last one is unfinished.
         `afresh` declares that the work discards or redoes all that earlier attempts wrote, so the basis starts here.
+        `transactional` declares that it writes only in transactions that the client sees, so that an attempt that
+        committed none has left nothing.
         The run is reported as overdue if `expect_every` seconds pass without a finish.
         `database` has the guarded rows: a Django alias, a SQLAlchemy engine or a function that opens a connection.
         `watch` is a query, a Watch or a list of them, whose results must not change.
@@ -107,9 +111,8 @@ class Client:
         data |= fields(min_hold_ms=millis(min_hold), recurring=(again and not resume) or None, afresh=afresh or None)
         data |= fields(expect_every_ms=millis(expect_every))
         terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database
-        return start(
-            self._connect(), kind, name, resources, data, wait, terms, lambda names: Basis(source, watch, names)
-        )
+        basis_of = functools.partial(Basis, source, watch)
+        return start(self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional)
 
     @contextlib.asynccontextmanager
     async def arun(self, kind: str, name: str, resources: Iterable[str] = (), **options: Any) -> AsyncIterator[Run]:

@@ -20,7 +20,7 @@ def install() -> None:
     wrapper = importlib.import_module("django.db.backends.base.base").BaseDatabaseWrapper
     cursor = importlib.import_module("django.db.backends.utils").CursorWrapper
     _managed.wrap(wrapper, commit=_commit, rollback=_rollback, close=_close, savepoint_rollback=_savepoint_rollback)
-    _managed.wrap(cursor, execute=_execute, executemany=_execute)
+    _managed.wrap(cursor, execute=_execute, executemany=_execute, callproc=_callproc)
     _managed.wrap(importlib.import_module("django.db.transaction").Atomic, __exit__=_exit)
 
 
@@ -97,9 +97,12 @@ def _join(lease: "Lease", db: Any) -> Transaction | None:
 def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any, **options: Any) -> Any:
     db, leases = cursor.db, _managed.leases()
     is_write = bool(leases) and _managed.is_write(sql)
-    if is_write and not _depth(db) and (db.autocommit or _is_test(db)):
-        with _managed.autocommitting():
-            return original(cursor, sql, *more, **options)
+    if leases and _is_autocommit(db):
+        if is_write:
+            with _managed.autocommitting():
+                return original(cursor, sql, *more, **options)
+        if _managed.may_write(str(sql)):
+            _managed.assume_output()
     transactions = list(filter(None, (_join(lease, db) for lease in leases if is_write or db.in_atomic_block)))
     try:
         for transaction in () if db.needs_rollback else transactions:
@@ -116,6 +119,16 @@ def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any,
     for transaction in transactions:
         transaction.has_written |= is_write
     return result
+
+
+def _callproc(original: Callable[..., Any], cursor: Any, *more: Any, **options: Any) -> Any:
+    if _is_autocommit(cursor.db):
+        _managed.assume_output()
+    return original(cursor, *more, **options)
+
+
+def _is_autocommit(db: Any) -> bool:
+    return not _depth(db) and (db.autocommit or _is_test(db))
 
 
 def _exit(original: Callable[..., Any], atomic: Any, *raised: Any) -> None:

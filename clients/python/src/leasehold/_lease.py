@@ -54,6 +54,7 @@ class Lease:
         self._renew_at = asked + terms.ttl / 3
         self._progressed = clock()
         self._is_over = self._is_ending = self._is_in_scope = self._has_checks = self._has_pin = False
+        self._is_transactional = False
         self._loss: str | None = None
         self._pid: int | None = os.getpid()
         self._ledger = Ledger(self.kind, repr(self))
@@ -165,7 +166,7 @@ class Lease:
         return nullcontext()
 
     def _hand_out(self) -> None:
-        """Another process may now commit for this lease."""
+        """Writes of this lease may now commit unseen, as in another process."""
 
     def _note_renewal(self, is_renewed: bool) -> None:
         """Called under the link's lock."""

@@ -22,6 +22,11 @@ _WRITE = re.compile(
     _COMMENTS + r"(?:insert|update|delete|merge|replace|truncate|call|with\b.*[()]\s*(?:insert|update|delete|merge))\b",
     re.IGNORECASE | re.DOTALL,
 )
+_UNSURE = re.compile(
+    _COMMENTS + r"(?:(?:do|copy|load|create|alter|drop|refresh|execute)\b"
+    r'|select\s+(?:\*\s+from\s+)?(?!(?:count|sum|min|max|avg|coalesce|exists|distinct|version)\b)[\w."`]+\s*\()',
+    re.IGNORECASE,
+)
 
 _scope: ContextVar[tuple["Lease", ...]] = ContextVar("leasehold", default=())
 _joined: weakref.WeakKeyDictionary[Any, dict["Lease", Transaction]] = weakref.WeakKeyDictionary()
@@ -67,6 +72,17 @@ def wrap(owner: type, **wrappers: Callable[..., Any]) -> None:
 
 def is_write(statement: object) -> bool:
     return not isinstance(statement, str) or bool(_WRITE.match(statement))
+
+
+def may_write(statement: str) -> bool:
+    """For a statement that is no plain write: whether it calls a function, or loads or defines something."""
+    return bool(_UNSURE.match(statement))
+
+
+def assume_output() -> None:
+    """Comes before a statement that commits by itself and may write."""
+    for lease in leases():
+        lease._hand_out()
 
 
 def is_read(statement: object) -> bool:

@@ -198,8 +198,19 @@ class Run(Lease):
     def _must_announce(self) -> bool:
         return not self._has_announced and (self._has_checks or bool(self._types - self.unguarded))
 
+    def _report(self, digest: str | None) -> None:
+        """Comes before the work. Unless that is transactional, it may commit unseen at any moment."""
+        compared = self.basis
+        is_committing = self._must_announce and not self._is_transactional
+        if data := fields(digest=digest or None, committing=is_committing or None):
+            self._call("renew", data | {"ttl_ms": millis(self._terms.ttl)}, "renewed")
+            self.basis = self.basis if digest else compared  # a first attempt has nothing to be "unchanged" from
+
     def _announce(self) -> None:
-        """Tells the coordinator of the first commit, so that no later attempt continues it on another basis."""
+        """Tells the coordinator of the first commit, so that no later attempt continues it on another basis.
+
+        If the start has said so already, this still learns of a cancel in time.
+        """
         with self._announcing:
             if self._must_announce:
                 data = {"holder": self.holder, "ttl_ms": millis(self._terms.ttl), "committing": True}
@@ -325,7 +336,8 @@ class Run(Lease):
         with self._renewals.link.lock:
             self._renewals.remove(self)
         if self._would_mix:
-            reason = "its rows changed after an earlier attempt committed; discard that output, then start it afresh"
+            reason = "its rows changed after an earlier attempt that may have committed; "
+            reason += "discard that output, then start it afresh"
             with contextlib.suppress(LeaseError):
                 self._call("fail", {"reason": reason, "retry": True, "rolled_back": True}, "failed")
         elif waits:

@@ -104,6 +104,8 @@ def _before_execute(connection: Any, _cursor: object, statement: str, *_: object
         _autocommitting[connection] = held = contextlib.ExitStack()
         held.enter_context(_managed.autocommitting())
         return
+    if _managed.may_write(statement) and _is_autocommit(connection):
+        _managed.assume_output()
     for lease in leases:
         if lease._has_checks and (is_write or _managed.is_read(statement)):
             _before_query(lease, connection, is_write)

@@ -23,6 +23,7 @@ def start(
     wait: float,
     terms: Terms,
     basis_of: Callable[[list[str]], Basis],
+    is_transactional: bool,
 ) -> Run:
     link, until = renewals.link, clock() + wait
     if isinstance(resources, str):
@@ -37,6 +38,7 @@ def start(
             grant, granted = _obtain(link, kind, name, data, wait, min(terms.ttl / 6, 2))
             run = Run(renewals, grant, granted.sent, terms, basis, names, "recurring" in data)
             run._own_effects = set() if "afresh" in data else None
+            run._is_transactional = is_transactional
             renewals.add(run)
     except BaseException:
         basis.disconnect()
@@ -49,17 +51,14 @@ def start(
         if len(parts) > 1:
             run._call("begin", {"count": len(names)}, "granted")
         _refuse_mixture(run)
-        if digest := basis.take(run, names, until):
-            run._call("renew", {"digest": digest, "ttl_ms": millis(terms.ttl)}, "renewed")
-            _refuse_mixture(run)
+        run._report(basis.take(run, names, until))
+        _refuse_mixture(run)
         run.check()
     except BaseException as error:
         run._abandon(waits=isinstance(error, BasisChanged | Refused))
         raise
     if run.basis == "changed":
-        log.warning(
-            "%s: its rows changed after an earlier attempt, whose unseen writes would be on the old values", run
-        )
+        log.warning("%s: its rows changed after an earlier attempt, so its finish will report that", run)
     if run.unguarded:
         log.warning("%s: no guard blocks edits of %s", run, ", ".join(sorted(run.unguarded)))
     return run
@@ -69,7 +68,7 @@ def _refuse_mixture(run: Run) -> None:
     if run._would_mix:
         raise BasisChanged.of(
             run,
-            "an earlier attempt committed work, and its guarded rows or watched queries have changed since. "
+            "an earlier attempt may have committed work, and its guarded rows or watched queries have changed since. "
             "Discard that work, and redo it in a run with afresh=True that uses gate instead of once",
         )
 

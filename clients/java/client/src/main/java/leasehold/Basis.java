@@ -43,16 +43,26 @@ final class Basis {
         return pin != null || !plan.watches.isEmpty();
     }
 
-    /** Pins, reads the watched queries, and lets the coordinator compare both with earlier attempts. */
-    void fix(long waitMs) {
-        if (!isHolders()) {
-            return;
+    /**
+     * Pins, reads the watched queries, and lets the coordinator compare both with earlier attempts. Work that is not
+     * transactional may commit unseen at any moment, so it is announced now.
+     */
+    void fix(long waitMs, boolean isTransactional) {
+        ObjectNode report = Wire.object();
+        Wire.flag(report, "committing", !isTransactional && mustAnnounce());
+        if (isHolders()) {
+            report.put("digest", takeDigest(waitMs));
         }
+        if (!report.isEmpty()) {
+            run.renew(report);
+        }
+    }
+
+    private String takeDigest(long waitMs) {
         String pinned = pin == null ? "" : pin.take(waitMs);
         long until = Link.now() + Math.max(waitMs, PATIENCE_MS);
         digests = plan.watches.stream().map(watch -> readOnceReplicated(watch, until)).toList();
-        byte[] digest = Watch.sha256().digest(Wire.utf8(digests + pinned));
-        run.renew(Wire.object().put("digest", HexFormat.of().formatHex(digest)));
+        return HexFormat.of().formatHex(Watch.sha256().digest(Wire.utf8(digests + pinned)));
     }
 
     /**
@@ -94,7 +104,10 @@ final class Basis {
         }
     }
 
-    /** Tells the coordinator, once, that this attempt leaves output, which a later one must not mix with other rows. */
+    /**
+     * Tells the coordinator, once, that this attempt leaves output, which a later one must not mix with other rows. If
+     * the start has said so already, this still learns of a cancel before the first commit.
+     */
     void announce() {
         synchronized (announcing) {
             if (mustAnnounce()) {

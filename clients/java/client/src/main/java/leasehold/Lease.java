@@ -99,6 +99,9 @@ public abstract class Lease {
         return credentials();
     }
 
+    /** Comes before writes that the client will not see. */
+    void announceOutput() {}
+
     Permit credentials() {
         return new Permit(kind(), name(), fence(), claimId(), generation());
     }

@@ -21,6 +21,8 @@ final class Ledger {
 
     /** The open transactions of {@link Lease#transaction}. */
     final Map<Connection, Transaction> own = Collections.synchronizedMap(new IdentityHashMap<>(2));
+    /** Whether the work writes only in transactions that are noted here. */
+    volatile boolean seesAllWrites;
     private final Lease lease;
     private final Unmanaged unmanaged;
     private final Set<Transaction> open = new HashSet<>();
@@ -138,9 +140,9 @@ final class Ledger {
         hasOutput = true;
     }
 
-    /** Whether the work had transactions, and all of them were seen to roll back. */
+    /** Whether the work wrote only in transactions, and all of them were seen to roll back. */
     synchronized boolean hasLeftNothing() {
-        return hasRollback && !hasCommit && !hasOutput && open.isEmpty();
+        return seesAllWrites && hasRollback && !hasCommit && !hasOutput && open.isEmpty();
     }
 
     /** An explicit finish says that the work has handled the exceptions so far. */

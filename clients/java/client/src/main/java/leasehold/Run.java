@@ -40,6 +40,7 @@ public final class Run extends Lease implements AutoCloseable {
         isRecurring = options.isRecurring();
         ownEffects = options.isAfresh() ? new ConcurrentSkipListSet<>() : null;
         reads = new Basis(this, plan);
+        ledger.seesAllWrites = options.isTransactional();
         note(grant);
         note(start.result);
     }
@@ -65,8 +66,14 @@ public final class Run extends Lease implements AutoCloseable {
     /** The other process is assumed to commit, so the coordinator is told first. */
     @Override
     public Permit permit() {
-        reads.announce();
+        announceOutput();
         return super.permit();
+    }
+
+    @Override
+    void announceOutput() {
+        ledger.assumeOutput();
+        reads.announce();
     }
 
     /** In an attempt that is afresh, it throws rather than skip an effect whose output may have been discarded. */
@@ -277,8 +284,10 @@ public final class Run extends Lease implements AutoCloseable {
     /** A renewal that tells the coordinator something. Throws LeaseLostException if it is refused. */
     void renew(ObjectNode data) {
         check();
+        String compared = basis;
         try {
             call("renew", data.put("ttl_ms", terms.ttlMs()), "renewed");
+            basis = data.has("digest") ? basis : compared; // a first attempt has nothing to be "unchanged" from
         } catch (LeaseLostException | FinalException refusal) {
             synchronized (renewals.link) {
                 renewals.refuse(this);

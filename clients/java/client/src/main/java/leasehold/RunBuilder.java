@@ -35,6 +35,7 @@ public final class RunBuilder {
     private Duration wait = Duration.ZERO;
     private boolean resume;
     private boolean allowsMixing;
+    private boolean isTransactional;
     private Consumer<Lease> onLost = lease -> { };
 
     RunBuilder(Leasehold client, Renewals<Run> renewals, String kind, String name) {
@@ -106,7 +107,16 @@ public final class RunBuilder {
         return this;
     }
 
-    /** Runs the work even if rows have changed since an earlier attempt committed. The finish then reports that. */
+    /**
+     * Declares that the work writes only in transactions that the client sees, so that an attempt that committed none
+     * has left nothing. Otherwise every attempt counts as having committed.
+     */
+    public RunBuilder transactional(boolean transactional) {
+        isTransactional = transactional;
+        return this;
+    }
+
+    /** Runs the work even if rows have changed since an earlier attempt may have committed. The finish says so. */
     public RunBuilder allowMixing(boolean allowed) {
         allowsMixing = allowed;
         return this;
@@ -183,7 +193,7 @@ public final class RunBuilder {
 
     /**
      * Returns once the lease is granted, or throws RefusedException. Throws BasisChangedException if an earlier attempt
-     * committed part of the work, and rows have changed since.
+     * may have committed part of the work, and rows have changed since.
      */
     public Run start() {
         try {
@@ -220,7 +230,7 @@ public final class RunBuilder {
         }
         try {
             cover(run, parts);
-            run.reads.fix(Math.max(0, until - Link.now()));
+            run.reads.fix(Math.max(0, until - Link.now()), isTransactional);
             run.check();
         } catch (RuntimeException error) {
             run.giveBack();
@@ -231,6 +241,10 @@ public final class RunBuilder {
             Link.LOG.warn("{}: no guard blocks edits of {}", run, String.join(", ", run.unguarded()));
         }
         return run;
+    }
+
+    boolean isTransactional() {
+        return isTransactional;
     }
 
     boolean isAfresh() {
@@ -273,15 +287,14 @@ public final class RunBuilder {
     /** It fails rather than releases the run, so that operators see the half-done work. */
     private void refuseMixing(Run run) {
         if (run.wouldMix() && !allowsMixing) {
-            run.failUnused("its rows changed after an earlier attempt committed; discard that output, then start it "
-                    + "afresh");
-            throw new BasisChangedException(run + " did not begin: an earlier attempt committed part of the work, and "
-                    + "its rows have changed since. Discard that output, and redo it in an attempt with afresh that "
-                    + "uses gate instead of once", null);
+            run.failUnused("its rows changed after an earlier attempt that may have committed; discard that output, "
+                    + "then start it afresh");
+            throw new BasisChangedException(run + " did not begin: an earlier attempt may have committed part of the "
+                    + "work, and its rows have changed since. Discard that output, and redo it in an attempt with "
+                    + "afresh that uses gate instead of once", null);
         }
         if ("changed".equals(run.basis())) {
-            Link.LOG.warn("{}: its rows changed after an earlier attempt, whose writes outside a transaction would "
-                    + "be on the old values", run);
+            Link.LOG.warn("{}: its rows changed after an earlier attempt, so its finish will report that", run);
         }
     }
 

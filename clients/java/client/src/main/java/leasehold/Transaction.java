@@ -93,6 +93,16 @@ public final class Transaction {
         lease.ledger.assumeOutput();
     }
 
+    /** Says, before they happen, that writes may commit unseen. Throws LeaseLostException if that comes too late. */
+    public void announceOutput() {
+        lease.announceOutput();
+    }
+
+    /** Says that it encloses the whole work, so that the attempt leaves nothing if it rolls back. */
+    public void assumeWholeWork() {
+        lease.ledger.seesAllWrites = true;
+    }
+
     /** Says that the framework may still write after {@link #beforeCommit}, as JPA does unless it was flushed. */
     public void assumeLateWrites() {
         mayWriteLate = true;

@@ -47,6 +47,12 @@ public @interface Leased {
     /** Declares that each call discards or redoes all that earlier attempts wrote, so the basis counts from it. */
     boolean afresh() default false;
 
+    /**
+     * Declares that the method writes only in Spring's transactions, so that a call that committed none has left
+     * nothing. Implied by {@code @Transactional} on the method, in an application with one DataSource.
+     */
+    boolean transactional() default false;
+
     /** Refuses a new generation until this long after the last grant, so that hosts with skewed clocks run once. */
     String minHold() default "";
 

@@ -9,6 +9,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import javax.sql.DataSource;
 import leasehold.FinalException;
 import leasehold.HeldException;
 import leasehold.LeaseScope;
@@ -23,6 +24,7 @@ import org.aopalliance.intercept.MethodInvocation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.context.expression.BeanFactoryResolver;
@@ -37,6 +39,8 @@ import org.springframework.expression.common.CompositeStringExpression;
 import org.springframework.expression.common.LiteralExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.scheduling.annotation.Scheduled;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.interceptor.TransactionAttributeSource;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.ClassUtils;
 
@@ -44,6 +48,8 @@ import org.springframework.util.ClassUtils;
 final class LeasedInterceptor implements MethodInterceptor {
     private static final Logger LOG = LoggerFactory.getLogger("leasehold");
     private static final ExpressionParser PARSER = new SpelExpressionParser();
+    private static final List<Integer> BEGINNING = List.of(TransactionDefinition.PROPAGATION_REQUIRED,
+            TransactionDefinition.PROPAGATION_REQUIRES_NEW, TransactionDefinition.PROPAGATION_NESTED);
 
     private final ConfigurableListableBeanFactory beans;
 
@@ -139,6 +145,7 @@ final class LeasedInterceptor implements MethodInterceptor {
         RunBuilder run = beans.getBean(Leasehold.class).run(beans.resolveEmbeddedValue(leased.kind()), name)
                 .again(leased.again() || isUnnamed || isScheduled(method) && !leased.name().contains("#{"))
                 .resume(leased.resume()).requireGuarded(leased.requireGuarded()).afresh(leased.afresh())
+                .transactional(leased.transactional() || isOneTransaction(method, call))
                 .waitUpTo(duration(leased.waitUpTo())).ttl(duration(leased.ttl())).timeout(duration(leased.timeout()));
         for (String resource : leased.resources()) {
             Object value = evaluate(resource, context);
@@ -157,6 +164,15 @@ final class LeasedInterceptor implements MethodInterceptor {
         }
         Stream.of(leased.watch()).forEach(query -> watch(run, query, context));
         return leased.minHold().isEmpty() ? run : run.minHold(duration(leased.minHold()));
+    }
+
+    /** With several data sources, the method's transaction covers only one of them. */
+    private boolean isOneTransaction(Method method, MethodInvocation call) {
+        TransactionAttributeSource source = beans.getBeanProvider(TransactionAttributeSource.class).getIfUnique();
+        var declared = source == null ? null
+                : source.getTransactionAttribute(method, AopUtils.getTargetClass(call.getThis()));
+        return declared != null && !declared.isReadOnly() && BEGINNING.contains(declared.getPropagationBehavior())
+                && BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, DataSource.class).length == 1;
     }
 
     /** Arguments are bound, so that they never become SQL. */

@@ -38,6 +38,10 @@ final class Participant implements TransactionSynchronization {
     static Participant register(Lease lease, TransactionExecution execution) {
         var participant = new Participant(lease, execution);
         TransactionSynchronizationManager.registerSynchronization(participant);
+        if (participant.isMethodsOwn && AnnotatedCall.isUndeclaredRun()) {
+            participant.transaction.assumeWholeWork();
+            TransactionSynchronizationManager.registerSynchronization(new Escapes(participant.transaction));
+        }
         return participant;
     }
 
@@ -96,7 +100,7 @@ final class Participant implements TransactionSynchronization {
         if (status == STATUS_COMMITTED) {
             return isMethodsOwn && !hasThrown ? Outcome.COMPLETED : Outcome.COMMITTED;
         }
-        if (!isMethodsOwn || status == STATUS_UNKNOWN) { // writes outside any transaction are not seen
+        if (status == STATUS_UNKNOWN) {
             transaction.assumeOutput();
         }
         if (isEmpty || isChunk()) {
