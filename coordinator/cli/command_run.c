@@ -187,7 +187,8 @@ static enum cli_exit check_basis(struct job *job) {
 static enum cli_exit establish_basis(struct job *job) {
     struct error error;
     enum cli_exit code = check_basis(job);
-    if (code != CLI_YES || !run_basis_exists(&job->basis))
+    bool may_be_continued = job->start.resource_count > 0 && !job->start.recurring;
+    if (code != CLI_YES || !(run_basis_exists(&job->basis) || may_be_continued))
         return code;
     if (!run_basis_take(&job->basis, job->run, &error))
         return explain_basis_error(job, &error);
@@ -204,7 +205,7 @@ static enum cli_exit establish_basis(struct job *job) {
  * that operators see it. */
 static void give_back(struct job *job) {
     static const char reason[] =
-        "its rows changed after an earlier attempt committed; discard that output, then start it afresh";
+        "its rows changed after an earlier attempt that may have committed; discard that output, then start it afresh";
     const struct lease_answer *answer = lease_run_answer(job->run);
     bool would_mix = is(answer->basis, "changed") && answer->earlier_commits;
     run_basis_end(&job->basis, false);

@@ -216,8 +216,8 @@ def test_run__reports_a_changed_basis(stage, ctl, start):
     assert b"basis changed" in err and b"guard" not in err
 
 
-@pytest.mark.parametrize(("option", "status", "said"), [("--once", DATA, "changed\n"), ("--afresh", YES, "none\n")])
-def test_run__a_later_attempt_learns_of_an_edit_unless_it_starts_afresh(stage, ctl, option, status, said):
+@pytest.mark.parametrize(("option", "status", "said"), [("--once", DATA, ""), ("--afresh", YES, "none\n")])
+def test_run__a_later_attempt_is_not_run_after_an_edit_unless_it_starts_afresh(stage, ctl, option, status, said):
     table, query = option.strip("-"), stage.place.database.query
     query(f"CREATE TABLE public.{table} (id int PRIMARY KEY, rate int); INSERT INTO public.{table} VALUES (1, 70)")
     ctl("guard", "add", table, "--type", table, "--columns", "rate").check(YES)
