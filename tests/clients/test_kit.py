@@ -90,10 +90,10 @@ def test_enqueue__follows_the_transaction_and_work_sees_the_tests_rows(kit, stac
     assert (stack.paid(), kit.state("payout", "no")) == (1, None)
 
 
-def test_basis__blocks_a_later_attempt_only_after_a_commit(kit):
-    for name, commits in [("june", True), ("july", False)]:
-        run = kit.run("settlement", name, ["contract/1"])
-        _ = commits and run.permit
+def test_basis__blocks_a_later_attempt_only_after_a_possible_commit(kit):
+    for name, commits in [("may", True), ("june", True), ("july", False)]:
+        run = kit.run("settlement", name, ["contract/1"], transactional=name != "may")
+        _ = name == "june" and run.permit
         run.fail("halfway")
         kit.change_basis("settlement", name)
         with pytest.raises(leasehold.BasisChanged) as raised:

@@ -65,10 +65,11 @@ def test_no_change__finishes_unchanged(place, shop, stack, start, contract, name
 
 
 def test_change__rolls_back_and_the_retry_pays_the_new_rate(place, shop, stack, start, contract, name):
-    with pytest.raises(leasehold.BasisChanged, match="SELECT rate") as raised, start() as run, stack.transaction(run):
-        stack.execute(rate_of(contract))
-        shop.query(edit(contract))
-        stack.execute(pay(contract))
+    with pytest.raises(leasehold.BasisChanged, match="SELECT rate") as raised:
+        with start(transactional=True) as run, stack.transaction(run):
+            stack.execute(rate_of(contract))
+            shop.query(edit(contract))
+            stack.execute(pay(contract))
     assert not raised.value.has_finished and (shop.paid(contract), state_of(place, name)) == ([], "free")
     with start() as run, stack.transaction(run):
         stack.execute(pay(contract))
