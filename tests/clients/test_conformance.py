@@ -1,6 +1,7 @@
 # ctest: LABEL clients TIMEOUT 600 TAKES 40
 """What every client does on a healthy system. test_conformance_faults.py has the rest of the suite."""
 
+import time
 from datetime import datetime
 
 import pytest
@@ -31,8 +32,10 @@ def test_run__excludes_others_until_it_ends(place, services, name):
     assert service.ask("finish 60000")["status"] == "accepted"
     assert result_of(place, name, "finished")["result"] == {"rows": 3}
     assert service.ask(f"start {name} 60000")["outcome"] == "final"
+    began = time.monotonic()
     assert service.ask(f"start {name}2 60000 album/{name}")["fence"] > first["fence"]
     blocker = service.ask(f"start {name}3 60000 album/{name}")["held_by"]
     assert (blocker["holder"], blocker["resource"]) == (service.holder, f"album/{name}")
     granted = result_of(place, f"{name}2", "granted")
-    assert datetime.fromisoformat(blocker["until"]) == datetime.fromisoformat(granted["until"])
+    extension = datetime.fromisoformat(blocker["until"]) - datetime.fromisoformat(granted["until"])
+    assert 0 <= extension.total_seconds() <= time.monotonic() - began  # the start may have announced its commits

@@ -61,7 +61,7 @@ def test_run__rolls_back_after_a_fault_and_its_retry_pays_once(kit, stack, contr
     client = leasehold.Client(database=stack.database)
 
     def settle(meanwhile=lambda *_: None, afterwards=lambda: None):
-        with client.run("settlement", "june", [f"contract/{contract}"], afresh=True) as run:
+        with client.run("settlement", "june", [f"contract/{contract}"], transactional=True) as run:
             with stack.transaction(run):
                 if run.once(stack.connection, "pay"):
                     stack.execute(pay(contract))
