@@ -25,8 +25,14 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME tools)
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
-pkg_check_modules(LEASE_DEPS REQUIRED IMPORTED_TARGET
-  libpq "rdkafka>=2.0.2" "jansson>=2.14" inih libmicrohttpd libcrypto zlib)
+
+# Defines the target PkgConfig::NAME. It asks pkg-config at every configuration: CMake passes -isystem flags differently when it
+# takes them from its cache, so the second build would compile everything again.
+macro(require_libraries name)
+  unset(${name}_FOUND CACHE)
+  pkg_check_modules(${name} REQUIRED IMPORTED_TARGET ${ARGN})
+endmacro()
+require_libraries(LEASE_DEPS libpq "rdkafka>=2.0.2" "jansson>=2.14" inih libmicrohttpd libcrypto zlib)
 
 # One home for the flags: every target of ours links lease_flags.
 add_library(lease_flags INTERFACE)

@@ -177,6 +177,20 @@ def test_an_installation_that_is_stopped__leaves_nothing_that_keeps_services_fro
     eventually(lambda: not cluster.exists() or "= false" not in cluster.read_text(), 60, "clusters are made again")
 
 
+def test_a_second_configuration__changes_no_compile_command(tmp_path):
+    """Otherwise `./dev test` compiles again what `./dev demo` has built. Debian 13's libraries have such flags."""
+    real = shutil.which("pkg-config")
+    programs = stand_ins(tmp_path, pkg_config=f'case "$*" in *--cflags-only-other*) printf "%s " -isystem {tmp_path};; esac; exec {real} "$@"')
+
+    def configure():
+        subprocess.run(["cmake", "-S", ROOT, "-B", tmp_path / "build", "-G", "Ninja"], env=programs, check=True, timeout=120)
+        return set((tmp_path / "build/compile_commands.json").read_text().splitlines())
+
+    first = configure()
+    assert any(f"-isystem {tmp_path} " in line for line in first)
+    assert not configure() ^ first
+
+
 def test_package__leaves_none_of_an_older_version(tmp_path):
     """They would be installed, or compared, with the new ones."""
     shutil.copy(ROOT / "dev", tmp_path)

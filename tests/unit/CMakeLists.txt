@@ -1,6 +1,6 @@
 # One cmocka program per module; none needs a server.
 add_custom_target(unit_tests)
-pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
+require_libraries(CMOCKA cmocka)
 file(GLOB programs CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.c)
 foreach(source IN LISTS programs)
   get_filename_component(name ${source} NAME_WE)
