@@ -24,12 +24,21 @@ from guard import guard
 from line import line
 from mysql_costs import mysql_costs
 from ctl import ctl
+from runs import runs
 
 # name, aim, which way is better, what is measured
 ROWS = [
+    ("runs_alone_vs_etcd", 0.2, "higher", "start-and-end pairs a second on one thread of the Java client, against etcd's mutex"),
+    ("runs_parallel_vs_etcd", 0.4, "higher", "the same on 64 threads, each with its own names"),
+    ("runs_contended_vs_etcd", 1, "higher", "the same for 8 holders that queue for one name"),
+    ("runs_alone_vs_release", 1, "higher", "one thread, against the latest release"),
+    ("runs_parallel_vs_release", 1, "higher", "64 threads, likewise"),
+    ("runs_contended_vs_release", 1, "higher", "8 holders, likewise"),
+    ("idle_start_vs_steady", 3, "lower", "a start after 12 idle seconds against one in a loop: the worst of Java, Python and C"),
     ("full_path_vs_sql", 0.8, "higher", "Kafka → PostgreSQL → Kafka, one lane, against the same batches on one bare connection"),
-    ("full_path_vs_release", 1.5, "higher", "the same against the released version"),
+    ("full_path_vs_release", 1, "higher", "the same against the latest release"),
     ("latency_vs_floor", 2.3, "lower", "a lone command, produced → result consumed, against two bare hops and a bare commit"),
+    ("latency_vs_release", 1, "lower", "the same against the latest release"),
     ("leases_1e6_vs_1e4", 0.9, "higher", "throughput with 10^6 leases present against 10^4"),
     ("renew_1e6_vs_1", 1.2, "lower", "renewing a run over 10^6 contracts against one over 1"),
     ("finish_1e6_vs_1", 1.2, "lower", "finishing it"),
@@ -58,7 +67,7 @@ ROWS = [
     ("ctl_timeline_ms", 50, "lower", "leasectl timeline, likewise"),
     ("ctl_console_ms", 50, "lower", "the slowest page of the console, likewise"),
     ("retry_gap_ms", 250, "lower", "the slowest renewal, from sending to commit, while leasectl retries 100,000 dead items"),
-    ("items_vs_release", 2, "higher", "pool items against the released version: the lower of delivery and cleanup"),
+    ("items_vs_release", None, "higher", "pool items against the latest release: the lower of delivery and cleanup"),
     ("java_vs_c", 0.8, "higher", "pool items a second with the Java client, against the C library"),
     ("python_vs_c", 0.4, "higher", "the same with the Python client"),
     ("items_vs_peer", 0.3, "higher", "pool items that ask for nothing, against the faster of two job libraries"),
@@ -85,6 +94,10 @@ class Sizes:
         self.items = 2000 if smoke else 100_000
         self.guard_rounds = 3 if smoke else 40
         self.turns = 3 if smoke else 200
+        self.warm_up_s = 0.2 if smoke else 6
+        self.calls_s = 0.5 if smoke else 2
+        self.call_rounds = 1 if smoke else 5
+        self.idle_rounds = 1 if smoke else 7
 
 
 def figures(line):
@@ -187,14 +200,24 @@ def throughput(bench):
     yield "rss_mb", max(rss), f"{bench.sizes.events:,} events waiting"
 
 
-def latency(bench):
+def ping(bench):
     place = bench.place()
     # Topics of the shape of ours: a fetch that names twelve partitions costs more than one that names one.
     place.make_topics(("bench.one", "bench.two"), 12)
     place.coordinator().start()
     got = bench.run(place, "latency", "ping", rounds=bench.sizes.pings)
     place.close()
-    yield "latency_vs_floor", got["ours_us"] / got["floor_us"], f"{got['ours_us'] / 1000:.2f} ms against {got['floor_us'] / 1000:.2f} ms"
+    return got
+
+
+def latency(bench):
+    old = ping(bench.released()) if bench.sizes.with_release else None
+    got = ping(bench)
+    ratio = got["ours_us"] / got["floor_us"]
+    yield "latency_vs_floor", ratio, f"{got['ours_us'] / 1000:.2f} ms against {got['floor_us'] / 1000:.2f} ms"
+    if old:
+        before = old["ours_us"] / old["floor_us"]
+        yield "latency_vs_release", ratio / before, f"{ratio:.2f} times the floor against {before:.2f}"
 
 
 def preload(place, count):
@@ -239,8 +262,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "line": line, "workers": workers, "ctl": ctl}
-BY_NAME = ("guard", "mysql", "workers", "ctl")      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs}
+BY_NAME = ("guard", "mysql", "workers", "ctl", "runs")      # run only when asked for
 
 
 def show(found):

@@ -10,15 +10,15 @@ from kafka import JVM_QUICK, jars
 from processes import run
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCES = ROOT / "clients/java/client/src/main/java"
+SOURCES = "clients/java/client/src/main/java"
 LIBRARIES = ("kafka-clients", "jackson-core", "jackson-databind", "jackson-annotations", "slf4j-api", "lz4-java")
 JAVA = ["env", "LC_ALL=C.UTF-8", "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 
 
-def classpath(*programs: Path) -> str:
+def classpath(*programs: Path, root: Path = ROOT) -> str:
     folder = Path(jars())
     libraries = ":".join(str(next(folder.glob(f"{name}-[0-9]*.jar"))) for name in LIBRARIES)
-    sources = [*sorted(SOURCES.rglob("*.java")), *programs]
+    sources = [*sorted((root / SOURCES).rglob("*.java")), *programs]
     digest = hashlib.sha256(libraries.encode() + b"".join(map(Path.read_bytes, sources))).hexdigest()[:12]
     javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-Xlint:all,-serial", "-Werror", "-cp", libraries]
     classes = cached(f"java-client-{digest}", lambda target: run([*javac, "-d", target, *sources]))

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 
 COMMIT = "ea3b62276e1be43343d3094ed7dac3b120d252da"  # 0.1.0
 SECOND = "38dafd19750b8f24be6420ee6f1dd891b421d7ec"  # 0.2.0
+LATEST = SECOND
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")
 
@@ -54,14 +55,14 @@ def build(commit: str = COMMIT) -> Path:
 
 
 def benchmark_build() -> Path:
-    """The released programs and their benchmark drivers, compiled like build-release/."""
+    """The latest release's programs and their benchmark drivers, compiled like build-release/."""
 
     def fill(folder: Path) -> None:
         run(
             [
                 "cmake",
                 "-S",
-                source(),
+                source(LATEST),
                 "-B",
                 folder,
                 "-G",
@@ -73,7 +74,7 @@ def benchmark_build() -> Path:
         targets = ("lease-coordinator", "leasectl", "lease-bench", "bench-worker")
         run(["cmake", "--build", folder, "--target", *targets], limit=1800)
 
-    return cached(f"release-{COMMIT[:7]}-benchmark", fill)
+    return cached(f"release-{LATEST[:7]}-benchmark", fill)
 
 
 def view_of(place: "Place", commit: str = COMMIT) -> "Place":
