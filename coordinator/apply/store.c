@@ -15,6 +15,7 @@ struct store {
     struct db *db;
     struct db_params params; /* reused: a batch's arrays are about its size */
     bool was_open;
+    bool is_wary; /* the last try failed, and a queued start that it took along may be the cause */
     int64_t lost_at_ms;
 };
 
@@ -81,7 +82,7 @@ static const char apply_sql[] =
     "WITH lost AS MATERIALIZED (SELECT topic, partition, epoch, next_offset FROM lease.claim_offsets($1, $2, $3, $4, $5, $6, $7, $8))"
     " SELECT NULL AS outcome, NULL::timestamptz AS lease_until, NULL::int AS ord, topic, partition, epoch, next_offset FROM lost"
     " UNION ALL SELECT outcome, lease_until, ord, NULL, NULL, NULL, NULL"
-    " FROM lease.apply($9::text::json) WHERE NOT EXISTS (SELECT FROM lost)";
+    " FROM lease.apply($9::text::json, NULL, $10) WHERE NOT EXISTS (SELECT FROM lost)";
 
 enum { COLUMN_OUTCOME, COLUMN_UNTIL, COLUMN_ORD, COLUMN_TOPIC, COLUMN_PARTITION, COLUMN_EPOCH, COLUMN_NEXT };
 
@@ -181,7 +182,7 @@ static bool read_outcome(const struct db_result *rows, size_t row, int *ret_outc
 }
 
 static bool read_answers(const struct db_result *rows, size_t wanted, struct store_answer *answer, struct error *error) {
-    /* Behind the answers stands a row with ord 0 for each grant out of open demand: it only matters when it lapses. */
+    /* Behind the answers stands a row with ord 0 for each grant out of open demand or to a queued start: it only matters when it lapses. */
     size_t answered = 0;
     answer->count = wanted;
     answer->earliest_expiry_us = INT64_MAX;
@@ -254,6 +255,7 @@ static bool send(struct store *store, const struct range *range, const struct ba
     db_params_reset(&store->params);
     add_claims(&store->params, claims, claim_count);
     add_commands(&store->params, range);
+    db_param_bool(&store->params, !store->is_wary);
     return db_pipeline_add(store->db, NULL, "BEGIN", NULL, error) &&
            db_pipeline_add(store->db, "apply", apply_sql, &store->params, error) && db_pipeline_send(store->db, error);
 }
@@ -313,8 +315,13 @@ enum store_result store_apply(struct store *store, struct batch *batch, size_t f
     }
     struct batch_claim *claims = memory_alloc_array(batch->slot_count + 1, sizeof *claims);
     size_t claim_count = batch_claims(batch, from, upto, claims);
-    enum store_result result =
-        run(store, &(struct range){batch, from, upto}, claims, claim_count, ret_answer, error);
+    const struct range range = {batch, from, upto};
+    enum store_result result = run(store, &range, claims, claim_count, ret_answer, error);
+    if (result == STORE_REJECTED && !store->is_wary && db_is_usable(store->db)) {
+        store->is_wary = true; /* no command becomes a dead letter for its successor's sake */
+        result = run(store, &range, claims, claim_count, ret_answer, error);
+    }
+    store->is_wary = result != STORE_DONE;
     free(claims);
     if (!db_is_usable(store->db))
         store_close(store);

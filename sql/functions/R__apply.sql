@@ -4,17 +4,22 @@ SET LOCAL ROLE lease_owner;
 -- commands in commands/; only their owner may call them, under the search_path pinned here.
 --
 -- p_commands is an array of objects with the fields of lease.input. Unknown fields are ignored. It is read once, so jsonb
--- would only double the cost of parsing. p_at moves time in tests.
+-- would only double the cost of parsing. p_at moves time in tests. With p_hands_over, the queued starts that wait for a run
+-- which the batch ends are decided after the commands.
 --
 -- Returns a row for each result, where ord is the command's position; a row with ord -1 for each expiry; and a row with
--- ord 0 for each grant out of open demand. A row with ord 0 and no number asks the reaper to serve the queue now.
+-- ord 0 for each grant out of open demand and each answer to a queued start. A row with ord 0 and no number asks the reaper to serve the
+-- queue now.
 --
 -- Locks, in order: the deduplication slot (shared); bundles; runs with a cap; named leases, by key; other leases (SKIP LOCKED); resources and
 -- guarded rows (short lock_timeout); demand, by key; the journal, until the commit; demand and ready items (SKIP LOCKED).
 --
 -- A command's content never raises. LE001: these fences belong to another server. LE003: the clock went back. LE007: an
 -- invariant is broken. 40001: another lane inserted the same lease or message id, so run the transaction again.
-CREATE OR REPLACE FUNCTION lease.apply(p_commands json, p_at timestamptz DEFAULT NULL)
+--
+-- PostgreSQL prepares each expression again in each transaction, so a phase with nothing to do is not called.
+DROP FUNCTION IF EXISTS lease.apply(json, timestamptz);
+CREATE OR REPLACE FUNCTION lease.apply(p_commands json, p_at timestamptz DEFAULT NULL, p_hands_over boolean DEFAULT false)
 RETURNS TABLE (ord int, outcome text, number bigint, fence bigint, claim_id uuid, lease_until timestamptz)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 -- One plan, by key: planning costs more than a small batch, and a plan made for empty tables must not scan them later.
@@ -30,14 +35,14 @@ DECLARE
   v_events lease.decision[];   -- changes that no command asked for, before the commands
   v_later lease.decision[];    -- and after them
   v_results lease.result[];
-  v_grants lease.pool_grant[];
+  v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   v_matched text[];
   done record;
   routed record;
   decided record;
 BEGIN
   PERFORM lease.discard_outgrown_plans();
-  done := lease.validate(p_commands);
+  done := lease.validate(p_commands, p_hands_over, p_at);
   v_batch := done.batch;
   done := lease.deduplicate(done.inputs);
   v_inputs := done.inputs;
@@ -66,12 +71,19 @@ BEGIN
   v_events := v_events || done.expiries;
   decided := lease.decide_all(v_batch, v_inputs, v_slots, done.leases);
   v_leases := decided.leases;
-  v_later := lease.settle_bundles(v_batch, v_inputs, v_slots, v_leases, decided.results);
-  v_results := lease.summarize_items(v_batch, v_inputs, decided.results);
+  v_results := decided.results;
+  IF v_batch.bundling IS NOT NULL THEN
+    v_later := lease.settle_bundles(v_batch, v_inputs, v_slots, v_leases, v_results);
+  END IF;
+  IF v_batch.heads <> '{}' THEN
+    v_results := lease.summarize_items(v_batch, v_inputs, v_results);
+  END IF;
 
   PERFORM lease.write_leases(v_stored, v_leases);
   PERFORM lease.remember(v_batch, v_keys, v_inputs, v_results);
-  PERFORM lease.record_demand(v_batch, v_inputs);
+  IF v_batch.claimed_kinds IS NOT NULL THEN
+    PERFORM lease.record_demand(v_batch, v_inputs);
+  END IF;
   IF v_batch.bundling IS NOT NULL THEN
     v_later := v_later || lease.split_expired(v_batch);
   END IF;
@@ -83,8 +95,10 @@ BEGIN
 
   PERFORM pg_advisory_xact_lock(1279611205, 1);   -- the journal: one transaction at a time from here
   PERFORM lease.rewind_scans(v_leases, v_events || v_later);
-  v_grants := lease.match_demand(v_batch, v_matched, p_at);
-  v_results := lease.answer_claims(v_batch, v_inputs, v_results, v_grants);
+  IF v_matched <> '{}' THEN
+    v_grants := lease.match_demand(v_batch, v_matched, p_at);
+    v_results := lease.answer_claims(v_batch, v_inputs, v_results, v_grants);
+  END IF;
   RETURN QUERY SELECT * FROM lease.append_journal(v_batch, v_events, v_inputs, v_results, decided.endings,
                                                   decided.ending_ords, v_later, v_grants, p_at);
 

@@ -78,18 +78,67 @@ DROP FUNCTION IF EXISTS lease.leave_line(text, text, text);
 
 -- It was granted, or refused for good, or asks no more. False: it was not in line.
 CREATE OR REPLACE FUNCTION lease.leave_line(p_kind text, p_lease text, p_holder text) RETURNS boolean
-LANGUAGE sql AS $$
-  WITH gone AS (DELETE FROM lease.waiter w WHERE w.kind = p_kind AND w.lease = p_lease AND w.holder = p_holder RETURNING 1)
-  SELECT EXISTS (SELECT FROM gone)
+LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM lease.waiter w WHERE w.kind = p_kind AND w.lease = p_lease AND w.holder = p_holder;
+  RETURN FOUND;
+END
 $$;
 
 -- Its turn came, and something is in the way still: who, or nobody who would tell when it is over. Then it is tried again at growing intervals.
 CREATE OR REPLACE FUNCTION lease.stay_in_line(p_ticket bigint, t lease.taking, p_at timestamptz) RETURNS void
-LANGUAGE sql AS $$
+LANGUAGE plpgsql AS $$
+BEGIN
   UPDATE lease.waiter w
      SET blocked_by = t.blocked_by, behind = t.behind, tries = w.tries + 1, waits_for_room = t.reason IS NOT DISTINCT FROM 'max_held',
          retry_at = CASE WHEN t.blocked_by IS NULL AND t.behind IS NULL THEN p_at + least(50 * 2 ^ least(w.tries, 10), 5000) * interval '1 ms' END
-   WHERE w.ticket = p_ticket
+   WHERE w.ticket = p_ticket;
+END
+$$;
+
+-- The queued start as a command of lease.apply. The columns of lease.waiter are named like the fields of lease.input.
+CREATE OR REPLACE FUNCTION lease.start_of(w lease.waiter) RETURNS jsonb
+LANGUAGE sql STABLE AS $$
+  SELECT to_jsonb(w) || jsonb_build_object('command', 'start', 'subject', w.lease, 'is_internal', true)
+$$;
+
+-- The queued starts that wait for a run which p_inputs may end: the first for each lease. They are decided like any
+-- start that follows the end, so a choice that is wrong only costs a try. The reaper serves the rest: starts over a
+-- table with a fence column, whose triggers can refuse the commit, and all starts while parked edits may come first.
+CREATE OR REPLACE FUNCTION lease.successors(p_inputs lease.input[], p_at timestamptz) RETURNS lease.input[]
+LANGUAGE plpgsql AS $$
+DECLARE
+  successors_max constant int := 20;   -- each may cover 10,000 rows
+  v_fences bigint[];
+  c lease.input;
+BEGIN
+  FOREACH c IN ARRAY p_inputs LOOP
+    IF c.command IN ('finish', 'fail', 'release') AND c.is_item IS NOT TRUE THEN
+      v_fences := v_fences || c.fence;
+    END IF;
+  END LOOP;
+  IF v_fences IS NULL THEN
+    RETURN NULL;
+  END IF;
+  RETURN ARRAY(
+    SELECT jsonb_populate_record(NULL::lease.input, lease.start_of(q.w))
+      FROM (SELECT DISTINCT ON (w.kind, w.lease) w FROM lease.waiter w
+             WHERE w.blocked_by = ANY (v_fences) AND w.open_until >= p_at ORDER BY w.kind, w.lease, w.ticket) q
+     WHERE NOT EXISTS (SELECT FROM lease.parked_edit)
+       AND NOT EXISTS (SELECT FROM lease.guarded g, unnest((q.w).resources || (q.w).tables) u
+                        WHERE NOT g.has_side_rows AND g.type = split_part(u, '/', 1))
+     ORDER BY (q.w).ticket LIMIT successors_max);
+END
+$$;
+
+-- The other starts for a lease that was just granted now wait for that grant. Trying each would only find out the same.
+CREATE OR REPLACE FUNCTION lease.wait_for_grant(l lease.lease) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  UPDATE lease.waiter w SET blocked_by = l.fence, behind = NULL, retry_at = NULL, waits_for_room = false
+   WHERE w.ticket = ANY (ARRAY(SELECT x.ticket FROM lease.waiter x WHERE x.kind = l.kind AND x.lease = l.lease
+                                  FOR NO KEY UPDATE SKIP LOCKED));
+END
 $$;
 
 -- Tries the starts in line whose way may be free, in the order of their tickets, at most p_limit: through lease.apply, as if they came now. The reaper calls it
@@ -113,15 +162,14 @@ BEGIN
             AND NOT EXISTS (SELECT FROM lease.waiter x WHERE x.ticket = w.behind AND x.open_until >= v_cut)
             AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.fence = w.blocked_by AND l.state = 'held' AND (l.lease_until IS NULL OR l.lease_until > v_cut))
           ORDER BY w.ticket LIMIT p_limit)
-  SELECT jsonb_agg(q ORDER BY q.ticket), count(*), CASE count(*) WHEN 1 THEN min(q.ticket) END INTO v_starts, tried, alone
-    FROM (SELECT kind, 'start' AS command, lease AS subject, true AS is_internal, ticket, holder, ttl_ms, again, min_hold_ms, refresh, payload, source, message_id, traceparent,
-                 resources, more, tables, require_guarded, recurring, afresh, pinned, expect_every_ms FROM due) q;
+  SELECT jsonb_agg(lease.start_of(w) ORDER BY w.ticket), count(*), CASE count(*) WHEN 1 THEN min(w.ticket) END
+    INTO v_starts, tried, alone FROM due w;
   IF alone = p_refused THEN
     v_starts[0] := v_starts[0] || jsonb_build_object('refusal', 'malformed', 'reason', 'database_refused', 'field', p_fault);
   END IF;
   served := 0;
   IF tried > 0 THEN
-    SELECT count(*) FILTER (WHERE a.ord > 0) INTO served FROM lease.apply(v_starts::json, p_at) AS a;
+    SELECT count(a.number) FILTER (WHERE a.ord = 0) INTO served FROM lease.apply(v_starts::json, p_at) AS a;
   END IF;
   RETURN NEXT;
 END

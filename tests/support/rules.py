@@ -96,6 +96,8 @@ class Grant:
 class Lane:
     """One connection. apply() leaves its transaction open; commit() and rollback() end it."""
 
+    hands_over = False
+
     def __init__(self, conninfo):
         self.connection = psycopg2.connect(conninfo, application_name="lane", options=f"-c statement_timeout={STATEMENT_MS}")
         self.pid = self.connection.get_backend_pid()
@@ -111,7 +113,8 @@ class Lane:
     def apply(self, *commands, at=None):
         inputs = [{FIELDS.get(name, name): value for name, value in c.items()} for c in expanded([dict(c) for c in commands])]
         text = json.dumps(inputs, default=lambda raw: "\\x" + raw.hex())
-        rows = [Answer(*row) for row in self.query(STATEMENT, (text, moment(at)))]
+        statement = STATEMENT.replace("%s)", "%s, true)") if self.hands_over else STATEMENT
+        rows = [Answer(*row) for row in self.query(statement, (text, moment(at)))]
         assert len(rows) == len(commands)
         assert any("names" in c for c in commands) or [row.ord for row in rows] == [place for place, c in enumerate(inputs, 1) if not c.get("is_item")]
         return rows if len(rows) != 1 else rows[0]

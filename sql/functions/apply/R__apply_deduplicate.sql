@@ -31,6 +31,13 @@ BEGIN
   FOREACH c IN ARRAY inputs LOOP
     keys := keys || CASE WHEN c.digest IS NOT NULL AND c.refusal IS NULL THEN lease.message_key(c.source, c.message_id) END;
   END LOOP;
+  -- The query below takes longer to set up than a lone command takes to decide.
+  IF cardinality(keys) = 1 THEN
+    PERFORM FROM lease.dedup x WHERE x.key = keys[1];
+    IF NOT FOUND THEN
+      RETURN;
+    END IF;
+  END IF;
   FOR seen IN
     SELECT m.ord, m.first, d.digest, d.outcome, d.fence, d.claim_id, d.basis, d.earlier_commits
       FROM (SELECT u.ord::int, u.key, min(u.ord::int) OVER (PARTITION BY u.key) AS first

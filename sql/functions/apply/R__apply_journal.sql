@@ -65,11 +65,12 @@ BEGIN
      CROSS JOIN LATERAL (SELECT v_ahead[c.ordinality] AS ahead) packed
      WHERE r.outcome IS NOT NULL;
     RETURN QUERY
-    SELECT * FROM (SELECT r.ordinality::int AS ord, r.outcome,
-                          v_last + row_number() OVER () + width_bucket(r.ordinality::int, p_ending_ords), r.fence, r.claim_id,
-                          CASE WHEN r.outcome <> 'waiting' THEN r.lease_until END
-                     FROM unnest(p_results) WITH ORDINALITY r WHERE r.outcome IS NOT NULL) q
-     WHERE p_inputs[q.ord].is_item IS NOT TRUE;
+    SELECT CASE WHEN p_inputs[q.no].ticket IS NULL THEN q.no ELSE 0 END, q.outcome, q.number, q.fence, q.claim_id, q.until
+      FROM (SELECT r.ordinality::int AS no, r.outcome, r.fence, r.claim_id,
+                   v_last + row_number() OVER () + width_bucket(r.ordinality::int, p_ending_ords) AS number,
+                   CASE WHEN r.outcome <> 'waiting' THEN r.lease_until END AS until
+              FROM unnest(p_results) WITH ORDINALITY r WHERE r.outcome IS NOT NULL) q
+     WHERE p_inputs[q.no].is_item IS NOT TRUE;
     v_last := v_last + v_results + v_endings;
   END IF;
   IF v_later > 0 THEN

@@ -2,7 +2,8 @@ SET LOCAL ROLE lease_owner;
 
 -- Reads the commands, refuses those that their kind does not accept, and notes what the later phases have to do.
 -- Locks: the deduplication slot, shared, so that it is not switched during the batch.
-CREATE OR REPLACE FUNCTION lease.validate(p_commands json, OUT batch lease.batch, OUT inputs lease.input[])
+DROP FUNCTION IF EXISTS lease.validate(json);
+CREATE OR REPLACE FUNCTION lease.validate(p_commands json, p_hands_over boolean, p_at timestamptz, OUT batch lease.batch, OUT inputs lease.input[])
 LANGUAGE plpgsql AS $$
 DECLARE
   c lease.input;
@@ -24,6 +25,9 @@ BEGIN
             FROM (SELECT x, x.kind FROM lease.kind x ORDER BY x.kind) o) q;
   IF NOT is_same_server THEN
     PERFORM lease.assert_server();
+  END IF;
+  IF p_hands_over AND batch.has_queue THEN
+    inputs := inputs || lease.successors(inputs, coalesce(p_at, clock_timestamp()));
   END IF;
 
   batch.commands := '{}';

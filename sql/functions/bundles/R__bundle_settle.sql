@@ -82,9 +82,6 @@ DECLARE
   k lease.kind;
   i int;
 BEGIN
-  IF p_batch.bundling IS NULL THEN
-    RETURN NULL;
-  END IF;
   FOR i IN SELECT r.ordinality::int FROM unnest(p_results) WITH ORDINALITY r WHERE r.outcome IN ('finished', 'failed') LOOP
     l := p_leases[p_slots[i]];
     CONTINUE WHEN l.items IS NULL;

@@ -7,9 +7,6 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE FUNCTION lease.record_demand(p_batch lease.batch, p_inputs lease.input[]) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  IF p_batch.claimed_kinds IS NULL THEN
-    RETURN;
-  END IF;
   INSERT INTO lease.demand AS d (kind, worker, credit_total, refresh, ttl_ms, open_until, asked_at, ticket, source,
                                  message_id, traceparent)
   SELECT q.kind, q.worker, q.credit_total, q.refresh, coalesce((q.newest).ttl_ms, k.ttl_ms),

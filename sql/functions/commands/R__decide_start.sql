@@ -6,6 +6,7 @@ CREATE OR REPLACE FUNCTION lease.decide_start(l lease.lease, c lease.input, k le
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   t lease.taking;
+  d lease.decision;
 BEGIN
   IF p_usual <> 'final' AND (c.more OR c.resources <> '{}') THEN
     t := lease.check_coverage(c, c.require_guarded OR k.require_guarded, c.pinned, p_batch);
@@ -43,7 +44,11 @@ BEGIN
   IF t.refusal IS NOT NULL THEN
     RETURN (l, lease.not_taken(l, c, t));
   END IF;
-  RETURN lease.grant_run(l, c, k, t, p_batch.at, p_batch.has_recovered);
+  d := lease.grant_run(l, c, k, t, p_batch.at, p_batch.has_recovered);
+  IF p_batch.has_queue THEN
+    PERFORM lease.wait_for_grant(d.lease);
+  END IF;
+  RETURN d;
 END
 $$;
 
@@ -151,7 +156,7 @@ BEGIN
     r.outcome := 'waiting';
     r.field := NULL;
     r.refresh := c.refresh;
-    r.wakes_queue := true;
+    r.wakes_queue := l.state <> 'held';   -- a blocker that is not locked here may have ended meanwhile
   END IF;
   RETURN r;
 END
@@ -159,8 +164,11 @@ $$;
 
 -- False if the start has left the queue or another transaction has it. That one may hold several, in another order.
 CREATE OR REPLACE FUNCTION lease.lock_waiter(p_ticket bigint, p_at timestamptz) RETURNS boolean
-LANGUAGE sql AS $$
-  SELECT EXISTS (SELECT FROM lease.waiter w WHERE w.ticket = p_ticket AND w.open_until >= p_at FOR NO KEY UPDATE SKIP LOCKED)
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM FROM lease.waiter w WHERE w.ticket = p_ticket AND w.open_until >= p_at FOR NO KEY UPDATE SKIP LOCKED;
+  RETURN FOUND;
+END
 $$;
 
 RESET ROLE;

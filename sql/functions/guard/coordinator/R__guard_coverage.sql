@@ -32,9 +32,11 @@ $$;
 
 -- Adds `unguarded` to the fields of a result. Twenty of the longest names still fit into a record.
 CREATE OR REPLACE FUNCTION lease.with_unguarded(p_fields jsonb, p_types text[]) RETURNS jsonb
-LANGUAGE sql STABLE AS $$
-  SELECT CASE WHEN p_types IS NULL THEN p_fields
-              ELSE coalesce(p_fields, '{}') || jsonb_build_object('unguarded', p_types[1:20]) END
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (SELECT CASE WHEN p_types IS NULL THEN p_fields
+                      ELSE coalesce(p_fields, '{}') || jsonb_build_object('unguarded', p_types[1:20]) END);
+END
 $$;
 
 -- The guarded type that shares the most pairs of letters with p_type. It needs no extension.
