@@ -18,6 +18,9 @@ enum {
     RETRY_BASE_MS = 20,     /* a deadlock is over in less */
     RETRY_MAXIMUM_MS = 2000, /* a restarted server is noticed within this */
     TIMEOUTS_MAX = 2,
+    GATHER_WORK = 32,       /* commands that cost about as much as the transaction around them */
+    GATHER_MESSAGES = 3,    /* one worker may send a finish and a claim together */
+    GATHER_MAX_US = 10000,
     RANGES_MAX = 64,        /* halves waiting while one is tried: a batch of 2^63 messages */
 };
 
@@ -33,6 +36,7 @@ struct lane {
     struct backoff backoff;
     int timeouts; /* in a row */
     int failures; /* likewise: see DB_DISTRUSTED_MAX */
+    int64_t gather_until_us; /* monotonic: see lane_rest_us */
 
     pthread_mutex_t mutex;
     pthread_cond_t changed; /* queued, stopping, nudged, in hand done; CLOCK_MONOTONIC */
@@ -93,7 +97,8 @@ bool lane_put(struct lane *lane, struct partition *partition, const struct messa
     lane->queued_messages++;
     lane->queued_work += batch->work - work_before;
     lane->queued_bytes += batch->bytes - bytes_before;
-    bool is_wanted = !lane->is_in_hand && (batch->count == 1 || is_batch_full(lane, batch));
+    bool is_wanted = !lane->is_in_hand && (batch->count == 1 || is_batch_full(lane, batch) ||
+                                           (work_before < GATHER_WORK && batch->work >= GATHER_WORK));
     bool is_full = is_above_marks(lane);
     lane->was_full |= is_full;
     pthread_mutex_unlock(&lane->mutex);
@@ -126,13 +131,17 @@ bool lane_is_idle(struct lane *lane) {
     return is_idle;
 }
 
-static struct timespec moment_after(int64_t ms) {
+static struct timespec moment_after_us(int64_t us) {
     struct timespec moment;
     clock_gettime(CLOCK_MONOTONIC, &moment);
-    int64_t ns = moment.tv_nsec + (ms % 1000) * 1000000;
-    moment.tv_sec += (time_t)(ms / 1000 + ns / 1000000000);
+    int64_t ns = moment.tv_nsec + (us % 1000000) * 1000;
+    moment.tv_sec += (time_t)(us / 1000000 + ns / 1000000000);
     moment.tv_nsec = (long)(ns % 1000000000);
     return moment;
+}
+
+static struct timespec moment_after(int64_t ms) {
+    return moment_after_us(ms * 1000);
 }
 
 bool lane_wait_in_hand(struct lane *lane, int wait_ms) {
@@ -163,13 +172,31 @@ static void linger(struct lane *lane) {
         continue;
 }
 
+int64_t lane_rest_us(size_t messages, size_t work, int64_t took_us) {
+    if (messages < GATHER_MESSAGES || work >= GATHER_WORK)
+        return 0;
+    return took_us < GATHER_MAX_US ? took_us : GATHER_MAX_US;
+}
+
+static void gather(struct lane *lane) {
+    int64_t left_us = lane->gather_until_us - clock_monotonic_us();
+    if (left_us <= 0)
+        return;
+    struct timespec deadline = moment_after_us(left_us);
+    while (!lane->is_stopping && lane->first->work < GATHER_WORK && !is_batch_full(lane, lane->first) &&
+           pthread_cond_timedwait(&lane->changed, &lane->mutex, &deadline) == 0)
+        continue;
+}
+
 /* NULL when the lane is to stop. */
 static struct batch *take_batch(struct lane *lane) {
     pthread_mutex_lock(&lane->mutex);
     while (lane->first == NULL && !lane->is_stopping)
         pthread_cond_wait(&lane->changed, &lane->mutex);
-    if (!lane->is_stopping)
+    if (!lane->is_stopping) {
         linger(lane);
+        gather(lane);
+    }
     struct batch *batch = lane->is_stopping ? NULL : lane->first;
     bool has_room = false;
     if (batch != NULL) {
@@ -491,7 +518,10 @@ static void *lane_main(void *argument) {
         lane->options.events.works(lane->options.events.context, lane);
     for (struct batch *batch; (batch = take_batch(lane)) != NULL;) {
         make_room_for_answer(lane, batch);
+        int64_t begun_us = clock_monotonic_us();
         bool is_done = work_batch(lane, batch, &error);
+        int64_t now_us = clock_monotonic_us();
+        lane->gather_until_us = now_us + lane_rest_us(batch->count, batch->work, now_us - begun_us);
         put_away(lane, batch);
         if (!is_done && !is_stopping(lane)) {
             lane->options.events.failed(lane->options.events.context, lane, &error);

@@ -83,6 +83,10 @@ bool lane_wait_in_hand(struct lane *lane, int wait_ms);
 /* Looks at generations and at stopping again instead of waiting out a backoff. */
 void lane_nudge(struct lane *lane);
 
+/* How long a lane waits for more after a batch. Several messages in a small one show that callers are waiting side by side. The
+ * lane then rests for as long as it has worked, so that the next transaction serves more of them. */
+int64_t lane_rest_us(size_t messages, size_t work, int64_t took_us);
+
 enum {
     /* A message that was begun more often than this and never passed has killed the process: it becomes a dead letter. */
     LANE_ATTEMPTS_MAX = 3,

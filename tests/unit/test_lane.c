@@ -329,6 +329,15 @@ static void test_lane__what_gathers_meanwhile_is_one_batch(void **state) {
     assert_int_equal(atomic_load(&stage->partitions[0]->committed), 7);
 }
 
+static void test_lane__rests_only_after_a_small_batch_of_several_messages(void **state) {
+    (void)state;
+    assert_int_equal(lane_rest_us(1, 1, 3000), 0);
+    assert_int_equal(lane_rest_us(2, 2, 3000), 0);
+    assert_int_equal(lane_rest_us(5, 5, 3000), 3000);
+    assert_int_equal(lane_rest_us(5, 5, 30000000), 10000);
+    assert_int_equal(lane_rest_us(5, 1000, 3000), 0);
+}
+
 static void test_lane__a_passing_failure_repeats_the_same_batch(void **state) {
     struct stage *stage = *state;
     stage->script.failures_left = 2;
@@ -528,6 +537,7 @@ int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(test_lane__what_gathers_meanwhile_is_one_batch),
+        cmocka_unit_test(test_lane__rests_only_after_a_small_batch_of_several_messages),
         TEST(test_lane__a_passing_failure_repeats_the_same_batch),
         TEST(test_lane__a_trigger_that_cuts_each_commit_short_makes_a_dead_letter),
         TEST(test_lane__a_server_that_cuts_commits_short_makes_none),
