@@ -202,6 +202,12 @@ bool kafka_reader_all_watermarks(struct kafka_reader *reader, struct kafka_parti
     return error_prefix(error, "%s[%d]%s", lows[0].topic, lows[0].partition, count > 1 ? " and others" : "");
 }
 
+bool kafka_reader_find_ends(struct kafka_reader *reader, struct kafka_partition *partitions, size_t count, int timeout_ms,
+                            struct error *error) {
+    rd_kafka_resp_err_t code = look_up(reader, partitions, count, KAFKA_OFFSET_END, timeout_ms);
+    return code ? kafka_error_set(error, code, "cannot read the end of a partition", NULL) : true;
+}
+
 bool kafka_reader_leaders(struct kafka_reader *reader, const char *topic, int timeout_ms, int32_t **ret_leaders,
                           int32_t *ret_count, struct error *error) {
     const struct rd_kafka_metadata *metadata;

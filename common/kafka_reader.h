@@ -52,6 +52,9 @@ bool kafka_reader_watermarks(struct kafka_reader *reader, const char *topic, int
 /* The same for many partitions, with two requests to each leader. Both lists name the same partitions, and get their offsets. */
 bool kafka_reader_all_watermarks(struct kafka_reader *reader, struct kafka_partition *lows, struct kafka_partition *highs,
                                  size_t count, int timeout_ms, struct error *error) MUST_USE;
+/* Sets each offset to the end of its partition, with one request to each leader. */
+bool kafka_reader_find_ends(struct kafka_reader *reader, struct kafka_partition *partitions, size_t count, int timeout_ms,
+                            struct error *error) MUST_USE;
 /* The broker that leads each partition of a topic, negative if none does; free() *ret_leaders. */
 bool kafka_reader_leaders(struct kafka_reader *reader, const char *topic, int timeout_ms, int32_t **ret_leaders,
                           int32_t *ret_count, struct error *error) MUST_USE;

@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* AGAIN_MS: an answer takes milliseconds; who waits shall not wait much longer if the first sending was lost. FETCH_WAIT_MS: a
- * start in a partition that is not read yet waits for one empty fetch. LINE_TURNS: a place in line outlives so many askings.
+ * refusal in a partition that is not read yet waits for one empty fetch. LINE_TURNS: a place in line outlives so many askings.
  * LINE_LAST_MS: so long a grant of the last moment may be on its way. */
 enum { AGAIN_MS = 2000, LINE_TURNS = 3, LINE_LAST_MS = 1000, RETRY_MS = 20, FETCH_WAIT_MS = 20, READ_MAX = 1000, SLEEP_MAX_MS = 1000,
        LAST_MS = 1000 };

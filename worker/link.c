@@ -33,6 +33,9 @@ enum {
     RETRY_BASE_MS = 50,
     RETRY_MAX_MS = 2000,
     REPORTS_MS = 100, /* how long delivery reports may wait for us */
+    LOOKUP_MS = 10,   /* how long a lookup may hold up the thread: half of the least default margin */
+    IDLE_MS = 10000,  /* how long a partition is still read when no run wants it, because the next one may */
+    TIDY_MS = 1000,
 };
 
 #define LINK_SOURCE "/liblease-worker"
@@ -44,6 +47,7 @@ struct place {
     bool is_fixed;
     int64_t next;   /* offset to read next; an end that is not known yet: KAFKA_OFFSET_END */
     int64_t number; /* the last lease_number seen */
+    int64_t kept_until_us; /* although it is not wanted */
 };
 
 /* A Kafka client that is not used any more, and the thread that ends it: its own threads may be waiting for a name server, for
@@ -71,6 +75,7 @@ struct link {
 
     struct kafka_producer *producer; /* NULL: to be made */
     struct kafka_reader *reader;     /* NULL: to be made */
+    struct kafka_reader *lookups;    /* made for the first link_want; see find_ends */
     pthread_mutex_t waking;          /* around `reader` itself, for link_wake */
     struct ending *endings;          /* they log through the link */
 
@@ -82,7 +87,8 @@ struct link {
     bool is_settling; /* assigned, and nothing has come of it yet; see serve_reader */
 
     struct backoff producer_backoff, reader_backoff;
-    int64_t producer_at_us, reader_at_us; /* not before */
+    int64_t producer_at_us, reader_at_us, tidy_at_us; /* not before */
+    bool has_runs;
     uint64_t number, reconnected, dropped;
     bool is_telling; /* an outage has been told of */
 };
@@ -283,6 +289,7 @@ void link_free(struct link *link) {
         return;
     kafka_producer_free(link->producer);
     kafka_reader_free(link->reader);
+    kafka_reader_free(link->lookups);
     join_endings(link, true);
     free_properties(link);
     pthread_mutex_destroy(&link->waking);
@@ -399,12 +406,55 @@ static bool find_topics(struct link *link, struct error *error) {
     return true;
 }
 
+static bool is_idle(const struct place *place, int64_t now_us) {
+    return place->wanted == 0 && now_us >= place->kept_until_us;
+}
+
+/* Fixes the positions of new partitions at once. The reader would have to wait out its fetch, since a broker answers one
+ * connection's requests in order, and then another. It still does that for those whose end is not found here in time. */
+static void find_ends(struct link *link) {
+    struct kafka_partition ends[PLACES_MAX];
+    struct error ignored;
+    size_t count = 0;
+    for (size_t i = 0; i < link->place_count; i++)
+        if (link->places[i].next < 0 && link->places[i].partition < link->results_partitions && !link->places[i].is_grants)
+            ends[count++] = (struct kafka_partition){.topic = link->results, .partition = link->places[i].partition};
+    if (count == 0 || !kafka_reader_find_ends(link->lookups, ends, count, LOOKUP_MS, &ignored))
+        return;
+    for (size_t i = 0; i < count; i++) {
+        struct place *place = find_place(link, false, ends[i].partition);
+        place->next = ends[i].offset;
+        place->is_fixed = ends[i].offset >= 0;
+    }
+}
+
+static void tidy_if_due(struct link *link) {
+    struct message none;
+    struct error ignored;
+    int64_t now_us = hold_clock_us();
+    if (!link->has_runs || now_us < link->tidy_at_us)
+        return;
+    link->tidy_at_us = now_us + TIDY_MS * 1000;
+    for (size_t i = 0; i < link->place_count; i++)
+        link->must_assign |= is_idle(&link->places[i], now_us);
+    if (link->lookups) {
+        kafka_reader_poll(link->lookups, 0, &none, &ignored); /* takes its events */
+        return;
+    }
+    const struct kafka_reader_options options = {.settings = &link->settings, .group = link->group};
+    if (!kafka_reader_new(&options, &link->lookups, &ignored))
+        tell(link, "cannot create a client for lookups", &ignored);
+}
+
 static bool assign(struct link *link, struct error *error) {
     struct kafka_partition partitions[PLACES_MAX];
     size_t kept = 0, count = 0;
+    int64_t now_us = hold_clock_us();
+    if (link->lookups && link_is_ready(link))
+        find_ends(link);
     for (size_t i = 0; i < link->place_count; i++) {
         struct place place = link->places[i];
-        if (place.wanted == 0)
+        if (is_idle(&place, now_us))
             continue;
         link->places[kept++] = place;
         if (place.partition < (place.is_grants ? link->grants_partitions : link->results_partitions)) /* else it is gone */
@@ -539,11 +589,15 @@ static void take_partition_error(struct link *link, const struct message *messag
 enum link_got link_poll(struct link *link, int timeout_ms, struct message *ret_message) {
     struct error error;
     serve_producer(link);
+    tidy_if_due(link);
+    bool was_due = link->must_assign;
     if (!serve_reader(link) && !link->reader) {
         struct timespec pause = {.tv_nsec = 10 * 1000 * 1000}; /* no client to wait on, for moments */
         nanosleep(&pause, NULL);
         return LINK_NOTHING;
     }
+    if (was_due && !link->must_assign)
+        timeout_ms = 0; /* a start may be waiting for its position */
     if (link->producer && kafka_producer_in_flight(link->producer) > 0 && timeout_ms > REPORTS_MS)
         timeout_ms = REPORTS_MS;
     if (((link->must_assign && !link->is_settling) || link->results_partitions == 0) && timeout_ms > RETRY_BASE_MS)
@@ -587,16 +641,17 @@ void link_doubt_grants(struct link *link) {
 bool link_want(struct link *link, const char *lease, int32_t *ret_partition) {
     if (link->results_partitions == 0)
         return false;
+    link->has_runs = true;
     *ret_partition = partition_of(lease, link->results_partitions);
     add_place(link, false, *ret_partition);
     return true;
 }
 
-/* It is left at the next assignment, which would cost more now than reading on. */
 void link_unwant(struct link *link, int32_t partition) {
     struct place *place = find_place(link, false, partition);
     assert(place && place->wanted > 0);
     place->wanted--;
+    place->kept_until_us = hold_clock_us() + IDLE_MS * 1000LL;
 }
 
 bool link_has(struct link *link, int32_t partition) {

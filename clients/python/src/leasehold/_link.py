@@ -1,7 +1,7 @@
 """One holder's connection: sends commands until they have a result.
 
-The reader thread may block on Kafka. The timer thread never does, so it reports lost leases during an outage.
-`lock` guards the link and everything built on it.
+The threads that read and follow partitions may block on Kafka. The timer thread never does, so it reports lost leases
+during an outage. `lock` guards the link and everything built on it.
 """
 
 import itertools
@@ -9,7 +9,7 @@ import math
 import secrets
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
 
@@ -23,6 +23,7 @@ from ._wire import Json, check_name, encode
 
 TICK_S = 0.025
 RETRY_S = 0.05
+FOLLOW_S = 0.5
 RESEND_S, RESEND_MAX_S = 2, 30
 
 # Where available, a clock that keeps running while the machine is suspended, as leases do.
@@ -68,6 +69,8 @@ class Link:
         self.wake = threading.Event()
         self.timers: list[Callable[[float], None]] = []
         self.on_grant: Callable[[Json], None] = self._match_grant
+        self.held_runs: Callable[[], Iterable[str]] = list  # their partitions stay assigned, for their endings
+        self._must_follow = threading.Event()
         self._prefix = kafka.prefix
         self._producer, self._reader = self._connect(kafka)
         self._numbers = itertools.count(1)
@@ -77,7 +80,7 @@ class Link:
         self._is_closed = False
         self._threads = [
             threading.Thread(target=self._repeat, args=[step], name="leasehold", daemon=True)
-            for step in (self._read, self._tick)
+            for step in (self._read, self._follow_all, self._tick)
         ]
         for thread in self._threads:
             thread.start()
@@ -110,7 +113,7 @@ class Link:
                 traceparent=_trace.for_claim() if verb == "claim" else _trace.current(),
             )
             self._commands[command.id] = command
-        self.wake.set()
+        (self.wake if command.is_followed else self._must_follow).set()
         return command
 
     def tell(self, kind: str, verb: str, subject: str, data: Json, delay: float = 0) -> None:
@@ -175,6 +178,7 @@ class Link:
                 return
             self._is_closed = True
             self.lock.notify_all()
+        self._must_follow.set()
         for thread in self._threads:
             thread.join()
         self._run_callbacks()
@@ -253,15 +257,22 @@ class Link:
             log.warning("%s will retry: %s", self.holder, error)
         self._kafka_error = error
 
-    def _read(self) -> None:
+    def _follow_all(self) -> None:
+        self._must_follow.wait(FOLLOW_S)
+        self._must_follow.clear()
+        self._reader.serve_lookups()
         with self.lock:
-            self._reader.drop_idle({command.subject for command in self._commands.values()})
+            self._reader.drop_idle({*self.held_runs(), *(command.subject for command in self._commands.values())})
             waiting = [command for command in self._commands.values() if not (command.is_followed or command.error)]
         try:
             for command in waiting:
                 self._follow(command)
         except KafkaException as error:
             self._note(error)
+            time.sleep(RETRY_S)
+            self._must_follow.set()
+
+    def _read(self) -> None:
         if records := list(self._reader.poll()):
             with self.lock:
                 for is_grant, record in records:

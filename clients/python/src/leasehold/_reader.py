@@ -1,4 +1,7 @@
-"""Reads the partitions of lease.grants and lease.results on which one holder expects records. Single-threaded."""
+"""Reads the partitions of lease.grants and lease.results on which one holder expects records.
+
+One thread polls, and another one follows and drops partitions.
+"""
 
 import json
 import time
@@ -19,6 +22,8 @@ class Reader:
     def __init__(self, kafka: Kafka, holder: str, id_prefix: str) -> None:
         self._login_error: KafkaError | None = None
         self._consumer = kafka.consumer("latest", error_cb=self._note)
+        # A broker answers one connection's requests in order, so a lookup on the consumer would wait out its fetch.
+        self._lookups = kafka.consumer("latest", error_cb=self._note)
         self._grants, self._results = kafka.prefix + "lease.grants", kafka.prefix + "lease.results"
         self._holder, self._id_prefix = holder, id_prefix.encode()
         self._partitions: dict[str, int] = {}
@@ -31,7 +36,7 @@ class Reader:
 
     def _count_partitions(self, topic: str) -> int:
         try:
-            return count_partitions(self._consumer, topic, QUERY_S)
+            return count_partitions(self._lookups, topic, QUERY_S)
         except KafkaException as error:
             if self._login_error:  # librdkafka reports it only as a timeout
                 raise LeaseError(f"cannot log in to Kafka: {self._login_error.str()}") from error
@@ -55,10 +60,11 @@ class Reader:
         for name in (self._grants, self._results, topic):
             if name not in self._partitions:
                 self._partitions[name] = self._count_partitions(name)
-        for place in self._places(subject):
-            if place not in self._used:
-                self._consumer.incremental_assign([find_end(self._consumer, *place, QUERY_S)])
-            self._used[place] = time.monotonic()
+        places = self._places(subject)
+        # In one call, or the first fetch would hold up the partitions after it.
+        if ends := [find_end(self._lookups, *place, QUERY_S) for place in sorted(places - self._used.keys())]:
+            self._consumer.incremental_assign(ends)
+        self._used.update(dict.fromkeys(places, time.monotonic()))
 
     def drop_idle(self, awaited: set[str]) -> None:
         now = time.monotonic()
@@ -68,6 +74,10 @@ class Reader:
             else:
                 del self._used[place]
                 self._consumer.incremental_unassign([TopicPartition(*place)])
+
+    def serve_lookups(self) -> None:
+        """Runs that client's callbacks, which renew its login and report its errors."""
+        self._lookups.poll(0)
 
     def poll(self) -> Iterator[tuple[bool, Json]]:
         """Yields (is a grant, record) for the holder's new grants and the results of its commands."""
@@ -93,4 +103,5 @@ class Reader:
                 log.warning("skipped an invalid record on %s at offset %s", message.topic(), message.offset())
 
     def close(self) -> None:
+        self._lookups.close()
         self._consumer.close()

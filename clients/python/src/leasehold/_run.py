@@ -24,6 +24,7 @@ class Runs(Renewals):
         super().__init__(link)
         self.ending: set[Run] = set()
         self._is_closing = False
+        link.held_runs = lambda: [run.name for run in self.leases]
 
     def let_go(self, run: "Run") -> None:
         with self.link.lock:

@@ -39,7 +39,7 @@ class Transport:
     def close(self, *_: object) -> None:
         pass
 
-    drop_idle = purge = close
+    drop_idle = serve_lookups = purge = close
 
 
 class LocalLink(Link):

@@ -25,6 +25,8 @@ interface Backend {
 
         List<JsonNode> poll(Supplier<Set<String>> awaited);
 
+        default void wake() {}
+
         /** Called on the thread that polls. */
         void stopReading();
 

@@ -21,6 +21,7 @@ final class Command {
     long firstSent = NEVER;
     int deliveries;
     boolean isFollowed;
+    boolean isDeliveryAwaited;
     JsonNode result;
     JsonNode grant;
     LeaseException error;

@@ -14,10 +14,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.header.Header;
 import org.apache.kafka.common.utils.Utils;
 
@@ -32,16 +34,20 @@ final class KafkaChannel implements Backend.Channel {
     private static final long IDLE_MS = 10000;
 
     private final KafkaConsumer<String, byte[]> consumer;
+    // A broker answers one connection's requests in order, so a lookup on the consumer would wait out its fetch.
+    private final KafkaConsumer<String, byte[]> lookups;
     private final KafkaProducer<String, byte[]> producer;
     private final String grants;
     private final String results;
     private final String holder;
     private final Map<String, Integer> partitions = new ConcurrentHashMap<>();
     private final Map<TopicPartition, Long> used = new ConcurrentHashMap<>();
+    private volatile Thread reader;
     private long lastGrant;
 
     KafkaChannel(Kafka kafka, String holder) {
         this.consumer = kafka.consumer("latest");
+        this.lookups = kafka.consumer("latest");
         this.producer = kafka.producer();
         this.grants = kafka.prefix + "lease.grants";
         this.results = kafka.prefix + "lease.results";
@@ -68,12 +74,12 @@ final class KafkaChannel implements Backend.Channel {
     @Override
     public void follow(String topic, String subject) {
         for (String name : List.of(grants, results, topic)) {
-            partitions.computeIfAbsent(name, absent -> Kafka.countPartitions(consumer, name, QUERY));
+            partitions.computeIfAbsent(name, absent -> Kafka.countPartitions(lookups, name, QUERY));
         }
         var missing = new HashSet<>(places(subject));
         missing.removeAll(used.keySet());
         if (!missing.isEmpty()) {
-            var ends = consumer.endOffsets(missing, QUERY);
+            var ends = lookups.endOffsets(missing, QUERY);
             missing.forEach(place -> used.put(place, Link.now()));
             consumer.assign(used.keySet());
             ends.forEach(consumer::seek);
@@ -92,11 +98,7 @@ final class KafkaChannel implements Backend.Channel {
     @Override
     public List<JsonNode> poll(Supplier<Set<String>> awaited) {
         List<JsonNode> found = new ArrayList<>();
-        if (used.isEmpty()) {
-            LockSupport.parkNanos(POLL.toNanos());
-            return found;
-        }
-        var records = consumer.poll(POLL);
+        var records = fetch();
         Set<String> keys = awaited.get();
         for (var record : records) {
             boolean isGrant = record.topic().equals(grants);
@@ -121,14 +123,35 @@ final class KafkaChannel implements Backend.Channel {
         return found;
     }
 
+    /** Ends the current or the next {@link #poll} early. Any thread. */
+    @Override
+    public void wake() {
+        consumer.wakeup();
+        LockSupport.unpark(reader);
+    }
+
     @Override
     public void stopReading() {
+        lookups.close();
         consumer.close();
     }
 
     @Override
     public void stopSending() {
         producer.close(Duration.ZERO);
+    }
+
+    private ConsumerRecords<String, byte[]> fetch() {
+        reader = Thread.currentThread();
+        if (used.isEmpty()) {
+            LockSupport.parkNanos(POLL.toNanos());
+            return ConsumerRecords.empty();
+        }
+        try {
+            return consumer.poll(POLL);
+        } catch (WakeupException woken) {
+            return ConsumerRecords.empty();
+        }
     }
 
     private List<TopicPartition> places(String subject) {

@@ -137,7 +137,7 @@ public final class Leasehold implements AutoCloseable {
         Link link = runs().link;
         Command sent = link.ask(kind, command, subject, payloads.toTree(data));
         try {
-            link.require(sent, () -> sent.deliveries > 0);
+            link.requireDelivery(sent);
         } finally {
             link.forget(sent);
         }

@@ -17,6 +17,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.apache.kafka.common.KafkaException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,7 @@ final class Link {
     static final Logger LOG = LoggerFactory.getLogger("leasehold");
     static final long RETRY_MS = 50;
     private static final long TICK_MS = 25;
+    private static final long DROP_MS = 1000;
     private static final long RESEND_MS = 2000;
     private static final int RESEND_DOUBLINGS = 4;
     private static final long OVERDUE_MS = 10000; // longer than a coordinator's failover
@@ -41,6 +43,8 @@ final class Link {
     final String claimTrace;
     final List<LongConsumer> timers = new CopyOnWriteArrayList<>();
     volatile Consumer<JsonNode> onGrant = this::matchGrant;
+    /** Their partitions stay assigned, so that an ending need not wait for an assignment. */
+    volatile Supplier<List<String>> heldRuns = List::of;
 
     private final String incarnation = HexFormat.of().toHexDigits(new SecureRandom().nextLong());
     private final String prefix;
@@ -52,6 +56,7 @@ final class Link {
     private final Thread readerThread = daemon("leasehold-reader", () -> repeat(this::read));
     private final Thread timerThread = daemon("leasehold-timer", () -> repeat(this::tick));
     private long lastId;
+    private long dropAt;
     private long unansweredSince = Command.NEVER;
     private volatile Exception kafkaError;
     private volatile boolean isClosed;
@@ -90,7 +95,11 @@ final class Link {
         command.isFollowed = channel.isFollowing(topic, subject);
         unansweredSince = Math.min(unansweredSince, now());
         commands.put(command.id, command);
-        wake();
+        if (command.isFollowed) {
+            wake();
+        } else {
+            channel.wake();
+        }
         return command;
     }
 
@@ -142,6 +151,11 @@ final class Link {
         String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
         throw new UnansweredException("no result for " + command.type + " " + command.subject + " within " + timeoutMs
                 + " ms; " + (isClosed ? "the client is closed" : cause));
+    }
+
+    synchronized void requireDelivery(Command command) {
+        command.isDeliveryAwaited = true;
+        require(command, () -> command.deliveries > 0);
     }
 
     /** Returns the expected result or throws the refusal. Retries while a row is locked. */
@@ -250,7 +264,9 @@ final class Link {
     private synchronized void delivered(Command command, Exception error) {
         if (error == null) {
             command.due = now() + (RESEND_MS << Math.min(command.deliveries++, RESEND_DOUBLINGS));
-            notifyAll();
+            if (command.isDeliveryAwaited) {
+                notifyAll();
+            }
         } else if (now() - command.firstSent < RESEND_MS) { // usually the topic's metadata is still on its way
             command.due = now() + TICK_MS;
         } else {
@@ -268,7 +284,12 @@ final class Link {
     private void read() {
         List<Command> waiting;
         synchronized (this) {
-            channel.dropIdle(awaited());
+            if (now() >= dropAt) {
+                dropAt = now() + DROP_MS;
+                Set<String> keys = awaited();
+                keys.addAll(heldRuns.get());
+                channel.dropIdle(keys);
+            }
             waiting = commands.values().stream().filter(command -> !command.isFollowed).toList();
         }
         try {

@@ -23,6 +23,7 @@ final class Renewals<L extends Lease> {
         this.link = link;
         this.onLost = onLost;
         link.timers.add(this::tick);
+        link.heldRuns = () -> leases.stream().filter(Run.class::isInstance).map(Lease::name).toList();
     }
 
     void add(L lease) {
