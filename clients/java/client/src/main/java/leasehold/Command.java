@@ -21,7 +21,6 @@ final class Command {
     long firstSent = NEVER;
     int deliveries;
     boolean isFollowed;
-    boolean isDeliveryAwaited;
     JsonNode result;
     JsonNode grant;
     LeaseException error;

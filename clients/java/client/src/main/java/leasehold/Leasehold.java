@@ -137,7 +137,7 @@ public final class Leasehold implements AutoCloseable {
         Link link = runs().link;
         Command sent = link.ask(kind, command, subject, payloads.toTree(data));
         try {
-            link.requireDelivery(sent);
+            link.require(sent, () -> sent.deliveries > 0);
         } finally {
             link.forget(sent);
         }
@@ -221,9 +221,7 @@ public final class Leasehold implements AutoCloseable {
     private synchronized void disconnect() {
         isClosed = true;
         if (runs != null && ending.isEmpty()) {
-            synchronized (runs.link) {
-                runs.loseAll();
-            }
+            runs.link.monitor.run(runs::loseAll);
             runs.link.close();
             runs = null;
         }

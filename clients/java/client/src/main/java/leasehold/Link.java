@@ -38,6 +38,7 @@ final class Link {
     private static final long OVERDUE_MS = 10000; // longer than a coordinator's failover
     private static final long ORIGIN = System.nanoTime();
 
+    final Monitor monitor = new Monitor();
     final String holder;
     /** An unsampled trace, by which claims ask for the traces of their items. Null without tracing. */
     final String claimTrace;
@@ -88,31 +89,35 @@ final class Link {
     }
 
     /** Queues a command. It is kept until its {@code onResult} is called, it expires or it is forgotten. */
-    synchronized Command ask(String kind, String verb, String subject, JsonNode data) {
-        String topic = prefix + (verb.equals("renew") ? "lease.renewals" : kind + ".events");
-        var command = new Command(incarnation + "-" + ++lastId, topic, kind + "." + verb, subject, data);
-        command.traceparent = tracing.traceparent();
-        command.isFollowed = channel.isFollowing(topic, subject);
-        unansweredSince = Math.min(unansweredSince, now());
-        commands.put(command.id, command);
-        if (command.isFollowed) {
-            wake();
-        } else {
-            channel.wake();
-        }
-        return command;
+    Command ask(String kind, String verb, String subject, JsonNode data) {
+        return monitor.get(() -> {
+            String topic = prefix + (verb.equals("renew") ? "lease.renewals" : kind + ".events");
+            var command = new Command(incarnation + "-" + ++lastId, topic, kind + "." + verb, subject, data);
+            command.traceparent = tracing.traceparent();
+            command.isFollowed = channel.isFollowing(topic, subject);
+            unansweredSince = Math.min(unansweredSince, now());
+            commands.put(command.id, command);
+            if (command.isFollowed) {
+                wake();
+            } else {
+                channel.wake();
+            }
+            return command;
+        });
     }
 
     /** Sends a command that only saves others from waiting for an expiry. */
-    synchronized Command tell(String kind, String verb, String subject, ObjectNode data) {
-        Command command = ask(kind, verb, subject, data.put("holder", holder));
-        command.expires = now() + TimeUnit.HOURS.toMillis(1);
-        command.onResult = answered -> {
-            if (answered.is("busy")) {
-                tell(kind, verb, subject, data).due = now() + RETRY_MS;
-            }
-        };
-        return command;
+    Command tell(String kind, String verb, String subject, ObjectNode data) {
+        return monitor.get(() -> {
+            Command command = ask(kind, verb, subject, data.put("holder", holder));
+            command.expires = now() + TimeUnit.HOURS.toMillis(1);
+            command.onResult = answered -> {
+                if (answered.is("busy")) {
+                    tell(kind, verb, subject, data).due = now() + RETRY_MS;
+                }
+            };
+            return command;
+        });
     }
 
     Command giveBack(JsonNode grant) {
@@ -120,69 +125,69 @@ final class Link {
                 Wire.credentials(grant).put("rolled_back", true));
     }
 
-    synchronized void forget(Command command) {
-        commands.remove(command.id);
-        if (command.grant != null) {
-            giveBack(command.grant);
-        }
+    void forget(Command command) {
+        monitor.run(() -> {
+            commands.remove(command.id);
+            if (command.grant != null) {
+                giveBack(command.grant);
+            }
+        });
     }
 
     /** Waits until the condition holds, the time is over or the link is closed. */
-    synchronized void await(BooleanSupplier condition, long limitMs) {
-        long since = now();
+    void await(BooleanSupplier condition, long limitMs) {
         try {
-            while (!condition.getAsBoolean() && !isClosed && now() - since < limitMs) {
-                wait(TICK_MS);
-            }
+            monitor.await(() -> condition.getAsBoolean() || isClosed, limitMs);
         } catch (InterruptedException interrupt) {
             Thread.currentThread().interrupt();
             throw new LeaseException("interrupted while waiting for Leasehold", interrupt);
         }
     }
 
-    synchronized void require(Command command, BooleanSupplier condition) {
-        await(() -> condition.getAsBoolean() || command.error != null, timeoutMs);
-        if (condition.getAsBoolean()) {
-            return;
-        }
-        if (command.error != null) {
-            throw new LeaseException(command.error.getMessage(), command.error);
-        }
-        String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
-        throw new UnansweredException("no result for " + command.type + " " + command.subject + " within " + timeoutMs
-                + " ms; " + (isClosed ? "the client is closed" : cause));
-    }
-
-    synchronized void requireDelivery(Command command) {
-        command.isDeliveryAwaited = true;
-        require(command, () -> command.deliveries > 0);
+    void require(Command command, BooleanSupplier condition) {
+        monitor.run(() -> {
+            await(() -> condition.getAsBoolean() || command.error != null, timeoutMs);
+            if (condition.getAsBoolean()) {
+                return;
+            }
+            if (command.error != null) {
+                throw new LeaseException(command.error.getMessage(), command.error);
+            }
+            String cause = command.deliveries > 0 ? "is a coordinator running?" : "Kafka is unavailable: " + kafkaError;
+            throw new UnansweredException("no result for " + command.type + " " + command.subject + " within "
+                    + timeoutMs + " ms; " + (isClosed ? "the client is closed" : cause));
+        });
     }
 
     /** Returns the expected result or throws the refusal. Retries while a row is locked. */
-    synchronized JsonNode call(String kind, String verb, String subject, JsonNode data, String expected) {
-        long until = now() + timeoutMs;
-        while (true) {
-            Command command = ask(kind, verb, subject, data);
-            try {
-                require(command, () -> command.result != null);
-            } finally {
-                forget(command);
+    JsonNode call(String kind, String verb, String subject, JsonNode data, String expected) {
+        return monitor.get(() -> {
+            long until = now() + timeoutMs;
+            while (true) {
+                Command command = ask(kind, verb, subject, data);
+                try {
+                    require(command, () -> command.result != null);
+                } finally {
+                    forget(command);
+                }
+                if (command.is(expected)) {
+                    return command.result;
+                }
+                if (!command.is("busy") || now() >= until) {
+                    throw RefusedException.of(command.result);
+                }
+                await(() -> false, RETRY_MS);
             }
-            if (command.is(expected)) {
-                return command.result;
-            }
-            if (!command.is("busy") || now() >= until) {
-                throw RefusedException.of(command.result);
-            }
-            await(() -> false, RETRY_MS);
-        }
+        });
     }
 
-    synchronized void requireAnswers() {
-        if (now() - unansweredSince > OVERDUE_MS) {
-            throw new UnansweredException(holder + " has had no result for " + (now() - unansweredSince) / 1000
-                    + " s; is a coordinator running?");
-        }
+    void requireAnswers() {
+        monitor.run(() -> {
+            if (now() - unansweredSince > OVERDUE_MS) {
+                throw new UnansweredException(holder + " has had no result for " + (now() - unansweredSince) / 1000
+                        + " s; is a coordinator running?");
+            }
+        });
     }
 
     /** Calls the user's code on the timer thread, outside the monitor. */
@@ -192,10 +197,10 @@ final class Link {
 
     void close() {
         boolean wasInterrupted = Thread.interrupted();
-        synchronized (this) {
+        monitor.run(() -> {
             await(() -> commands.values().stream().allMatch(command -> command.deliveries > 0), RESEND_MS);
             isClosed = true;
-        }
+        });
         try {
             timerThread.join();
             readerThread.join(RESEND_MS);
@@ -232,7 +237,7 @@ final class Link {
 
     private void tick() {
         LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(TICK_MS));
-        synchronized (this) {
+        monitor.run(() -> {
             long now = now();
             timers.forEach(timer -> timer.accept(now));
             for (Command command : List.copyOf(commands.values())) {
@@ -247,7 +252,7 @@ final class Link {
             if (commands.values().stream().allMatch(command -> command.result != null)) {
                 unansweredSince = Command.NEVER;
             }
-        }
+        });
         runCallbacks();
     }
 
@@ -261,37 +266,36 @@ final class Link {
         }
     }
 
-    private synchronized void delivered(Command command, Exception error) {
-        if (error == null) {
-            command.due = now() + (RESEND_MS << Math.min(command.deliveries++, RESEND_DOUBLINGS));
-            if (command.isDeliveryAwaited) {
-                notifyAll();
+    private void delivered(Command command, Exception error) {
+        monitor.run(() -> {
+            if (error == null) {
+                command.due = now() + (RESEND_MS << Math.min(command.deliveries++, RESEND_DOUBLINGS));
+                monitor.wakeReady();
+            } else if (now() - command.firstSent < RESEND_MS) { // usually the topic's metadata is still on its way
+                command.due = now() + TICK_MS;
+            } else {
+                command.due = now() + RESEND_MS;
+                note(error);
             }
-        } else if (now() - command.firstSent < RESEND_MS) { // usually the topic's metadata is still on its way
-            command.due = now() + TICK_MS;
-        } else {
-            command.due = now() + RESEND_MS;
-            note(error);
-        }
+        });
     }
 
-    private synchronized Set<String> awaited() {
+    private Set<String> awaited() {
         var keys = new HashSet<>(Set.of(holder));
-        commands.values().forEach(command -> keys.add(command.subject));
+        monitor.run(() -> commands.values().forEach(command -> keys.add(command.subject)));
         return keys;
     }
 
     private void read() {
-        List<Command> waiting;
-        synchronized (this) {
+        List<Command> waiting = monitor.get(() -> {
             if (now() >= dropAt) {
                 dropAt = now() + DROP_MS;
                 Set<String> keys = awaited();
                 keys.addAll(heldRuns.get());
                 channel.dropIdle(keys);
             }
-            waiting = commands.values().stream().filter(command -> !command.isFollowed).toList();
-        }
+            return commands.values().stream().filter(command -> !command.isFollowed).toList();
+        });
         try {
             waiting.forEach(this::follow);
         } catch (KafkaException error) {
@@ -299,11 +303,11 @@ final class Link {
         }
         List<JsonNode> records = channel.poll(this::awaited);
         if (!records.isEmpty()) {
-            synchronized (this) {
+            monitor.run(() -> {
                 records.stream().filter(record -> !record.has("outcome")).forEach(onGrant);
                 records.stream().filter(record -> record.has("outcome")).forEach(this::matchResult);
-                notifyAll();
-            }
+                monitor.wakeReady();
+            });
             wake();
         }
     }
@@ -311,16 +315,14 @@ final class Link {
     private void follow(Command command) {
         try {
             channel.follow(command.topic, command.subject);
-            synchronized (this) {
-                command.isFollowed = true;
-            }
+            monitor.run(() -> command.isFollowed = true);
             wake();
         } catch (LeaseException error) {
             note(error);
-            synchronized (this) {
+            monitor.run(() -> {
                 command.error = error;
                 forget(command);
-            }
+            });
         }
     }
 

@@ -29,11 +29,7 @@ final class Renewals<L extends Lease> {
     void add(L lease) {
         leases.add(lease);
         next = Math.min(next, lease.renewAt);
-        lease.client.backend.follow(lease, () -> {
-            synchronized (link) {
-                lose(lease);
-            }
-        });
+        lease.client.backend.follow(lease, () -> link.monitor.run(() -> lose(lease)));
     }
 
     boolean remove(L lease) {

@@ -275,10 +275,10 @@ public final class Run extends Lease implements AutoCloseable {
     /** The application's database has ended the run, and the coordinator may not know yet. */
     void loseToDatabase(String cause) {
         Link.LOG.warn("{}: {}", this, cause);
-        synchronized (renewals.link) {
+        renewals.link.monitor.run(() -> {
             isLostToDatabase |= isHeld();
             renewals.lose(this);
-        }
+        });
     }
 
     /** A renewal that tells the coordinator something. Throws LeaseLostException if it is refused. */
@@ -289,9 +289,7 @@ public final class Run extends Lease implements AutoCloseable {
             call("renew", data.put("ttl_ms", terms.ttlMs()), "renewed");
             basis = data.has("digest") ? basis : compared; // a first attempt has nothing to be "unchanged" from
         } catch (LeaseLostException | FinalException refusal) {
-            synchronized (renewals.link) {
-                renewals.refuse(this);
-            }
+            renewals.link.monitor.run(() -> renewals.refuse(this));
             throw new LeaseLostException(this + " is no longer held", refusal);
         }
     }
@@ -309,13 +307,13 @@ public final class Run extends Lease implements AutoCloseable {
     /** Returns a grant under which no work has begun. */
     void giveBack() {
         despiteInterrupt(reads::abandon);
-        synchronized (renewals.link) {
+        renewals.link.monitor.run(() -> {
             renewals.remove(this);
             Command release = renewals.link.giveBack(grant);
             if (!Thread.currentThread().isInterrupted()) { // so that the caller can start again at once
                 renewals.link.await(() -> release.result != null, GIVE_BACK_MS);
             }
-        }
+        });
     }
 
     /** Fails a grant under which no work has begun. */
@@ -347,7 +345,7 @@ public final class Run extends Lease implements AutoCloseable {
         if (!verb.equals("finish")) {
             reads.abandon();
         }
-        synchronized (renewals.link) {
+        return renewals.link.monitor.get(() -> {
             renewals.beginEnding(this);
             String outcome = "lost";
             try {
@@ -361,6 +359,6 @@ public final class Run extends Lease implements AutoCloseable {
                 observeEnd(outcome);
                 renewals.remove(this);
             }
-        }
+        });
     }
 }

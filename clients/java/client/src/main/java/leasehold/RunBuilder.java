@@ -223,11 +223,7 @@ public final class RunBuilder {
         if (plan.guards() != null && !plan.guards().pinned().isEmpty()) {
             plan.guards().pinned().keySet().forEach(data.putArray("pinned")::add);
         }
-        Run run;
-        synchronized (link) {
-            run = obtain(data, terms, plan, until);
-            renewals.add(run);
-        }
+        Run run = link.monitor.get(() -> obtain(data, terms, plan, until));
         try {
             cover(run, parts);
             run.reads.fix(Math.max(0, until - Link.now()), isTransactional);
@@ -307,6 +303,7 @@ public final class RunBuilder {
             link.await(() -> winner.is("granted"), interval); // only the result has `unguarded`
             var run = new Run(this, winner, terms, plan);
             winner.grant = null;
+            renewals.add(run);
             return run;
         } finally {
             Command last = starts.peekLast();

@@ -75,13 +75,13 @@ public final class Worker implements AutoCloseable {
         var hook = new Thread(this::close);
         Runtime.getRuntime().addShutdownHook(hook);
         try {
-            synchronized (link) {
+            link.monitor.run(() -> {
                 link.await(() -> isDraining || demand.error() != null
                         || busy() == 0 && Link.now() - activeAt >= untilIdle.toMillis(), Command.NEVER);
                 if (demand.error() != null) {
                     throw demand.error();
                 }
-            }
+            });
         } finally {
             close();
             try {
@@ -94,13 +94,13 @@ public final class Worker implements AutoCloseable {
 
     /** Claims nothing more and releases the unstarted items, without waiting. */
     public void stopClaiming() {
-        synchronized (link) {
+        link.monitor.run(() -> {
             if (!isDraining) {
                 isDraining = true;
                 demand.close();
                 inHand.forEach(this::giveBack);
             }
-        }
+        });
     }
 
     /** Drains for up to 30 seconds. */
@@ -115,11 +115,11 @@ public final class Worker implements AutoCloseable {
         try {
             link.await(() -> busy() == 0 && demand.isClosed(), drain.toMillis());
         } finally {
-            synchronized (link) {
+            link.monitor.run(() -> {
                 tick(Link.now());
                 renewals.loseAll();
                 List.copyOf(inHand).forEach(item -> settle(item, item.isEnding ? "unanswered" : "lost"));
-            }
+            });
             threads.shutdownNow();
             link.close();
             client.workers.remove(this);
@@ -127,12 +127,12 @@ public final class Worker implements AutoCloseable {
     }
 
     void checkHealth() {
-        synchronized (link) {
+        link.monitor.run(() -> {
             if (demand.error() != null) {
                 throw demand.error();
             }
             link.requireAnswers();
-        }
+        });
     }
 
     private void take(JsonNode grant) {
