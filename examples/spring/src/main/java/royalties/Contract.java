@@ -1,6 +1,9 @@
 package royalties;
 
+import jakarta.persistence.Column;
+import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Id;
+import jakarta.persistence.MapKeyColumn;
 import jakarta.persistence.MappedSuperclass;
 import jakarta.persistence.Version;
 import java.math.BigDecimal;
@@ -15,7 +18,13 @@ abstract class Contract {
     BigDecimal rate;
     @Version
     Long version;
+    @ElementCollection
+    @MapKeyColumn(name = "payee")
+    @Column(name = "ratio")
+    private Map<String, BigDecimal> shares;
 
-    /** Each payee's part of that, from 0 to 1. */
-    abstract Map<String, BigDecimal> shares();
+    /** Each payee's part of the payout, from 0 to 1. */
+    Map<String, BigDecimal> shares() {
+        return shares;
+    }
 }

@@ -1,24 +1,11 @@
 package royalties;
 
-import jakarta.persistence.CollectionTable;
-import jakarta.persistence.Column;
-import jakarta.persistence.ElementCollection;
+import jakarta.persistence.AssociationOverride;
 import jakarta.persistence.Entity;
 import jakarta.persistence.JoinColumn;
-import jakarta.persistence.MapKeyColumn;
-import java.math.BigDecimal;
-import java.util.Map;
+import jakarta.persistence.JoinTable;
 
 @Entity
-class VideoContract extends Contract {
-    @ElementCollection
-    @CollectionTable(name = "video_share", joinColumns = @JoinColumn(name = "contract_id"))
-    @MapKeyColumn(name = "payee")
-    @Column(name = "ratio")
-    private Map<String, BigDecimal> shares;
-
-    @Override
-    Map<String, BigDecimal> shares() {
-        return shares;
-    }
-}
+@AssociationOverride(name = "shares",
+        joinTable = @JoinTable(name = "video_share", joinColumns = @JoinColumn(name = "contract_id")))
+class VideoContract extends Contract {}
