@@ -1,7 +1,9 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
-"""The starter as Maven installs it, in a web application on Spring Boot 3 that has the bean of docs/java.md."""
+"""The starter as Maven installs it, in the example of 0.2.0 on Spring Boot 3, with the bean of docs/java.md."""
 
 import json
+import re
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from datetime import datetime
@@ -10,9 +12,10 @@ from urllib.parse import quote
 
 import pytest
 
+import release
 from java_client import JAVA, jdbc_url
 from kafka import JVM_QUICK
-from maven import copy, mvn, snippets
+from maven import mvn, snippets
 from processes import Child, free_port
 from services import request, result_of, state_of, wait_for_state
 from waiting import eventually
@@ -24,8 +27,12 @@ IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 @pytest.fixture(scope="module")
 def project(installed_java_client, tmp_path_factory):
-    folder = copy("tests/clients/boot3", tmp_path_factory.mktemp("application"))
-    sources = folder / "src/main/java/royalties"
+    released = release.source(release.SECOND)
+    folder = shutil.copytree(released / "examples/spring", tmp_path_factory.mktemp("application") / "spring")
+    sources, pom = folder / "src/main/java/royalties", folder / "pom.xml"
+    shutil.copy(released / "tests/clients/TestEndpoints.java", sources)
+    version = re.search("<version>.*</version>", snippets("java.md", "xml")[0])[0]
+    pom.write_text(pom.read_text().replace("<version>0.1.0</version>", version))
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (sources / "Billing.java").write_text(f"package royalties; {imports} {snippets('java.md', 'java')[-1]}")
     mvn(folder, "package")

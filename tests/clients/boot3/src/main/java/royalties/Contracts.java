@@ -1,5 +1,0 @@
-package royalties;
-
-import org.springframework.data.jpa.repository.JpaRepository;
-
-interface Contracts extends JpaRepository<Contract, Long> {}
