@@ -3,6 +3,7 @@
 #   # ctest: LABEL kafka TIMEOUT 120 TAKES 20
 # The label `sanitize` adds it to `./dev test sanitize`. `long` keeps it out of that and of the default run;
 # `slow` keeps it out of the default run only.
+# In a file without these two, `pytest.mark.slow` moves single tests or variants to a second ctest entry, which has the label `slow`.
 # TAKES says in seconds about how long it runs, if that
 # is ten or more: the longest are started first, so that in the end no processor waits for one of them. Behind it, if need be:
 # BUSY: it works more than it waits, so it counts for two of those that run at a time (see run_tests in dev);
@@ -37,8 +38,14 @@ foreach(file IN LISTS files)
     list(REMOVE_ITEM labels sanitize)
   endif()
   list(GET labels 0 label)
-  add_test(NAME ${label}.${name}
-    COMMAND ${python} -m pytest -q -x -p no:cacheprovider --tb=short ${file})
-  set_tests_properties(${label}.${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} COST ${takes} PROCESSORS ${places} RUN_SERIAL ${is_alone}
-    ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  set(pytest ${python} -m pytest -q -x -p no:cacheprovider --tb=short ${file})
+  set(properties TIMEOUT ${timeout} COST ${takes} PROCESSORS ${places} RUN_SERIAL ${is_alone} ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  file(STRINGS ${file} has_slow_part LIMIT_COUNT 1 REGEX "pytest\\.mark\\.slow")
+  if(has_slow_part)
+    add_test(NAME ${label}.slow.${name} COMMAND ${pytest} -m slow)
+    set_tests_properties(${label}.slow.${name} PROPERTIES LABELS "${labels};slow" ${properties})
+    list(APPEND pytest -m "not slow")
+  endif()
+  add_test(NAME ${label}.${name} COMMAND ${pytest})
+  set_tests_properties(${label}.${name} PROPERTIES LABELS "${labels}" ${properties})
 endforeach()

@@ -1,4 +1,4 @@
-# ctest: LABEL hosting TIMEOUT 600
+# ctest: LABEL hosting TIMEOUT 600 TAKES 30
 """Work that waits for a missing worker, coordinator or topic is reported."""
 
 from leasectl import NO, Leasectl

@@ -4,7 +4,7 @@ import os
 import pytest
 
 import rules
-from harness import GivenPostgres
+from harness import Database, GivenPostgres
 
 
 @pytest.fixture(scope="session", name="server")
@@ -13,6 +13,7 @@ def fixture_server():
     if not conninfo:
         pytest.exit("LEASE_TEST_DATABASE is not set: which server? (./dev test sql sets it)", 64)
     server = GivenPostgres(conninfo)
+    server.query = Database(server, None).query      # every test asks the server something, and logging in costs more than the answer
     yield server
     server.drop_logins()
 

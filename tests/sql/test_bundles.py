@@ -1,4 +1,4 @@
-# ctest: LABEL sql TIMEOUT 300 TAKES 10
+# ctest: LABEL sql TIMEOUT 300 TAKES 20
 """Bundles: examples, and random commands against a model that knows only items."""
 
 import dataclasses
@@ -305,13 +305,14 @@ def is_split(lane, grant):
     return lane.lease(KIND, grant.subject)["state"] == "cancelled"
 
 
-def test_random_commands__do_to_each_item_what_the_model_does(lane):
+@pytest.mark.parametrize("steps", [200, pytest.param(500, marks=pytest.mark.slow)])
+def test_random_commands__do_to_each_item_what_the_model_does(lane, steps):
     seed = int(os.environ.get("LEASE_TEST_SEED", random.randrange(2**32)))
     print("LEASE_TEST_SEED", seed)
     chance, model, grants, at = random.Random(seed), Model(), [], 0
     opt_in(lane, 25)
     lane.query("UPDATE lease.kind SET attempts_max = %s", (Model.ATTEMPTS,))
-    for step in range(500):
+    for step in range(steps):
         names = [str(step * 2 + chance.randrange(-60, 60)) for _ in range(30)]
         word = chance.choice(
             [

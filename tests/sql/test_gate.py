@@ -403,6 +403,7 @@ def cost_us(lane, body, count=5000):
     return best
 
 
+@pytest.mark.slow
 def test_an_admit_costs_a_few_updates(new_lane, database):
     lane = new_lane()
     lane.query("CREATE TABLE public.account (name text COLLATE \"C\" PRIMARY KEY, amount bigint NOT NULL) WITH (fillfactor = 70)")

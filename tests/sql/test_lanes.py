@@ -1,4 +1,4 @@
-# ctest: LABEL sql TIMEOUT 600 TAKES 20
+# ctest: LABEL sql TIMEOUT 600 TAKES 35
 """Lane against lane, driven step by step: two connections, one of them in the middle of its transaction.
 
 Each test opens with the race and what would go wrong. F numbers are facts that look wrong until they are tried;

@@ -1,4 +1,4 @@
-# ctest: LABEL docs TIMEOUT 900 TAKES 35
+# ctest: LABEL docs TIMEOUT 900 TAKES 80
 """Every command of README.md and docs/ is run as a reader would, in the order in which it stands: each page in a shell of its own, on a server and topics that
 nobody else uses. Commands of `sh` blocks must succeed. `console` blocks are transcripts: what is printed must have the same form, whatever the numbers, names of hosts and
 times; `…` stands for anything, and a line of it for any lines. `LEASE_TEST_WRITE=1` writes transcripts that differ anew.

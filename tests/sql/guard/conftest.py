@@ -45,12 +45,23 @@ def fixture_database(bare):
     return bare
 
 
+@pytest.fixture(scope="module", name="label_template")
+def fixture_label_template(server, template):
+    database = server.create_database("lease_guard", template=template.name)
+    database.query(contracts.WIPE + ";" + label.TABLES + label.GUARD)
+    database.forget_connection()
+    yield database
+    database.drop()
+
+
 @pytest.fixture(name="labelled")
-def fixture_labelled(bare):
-    """The same, with the guarded tables of label.py."""
-    bare.query(f"DO $$ BEGIN CREATE ROLE {contracts.editor_role(bare)}; EXCEPTION WHEN duplicate_object THEN NULL; END $$")
-    bare.query(label.TABLES + label.GUARD)
-    return bare
+def fixture_labelled(server, label_template):
+    """A database with the guarded tables of label.py. Copying it is quicker than adding the guard again."""
+    database = server.create_database("lease_guard", template=label_template.name)
+    database.query(f"CREATE ROLE {contracts.editor_role(database)}")
+    server.logins.append(contracts.editor_role(database))
+    yield database
+    database.drop()
 
 
 @pytest.fixture(name="connect")

@@ -1,4 +1,4 @@
-# ctest: LABEL guard TIMEOUT 240
+# ctest: LABEL guard TIMEOUT 240 TAKES 30
 """The basis belongs to the generation: a later attempt learns of every edit since the first."""
 
 import pytest
@@ -37,8 +37,11 @@ def attempt(lane, *resources, **fields):
     return at_grant, result(lane, grant.says("finish"))["basis"]
 
 
-@pytest.mark.parametrize("resource", [ONE, ALL])
-@pytest.mark.parametrize("ending", ENDINGS)
+@pytest.mark.parametrize(
+    "resource, ending",
+    [(ONE, ending) for ending in ENDINGS]
+    + [pytest.param(ALL, ending, marks=() if ending == "expiry" else pytest.mark.slow) for ending in ENDINGS],
+)
 @pytest.mark.parametrize("change", [None, "row", "grandchild insert"])
 def test_later_attempt__learns_whether_rows_changed(lane, editor, resource, ending, change):
     ENDINGS[ending](lane, run_over(lane, "r", resource))

@@ -1,4 +1,4 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 10
+# ctest: LABEL guard TIMEOUT 300 TAKES 25
 """The standalone guard in an application's database, loaded by a login without any special privilege."""
 
 import json

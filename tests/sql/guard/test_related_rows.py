@@ -1,4 +1,4 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 10
+# ctest: LABEL guard TIMEOUT 300 TAKES 40
 """Edits of related rows against starts, in both orders and at every isolation level: exactly one may succeed."""
 
 import pytest

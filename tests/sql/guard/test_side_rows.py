@@ -14,8 +14,8 @@ from test_registration import TABLES, dump, schema_of
 
 
 @pytest.fixture(name="database")
-def fixture_database(bare):
-    return bare
+def fixture_database(request):
+    return request.getfixturevalue("labelled" if "labelled" in request.fixturenames else "bare")
 
 
 def codes(database):
