@@ -7,5 +7,5 @@ set(labels messages)
 if(LEASE_SANITIZE)
   list(APPEND labels sanitize)
 endif()
-set_tests_properties(messages.test_messages PROPERTIES LABELS "${labels}" TIMEOUT 400 COST 55
+set_tests_properties(messages.test_messages PROPERTIES LABELS "${labels}" TIMEOUT 400 COST 30
   ENVIRONMENT "LEASE_MESSAGE_PROBE=$<TARGET_FILE:message_probe>;PYTHONDONTWRITEBYTECODE=1")

@@ -37,7 +37,9 @@ static struct bytes from_hex(const json_t *value) {
     struct bytes bytes = {.data = memory_alloc(digits / 2 + 1), .size = digits / 2};
     for (size_t i = 0; i < bytes.size; i++) {
         unsigned byte;
-        if (sscanf(json_string_value(value) + 2 * i, "%2x", &byte) != 1)
+        char pair[3] = {0}; /* sscanf would measure the whole rest of the string for each byte */
+        memcpy(pair, json_string_value(value) + 2 * i, 2);
+        if (sscanf(pair, "%2x", &byte) != 1)
             give_up("not hexadecimal");
         bytes.data[i] = (uint8_t)byte;
     }
