@@ -262,7 +262,7 @@ def test_without_a_token_the_console_only_shows(showing, console):
     assert "<dialog" in console.ask("/stuck").text
 
 
-@pytest.mark.parametrize("token", [None, "", "correct horse battery stapl", "correct horse battery staple "])
+@pytest.mark.parametrize("token", [None, "", "correct horse battery stapl", "correct horse battery staples"])
 def test_another_token_is_refused(console, token):
     answer = console.resolve("f1", token=token)
     assert answer.status == 401 and answer.headers["WWW-Authenticate"] == "Bearer"
