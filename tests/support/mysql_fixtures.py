@@ -7,6 +7,7 @@ import tempfile
 import pytest
 
 from mysql import MARIADB, MYSQL, MysqlServer
+from waiting import eventually
 
 __all__ = ["any_mysql_server", "mariadb_server", "mysql_database", "mysql_server"]
 
@@ -24,6 +25,26 @@ def running_server(flavor, *options):
             yield server.start()
         finally:
             server.kill()
+
+
+def follow(replica, primary):
+    if replica.is_mariadb:
+        replica.query(
+            "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = %s, MASTER_USER = %s, MASTER_PASSWORD = %s",
+            (primary.port, primary.user, primary.password),
+        )
+    else:
+        replica.query(
+            "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = %s, SOURCE_USER = %s,"
+            " SOURCE_PASSWORD = %s, GET_SOURCE_PUBLIC_KEY = 1",
+            (primary.port, primary.user, primary.password),
+        )
+    replica.query("START REPLICA")
+
+
+def catch_up(replica, primary):
+    marker = primary.create_database("marker").name
+    eventually(lambda: replica.query("SHOW DATABASES LIKE %s", (marker,)), 120, "the replica has caught up")
 
 
 @pytest.fixture(scope="session")

@@ -5,29 +5,13 @@ import uuid
 
 from leasectl import DATA
 from mysql import MysqlDatabase
-from mysql_fixtures import chosen_flavor, running_server
+from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
 from mysql_guard import GUARD, SCHEMA, Shop
 from processes import free_port
-from waiting import eventually
 
 EDIT = "UPDATE contract SET rate = 60 WHERE id = 1"
 ROWS = 1_000_000
 PART = 10_000
-
-
-def follow(replica, primary):
-    if replica.is_mariadb:
-        replica.query(
-            "CHANGE MASTER TO MASTER_HOST = '127.0.0.1', MASTER_PORT = %s, MASTER_USER = %s, MASTER_PASSWORD = %s",
-            (primary.port, primary.user, primary.password),
-        )
-    else:
-        replica.query(
-            "CHANGE REPLICATION SOURCE TO SOURCE_HOST = '127.0.0.1', SOURCE_PORT = %s, SOURCE_USER = %s,"
-            " SOURCE_PASSWORD = %s, GET_SOURCE_PUBLIC_KEY = 1",
-            (primary.port, primary.user, primary.password),
-        )
-    replica.query("START REPLICA")
 
 
 def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
@@ -43,9 +27,7 @@ def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
         pin, late = shop.pin().take([1]), shop.pin().take([2], ttl_ms=0)
         shop.sql("UPDATE contract SET rate = 50 WHERE id = 2")
         shop.sql("CALL lease_gate.require('r', %s, %s, 'e')", late.fence, late.claim_id)
-        shop.sql("CREATE TABLE caught_up (id int)")
-        caught_up = "SELECT 1 FROM information_schema.tables WHERE table_name = 'caught_up'"
-        eventually(lambda: replica.query(caught_up), 120, "the replica has caught up")
+        catch_up(replica, primary)
         replica.query("STOP REPLICA")
 
         primary.kill()

@@ -96,6 +96,8 @@ class Basis:
                 if self.pin and self.pin.is_in(found) and not found.is_read_only:
                     self.pin.verify(driver, found.may_have_written)
                 elif self.pin and found.may_have_written:
+                    if driver is not None and _sql.dialect(driver):
+                        self.pin.follow_failover(found)
                     held.enter_context(self.pin.verified(True))
             yield
 

@@ -22,6 +22,7 @@ LOCK_S = 30  # how long a read waits for a table lock, which the run's own trans
 class Session(NamedTuple):
     driver: Any
     close: Callable[[], object]
+    epoch: int = 0  # of its Database when it was opened
 
 
 def check_source(source: Source) -> None:
@@ -79,7 +80,7 @@ def _bridged(connect: Callable[[], Any]) -> Session:
 
 def _open(source: Source) -> Session:
     opener = _open_django if isinstance(source, str) else _open_sqlalchemy if _is_engine(source) else _open_own
-    driver, close = opener(source)
+    driver, close, _ = opener(source)
     with contextlib.ExitStack() as closing:
         closing.callback(close)
         if _sql.dialect(driver) and not _sql.is_autocommit(driver):
@@ -122,6 +123,7 @@ class Database:
         self._description: _sql.Description | None = None
         self._lock = threading.Lock()
         self._idle: list[Session] = []
+        self._epoch = 0
         self._is_closed = False
 
     @property
@@ -157,19 +159,25 @@ class Database:
         finally:
             _async.blocking(release)
 
+    def reconnect(self) -> None:
+        """Later calls use new connections. After a failover, the present ones may lead to the former primary."""
+        with self._lock:
+            idle, self._idle = self._idle, []
+            self._epoch += 1
+        for session in idle:
+            _discard(session)
+
     def close(self) -> None:
         """Later calls still work, each on a connection of its own."""
         with self._lock:
             self._is_closed = True
-            idle, self._idle = self._idle, []
-        for session in idle:
-            _discard(session)
+        self.reconnect()
 
     def _borrow(self, work: Callable[[Any], T]) -> tuple[Session, T]:
         while True:
             with self._lock:
-                kept = self._idle.pop() if self._idle else None
-            session = kept or _open(self._source)
+                kept, epoch = self._idle.pop() if self._idle else None, self._epoch
+            session = kept or _open(self._source)._replace(epoch=epoch)
             try:
                 return session, work(session.driver)
             except BaseException as error:
@@ -179,6 +187,6 @@ class Database:
 
     def _give_back(self, session: Session) -> None:
         with self._lock:
-            if not self._is_closed:
+            if not self._is_closed and session.epoch == self._epoch:
                 return self._idle.append(session)
         _discard(session)

@@ -63,6 +63,7 @@ class Pin:
     def __init__(self, database: Database, types: Iterable[str]) -> None:
         self.types = sorted(types)
         self._database, self._description = database, database.description
+        self._other_servers: list[object] = []
         self._wake = threading.Event()
         self._is_kept = self._is_open = self._is_unwanted = self._is_closing = self._is_closed = False
         self._run: Run
@@ -87,6 +88,12 @@ class Pin:
 
     def is_in(self, found: _sql.Description) -> bool:
         return bool(found.identity == self._description.identity)
+
+    def follow_failover(self, found: _sql.Description) -> None:
+        """A server that is new to the run may have replaced the pin's, which would go on calling the pin intact."""
+        if found.identity not in self._other_servers:
+            self._other_servers.append(found.identity)
+            self._database.reconnect()
 
     def verify(self, driver: Any, compare: bool) -> None:
         if cause := verify(driver, self._run.fence, self._run.claim_id, compare):
@@ -115,6 +122,7 @@ class Pin:
             return None
         was_dropped, until = self._is_closing, clock() + patience
         self._is_closing = True
+        self._database.reconnect()  # the verdict must come from the server that has the results now
         try:
             while (outcome := self._call("close_pin")[0]) == "busy" and clock() < until:
                 time.sleep(RETRY_S)

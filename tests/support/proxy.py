@@ -74,7 +74,7 @@ class Connection:
 
     def _learn_name(self, chunk):
         """The first message: size, version, then names and values that end with a NUL each. It comes in one piece."""
-        if self.application is not None:
+        if self.application is not None or not self.proxy.reads_names:
             return
         size, version = struct.unpack("!II", chunk[:8])
         assert version == 3 << 16 and size == len(chunk), "not a plain start of a connection"
@@ -112,8 +112,10 @@ class Connection:
 
 
 class Proxy:
-    def __init__(self, host, port):
+    def __init__(self, host, port, reads_names=True):
+        """Without `reads_names` it passes on any protocol. New connections go to `target`, which may be changed."""
         self.target = (host, port)
+        self.reads_names = reads_names
         self.lock = threading.Lock()
         self.connections = []
         self.cut = None

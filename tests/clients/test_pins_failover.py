@@ -1,0 +1,154 @@
+# ctest: LABEL clients,failover,slow TIMEOUT 1800 TAKES 90
+"""A run while the application's database fails over or restarts. Clients reach it through one address, which moves."""
+
+import contextlib
+
+import pytest
+
+from frameworks import client_of, leasehold, stack_of
+from mysql import MysqlDatabase
+from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
+from postgres import Database
+from proxy import Proxy
+from servers import Server
+from services import result_of, state_of
+from shops import Shop, edit, mysql_shop, pay, postgresql_shop
+from system import temporary_folder
+from test_python_pins import SHORT_S, is_editable
+from waiting import eventually
+
+CONTRACT = 10
+
+
+class PostgresqlPair:
+    def __init__(self, servers):
+        folder = servers.enter_context(temporary_folder(in_memory=True))
+        self.primary = Server(f"{folder}/primary").start()
+        servers.callback(self.primary.kill)
+        self.replica = self.primary.follower("replica", f"{folder}/replica")
+        servers.callback(self.replica.kill)
+        database = self.primary.create_database()
+        self.old, self.new = postgresql_shop(database), postgresql_shop(Database(self.replica, database.name))
+
+    def stop_replicating(self):
+        self.replica.has_followed(self.primary).promote()
+
+
+class MysqlPair:
+    def __init__(self, servers):
+        self.primary, self.replica = (
+            servers.enter_context(running_server(chosen_flavor(), "--log-bin=log", f"--server-id={id}"))
+            for id in (1, 2)
+        )
+        self.replica.query("ALTER USER %s IDENTIFIED BY %s", (self.replica.user, self.primary.password))
+        self.replica.password = self.primary.password
+        follow(self.replica, self.primary)
+        database = self.primary.create_database()
+        self.old, self.new = mysql_shop(database), mysql_shop(MysqlDatabase(self.replica, database.name))
+
+    def stop_replicating(self):
+        catch_up(self.replica, self.primary)
+        self.replica.query("STOP REPLICA")
+
+
+class Cluster:
+    """`old` and `new` are the shop on each server, and `app` is the application, at the address."""
+
+    def __init__(self, pair, address, app, client, name):
+        self.pair, self.address, self.app, self.client, self.name = pair, address, app, client, name
+        self.old, self.new = pair.old, pair.new
+
+    def run(self, **options):
+        resources = [f"contract/{CONTRACT}"]
+        return self.client.run("settlement", self.name, resources, database=self.app.database, **options)
+
+    def pay(self, run=None, chunk=None):
+        with self.app.transaction():
+            if chunk is None or run.once(self.app.connection, chunk):
+                self.app.execute(pay(CONTRACT))
+
+    def fail_over(self, kills=True):
+        """Only the application's own connection is renewed, as by its pool."""
+        if kills:
+            self.pair.primary.kill()
+        self.address.target = ("127.0.0.1", self.pair.replica.port)
+        self.app.close()
+
+
+@pytest.fixture(params=[PostgresqlPair, MysqlPair], ids=["postgresql", "mysql"])
+def cluster(request, place, name):
+    with contextlib.ExitStack() as parts:
+        pair = request.param(parts)
+        assert pair.old.create().guard(place).contract() == CONTRACT
+        address = parts.enter_context(contextlib.closing(Proxy("127.0.0.1", pair.primary.port, False).start()))
+        shop = Shop(pair.old.dialect, pair.old.login | {"port": address.port}, None)
+        app = parts.enter_context(stack_of(shop, "django"))
+        yield Cluster(pair, address, app, parts.enter_context(client_of(place)), name)
+
+
+@pytest.mark.parametrize("kills", [True, False], ids=["crash", "old primary lives"])
+def test_promoted_server__without_the_pin_commits_nothing_over_an_edit(place, cluster, name, kills):
+    cluster.pair.stop_replicating()
+    with pytest.raises(leasehold.LeaseLost, match="lost"), cluster.run():
+        cluster.pay()
+        cluster.fail_over(kills)
+        cluster.new.query(edit(CONTRACT))
+        cluster.pay()
+    assert (cluster.new.paid(CONTRACT), state_of(place, name)) == ([], "free")
+
+    with pytest.raises(leasehold.BasisChanged, match="afresh"), cluster.run():
+        cluster.pay()
+    with cluster.run(afresh=True):
+        cluster.pay()
+    assert (cluster.new.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([71], "unchanged")
+
+
+@pytest.mark.parametrize("kills", [True, False], ids=["crash", "old primary lives"])
+def test_promoted_server__without_the_last_commit_gives_no_unchanged_finish(place, cluster, name, kills):
+    with pytest.raises(leasehold.BasisChanged), cluster.run():
+        cluster.pair.stop_replicating()
+        cluster.pay()
+        cluster.fail_over(kills)
+    assert (cluster.new.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([], "unknown")
+
+
+def test_promoted_server__with_the_pin_thaws_and_commits_nothing_over_an_edit(place, cluster, name):
+    with pytest.raises(leasehold.LeaseLost), cluster.run(ttl=2 * SHORT_S):
+        cluster.pay()
+        cluster.pair.stop_replicating()
+        cluster.fail_over()
+        eventually(lambda: is_editable(cluster.new, edit(CONTRACT)), 60, "the rows have thawed", every=0.2)
+        cluster.pay()
+    assert cluster.new.paid(CONTRACT) == [70] and state_of(place, name) != "finished"
+
+
+def test_next_attempt__redoes_exactly_the_chunks_that_the_promoted_server_lacks(place, cluster, name):
+    with pytest.raises(leasehold.LeaseLost, match="lost"), cluster.run() as run:
+        cluster.pay(run, "first")
+        cluster.pair.stop_replicating()
+        cluster.pay(run, "second")
+        cluster.fail_over()
+        cluster.pay(run, "third")
+    assert cluster.new.paid(CONTRACT) == [70]
+    with cluster.run() as run:
+        for chunk in ("first", "second", "third"):
+            cluster.pay(run, chunk)
+    assert (cluster.new.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([70] * 3, "unchanged")
+
+
+def test_restart__loses_the_pin_only_on_postgresql(place, cluster, name):
+    is_lost = cluster.old.dialect == "postgresql"
+    with pytest.raises(leasehold.LeaseLost, match="lost") if is_lost else contextlib.nullcontext(), cluster.run():
+        cluster.pay()
+        cluster.app.close()
+        cluster.pair.primary.stop()
+        cluster.pair.primary.start()
+        assert not is_editable(cluster.old, edit(CONTRACT))
+        cluster.pay()
+    cluster.old.query(edit(CONTRACT))
+    if is_lost:
+        with pytest.raises(leasehold.BasisChanged, match="afresh"), cluster.run():
+            cluster.pay()
+        assert (cluster.old.paid(CONTRACT), state_of(place, name)) == ([70], "free")
+    else:
+        assert (cluster.old.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([70, 70], "unchanged")
