@@ -26,11 +26,15 @@ enum {
 
 const char act_source[] = "/console";
 
+const char act_notice[] = "\"notice\":\"A holder learns of this at its next renewal, within a third of the TTL, and can commit in its own "
+                          "database until then. To revoke a run's pin there now, repeat this with leasectl and --app-database.\",";
+
 struct act {
     struct console *console;
     struct kafka_producer *producer; /* its own: there is none while nobody acts */
     char id[COMPOSE_ID_SIZE];
     enum lease_command command;
+    bool was_held;
     char *kind, *lease;
     int64_t until_us, look_us;
 };
@@ -70,7 +74,8 @@ bool act_has_room(const struct console *console, struct http_reply *reply) {
 
 /* ---- what is sent ------------------------------------------------------------------------------------------ */
 
-static bool is_known(struct console *console, struct http_reply *reply, const char *kind, const char *lease) {
+static bool is_known(struct console *console, struct http_reply *reply, const char *kind, const char *lease, bool *ret_is_held) {
+    const char *values[OUTPUT_COLUMNS_MAX];
     struct report_rows rows;
     struct error error;
     if (kind == NULL || lease == NULL || event_text_id((struct slice){lease, strlen(lease)}) != EVENT_REASON_NONE) {
@@ -83,6 +88,10 @@ static bool is_known(struct console *console, struct http_reply *reply, const ch
         api_fail(reply, console_status_of(&error), error.code, error.message);
     else if (!is_there)
         api_fail(reply, 404, "unknown", "there is no such lease");
+    if (is_there) {
+        report_read(&rows, 0, values);
+        *ret_is_held = strcmp(values[rows_column(&report_lease, "state")], "held") == 0;
+    }
     report_release(&rows);
     return is_there;
 }
@@ -157,12 +166,13 @@ static void begin(struct console *console, enum lease_command command, struct ht
     bool is_for_kind = command == LEASE_COMMAND_PAUSE || command == LEASE_COMMAND_RESUME;
     const char *kind = http_request_argument(reply->request, "kind"), *lease = is_for_kind ? kind : http_request_argument(reply->request, "lease");
     struct error error;
-    if (!act_is_allowed(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, reply, kind, lease)))
+    bool is_held = false;
+    if (!act_is_allowed(console, reply) || !(is_for_kind ? is_known_kind(console, reply, kind) : is_known(console, reply, kind, lease, &is_held)))
         return;
     if (!act_has_room(console, reply))
         return;
     struct act *act = memory_alloc(sizeof *act);
-    *act = (struct act){.console = console, .command = command, .kind = memory_copy_text(kind), .lease = memory_copy_text(lease),
+    *act = (struct act){.console = console, .command = command, .was_held = is_held, .kind = memory_copy_text(kind), .lease = memory_copy_text(lease),
                         .until_us = clock_monotonic_us() + WAIT_MS * 1000};
     console->acts++;
     reply->state = act;
@@ -189,7 +199,7 @@ static const struct {
     {LEASE_OUTCOME_MALFORMED, 400, "The command is invalid."},
 };
 
-static void answer_outcome(struct http_reply *reply, const struct report_rows *rows, const char *event, const char *const *values) {
+static void answer_outcome(const struct act *act, struct http_reply *reply, const struct report_rows *rows, const char *event, const char *const *values) {
     enum lease_outcome outcome;
     const char *message = "The command was refused.";
     bool is_refused = lease_outcome_parse(event, strlen(event), &outcome) && lease_outcome_is_refusal(outcome);
@@ -203,6 +213,8 @@ static void answer_outcome(struct http_reply *reply, const struct report_rows *r
     buf_append_byte(&reply->body, '{');
     if (is_refused)
         buf_appendf(&reply->body, "\"error\":\"%s\",\"message\":\"%s\",", event, message);
+    if (act->was_held && (strcmp(event, "cancelled") == 0 || strcmp(event, "released") == 0))
+        buf_append_text(&reply->body, act_notice);
     buf_append_text(&reply->body, "\"answer\":");
     api_append_row(&reply->body, rows->report, values);
     buf_append_text(&reply->body, "}\n");
@@ -220,7 +232,7 @@ static bool find_answer(const struct act *act, struct http_reply *reply) {
         is_found = values[id] != NULL && strcmp(values[id], act->id) == 0 && values[from] != NULL && strcmp(values[from], act_source) == 0;
     }
     if (is_found)
-        answer_outcome(reply, &rows, values[event], values);
+        answer_outcome(act, reply, &rows, values[event], values);
     report_release(&rows);
     return is_found;
 }

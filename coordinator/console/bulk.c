@@ -146,7 +146,10 @@ static void answer_counts(const struct bulk *bulk, struct http_reply *reply) {
             buf_appendf(&reply->body, "%s\"%s\":%zu", separator, lease_outcome_name(outcome), bulk->counts[outcome]);
             separator = ",";
         }
-    buf_appendf(&reply->body, "},\"more\":%s}\n", bulk->matches.is_cut ? "true" : "false");
+    const char *state = http_request_argument(reply->request, "state");
+    bool has_holders = bulk->counts[LEASE_OUTCOME_CANCELLED] > 0 && strcmp(state, "held") == 0;
+    buf_appendf(&reply->body, "},%s\"more\":%s}\n", has_holders ? act_notice : "",
+                bulk->matches.is_cut ? "true" : "false");
     bulk->console->kept.due_us = 0; /* the operator expects to see the change in the counts */
 }
 

@@ -88,6 +88,8 @@ bool act_is_allowed(const struct console *console, struct http_reply *reply); /*
 bool act_has_room(const struct console *console, struct http_reply *reply);
 bool act_read_who(const struct http_request *request, struct buf *data, struct error *error) MUST_USE; /* the body, as a command's data */
 extern const char act_source[];
+/* A JSON field with its comma, for the answer to an action that took a lease from its holder. */
+extern const char act_notice[];
 
 /* The rows of the report `about`, as JSON. */
 console_answer_fn api_answer_report;

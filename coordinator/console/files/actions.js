@@ -4,7 +4,7 @@
 /** @type {Record<string, [string, string]>} Each action's label and effect. */
 const ACTIONS = {
   retry: ["Retry", "The work is reopened with fresh attempts and the same payload."],
-  cancel: ["Cancel lease", "The lease ends and its holder becomes stale. Effects already made are not undone."],
+  cancel: ["Cancel lease", "The lease ends. A holder can commit until its next renewal, and nothing is undone."],
   dismiss: ["Dismiss", "The failure is no longer reported, and a retry of a filter skips it. Nothing is retried."],
   retire: ["Retire", "The run is no longer expected to succeed, until a start says so again."],
   pause: ["Pause", "No new leases of this kind are granted. Current holders continue."],
@@ -80,11 +80,12 @@ async function send() {
   const reply = JSON.parse(text);
   if (!response.ok) return ["editing", [reply.message, reply.answer?.reason, reply.answer?.field].join(" ").trim()];
   sessionStorage.setItem("token", token);
+  const notice = reply.notice ? ` ${reply.notice}` : "";
   if (isBulk) {
     const outcomes = Object.entries(reply.outcomes).map(([outcome, number]) => `${number} ${outcome}`);
-    return ["done", `Result: ${outcomes.join(", ") || "nothing matched"}.${reply.more ? " More match." : ""}`];
+    return ["done", `Result: ${outcomes.join(", ") || "nothing matched"}.${reply.more ? " More match." : ""}${notice}`];
   }
-  if (action !== "payload") return ["done", `Result: ${reply.answer.event}.`];
+  if (action !== "payload") return ["done", `Result: ${reply.answer.event}.${notice}`];
   if (Object.keys(reply[0] ?? {}).length === 0) return ["done", "No payload or result."];
   return ["done", "", text.trim().slice(1, -1).trim()]; // as text, because parsing rounds large numbers
 }

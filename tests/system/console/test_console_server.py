@@ -386,6 +386,18 @@ def test_actions_and_payloads_need_the_token(console, showing, stage):
     assert console.ask("/api/v1/cancel", "POST", token, who, **lease).json["answer"]["event"] == "cancelled"
 
 
+def test_the_answer_warns_that_a_holder_may_still_commit(console, stage):
+    def post(action, body, **query):
+        body = json.dumps({"actor": "ann", "reason": "test", **body})
+        return console.ask(f"/api/v1/{action}", "POST", {"Authorization": f"Bearer {TOKEN}"}, body, kind="settlement", **query).json
+
+    fences = [stage.ask("settlement", "start", f"warned-{n}", {"holder": "a", "ttl_ms": 600000})["fence"] for n in range(3)]
+    answers = [post("resolve", {"verdict": "release", "fence": fences[0]}, lease="warned-0"), post("cancel", {}, lease="warned-1"),
+               post("cancel-matching", {}, state="held", prefix="warned-", count=1)]
+    assert ["next renewal" in answer["notice"] for answer in answers] == [True] * 3
+    assert set(post("cancel", {}, lease="warned-0")) == {"answer"}
+
+
 def test_a_filter_is_acted_on_only_up_to_the_confirmed_count(console, stage):
     stage.place.database.query("UPDATE lease.kind SET bundle_max = 100 WHERE kind = 'delivery'")
     names = [*(f"bulk_{n}" for n in range(450)), "bulky"]
