@@ -275,7 +275,8 @@ services:
       - ./examples/spring/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
     healthcheck:
       # By TCP: while the schema is being loaded, the server answers on its socket only.
-      test: [CMD, mysqladmin, ping, --silent, --host=127.0.0.1]
+      # A refused login counts as an answer. For an unknown user, the server may log a warning each time.
+      test: [CMD, mysqladmin, ping, --silent, --host=127.0.0.1, --user=root]
       interval: 2s
       timeout: 5s
       retries: 5

@@ -5,6 +5,7 @@ nothing that is committed. The archive is cached; another mirror, another proxy 
 """
 import hashlib
 import os
+import pathlib
 import platform
 import shutil
 import subprocess
@@ -17,6 +18,7 @@ from processes import run
 RELEASES = ("bookworm", "trixie")      # of the stand-ins, and of our own images
 HOST_RELEASE = platform.freedesktop_os_release().get("VERSION_CODENAME", "")
 CERTIFICATES = "/etc/ssl/certs/ca-certificates.crt"
+AUTHORITIES = "/usr/local/share/ca-certificates"      # those that this machine adds; Maven in a build may need them
 # What a slim image leaves out, and what only fills an archive.
 LEFT_OUT = ("var/cache/apt", "var/lib/apt/lists", "var/log", "usr/share/doc", "usr/share/man", "usr/share/locale")
 
@@ -58,12 +60,15 @@ def _bootstrap(wanted, mirrors, proxies, folder):
         settings.write('Acquire::Languages "none";\n' + proxies)
     if encrypted:
         shutil.copy(CERTIFICATES, folder + CERTIFICATES)
+    if os.path.isdir(AUTHORITIES):
+        shutil.copytree(AUTHORITIES, folder + AUTHORITIES, dirs_exist_ok=True)
 
 
 def archive(tell, wanted=HOST_RELEASE):
     """(path of the image's tar archive in the cache, its key), made now if it is not there."""
     mirrors, proxies = _mirrors(wanted), _apt_proxies()
-    key = hashlib.sha256(repr((mirrors, proxies, LEFT_OUT, time.strftime("%Y-%m"))).encode()).hexdigest()[:12]
+    authorities = [path.read_bytes() for path in sorted(pathlib.Path(AUTHORITIES).rglob("*.crt"))]
+    key = hashlib.sha256(repr((mirrors, proxies, authorities, LEFT_OUT, time.strftime("%Y-%m"))).encode()).hexdigest()[:12]
     path = os.path.join(kafka.cache_folder(), "compose", f"base-{key}.tar")
     if os.path.exists(path):
         return path, key

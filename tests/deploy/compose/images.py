@@ -6,6 +6,7 @@ import shutil
 
 import base_image
 import kafka
+import mysql
 from stack import Stack
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -36,6 +37,14 @@ def _kafka_context(folder, image, tell):
     return folder
 
 
+def _mysql_context(folder, image):
+    """The stand-in's folder with conda-forge's build of the version that the image's tag names."""
+    program = mysql.server_program(image.split(":")[1])
+    shutil.copytree(f"{HERE}/mysql", folder)
+    shutil.copytree(os.path.dirname(os.path.dirname(program)), f"{folder}/prefix", symlinks=True)
+    return folder
+
+
 def build(engine, project, tell, profiles=()):
     """Builds the stand-ins, and has Compose build our own images; what has not changed comes from the engine's cache."""
     names = names_in(f"{project}/docker-compose.yml")
@@ -43,6 +52,9 @@ def build(engine, project, tell, profiles=()):
     for name in CORE + (METRICS if "metrics" in profiles else ()):
         tell(f"building {names[name]}")
         _build(engine, names[name], _kafka_context(f"{engine.run_folder}/kafka", names[name], tell) if name == "kafka" else f"{HERE}/{name}")
+    if "royalties" in profiles:
+        tell(f"building {names['mysql']}")
+        _build(engine, names["mysql"], _mysql_context(f"{engine.run_folder}/mysql", names["mysql"]))
     tell("docker compose build")
     Stack(engine, project, profiles).compose("build", limit=1800)
     engine.docker("image", "prune", "--force")

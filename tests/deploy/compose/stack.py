@@ -78,15 +78,15 @@ class Stack:
 
 
 @contextlib.contextmanager
-def running(project, tell, has_failed, profiles=(), prepare=lambda engine: None):
+def running(project, tell, has_failed, profiles=(), prepare=lambda engine: None, words=()):
     """The stack, up, on an engine whose images are there; gone afterwards. `prepare` is called with the engine before it is brought up; if has_failed()
-    in the end, or if it does not come up, its state is told."""
+    in the end, or if it does not come up, its state is told. `words` are further arguments of `up`."""
     with Engine("own") as engine:
         stack = Stack(engine, project, profiles)
         try:
             prepare(engine)
             tell("docker compose up")
-            stack.up()
+            stack.up(*words)
             yield stack
             if has_failed():
                 stack.tell_state()
