@@ -215,3 +215,7 @@ enum cli_exit app_db_fail(struct cli *cli, const struct error *error) {
         return cli_fail(cli, CLI_TEMPORARY, "this may be temporary: try again", "%s", error->message);
     return cli_fail(cli, CLI_DATA, NULL, "%s", error->message);
 }
+
+enum cli_exit app_db_fail_unguarded(struct cli *cli) {
+    return cli_fail(cli, CLI_CONFIGURATION, "add one with 'leasectl guard add'", "this database has no guard");
+}

@@ -62,5 +62,7 @@ bool app_db_call(struct app_db *db, const char *routine, const char *const *para
 
 /* cli_fail_with for errors of this module, whose advice must not point to the coordinator's database. */
 enum cli_exit app_db_fail(struct cli *cli, const struct error *error);
+/* For a database in which no table is guarded. */
+enum cli_exit app_db_fail_unguarded(struct cli *cli);
 
 #endif

@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard_sql.h"
 #include "coordinator/cli/mysql_guard.h"
+#include "coordinator/cli/pins.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -27,6 +28,7 @@ struct statement {
     const char *sql;
     const char *afterwards;              /* in a transaction of its own */
     bool installs;                       /* the standalone guard, in an application's database */
+    bool needs_guard;                    /* there, or an empty result would mislead */
     const struct output_column *columns; /* one for each of the statement's; NULL: nothing is printed */
     const char *note_if_empty;
     const char *note_if_rows;
@@ -51,7 +53,7 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
             "%s", error->message);
     if (is_own && cli->command != &command_guard_add && strstr(error->message, "\"lease") != NULL &&
         (has_code(error, "3F000") || has_code(error, "42P01")))
-        return cli_fail(cli, CLI_CONFIGURATION, "add one with 'leasectl guard add'", "this database has no guard");
+        return app_db_fail_unguarded(cli);
     if (arguments_has(&cli->arguments, "query") && !has_code(error, "42501") &&
         (has_code(error, "42") || has_code(error, "22") || has_code(error, "25006")))
         return cli_fail(cli, CLI_DATA,
@@ -106,14 +108,19 @@ static enum cli_exit execute(struct cli *cli, struct statement statement) {
                                                    : cli_connect(cli, 0, CLI_UNBOUNDED, &db, &error);
     is_ok = is_ok && query(cli, own != NULL ? app_db_get_postgresql(own) : db, &statement, &rows, &error);
     bool has_rows = is_ok && db_rows(rows) > 0;
+    bool has_guard = true;
+    if (is_ok && !has_rows && own != NULL && statement.needs_guard)
+        is_ok = pins_has_guard(own, &has_guard, &error);
     const char *note = has_rows ? statement.note_if_rows : statement.note_if_empty;
     if (is_ok && statement.columns != NULL)
         cli_print_rows(cli, statement.columns, rows);
-    if (is_ok && note != NULL)
+    if (is_ok && has_guard && note != NULL)
         cli_note(cli, "%s", note);
     db_result_free(rows);
     app_db_free(own);
     db_free(db);
+    if (is_ok && !has_guard)
+        return app_db_fail_unguarded(cli);
     return !is_ok ? fail(cli, &error) : has_rows ? statement.exit_if_rows : CLI_YES;
 }
 
@@ -186,6 +193,7 @@ static enum cli_exit run_check(struct cli *cli) {
     buf_append_text(&sql, " ORDER BY 4 DESC, 1, 2, 5");
     const struct statement statement = {
         .sql = has_query ? buf_text(&sql) : embedded_query("guard_check"),
+        .needs_guard = true,
         .columns = finding_columns,
         .note_if_empty = "no findings",
         .exit_if_rows = CLI_NO,
@@ -282,6 +290,7 @@ const struct cli_command command_guard_check = {
     .summary = "find damaged guards and unguarded related tables",
     .help = "Lists findings with their remedies, and exits with status 1 if there are any. With --query, it runs\n"
             "the statements read-only and lists only what concerns them, so it suits an application's CI.\n"
+            "With --app-database, it exits with status 78 if no table is guarded there.\n"
             "In SQL: lease.guard_findings, lease.query_findings.\n",
     .examples = "$ leasectl guard check\n  after a schema migration\n"
                 "$ leasectl guard check --query settlement.sql\n  fails if the settlement reads anything unprotected\n",

@@ -218,7 +218,8 @@ const struct cli_command command_cancel = {
     .help = "Ends a lease as `cancelled`. Its holder becomes stale, but effects already made are not undone.\n"
             "--kind selects ready and free leases, including items in bundles, and cancels them even if they are\n"
             "claimed meanwhile; pause the kind first to avoid that. --state held selects running work instead.\n"
-            "With --app-database, a run's pin there is revoked first, so that it can no longer commit.\n"
+            "With --app-database, a run's pin there is revoked first, so that it can no longer commit. Without\n"
+            "it, the holder can commit in its own database until its next renewal, within a third of the TTL.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl cancel cleanup/file-18 --actor ann --reason 'legal hold'\n"
                 "  cancels one item\n"

@@ -25,20 +25,46 @@ static void keep_answer(void *context, const char **values) {
     snprintf(answer->can_edit, sizeof answer->can_edit, "%s", value_of(answer->report, values, "can_edit"));
 }
 
+/* What is said of a row that no pin names, by the outcome of find_row. The last entry is for any other outcome. */
+static const struct row_state {
+    const char *outcome, *state, *reason, *because, *answer, *can_edit, *advice;
+} row_states[] = {
+    {"found", "free", "", "no live run has pinned it", "yes", "true", ""},
+    {"absent", "absent", "", "the table has no such row", "not known", "", ""},
+    {"busy", "unknown", "locked", "the table is locked by another session", "not known", "", "try again in a moment"},
+    {NULL, "unknown", "damaged", "the table cannot be read", "not known", "", "leasectl guard check"},
+};
+
+static const struct row_state pinned_state = {NULL, "taken", "", "a run is using it", "no", "false", "try again when the run has ended"};
+
+static bool find_state(struct app_db *db, const char *type, const char *resource, const struct pins_holder *pin,
+                       const struct row_state **ret_state, struct error *error) {
+    const char *id = resource + strlen(type) + 1;
+    struct app_answer row = {.outcome = "found"};
+    if (strcmp(id, "*") != 0 && !app_db_call(db, "find_row", (const char *const[]){type, id}, 2, &row, error))
+        return false;
+    const struct row_state *state = row_states;
+    while (state->outcome != NULL && strcmp(state->outcome, row.outcome) != 0)
+        state++;
+    *ret_state = pin->run[0] != '\0' && strcmp(row.outcome, "absent") != 0 ? &pinned_state : state;
+    return true;
+}
+
 /* In the columns of the coordinator's answer; those that the application's database cannot fill are absent. */
-static void print_pin(struct cli *cli, const char *resource, const struct pins_holder *pin, struct answer *answer) {
-    const bool is_taken = pin->run[0] != '\0';
-    char kind[LISTING_NAME_SIZE] = "", because[sizeof pin->run + 32] = "no live run has pinned it";
+static void print_pin(struct cli *cli, const char *resource, const struct pins_holder *pin, const struct row_state *state,
+                      struct answer *answer) {
+    char kind[LISTING_NAME_SIZE] = "", because[sizeof pin->run + 32];
     const char *lease = "", *values[OUTPUT_COLUMNS_MAX] = {0};
     struct error unnamed;
-    if (is_taken && listing_split_lease(pin->run, kind, &lease, &unnamed))
+    snprintf(because, sizeof because, "%s", state->because);
+    if (pin->run[0] != '\0' && listing_split_lease(pin->run, kind, &lease, &unnamed) && state == &pinned_state)
         snprintf(because, sizeof because, "%s %.1200s is using it", kind, lease);
     const char *const cells[][2] = {
-        {"resource", resource}, {"state", is_taken ? "taken" : "free"}, {"because", because},
-        {"answer", is_taken ? "no" : "yes"}, {"can_edit", is_taken ? "false" : "true"},
+        {"resource", resource}, {"state", state->state}, {"reason", state->reason}, {"because", because},
+        {"answer", state->answer}, {"can_edit", state->can_edit},
         {"id", pin->run}, {"kind", kind}, {"lease", lease}, {"holder", pin->holder}, {"fence", pin->fence},
         {"lease_until", pin->until}, {"remaining_ms", pin->remaining_ms},
-        {"advice", is_taken ? "try again when the run has ended" : ""},
+        {"advice", state->advice},
     };
     for (size_t i = 0; i < answer->report->column_count; i++)
         for (size_t j = 0; j < sizeof cells / sizeof *cells; j++)
@@ -54,10 +80,11 @@ static bool ask_application(struct cli *cli, const char *type, struct answer *an
     struct app_db *db = NULL;
     enum pins_guard guard = PINS_UNGUARDED;
     struct pins_holder pin;
+    const struct row_state *state = NULL;
     bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, error) && pins_find_guard(db, type, &guard, error);
     *ret_found = is_ok && guard == PINS_NEEDED;
-    if (*ret_found && (is_ok = pins_find_holder(db, type, resource, &pin, error)))
-        print_pin(cli, resource, &pin, answer);
+    if (*ret_found && (is_ok = pins_find_holder(db, type, resource, &pin, error) && find_state(db, type, resource, &pin, &state, error)))
+        print_pin(cli, resource, &pin, state, answer);
     app_db_free(db);
     return is_ok;
 }
@@ -76,12 +103,10 @@ static enum cli_exit ask(struct cli *cli, struct answer *answer) {
     }
     if (cli->options.app_database != NULL && !ask_application(cli, type, answer, &is_found, &error))
         return app_db_fail(cli, &error);
-    if (is_found)
-        return CLI_YES;
-    if (cli->options.app_database != NULL && cli->options.database == NULL)
+    if (!is_found && cli->options.app_database != NULL && cli->options.database == NULL)
         return cli_fail(cli, CLI_DATA, "'leasectl guard ls' lists the types; add --database to ask the coordinator",
                         "no table is guarded as %s in the application's database", type);
-    if (!listing_show(cli, &listing, &name, &is_found, &error))
+    if (!is_found && !listing_show(cli, &listing, &name, &is_found, &error))
         return cli_fail_with(cli, &error);
     assert(is_found);
     if (strcmp(answer->state, "no_such_type") == 0)
@@ -111,7 +136,7 @@ const struct cli_command command_who = {
     .help =
         "Shows the lease that covers a resource or guarded row, and how many starts and edits wait for it. It\n"
         "also accepts a lease's KIND/ID if no resource has that name. With --app-database, it shows the pin\n"
-        "on a row that is guarded there, as `taken` or `free`.\n"
+        "on a row that is guarded there.\n"
         "\n"
         "  taken         a live lease covers it\n"
         "  free          no live lease covers it; one that has just expired is still shown\n"

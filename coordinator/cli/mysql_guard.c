@@ -220,7 +220,7 @@ static bool print_protection(struct session *session, const struct mysql_plan *p
     struct buf sql = BUF_INIT;
     buf_append_text(&sql, "WITH node (" MYSQL_NODE_COLUMNS ") AS (");
     if (plan != NULL)
-        mysql_script_append_nodes(plan, "", &sql);
+        mysql_script_append_nodes(plan, &sql);
     else
         buf_append_text(&sql, "SELECT " MYSQL_NODE_COLUMNS " FROM lease_guard.node");
     buf_appendf(&sql, ")\n%s", mysql_embedded("queries/protection.sql"));
@@ -297,13 +297,18 @@ enum cli_exit mysql_guard_check(struct cli *cli, const struct output_column *col
         "SELECT NULL, NULL, 'not_installed', 'true', "
         "'lease_guard or lease_gate is missing, incomplete or outdated, or the login cannot see it', "
         "'run ''leasectl guard add'' again for each type'";
+    static const char count_tables[] =
+        "SELECT COUNT(*) FROM lease_guard.node WHERE DATABASE() IS NULL OR table_schema = DATABASE()";
     struct session session = {.cli = cli};
     size_t rows = 0;
-    bool is_ok = open_session(&session);
+    long tables = 0;
+    bool is_ok = open_session(&session) && (!session.is_current || query_number(&session, count_tables, NULL, &tables));
     const char *sql = session.has_tables || session.has_triggers ? not_installed : "DO 0";
     is_ok = is_ok && print_query(&session, session.is_current ? "CALL lease_guard.check_guards()" : sql, columns,
                                  FINDING_COLUMNS, &rows);
+    if (is_ok && rows == 0 && tables == 0)
+        return close_session(&session, true, app_db_fail_unguarded(cli));
     if (is_ok && rows == 0)
-        cli_note(cli, session.is_current ? "no findings" : "no table is guarded");
+        cli_note(cli, "no findings");
     return close_session(&session, is_ok, rows > 0 ? CLI_NO : CLI_YES);
 }

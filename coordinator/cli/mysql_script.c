@@ -148,11 +148,11 @@ static void append_fragments(const struct mysql_node *node, size_t no, struct bu
     buf_release(&text);
 }
 
-/* The values of MYSQL_NODE_COLUMNS. */
+/* The values of MYSQL_NODE_COLUMNS, which are also the arguments of add_node. */
 static void append_node(const struct mysql_plan *plan, size_t no, const char *definition, struct buf *sql) {
     const struct mysql_node *node = &plan->nodes[no];
     struct buf text = BUF_INIT;
-    buf_appendf(sql, "SELECT '%s', %zu, ", plan->type, no);
+    buf_appendf(sql, "'%s', %zu, ", plan->type, no);
     if (no > 0)
         buf_appendf(sql, "%zu", node->parent);
     buf_appendf(sql, "%s, '%s', ", no > 0 ? "" : "NULL", role_names[node->role]);
@@ -172,10 +172,10 @@ static void append_node(const struct mysql_plan *plan, size_t no, const char *de
     buf_release(&text);
 }
 
-void mysql_script_append_nodes(const struct mysql_plan *plan, const char *definition, struct buf *sql) {
+void mysql_script_append_nodes(const struct mysql_plan *plan, struct buf *sql) {
     for (size_t no = 0; no < plan->node_count; no++) {
-        buf_append_text(sql, no > 0 ? "\nUNION ALL " : "");
-        append_node(plan, no, definition, sql);
+        buf_append_text(sql, no > 0 ? "\nUNION ALL SELECT " : "SELECT ");
+        append_node(plan, no, "", sql);
     }
 }
 
@@ -187,7 +187,7 @@ static unsigned long checksum(const struct buf *text) {
 
 void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]) {
     struct buf text = BUF_INIT;
-    mysql_script_append_nodes(plan, "", &text);
+    mysql_script_append_nodes(plan, &text);
     mysql_triggers_add(&text, plan, "");
     snprintf(ret_definition, MYSQL_DEFINITION_SIZE, "%08lx", checksum(&text));
     buf_release(&text);
@@ -202,9 +202,11 @@ void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, c
     mysql_script_add(script, ")");
     buf_append(script, buf_text(drops), drops->size);
     mysql_triggers_add(script, plan, definition);
-    buf_append_text(script, "INSERT INTO lease_guard.node (" MYSQL_NODE_COLUMNS ")\n");
-    mysql_script_append_nodes(plan, definition, script);
-    mysql_script_end_statement(script);
+    for (size_t no = 0; no < plan->node_count; no++) {
+        buf_append_text(script, "CALL lease_guard.add_node(");
+        append_node(plan, no, definition, script);
+        mysql_script_add(script, ")");
+    }
     buf_appendf(script, "CALL lease_guard.complete_guard('%s', '%s'", plan->type, definition);
     mysql_key_append_id(&plan->nodes[0].key, "t0", &id);
     append_value(&id, script);

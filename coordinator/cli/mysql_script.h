@@ -30,7 +30,7 @@ void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[
 /* `drops` is a script that drops the type's earlier triggers. */
 void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const struct buf *drops);
 /* A query that yields MYSQL_NODE_COLUMNS of the plan's rows of lease_guard.node. */
-void mysql_script_append_nodes(const struct mysql_plan *plan, const char *definition, struct buf *sql);
+void mysql_script_append_nodes(const struct mysql_plan *plan, struct buf *sql);
 
 /* In a form that the mysql client, Flyway and Liquibase all read. */
 void mysql_script_print(const struct buf *script, const char *title, FILE *out);

@@ -26,6 +26,17 @@ bool pins_find_guard(struct app_db *db, const char *type, enum pins_guard *ret_g
            lacks_guard(error);
 }
 
+static void note_row(void *context, const struct app_row *row) {
+    (void)row;
+    *(bool *)context = true;
+}
+
+bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) {
+    *ret_found = false;
+    return app_db_query(db, "SELECT 1 FROM lease_guard.types LIMIT 1", NULL, 0,
+                        &(struct app_reader){note_row, ret_found}, error);
+}
+
 /* ---- who ---- */
 
 #define FROM_PINNED " FROM lease_guard.pinned WHERE resource IN ($1, $2) ORDER BY fence DESC LIMIT 1"
@@ -60,11 +71,6 @@ bool pins_find_holder(struct app_db *db, const char *type, const char *resource,
 
 /* ---- revoking ---- */
 
-static void note_row(void *context, const struct app_row *row) {
-    (void)row;
-    *(bool *)context = true;
-}
-
 static bool find_pin(struct app_db *db, const char *run, int64_t fence, bool *ret_found, struct error *error) {
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
@@ -91,7 +97,7 @@ static bool revoke_run(struct pins_revoker *revoker, const char *run, int64_t fe
         if (strcmp(answer.outcome, "busy") != 0)
             return true;
         if (clock_monotonic_us() >= until_us)
-            return error_set(error, ERROR_RETRY, "pin_busy", "an open transaction has locked it");
+            return error_set(error, ERROR_RETRY, "pin_busy", "%s", answer.detail);
     }
 }
 

@@ -12,6 +12,8 @@ enum pins_guard {
 };
 
 bool pins_find_guard(struct app_db *db, const char *type, enum pins_guard *ret_guard, struct error *error) MUST_USE;
+/* Whether any table is guarded. */
+bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;
 
 /* Texts of a live pin; all empty if there is none. */
 struct pins_holder {

@@ -261,7 +261,21 @@ BEGIN
 EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
   UPDATE lease.pin p SET is_revoking = true WHERE p.run = p_run AND p.state = 'held';
   outcome := 'busy';
-  detail := 'the run is committing its results';
+  detail := 'an open transaction is in the way; later ones are refused';
+END
+$$;
+
+-- For `leasectl who`. Outcomes: not_guarded, absent, found.
+CREATE OR REPLACE FUNCTION lease_guard.find_row(p_type text, p_id text, OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1s' AS $$
+BEGIN
+  IF p_type IS NULL OR p_id IS NULL THEN
+    RAISE EXCEPTION 'invalid argument: the type or the id is NULL' USING ERRCODE = 'invalid_parameter_value';
+  END IF;
+  outcome := CASE WHEN NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type) THEN 'not_guarded'
+                  WHEN lease.side_missing(p_type, ARRAY[p_id]) IS NULL THEN 'found' ELSE 'absent' END;
+EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
+  outcome := 'busy';
 END
 $$;
 

@@ -179,6 +179,36 @@ def test_cancel__closes_the_pin_at_the_next_renewal(client, shop, django, start,
     assert not run.held and is_editable(shop, edit(contract))
 
 
+@pytest.mark.parametrize("revokes", [True, False], ids=["with the database", "as from the console"])
+def test_cancel__beside_an_open_chunk_stops_the_later_ones(place, shop, start, contract, name, revokes):
+    """The chunks are those of other processes, so only the database can stop them."""
+
+    def commits():
+        try:
+            run.permit.gate(later.connection, f"later/{name}")
+            return True
+        except leasehold.LeaseLost:
+            return False
+        finally:
+            later.connection.rollback()
+
+    with stack_of(shop, "driver") as first, stack_of(shop, "driver") as later:
+        run = start(first)
+        run.permit.gate(first.connection, f"first/{name}")
+        assert commits()
+        words = ["cancel", f"settlement/{name}", "--actor", "ann", "--reason", "a test"]
+        if revokes:
+            with pytest.raises(RuntimeError, match="(?s)ended with 75.*later ones are refused"):
+                place.ctl(*words, "--wait", "2s", "--app-database", shop.url)
+            assert not commits()
+        else:
+            place.ctl(*words)
+            eventually(lambda: not commits(), 60, "the holder has closed its pin", every=0.2)
+        assert shop.dialect != "mysql" or shop.query(f"SELECT 1 FROM lease_guard.pinned WHERE fence = {run.fence}")
+        first.connection.rollback()
+    eventually(lambda: is_editable(shop, edit(contract)), 60, "the rows have thawed", every=0.2)
+
+
 def test_finish__without_a_verdict_is_unknown(place, shop, django, start, name):
     with pytest.raises(leasehold.BasisChanged, match="could not be checked"), start(django):
         shop.revoke(f"settlement/{name}")

@@ -63,6 +63,7 @@ BEGIN
       WHEN 'extend' THEN CALL renew(p_fence, p_claim_id, p_number, v_outcome, v_detail);
       WHEN 'close' THEN CALL end_pin(p_fence, p_claim_id, v_outcome, v_detail);
       WHEN 'revoke' THEN CALL revoke_run(p_name, v_outcome, v_detail);
+      WHEN 'find' THEN CALL look_up_row(p_name, p_text, v_outcome);
     END CASE;
     COMMIT AND CHAIN;
     -- Purging keeps ahead of pinning, because a call may delete twice as many keys as it stored.
@@ -125,6 +126,13 @@ CREATE PROCEDURE lease_guard.revoke_pin(p_run text)
 BEGIN
   CALL require_argument(LENGTH(p_run) BETWEEN 1 AND 1300, 'a run has 1 to 1300 bytes');
   CALL transact('revoke', NULL, NULL, p_run, NULL, NULL);
+END //
+
+DROP PROCEDURE IF EXISTS lease_guard.find_row //
+CREATE PROCEDURE lease_guard.find_row(p_type text, p_id text)
+BEGIN
+  CALL require_argument(p_type IS NOT NULL AND p_id IS NOT NULL, 'the type or the id is NULL');
+  CALL transact('find', NULL, NULL, p_type, p_id, NULL);
 END //
 
 -- Raises LE101 unless the pin is intact, sealed and unexpired. Locks: the verdict and a term, shared, so that until the

@@ -14,7 +14,8 @@ BEGIN
 
   CALL read_server(v_server);
   /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-  SELECT MAX(v.state), MAX(v.detail), MAX(v.digest) INTO o_state, o_detail, o_digest
+  SELECT MAX(IF(v.state = 'intact', COALESCE(p.ending, v.state), v.state)), MAX(v.detail), MAX(v.digest)
+    INTO o_state, o_detail, o_digest
     FROM pin p JOIN verdict v ON v.fence = p.fence
    WHERE p.fence = p_fence AND p.claim_id = LOWER(p_claim_id) AND p.server = v_server;
   IF o_state IS NULL THEN
@@ -87,7 +88,7 @@ BEGIN
      WHERE p.run = p_run AND v.ended_at IS NULL;
     CALL end_pins(v_earlier, 'superseded', CONCAT('by fence ', p_fence));
     CALL read_server(v_server);
-    INSERT INTO pin VALUES (p_fence, LOWER(p_claim_id), p_run, p_holder, v_server);
+    INSERT INTO pin VALUES (p_fence, LOWER(p_claim_id), p_run, p_holder, v_server, NULL);
     INSERT INTO verdict (fence, state) VALUES (p_fence, 'intact');
     INSERT INTO late_edit (no)
     SELECT 64 * p_fence + j.ord - 1
@@ -151,6 +152,25 @@ BEGIN
   END IF;
 END //
 
+-- Locks a verdict in order to end the pin. If a transaction is in the way, it first commits the ending, so that no later
+-- one passes verify. The rows stay frozen until the verdict is written, because the open transaction may still commit.
+DROP PROCEDURE IF EXISTS lease_guard.lock_verdict //
+CREATE PROCEDURE lease_guard.lock_verdict(p_fence bigint, p_ending text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_locked boolean;
+
+  SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = p_fence FOR UPDATE SKIP LOCKED;
+  IF NOT v_is_locked THEN
+    UPDATE pin SET ending = IF(ending = 'revoked', ending, p_ending) WHERE fence = p_fence;
+    COMMIT AND CHAIN;
+    BEGIN
+      DECLARE EXIT HANDLER FOR 1205, 1213
+        SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'an open transaction is in the way; later ones are refused';
+      SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = p_fence FOR UPDATE;
+    END;
+  END IF;
+END //
+
 -- Outcomes: unchanged, or another final state. A pin that was never sealed has no basis, so it is lost.
 -- Locks: the verdict, so it waits for open results and admitted edits.
 DROP PROCEDURE IF EXISTS lease_guard.end_pin //
@@ -158,14 +178,19 @@ CREATE PROCEDURE lease_guard.end_pin(p_fence bigint, p_claim_id text, OUT o_outc
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_digest, v_change text;
+  DECLARE v_is_open, v_is_revoked boolean;
 
+  SELECT COUNT(*) INTO v_is_open FROM verdict WHERE fence = p_fence AND state = 'intact';
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
-  IF o_outcome = 'intact' THEN
-    IF v_digest IS NOT NULL THEN
+  IF v_is_open AND o_outcome IN ('intact', 'ended', 'revoked') THEN
+    IF v_digest IS NOT NULL AND o_outcome <> 'revoked' THEN
       CALL find_change(p_fence, v_digest, v_change);
     END IF;
+    CALL lock_verdict(p_fence, 'ended');
+    SELECT COUNT(*) INTO v_is_revoked FROM pin WHERE fence = p_fence AND ending = 'revoked';
     UPDATE verdict
-       SET state = CASE WHEN v_digest IS NULL THEN 'lost' WHEN v_change IS NULL THEN 'ended' ELSE 'changed' END,
+       SET state = CASE WHEN v_is_revoked THEN 'revoked' WHEN v_digest IS NULL THEN 'lost'
+                        WHEN v_change IS NULL THEN 'ended' ELSE 'changed' END,
            detail = IF(v_digest IS NULL, 'the pin was closed before it was sealed', v_change),
            ended_at = UTC_TIMESTAMP(6)
      WHERE fence = p_fence AND state = 'intact';
@@ -181,7 +206,11 @@ SQL SECURITY INVOKER
 BEGIN
   DECLARE v_fence bigint;
 
-  SELECT MAX(fence) INTO v_fence FROM pin WHERE run = p_run;
+  SELECT MAX(p.fence) INTO v_fence FROM pin p JOIN verdict v ON v.fence = p.fence
+   WHERE p.run = p_run AND v.state = 'intact';
+  IF v_fence IS NOT NULL THEN
+    CALL lock_verdict(v_fence, 'revoked');
+  END IF;
   UPDATE verdict SET state = 'revoked', detail = CONCAT('by ', USER()), ended_at = UTC_TIMESTAMP(6)
    WHERE fence = v_fence AND state = 'intact';
   SET o_detail = NULLIF(ROW_COUNT(), 0);

@@ -13,6 +13,21 @@ BEGIN
   SET o_resource = CONCAT(p_type, '/', @lease_guard_result);
 END //
 
+-- Outcomes: not_guarded, absent, found.
+DROP PROCEDURE IF EXISTS lease_guard.look_up_row //
+CREATE PROCEDURE lease_guard.look_up_row(p_type text, p_id text, OUT o_outcome text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_id_sql, v_unknown text;
+  DECLARE EXIT HANDLER FOR 1054, 1146 SET o_outcome = 'not_guarded';   -- the key or the table was renamed
+
+  SELECT MAX(id_sql) INTO v_id_sql FROM guard WHERE type = p_type AND definition IS NOT NULL;
+  IF v_id_sql IS NOT NULL THEN
+    SET @lease_guard_ids = JSON_ARRAY(p_id);
+    CALL find_unknown(p_type, v_id_sql, v_unknown);
+  END IF;
+  SET o_outcome = CASE WHEN v_id_sql IS NULL THEN 'not_guarded' WHEN v_unknown IS NULL THEN 'found' ELSE 'absent' END;
+END //
+
 -- Stores the keys of a query with the columns (k, id), and returns their slots. The caller commits.
 DROP PROCEDURE IF EXISTS lease_guard.store_keys //
 CREATE PROCEDURE lease_guard.store_keys(p_fence bigint, p_type varchar(64), p_keys_sql mediumtext, p_is_root boolean,

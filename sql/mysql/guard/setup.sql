@@ -53,6 +53,17 @@ BEGIN
   CALL suspend_guard(p_type);
 END //
 
+-- Follows the triggers, once for each node. The parameters are columns of the table node.
+DROP PROCEDURE IF EXISTS lease_guard.add_node //
+CREATE PROCEDURE lease_guard.add_node(
+  p_type text, p_no int, p_parent int, p_role text, p_schema text, p_table text, p_foreign_key text, p_protects text,
+  p_triggers text, p_is_owned boolean, p_column_names text, p_column_kinds text, p_key_size int, p_key_sql text,
+  p_on_sql text) SQL SECURITY INVOKER
+  INSERT INTO node (type, no, parent, role, table_schema, table_name, foreign_key, protects, triggers, is_owned,
+                    column_names, column_kinds, key_size, key_sql, on_sql)
+  VALUES (p_type, p_no, p_parent, p_role, p_schema, p_table, p_foreign_key, p_protects, p_triggers, p_is_owned,
+          p_column_names, p_column_kinds, p_key_size, p_key_sql, p_on_sql) //
+
 -- Follows the triggers and the nodes. Raises LE020 if the tables are not those that the script was written for.
 DROP PROCEDURE IF EXISTS lease_guard.complete_guard //
 CREATE PROCEDURE lease_guard.complete_guard(p_type varchar(64), p_definition char(8), p_id_sql text)

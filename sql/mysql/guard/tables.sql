@@ -61,13 +61,14 @@ CREATE TABLE IF NOT EXISTS lease_guard.fence_floor (singleton boolean PRIMARY KE
 ENGINE = InnoDB //
 INSERT IGNORE INTO lease_guard.fence_floor VALUES (true, 0) //
 
--- `server` makes a pin worthless after a failover.
+-- `server` makes a pin worthless after a failover. `ending` stops further results while an open one locks the verdict.
 CREATE TABLE IF NOT EXISTS lease_guard.pin (
   fence    bigint PRIMARY KEY,
   claim_id char(36) NOT NULL,
   run      varbinary(1300) NOT NULL,
   holder   text NOT NULL,
   server   varchar(64) NOT NULL,
+  ending   varchar(10) COMMENT 'revoked or ended',
   KEY (run)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
 

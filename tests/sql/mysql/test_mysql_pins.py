@@ -7,6 +7,8 @@ import re
 import pymysql
 import pytest
 
+from mysql_guard import LEVELS
+
 FROZEN = [
     "UPDATE contract SET rate = 60 WHERE id = 1",
     "UPDATE contract SET album_id = 3 WHERE id = 1",
@@ -184,6 +186,20 @@ def test_revoke__thaws_the_rows_and_stops_the_results(shop):
     assert shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run) == [("revoked", "1")]
     assert shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run) == [("none", None)]
     assert (shop.sql.tries(EDIT), pin.verify(shop.sql), pin.close()) == (True, "revoked", "revoked")
+
+
+@pytest.mark.parametrize(("state", "verdict"), [("revoked", "revoked"), ("ended", "unchanged")])
+def test_busy_ending__stops_later_commits_and_keeps_the_rows(shop, state, verdict):
+    pin, results = shop.pin().take([1]), shop.session().begin()
+    assert pin.verify(results) == "intact"
+    if state == "revoked":
+        assert shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run)[0][0] == "busy"
+    else:
+        assert pin.close() == "busy"
+    assert [pin.verify(shop.session().begin(level)) for level in LEVELS] == [state] * len(LEVELS)
+    assert (pin.extend(), shop.sql.tries(EDIT)) == (state, False)
+    results("COMMIT")
+    assert (pin.close(), shop.sql.tries(EDIT), pin.verify(shop.sql)) == (verdict, True, state)
 
 
 def test_changes_without_a_trigger__are_found_by_the_digest(shop):

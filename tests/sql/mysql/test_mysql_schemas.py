@@ -21,7 +21,7 @@ def edits(contract="contract", rate="rate"):
 def test_add__lists_what_is_protected_and_remove_leaves_nothing(bare_shop):
     shop, words = bare_shop, ("contract", "--type", "contract", "--columns", "rate", "--child", "share")
     planned = shop.guard(*words, "--dry-run")
-    assert shop.sql("SHOW TRIGGERS") == shop.sql("SHOW DATABASES LIKE 'lease%'") == shop.findings() == []
+    assert shop.sql("SHOW TRIGGERS") == shop.sql("SHOW DATABASES LIKE 'lease%'") == []
     assert planned == shop.guard(*words) == shop.leasectl("guard", "ls", "-o", "json").json
     assert [(row["table"].split(".")[1], row["protected"], row["detail"]) for row in planned] == [
         ("contract", True, "DELETE, UPDATE of rate and keys"),
@@ -196,6 +196,8 @@ def test_damage__stops_pins_and_not_the_application(shop, migration, finding, na
     pin = shop.pin().take([1])
     shop.sql(migration)
     assert not any(map(shop.sql.tries, edits(**names)))
+    state = shop.leasectl("who", "contract/2", "-o", "json").json["state"]
+    assert state == ("unknown" if finding == "table_missing" else "free")
     assert pin.verify(shop.sql) == pin.close() == "changed"
     assert all(map(shop.sql.tries, edits(**names)))
     later = shop.pin()

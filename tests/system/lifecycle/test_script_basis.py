@@ -1,6 +1,7 @@
 # ctest: LABEL lifecycle,sanitize TIMEOUT 600 TAKES 45
 """leasectl run over the application's own database: watched queries and pins, with psql and mariadb as scripts."""
 
+import contextlib
 import shlex
 
 import psycopg2
@@ -8,7 +9,7 @@ import pymysql
 import pytest
 
 from fixtures import folder_of
-from leasectl import DATA, NO, TEMPORARY, UNAVAILABLE, USAGE, YES, Leasectl, small_topics
+from leasectl import CONFIGURATION, DATA, NO, TEMPORARY, UNAVAILABLE, USAGE, YES, Leasectl, small_topics
 from place import Place
 from stage import Stage
 from waiting import eventually
@@ -40,7 +41,7 @@ class Application:
 
     def __init__(self, stage, database, url, client, folder):
         self.coordinator, self.query, self.client, self.folder = stage.place.database, database.query, client, folder
-        self.ctl = Leasectl.of(stage.place, app_database=url)
+        self.ctl, self.connect = Leasectl.of(stage.place, app_database=url), database.connect
         self.name, self.started = database.name, []
         self.label = f"settlement/{self.name}"
         for statement in TABLES:
@@ -114,6 +115,7 @@ def app(request, stage, postgres, tmp_path):
 def guarded(app, stage):
     """The options of a run over contract 1. Resources are global, so the type has the database's name."""
     app.type = app.name.replace("_", "-")
+    assert "has no guard" in app.ctl("guard", "check").check(CONFIGURATION).err
     app.ctl("guard", "add", "contract", "--type", app.type, "--columns", "rate").check(YES)
     return "--resource", f"{app.type}/1", "--require-guarded"
 
@@ -173,9 +175,15 @@ def test_pin__is_extended_and_blocks_edits_until_the_end(app, guarded):
     assert not app.edits() and app.edits("UPDATE contract SET rate = 5 WHERE id = 2")
     assert app.ctl("can-edit", resource, "-o", "json").check(NO).json["fence"] == first["fence"]
     app.ctl("can-edit", f"{app.type}/2").check(YES)
+    for id in ("3", "02", "둘'"):
+        assert app.ctl("who", f"{app.type}/{id}", "-o", "json").check(YES).json["state"] == "absent"
+        assert "no such row" in app.ctl("can-edit", f"{app.type}/{id}").check(DATA).out
     assert (app.go(), app.paid(), app.basis()) == (YES, [70], ["unchanged"])
     assert app.edits()
     assert app.ctl("who", resource, "-o", "json").json["state"] == "free"
+    app.ctl("guard", "check").check(YES)
+    app.ctl("guard", "remove", app.type).check(YES)
+    app.ctl("guard", "check").check(CONFIGURATION)
 
 
 def test_pin__of_a_killed_run_expires_and_the_retry_does_not_mix_rates(app, guarded):
@@ -201,6 +209,13 @@ def test_operator__stops_the_commit_before_the_next_renewal(app, guarded, comman
     assert "revoked the pin" in app.ctl(*words[command], *WHO).check(YES).err
     assert app.edits()
     assert (app.go(), app.paid(), app.basis()) == (1, [], [])
+
+
+def test_who__does_not_call_a_locked_table_free(app, guarded):
+    with contextlib.closing(app.connect()) as other:
+        other.cursor().execute("BEGIN; LOCK contract" if "psql" in app.client else "LOCK TABLES contract WRITE")
+        answer = app.ctl("who", guarded[1], "-o", "json").check(TEMPORARY).json
+    assert (answer["state"], answer["reason"]) == ("unknown", "locked")
 
 
 def test_lost_pin__stops_the_command(app, guarded):
