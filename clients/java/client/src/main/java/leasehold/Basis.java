@@ -30,6 +30,7 @@ final class Basis {
     private volatile List<String> digests = List.of();
     private volatile String change;
     private volatile boolean isAnnounced;
+    private volatile boolean hasFailedOver;
 
     Basis(Run run, Plan plan) {
         this.run = run;
@@ -99,7 +100,7 @@ final class Basis {
     void atGate(Connection connection) throws SQLException {
         afterBegin(() -> List.of(connection));
         announce();
-        if (plan.guards != null && plan.guards.areBehind(connection)) {
+        if (plan.guards != null && hasGuards(connection)) {
             verify(connection, false);
         }
     }
@@ -119,7 +120,7 @@ final class Basis {
 
     /** Closes the pin, and adds the verdict to the finish. Without {@code rereads}, the last digests stand. */
     void conclude(ObjectNode finish, boolean rereads) {
-        boolean isKnown = true;
+        boolean isKnown = !hasFailedOver; // the pin may be closed on the former server
         try {
             if (rereads) {
                 compare();
@@ -193,10 +194,22 @@ final class Basis {
         }
     }
 
+    /** A server that has taken over the address is asked itself: the former one would go on calling the pin intact. */
+    private boolean hasGuards(Connection connection) throws SQLException {
+        if (plan.guards.areBehind(connection)) {
+            return true;
+        }
+        boolean isSuccessor = plan.guards.shareAddressWith(connection);
+        if (isSuccessor) {
+            hasFailedOver = true;
+        }
+        return isSuccessor;
+    }
+
     /** If the results go to another database, a transaction of the client's holds the verdict until they commit. */
     private Connection lockingConnection(Transaction transaction, Collection<Connection> used) throws SQLException {
         for (Connection connection : used) {
-            if (!connection.getAutoCommit() && plan.guards.areBehind(connection)) {
+            if (!connection.getAutoCommit() && hasGuards(connection)) {
                 return connection;
             }
         }
@@ -211,7 +224,7 @@ final class Basis {
         if (connection.getTransactionIsolation() <= Connection.TRANSACTION_READ_COMMITTED) {
             return;
         }
-        for (int tries = 1; plan.guards.areBehind(connection); tries++) {
+        for (int tries = 1; hasGuards(connection); tries++) {
             try {
                 verify(connection, false);
                 return;

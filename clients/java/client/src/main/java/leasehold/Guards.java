@@ -15,8 +15,9 @@ import javax.sql.DataSource;
  *
  * @param pinned the ids by type that the holder must pin, because the coordinator does not see their tables
  * @param server tells the connections to this database from others
+ * @param address the URL and user by which it is reached
  */
-record Guards(DataSource source, Map<String, List<String>> pinned, Object server) {
+record Guards(DataSource source, Map<String, List<String>> pinned, Object server, String address) {
     private static final Set<String> NO_SUCH_TABLE = Set.of("42P01", "3F000", "42S02");
     private static final int MYSQL_NO_SUCH_DATABASE = 1049;
 
@@ -54,10 +55,19 @@ record Guards(DataSource source, Map<String, List<String>> pinned, Object server
                 pinned.computeIfAbsent(parts[0], type -> new ArrayList<>()).add(parts[1]);
             }
         }
-        return isGuarded ? new Guards(source, pinned, Dialect.identify(connection)) : null;
+        return isGuarded ? new Guards(source, pinned, Dialect.identify(connection), addressOf(connection)) : null;
     }
 
     boolean areBehind(Connection connection) throws SQLException {
         return server.equals(Dialect.identify(connection));
+    }
+
+    /** Whether the connection was opened like this database's. After a failover, that leads to another server. */
+    boolean shareAddressWith(Connection connection) throws SQLException {
+        return address.equals(addressOf(connection));
+    }
+
+    private static String addressOf(Connection connection) throws SQLException {
+        return connection.getMetaData().getUserName() + " " + connection.getMetaData().getURL();
     }
 }
