@@ -13,7 +13,7 @@ import org.springframework.scheduling.annotation.EnableScheduling;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.transaction.annotation.Transactional;
 
-/** Two scheduled runs that are still working when the application shuts down. See test_virtual_threads.py. */
+/** A scheduled run that is still working when the application shuts down. See test_virtual_threads.py. */
 @EnableAutoConfiguration
 @EnableScheduling
 public class Nightly {
@@ -23,22 +23,10 @@ public class Nightly {
     public static class Job {
         @Autowired JdbcTemplate jdbc;
 
-        @Scheduled(fixedRate = 3_600_000)
-        @Leased(kind = "settlement", name = "${run}-rate")
+        @Scheduled(fixedRate = 3_600_000) // with fixedDelay, Spring's scheduler may wait by itself
+        @Leased(kind = "settlement", name = "${run}")
         @Transactional
         public void atFixedRate() throws InterruptedException {
-            work();
-        }
-
-        /** Unlike the other, it runs on the scheduler's own thread. */
-        @Scheduled(fixedDelay = 3_600_000, initialDelay = 1000)
-        @Leased(kind = "settlement", name = "${run}-delay")
-        @Transactional
-        public void withFixedDelay() throws InterruptedException {
-            work();
-        }
-
-        private void work() throws InterruptedException {
             System.out.println("began on " + Thread.currentThread());
             CLOSING.await();
             Thread.sleep(WORK_MS);

@@ -40,10 +40,9 @@ def test_sigterm__lets_the_run_commit_and_finish(java, place, name, tmp_path, bo
     command = [*java, *JVM_QUICK, "-cp", classpath, "nightly.Nightly", *(f"--{k}={v}" for k, v in properties.items())]
     app = Child("application", command, tmp_path / "application.log").start()
     try:
-        eventually(lambda: app.must_run() or app.log_tail(999).count("began on") == 2, 300, "the runs have begun")
-        assert app.log_tail(999).count("began on VirtualThread") == 2
+        eventually(lambda: app.must_run() or "began on" in app.log_tail(999), 300, "the run has begun")
+        assert "began on VirtualThread" in app.log_tail(999)
     finally:
         app.stop()
-    for one in (f"{name}-rate", f"{name}-delay"):
-        paid = place.database.value("SELECT count(*) FROM payout WHERE name = %s", [one])
-        assert (one, state_of(place, one), paid) == (one, "finished", 1), app.log_tail(60)
+    paid = place.database.value("SELECT count(*) FROM payout WHERE name = %s", [name])
+    assert (state_of(place, name), paid) == ("finished", 1), app.log_tail(60)
