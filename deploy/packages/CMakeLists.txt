@@ -55,6 +55,7 @@ service(worker lease-worker lease-worker@.service lease-worker@*.service worker-
 
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/sql/gate ${PROJECT_SOURCE_DIR}/sql/fileserver ${PROJECT_SOURCE_DIR}/sql/royalty
   DESTINATION share/leasehold/sql COMPONENT tools)
+install(FILES ${PROJECT_SOURCE_DIR}/sql/mysql/gate.sql DESTINATION share/leasehold/sql/mysql COMPONENT tools)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/schemas DESTINATION share/leasehold COMPONENT tools)
 install(FILES ${PROJECT_SOURCE_DIR}/asyncapi.yaml DESTINATION share/leasehold COMPONENT tools)
 

@@ -60,6 +60,15 @@ def test_the_smallest_system_takes_them(system):
         assert system.run("getent", "passwd", account).strip().endswith("/usr/sbin/nologin")
 
 
+def test_leasectl_guards_a_table_in_mariadb_and_reads_csv_there(system, mysql_database):
+    mysql_database.query("CREATE TABLE deal (id int PRIMARY KEY, rate int)")
+    there = ("--app-database", mysql_database.url())
+    system.run("leasectl", "guard", "add", "deal", "--type", "deal", "--columns", "rate", *there)
+    assert "no findings" in system.run("leasectl", "guard", "check", *there)
+    system.write("/root/items.csv", 'name,size\n"a,b",1\n')
+    assert "a,b" in system.run("leasectl", "request", "cleanup", "/root/items.csv", "--dry-run")
+
+
 def configure(system, place):
     """As the comments of the file that comes with the package say."""
     text = re.sub(r"(?m)^brokers = .*$", f"brokers = {place.kafka.brokers}\ntopic_prefix = {place.prefix}", system.read(CONFIGURATION))
