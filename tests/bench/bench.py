@@ -94,7 +94,7 @@ class Sizes:
         self.items = 2000 if smoke else 100_000
         self.guard_rounds = 3 if smoke else 40
         self.turns = 3 if smoke else 200
-        self.warm_up_s = 0.2 if smoke else 6
+        self.warm_up_s = 0.2 if smoke else 20
         self.calls_s = 0.5 if smoke else 2
         self.call_rounds = 1 if smoke else 5
         self.idle_rounds = 1 if smoke else 7

@@ -92,9 +92,9 @@ def describe(samples):
 
 
 def compare(bench, callers):
-    for shape in SHAPES.values():  # a JVM spends its first seconds compiling: the broker's too
-        for caller in callers.values():
-            caller.order(*shape, bench.sizes.warm_up_s)
+    for shape in SHAPES.values():  # on two cores, the JVMs of the client and the broker compile for a minute
+        for system, caller in callers.items():
+            caller.order(*shape, bench.sizes.calls_s if system == "etcd" else bench.sizes.warm_up_s)
     for name, shape in SHAPES.items():
         rounds = [
             {system: caller.order(*shape, bench.sizes.calls_s) for system, caller in callers.items()}
