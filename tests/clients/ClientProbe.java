@@ -182,6 +182,9 @@ public final class ClientProbe {
         Duration duration = Duration.ofMillis(Long.parseLong(words[2]));
         String[] resources = Arrays.copyOfRange(words, 3, words.length);
         RunBuilder options = named(words[1]);
+        if (settings.containsKey("transactional")) {
+            options.transactional(true);
+        }
         run = (switch (words[0]) {
             case "patient" -> options.resources(resources).waitUpTo(duration);
             case "many" -> options.resources(numbered(words[3] + "/", words[4]));

@@ -99,6 +99,8 @@ class Probe:
         say("started", holder=(self.worker if SIDE == "pool" else self.client).holder)
 
     def start(self, name, resources=(), **options):
+        if "transactional" in SETTINGS:
+            options["transactional"] = True
         self.run = run = self.client.run(KIND, name, resources, **self.terms, **options)
         return {"fence": run.fence, "unguarded": sorted(run.unguarded), "generation": run.generation, "step": run.step}
 

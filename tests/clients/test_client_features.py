@@ -80,11 +80,12 @@ def test_basis__a_change_raises(place, albums, services, name):
 @pytest.mark.parametrize("error", [None, "BasisChanged"])
 def test_basis__survives_a_lost_result(place, albums, services, mirror, name, error):
     mirror.lose_first(lambda record: record.outcome == "finished")
-    service = services.run(**({"ttl_ms": SHORT, "timeout_ms": 1} if error else {}))
+    service = services.run(transactional=1)
     service.ask(f"start {name} 0 album/1")
+    service.ask("release 0")
     if error:
-        wait_for_state(place, name, "free")
         place.database.query("UPDATE album SET rate = rate + 1")
+    service.ask(f"start {name} 0 album/1")
     assert service.ask("finish 0").get("error") == error and mirror.lost
 
 
