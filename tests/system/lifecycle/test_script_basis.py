@@ -208,7 +208,8 @@ def test_operator__stops_the_commit_before_the_next_renewal(app, guarded, comman
     }
     assert "revoked the pin" in app.ctl(*words[command], *WHO).check(YES).err
     assert app.edits()
-    assert (app.go(), app.paid(), app.basis()) == (1, [], [])
+    assert app.go() in (1, LOST)  # the extension that follows the start's report may meet the revocation first
+    assert (app.paid(), app.basis()) == ([], [])
 
 
 def test_who__does_not_call_a_locked_table_free(app, guarded):
