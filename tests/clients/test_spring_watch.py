@@ -2,19 +2,16 @@
 """Runs that watch a query: on plain JDBC, under Spring and in Spring Batch, on each driver and with a replica."""
 
 import contextlib
-import sys
 import tempfile
 
 import pytest
 
 from applications import Application
 from java_client import ROOT, jdbc_url
+from servers import Server
 from services import result_of, state_of
 from spring_builds import mysql_jdbc_url
 from waiting import eventually
-
-sys.path.append(str(ROOT / "tests/faults/failover"))
-from servers import Server  # noqa: E402
 
 ROWS = "INSERT INTO watched VALUES (1, 'ab', 'c', 1.1, NULL), (2, '', NULL, 0, NULL), (2, '', NULL, 0, NULL)"
 # An edit, and whether it changes the rows.
