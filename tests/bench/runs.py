@@ -101,6 +101,7 @@ def compare(bench, callers):
             for _ in range(bench.sizes.call_rounds)
         ]
         figures = {system: describe([found[system] for found in rounds]) for system in callers}
+        bench.tell(f"  {name}: {figures['ours']}")
         for other in [system for system in callers if system != "ours"]:
             ratio = statistics.median(found["ours"].rate / found[other].rate for found in rounds)
             yield f"runs_{name}_vs_{other}", ratio, f"{figures['ours']} against {figures[other]}"
@@ -128,10 +129,9 @@ def runs(bench):
     with contextlib.ExitStack() as stack:
         arguments = deploy(stack, bench)
         callers = {"ours": java_caller(stack, arguments), "etcd": etcd_caller(stack, bench.folder)}
-        with contextlib.ExitStack() as old:
-            if bench.sizes.with_release:
-                callers["release"] = java_caller(old, deploy(old, bench.released()), release.source(release.LATEST))
-            yield from compare(bench, callers)
+        if bench.sizes.with_release:
+            callers["release"] = java_caller(stack, deploy(stack, bench.released()), release.source(release.LATEST))
+        yield from compare(bench, callers)
         python = ["env", f"PYTHONPATH={ROOT}/clients/python/src", sys.executable, "-B", HERE / "caller.py"]
         others = {"Python": python, "C": [Path(bench.build, "tests/bench/bench-caller")]}
         clients = {language: Caller(stack, [*words, *arguments]) for language, words in others.items()}
