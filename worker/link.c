@@ -75,7 +75,7 @@ struct link {
 
     struct kafka_producer *producer; /* NULL: to be made */
     struct kafka_reader *reader;     /* NULL: to be made */
-    struct kafka_reader *lookups;    /* made for the first link_want; see find_ends */
+    struct kafka_reader *lookups;    /* made after the first link_want; see find_ends */
     pthread_mutex_t waking;          /* around `reader` itself, for link_wake */
     struct ending *endings;          /* they log through the link */
 

@@ -1,7 +1,7 @@
 /* lane: a thread that turns queued messages into committed transactions, in order, with one connection of its own.
  *
  * It takes whatever is queued, up to a batch, as soon as it is free: while PostgreSQL works on one batch the intake
- * fills the next, and a lone message waits for nothing. What goes wrong is settled here, once: a refused claim drops that
+ * fills the next, and a lone message waits for nothing (but see lane_rest_us). What goes wrong is settled here, once: a refused claim drops that
  * partition's messages, a passing failure repeats the same batch, refused data halves the batch until the one message is
  * found, anything else stops the lane.
  *

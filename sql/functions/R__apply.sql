@@ -4,12 +4,12 @@ SET LOCAL ROLE lease_owner;
 -- commands in commands/; only their owner may call them, under the search_path pinned here.
 --
 -- p_commands is an array of objects with the fields of lease.input. Unknown fields are ignored. It is read once, so jsonb
--- would only double the cost of parsing. p_at moves time in tests. With p_hands_over, the queued starts that wait for a run
--- which the batch ends are decided after the commands.
+-- would only double the cost of parsing. p_at moves time in tests. With p_hands_over, the queued starts that wait for a
+-- run which the batch ends are decided after the commands.
 --
 -- Returns a row for each result, where ord is the command's position; a row with ord -1 for each expiry; and a row with
--- ord 0 for each grant out of open demand and each answer to a queued start. A row with ord 0 and no number asks the reaper to serve the
--- queue now.
+-- ord 0 for each grant out of open demand and each answer to a queued start. A row with ord 0 and no number asks the
+-- reaper to serve the queue now.
 --
 -- Locks, in order: the deduplication slot (shared); bundles; runs with a cap; named leases, by key; other leases (SKIP LOCKED); resources and
 -- guarded rows (short lock_timeout); demand, by key; the journal, until the commit; demand and ready items (SKIP LOCKED).

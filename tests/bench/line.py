@@ -1,7 +1,6 @@
 """What it costs a start to wait in line: how long after somebody else's finish its grant arrives.
 
-A pool item that is given back is the measure of it: the same transaction gives it to a worker who asked before. Starts in line are tried in a transaction
-of their own right behind, since stamping runs triggers of users' tables, and those must not run under the journal's lock, for which everybody waits.
+A pool item that is given back is the measure of it: the same transaction gives it to a worker who asked before.
 """
 import statistics
 import time

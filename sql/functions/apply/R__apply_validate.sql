@@ -3,7 +3,8 @@ SET LOCAL ROLE lease_owner;
 -- Reads the commands, refuses those that their kind does not accept, and notes what the later phases have to do.
 -- Locks: the deduplication slot, shared, so that it is not switched during the batch.
 DROP FUNCTION IF EXISTS lease.validate(json);
-CREATE OR REPLACE FUNCTION lease.validate(p_commands json, p_hands_over boolean, p_at timestamptz, OUT batch lease.batch, OUT inputs lease.input[])
+CREATE OR REPLACE FUNCTION lease.validate(p_commands json, p_hands_over boolean, p_at timestamptz,
+  OUT batch lease.batch, OUT inputs lease.input[])
 LANGUAGE plpgsql AS $$
 DECLARE
   c lease.input;

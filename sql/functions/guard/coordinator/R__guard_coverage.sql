@@ -34,8 +34,8 @@ $$;
 CREATE OR REPLACE FUNCTION lease.with_unguarded(p_fields jsonb, p_types text[]) RETURNS jsonb
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
-  RETURN (SELECT CASE WHEN p_types IS NULL THEN p_fields
-                      ELSE coalesce(p_fields, '{}') || jsonb_build_object('unguarded', p_types[1:20]) END);
+  RETURN CASE WHEN p_types IS NULL THEN p_fields
+              ELSE coalesce(p_fields, '{}') || jsonb_build_object('unguarded', p_types[1:20]) END;
 END
 $$;
 
