@@ -12,6 +12,7 @@ from rules import Grant, command, moment, start
 
 TABLE = "CREATE TABLE album (id int PRIMARY KEY, rate int); INSERT INTO album VALUES (1, 70), (2, 70);"
 SIDE_ROWS = "SELECT lease.add_guard('album', 'album', '{rate}')"
+GRANTS_OF = "SELECT kind, lease, holder, fence, claim_id::text FROM lease.lease WHERE state = 'held' AND holder = %s"
 FENCE_COLUMN = "SELECT lease.guard_table('album', 'album', '{rate}')"
 
 
@@ -129,8 +130,7 @@ def test_lanes_and_the_reaper__never_grant_one_resource_twice(new_lane):
             asked = waits(chance.choice(["shared", holder]), holder, f"c/{chance.randrange(3)}", again=True)
             wanted[asked["id"]] = {asked["subject"], *asked["resources"]}
             retried(lane, lambda asked=asked: lane.decide(asked))
-            mine = "SELECT kind, lease, holder, fence, claim_id::text FROM lease.lease WHERE state = 'held' AND holder = %s"
-            while not (rows := lane.query(mine, [holder])):
+            while not (rows := lane.query(GRANTS_OF, [holder])):
                 assert lane.value("SELECT count(*) FROM lease.timeline WHERE event = 'lapsed'") == 0
                 retried(lane, lambda: serve(lane, at=None))
             assert retried(lane, lambda rows=rows: lane.outcomes(Grant(*rows[0]).says("finish"))) == "finished"
