@@ -195,3 +195,10 @@ def test_gate__refuses_a_stale_fence(place, app, name):
         call = f"{'CALL' if app.is_mysql else 'SELECT'} lease_gate.admit(%s, %s, %s, NULL)"
         app.query(call, [f"settlement/{name}", 2**52, claim])
     assert (answer["error"], app.rates(name)) == ("LeaseLost", [])
+
+
+def test_bare_update__does_not_commit_after_a_revocation_and_an_edit(place, app, name):
+    with app.waiting(name, "leased(pay wait pay)") as answer:
+        place.ctl("cancel", f"settlement/{name}", "--actor", "ann", "--reason", "wrong", "--app-database", app.address)
+        assert app.can_edit("contract", name)
+    assert answer["error"] in ("LeaseLost", "BasisChanged") and app.rates(name) == [70]

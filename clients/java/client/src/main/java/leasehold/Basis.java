@@ -44,6 +44,10 @@ final class Basis {
         return pin != null || !plan.watches.isEmpty();
     }
 
+    boolean hasGuards() {
+        return plan.guards != null;
+    }
+
     /**
      * Pins, reads the watched queries, and lets the coordinator compare both with earlier attempts. Work that is not
      * transactional may commit unseen at any moment, so it is announced now.

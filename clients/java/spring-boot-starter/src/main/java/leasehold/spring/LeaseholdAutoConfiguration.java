@@ -135,6 +135,12 @@ public class LeaseholdAutoConfiguration {
             };
         }
 
+        @Bean
+        @ConditionalOnProperty("leasehold.database")
+        static BareUpdates leaseholdBareUpdates() {
+            return new BareUpdates();
+        }
+
         static SQLExceptionTranslator before(SQLExceptionTranslator next) {
             return (task, sql, error) -> RowLeasedException.find(error).map(DataAccessException.class::cast)
                     .orElseGet(() -> next.translate(task, sql, error));
