@@ -1,7 +1,7 @@
 """One holder's connection: sends commands until they have a result.
 
-The threads that read and follow partitions may block on Kafka. The timer thread never does, so it reports lost leases
-during an outage. `lock` guards the link and everything built on it.
+The reader thread may block on Kafka. The timer thread never does, so it reports lost leases during an outage.
+`lock` guards the link and everything built on it.
 """
 
 import itertools
@@ -70,7 +70,7 @@ class Link:
         self.timers: list[Callable[[float], None]] = []
         self.on_grant: Callable[[Json], None] = self._match_grant
         self.held_runs: Callable[[], Iterable[str]] = list  # their partitions stay assigned, for their endings
-        self._must_follow = threading.Event()
+        self._follow_at = 0.0
         self._prefix = kafka.prefix
         self._producer, self._reader = self._connect(kafka)
         self._numbers = itertools.count(1)
@@ -80,7 +80,7 @@ class Link:
         self._is_closed = False
         self._threads = [
             threading.Thread(target=self._repeat, args=[step], name="leasehold", daemon=True)
-            for step in (self._read, self._follow_all, self._tick)
+            for step in (self._read, self._tick)
         ]
         for thread in self._threads:
             thread.start()
@@ -113,7 +113,9 @@ class Link:
                 traceparent=_trace.for_claim() if verb == "claim" else _trace.current(),
             )
             self._commands[command.id] = command
-        (self.wake if command.is_followed else self._must_follow).set()
+            if not command.is_followed:
+                self._follow_at = 0
+        self.wake.set()
         return command
 
     def tell(self, kind: str, verb: str, subject: str, data: Json, delay: float = 0) -> None:
@@ -178,7 +180,6 @@ class Link:
                 return
             self._is_closed = True
             self.lock.notify_all()
-        self._must_follow.set()
         for thread in self._threads:
             thread.join()
         self._run_callbacks()
@@ -258,10 +259,9 @@ class Link:
         self._kafka_error = error
 
     def _follow_all(self) -> None:
-        self._must_follow.wait(FOLLOW_S)
-        self._must_follow.clear()
         self._reader.serve_lookups()
         with self.lock:
+            self._follow_at = clock() + FOLLOW_S
             self._reader.drop_idle({*self.held_runs(), *(command.subject for command in self._commands.values())})
             waiting = [command for command in self._commands.values() if not (command.is_followed or command.error)]
         try:
@@ -269,10 +269,11 @@ class Link:
                 self._follow(command)
         except KafkaException as error:
             self._note(error)
-            time.sleep(RETRY_S)
-            self._must_follow.set()
+            self._follow_at = clock() + RETRY_S
 
     def _read(self) -> None:
+        if clock() >= self._follow_at:
+            self._follow_all()
         if records := list(self._reader.poll()):
             with self.lock:
                 for is_grant, record in records:

@@ -1,7 +1,4 @@
-"""Reads the partitions of lease.grants and lease.results on which one holder expects records.
-
-One thread polls, and another one follows and drops partitions.
-"""
+"""Reads the partitions of lease.grants and lease.results on which one holder expects records. Single-threaded."""
 
 import json
 import time
@@ -14,7 +11,9 @@ from ._kafka import Kafka, count_partitions, find_end, log
 from ._wire import Json, partition_of
 
 QUERY_S = 2
-POLL_S = 0.05
+# A start on a new partition waits for the poll, which cannot be woken. Another thread cannot assign the partition
+# meanwhile: confluent-kafka 2.16 lets one thread at a time into a consumer, and one that polls starves the others.
+POLL_S = 0.005
 IDLE_S = 10  # how long an unused partition stays assigned, because assigning it again costs a round trip
 
 
