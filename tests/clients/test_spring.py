@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 90
-"""The starter as Maven installs it, in the example of 0.2.0 on Spring Boot 3, with the bean of docs/java.md."""
+"""The starter as Maven installs it, in the example of 0.2.0 on Spring Boot 3, with the bean of docs/spring.md."""
 
 import json
 import re
@@ -34,7 +34,7 @@ def project(installed_java_client, tmp_path_factory):
     version = re.search("<version>.*</version>", snippets("java.md", "xml")[0])[0]
     pom.write_text(pom.read_text().replace("<version>0.1.0</version>", version))
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
-    (sources / "Billing.java").write_text(f"package royalties; {imports} {snippets('java.md', 'java')[-1]}")
+    (sources / "Billing.java").write_text(f"package royalties; {imports} {snippets('spring.md', 'java')[0]}")
     mvn(folder, "package")
     return folder
 
