@@ -14,6 +14,8 @@ ENDINGS = {
     "own(once pay)": (None, "finished", 1, 1),
     "own(pay cancel)": ("LeaseLost", "cancelled", 0, 0),
     "leased(tx(pay before_commit(cancel)))": ("LeaseLost", "cancelled", 0, 0),
+    "leased(pay cancel pay)": ("LeaseLost", "cancelled", 1, 0),
+    "leased(try(tx(pay throw)) pay)": ("NotCommitted", "free", 1, 0),
     "own(once pay checked)": ("IO", "free", 0, 0),
     "own(pay checked)": ("IO", "free", 0, 0),
     "leased(tx(once pay checked))": ("IO", "free", 0, 0),

@@ -28,6 +28,10 @@ enum Dialect {
     }
 
     static List<List<String>> query(Connection connection, String sql, Object... arguments) throws SQLException {
+        return CheckedConnection.exempt(() -> read(connection, sql, arguments));
+    }
+
+    private static List<List<String>> read(Connection connection, String sql, Object[] arguments) throws SQLException {
         List<List<String>> found = new ArrayList<>();
         try (PreparedStatement query = connection.prepareStatement(sql)) {
             bind(query, arguments);

@@ -3,7 +3,7 @@ package leasehold;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** For framework integrations: marks a thread as doing a lease's work, until it is closed on that thread. */
+/** Marks a thread as doing a lease's work, until it is closed on that thread. */
 public final class LeaseScope implements AutoCloseable {
     private static final ThreadLocal<List<Lease>> LEASES = ThreadLocal.withInitial(List::of);
 

@@ -120,6 +120,11 @@ final class Ledger {
         return due;
     }
 
+    /** Whether this thread's next commit is that of a managed transaction, which has been checked. */
+    synchronized boolean isCommitting() {
+        return open.stream().anyMatch(transaction -> transaction.committer == Thread.currentThread());
+    }
+
     /** Leaves the action to the end of the last open transaction. False if none is open. */
     synchronized boolean defer(Runnable action) {
         ending = open.isEmpty() ? null : action;

@@ -52,6 +52,8 @@ public final class Transaction {
     final Set<Pass> passes = new HashSet<>();
     final Set<Pass> undone = new HashSet<>();
     boolean mayWriteLate;
+    /** The thread that is about to commit it, once it has passed the checks. */
+    volatile Thread committer;
     private final Lease lease;
     private final Map<Connection, List<Pass>> connections = new IdentityHashMap<>();
     private boolean hasDuplicate;
@@ -60,18 +62,25 @@ public final class Transaction {
 
     public Transaction(Lease lease, String name) {
         this(lease, name, false);
+        lease.ledger.begin(this);
     }
 
     private Transaction(Lease lease, String name, boolean isJob) {
         this.lease = lease;
         this.name = name;
         this.isJob = isJob;
-        lease.ledger.begin(this);
     }
 
     /** Stands for work that has transactions of its own, and that the lease must wait for. */
     public static Transaction ofJob(Lease lease, String name) {
-        return new Transaction(lease, name, true);
+        var job = new Transaction(lease, name, true);
+        lease.ledger.begin(job);
+        return job;
+    }
+
+    /** For the checks alone: the lease neither waits for it nor learns its outcome. */
+    static Transaction uncounted(Lease lease) {
+        return new Transaction(lease, "JDBC", false);
     }
 
     /** Whether the lease has reported its ending, so that later transactions are not its work. */
@@ -80,7 +89,7 @@ public final class Transaction {
     }
 
     /** Whether {@link #beforeCommit} verifies guarded rows for the lease. */
-    public static boolean verifiesRows(Lease lease) {
+    static boolean verifiesRows(Lease lease) {
         return lease instanceof Run run && run.reads.hasGuards();
     }
 
@@ -156,6 +165,11 @@ public final class Transaction {
             throw lease instanceof Item ? new Rollback(lease.name())
                     : new NotCommittedException(lease + " was given up after once(), so it rolls back", null);
         }
+        check(used, isChunk);
+        committer = Thread.currentThread();
+    }
+
+    void check(Collection<Connection> used, boolean isChunk) {
         lease.check();
         lease.beforeCommit(this, used, !isChunk);
         lease.check();
@@ -163,11 +177,15 @@ public final class Transaction {
 
     /** Sends a run's ending if that waited for this transaction, and may then throw after a commit. Idempotent. */
     public void end(Outcome outcome) {
+        returnConnection();
+        lease.ledger.end(this, outcome);
+    }
+
+    void returnConnection() {
         if (verdict != null) {
             verdict.close();
             verdict = null;
         }
-        lease.ledger.end(this, outcome);
     }
 
     /** A connection whose locks last until this transaction has ended. */

@@ -8,8 +8,12 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  *
  * @param database Name of the DataSource bean whose guarded rows runs pin and verify, and whose queries they watch.
  * @param useSpringKafka Whether to connect with the brokers, TLS and SASL settings of spring.kafka.
- * @param useApplicationMapper Whether payloads and results use the application's Jackson mapper. By default they do in
- *     the starter for Spring Boot 4, and not in the one for Spring Boot 3.
+ * @param useApplicationMapper Whether payloads and results use the application's Jackson mapper. By default they do on
+ *     Spring Boot 4, and not on Spring Boot 3.
+ * @param checkDataSources Whether DataSource beans are proxied, so that the writes of leased work are also checked
+ *     outside Spring's transactions.
  */
 @ConfigurationProperties("leasehold")
-record BeanProperties(String database, @DefaultValue("false") boolean useSpringKafka, Boolean useApplicationMapper) {}
+record BeanProperties(
+        String database, @DefaultValue("false") boolean useSpringKafka, Boolean useApplicationMapper,
+        @DefaultValue("true") boolean checkDataSources) {}

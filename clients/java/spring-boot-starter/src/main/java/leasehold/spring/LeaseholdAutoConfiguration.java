@@ -55,6 +55,12 @@ public class LeaseholdAutoConfiguration {
     }
 
     @Bean
+    @ConditionalOnProperty(name = "leasehold.check-data-sources", matchIfMissing = true)
+    static CheckedDataSources leaseholdCheckedDataSources() {
+        return new CheckedDataSources();
+    }
+
+    @Bean
     ItemHandlers leaseholdItemHandlers(
             ConfigurableListableBeanFactory beans, Leasehold client, LeaseholdProperties properties) {
         return new ItemHandlers(beans, client, properties);
@@ -133,12 +139,6 @@ public class LeaseholdAutoConfiguration {
                     return bean;
                 }
             };
-        }
-
-        @Bean
-        @ConditionalOnProperty("leasehold.database")
-        static BareUpdates leaseholdBareUpdates() {
-            return new BareUpdates();
         }
 
         static SQLExceptionTranslator before(SQLExceptionTranslator next) {

@@ -1,0 +1,40 @@
+package leasehold;
+
+import java.util.regex.Pattern;
+
+/** What a statement may do, judged by its text. The later constants need more care. */
+enum StatementType {
+    /** It reads, or only tidies up its session, which a lost run must still be able to do. */
+    READ,
+    /** It selects a function, which may write. */
+    FUNCTION,
+    /** It changes rows, and does the same inside a transaction. */
+    WRITE,
+    /** It may commit by itself or be refused in a transaction, as a procedure or DDL may. */
+    OTHER;
+
+    private static final int FLAGS = Pattern.CASE_INSENSITIVE | Pattern.DOTALL;
+    private static final Pattern TEXTS = Pattern.compile("'[^']*+'|--[^\\n]*+|/\\*.*?\\*/", FLAGS);
+    private static final Pattern SECOND = Pattern.compile(";\\s*+\\S");
+    private static final Pattern WRITES = Pattern.compile(
+            "(insert|update|delete|merge|replace|with\\b.*[()]\\s*(insert|update|delete|merge))\\b", FLAGS);
+    private static final Pattern FUNCTIONS = Pattern.compile("select\\s+(\\*\\s+from\\s+)?"
+            + "(?!(count|sum|min|max|avg|coalesce|exists|distinct|nextval|set_config|pg_\\w+)\\b)[\\w.\"]+\\s*\\(",
+            FLAGS);
+    private static final Pattern READS = Pattern.compile("\\(|(select|with|values|table|show|explain|describe"
+            + "|rollback|unlock|drop\\s+temporary|set(?!.*autocommit))\\b", FLAGS);
+
+    static StatementType of(String sql) {
+        String words = TEXTS.matcher(sql).replaceAll(" ").strip();
+        if (SECOND.matcher(words).find()) {
+            return OTHER;
+        }
+        if (WRITES.matcher(words).lookingAt()) {
+            return WRITE;
+        }
+        if (FUNCTIONS.matcher(words).lookingAt()) {
+            return FUNCTION;
+        }
+        return READS.matcher(words).lookingAt() ? READ : OTHER;
+    }
+}
