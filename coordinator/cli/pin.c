@@ -156,7 +156,11 @@ int64_t pin_remaining_ms(struct pin *pin) {
     return remaining_ms > 0 ? remaining_ms : 0;
 }
 
+/* On a new connection: after a failover, the old one may lead to the former primary, which calls the pin intact
+ * although its successor lacks the command's commits. */
 bool pin_close(struct pin *pin, const char **ret_verdict, struct error *error) {
+    app_db_free(pin->db);
+    pin->db = NULL;
     struct call call = {.routine = "close_pin"};
     if (!call_patiently(pin, &call, error))
         return false;
