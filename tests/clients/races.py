@@ -1,4 +1,4 @@
-"""Edits against runs that pin their rows, through the Python client and a coordinator.
+"""Edits against runs that pin their rows, through a coordinator and any of holders.py.
 
 The checks use only what the clients saw and when, and none of the guard's tables.
 """
@@ -13,7 +13,8 @@ from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from frameworks import leasehold, stack_of
+from frameworks import leasehold
+from holders import StoppedError
 from shops import run_on
 from waiting import eventually, pause
 
@@ -58,7 +59,7 @@ def interleavings(shop):
 
 @contextlib.contextmanager
 def pin_outcomes():
-    """Collects what the database answers to the client, which tells a test that a start is waiting."""
+    """Collects what the database answers to the Python client, which tells a test that a start is waiting."""
     outcomes, call = [], leasehold._pin.Pin._call
 
     def note(*arguments):
@@ -69,7 +70,29 @@ def pin_outcomes():
         yield outcomes
 
 
-def interleave(client, shop, stack, editor, case):
+@contextlib.contextmanager
+def watching_for_busy(shop):
+    """Yields a function that tells whether the database has since answered `busy` to a start."""
+    with contextlib.closing(shop.connect()) as connection:
+        if shop.dialect == "mysql":
+            signals = "SHOW GLOBAL STATUS LIKE 'Com_signal'"
+            before = run_on(connection, signals)
+            yield lambda: run_on(connection, signals) != before
+        else:  # the only part is sent again
+            ((since,),), starts = run_on(connection, "SELECT now()"), set()
+            calls = (
+                "SELECT query_start FROM pg_stat_activity WHERE datname = current_database() AND query ~ 'pin_[r]ows'"
+            )
+            yield lambda: starts.update(run_on(connection, f"{calls} AND query_start > '{since}'")) or len(starts) > 1
+
+
+def interleave(holder, shop, cases, chance):
+    with contextlib.closing(shop.connect()) as editor:
+        for case in cases:
+            interleave_once(holder, shop, editor, case, chance)
+
+
+def interleave_once(holder, shop, editor, case, chance):
     level, edit, is_table, first, has_old_snapshot = case
     contract, name = shop.contract(), secrets.token_hex(8)
     edit, is_deleted = edit.format(contract), edit.startswith("DELETE FROM contract")
@@ -77,25 +100,28 @@ def interleave(client, shop, stack, editor, case):
         run_on(editor, f"DELETE FROM share WHERE id = {contract}")
 
     def start():
-        resource = f"contract/{'*' if is_table else contract}"
-        return client.run("settlement", name, [resource], database=stack.database, wait=60, require_guarded=True)
+        return holder.run(name, [f"contract/{'*' if is_table else contract}"], chance, wait=60)
+
+    def read_in_a_run():
+        with start() as run, run.transaction() as execute:
+            return execute(reading([contract]))
 
     begin(shop, editor, level)
     if has_old_snapshot:
         run_on(editor, "SELECT count(*) FROM album")
     if first == "edit":
         run_on(editor, edit)
-        with pin_outcomes() as outcomes, ThreadPoolExecutor(1) as pool:
-            starting = pool.submit(start)
+        with watching_for_busy(shop) as was_busy, ThreadPoolExecutor(1) as pool:
+            starting = pool.submit(read_in_a_run)
             try:
-                eventually(lambda: "busy" in outcomes or starting.done(), 60, "the start has met the edit")
+                eventually(lambda: was_busy() or starting.done(), 60, "the start has met the edit")
                 assert not starting.done(), (case, starting.exception())
             finally:
                 run_on(editor, "COMMIT")
         if is_deleted and not is_table:
-            assert starting.exception().outcome == "unknown", case
+            assert starting.exception().cause == "unknown", case
         else:
-            starting.result().finish()
+            assert starting.result() == shop.query(reading([contract])), case
         return
     before = shop.query(reading([contract]))
     with start() as run:
@@ -106,16 +132,19 @@ def interleave(client, shop, stack, editor, case):
             assert leasehold.RowLeased.find(error) or (is_conflict and has_old_snapshot), (case, error)
         finally:
             run_on(editor, "COMMIT")
-        with stack.transaction(run):
-            assert stack.execute(reading([contract])) == before, case
+        with run.transaction() as execute:
+            assert execute(reading([contract])) == before, case
     run_on(editor, edit)
 
 
 class Race:
-    """Editors and holders at random. A holder's run may be cancelled, revoked or left to expire at any step."""
+    """Editors and holders at random. A holder's run may be cancelled, revoked or left to expire at any step.
 
-    def __init__(self, client, shop, chance):
-        self.client, self.shop, self.chance = client, shop, chance
+    `operator` is the Python client that cancels.
+    """
+
+    def __init__(self, holder, operator, shop, chance):
+        self.holder, self.operator, self.shop, self.chance = holder, operator, shop, chance
         self.contracts = [shop.contract() for _ in range(CONTRACTS)]
         self.edits = []  # when the commit was sent, when it was acknowledged, and the contracts that it changed
         self.claims = []  # from when to when a holder was told that its contracts were unchanged, and its readings
@@ -187,47 +216,41 @@ class Race:
 
     def hold(self, chance):
         while not self._is_over:
-            with stack_of(self.shop, chance.choice(["django", "sqlalchemy", "driver"])) as stack:
-                try:
-                    self._hold_once(stack, chance)
-                except leasehold.LeaseError as error:
-                    self.counts[type(error).__name__] += 1
-                except Exception as error:
-                    if leasehold._sql.sqlstate(error) != "40P01" and not leasehold._sql.has_rolled_back(error):
-                        raise
-                    self.counts["holder deadlock"] += 1
+            try:
+                self._hold_once(chance)
+            except StoppedError as error:
+                self.counts[error.cause] += 1
             pause(chance.random() * 0.1)
 
-    def _hold_once(self, stack, chance):
+    def _hold_once(self, chance):
         is_table, stalls, name = chance.random() < 0.05, chance.random() < 0.1, secrets.token_hex(8)
         contracts = set(self.contracts if is_table else chance.sample(self.contracts, 2))
         resources = ["contract/*"] if is_table else [f"contract/{one}" for one in contracts]
-        terms = {"ttl": 1, "timeout": 0.001} if stalls else {}
-        with self.client.run("settlement", name, resources, database=stack.database, **terms) as run:
+        with self.holder.run(name, resources, chance, stalls=stalls) as run:
             since, readings = time.monotonic(), [self.shop.query(reading(contracts))]
             self.fences.add(run.fence)
             for _ in range(3):
-                self._disturb(run, chance)
-                with stack.transaction(run):
-                    stack.execute(f"INSERT INTO payout (fence) VALUES ({run.fence})")
+                self._disturb(name, chance)
+                with run.transaction() as execute:
+                    execute(f"INSERT INTO payout (fence) VALUES ({run.fence})")
                     pause(chance.choice([0, 0, 0.05, 1 if stalls else 0]))
                     readings.append(self.shop.query(reading(contracts)))
                     until = time.monotonic()
                 self.committed[run.fence] += 1
                 self.claims.append((since, until, contracts, list(readings)))
-            self._disturb(run, chance)
+            self._disturb(name, chance)
             pause(1.2 if stalls else 0)
             readings.append(self.shop.query(reading(contracts)))
             until = time.monotonic()
-            run.finish()
         self.claims.append((since, until, contracts, readings))
         self.counts["finished"] += 1
 
-    def _disturb(self, run, chance):
+    def _disturb(self, name, chance):
         """The holder is not told. It learns of a cancel at its next renewal."""
         fault = chance.choice(["cancel", "revoke", *[None] * 12])
         if fault == "cancel":
-            self.client.cancel(run.kind, run.name)
+            with contextlib.suppress(leasehold.Final):  # it was cancelled before
+                self.operator.cancel("settlement", name)
         elif fault == "revoke":
-            self.shop.revoke(f"{run.kind}/{run.name}")
+            self.shop.revoke(f"settlement/{name}")
         pause(chance.random() * (0.5 if fault else 0.02))

@@ -6,6 +6,9 @@ import sqlite3
 
 import psycopg2.extensions
 
+from java_client import jdbc_url
+from spring_builds import mysql_jdbc_url
+
 SCHEMA = [
     "CREATE TABLE contract (id int PRIMARY KEY, rate int NOT NULL, memo varchar(40))",
     "CREATE TABLE share (id int PRIMARY KEY, contract_id int, payee varchar(40),"
@@ -18,8 +21,8 @@ SCHEMA = [
 class Shop:
     """`login` has the keywords of a driver's `connect`."""
 
-    def __init__(self, dialect, login, connect, url=None):
-        self.dialect, self.login, self.connect, self.url = dialect, login, connect, url
+    def __init__(self, dialect, login, connect, url=None, jdbc_url=None):
+        self.dialect, self.login, self.connect, self.url, self.jdbc_url = dialect, login, connect, url, jdbc_url
         self._ids = itertools.count(10, 10)
 
     def query(self, statement):
@@ -40,6 +43,28 @@ class Shop:
 
     def revoke(self, run):
         self.query(f"{'CALL' if self.dialect == 'mysql' else 'SELECT'} lease_guard.revoke_pin('{run}')")
+
+    @contextlib.contextmanager
+    def without_verify(self):
+        """Meanwhile lease_guard.verify does nothing, as if no client called it."""
+        head = "lease_guard.verify(p_fence bigint, p_claim_id text, p_compare boolean)"
+        if self.dialect == "mysql":
+            original = self.query("SHOW CREATE PROCEDURE lease_guard.verify")[0]
+            drop = "DROP PROCEDURE lease_guard.verify"
+            remove = [drop, f"CREATE PROCEDURE {head} BEGIN END"]
+            restore = [drop, "USE lease_guard", f"SET sql_mode = '{original[1]}'", original[2]]
+        else:
+            empty = f"CREATE FUNCTION {head} RETURNS void LANGUAGE sql AS ''"
+            remove = ["ALTER FUNCTION lease_guard.verify RENAME TO kept", empty]
+            restore = ["DROP FUNCTION lease_guard.verify", "ALTER FUNCTION lease_guard.kept RENAME TO verify"]
+        with contextlib.closing(self.connect()) as connection:
+            for statement in remove:
+                run_on(connection, statement)
+            try:
+                yield
+            finally:
+                for statement in restore:
+                    run_on(connection, statement)
 
     def contract(self):
         """The id of a new contract at a rate of 70, with a share of the same id. The next id exists too."""
@@ -69,13 +94,16 @@ def edit(contract):
 def postgresql_shop(database, is_separate=True):
     login = psycopg2.extensions.parse_dsn(database.conninfo)
     login |= {"database": login.pop("dbname"), "port": int(login["port"])}
-    return Shop("postgresql", login, database.connect, database.uri() if is_separate else None)
+    url = database.uri() if is_separate else None
+    return Shop("postgresql", login, database.connect, url, jdbc_url(database.conninfo))
 
 
 def mysql_shop(database):
     server = database.server
     login = {"host": "127.0.0.1", "port": server.port, "user": server.user, "password": server.password}
-    return Shop("mysql", login | {"database": database.name}, database.connect, database.url())
+    return Shop(
+        "mysql", login | {"database": database.name}, database.connect, database.url(), mysql_jdbc_url(database)
+    )
 
 
 @contextlib.contextmanager

@@ -1,11 +1,10 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 15
 """A sample of test_pin_races_in_full.py, on MariaDB and a PostgreSQL database apart from the coordinator's."""
 
-import contextlib
-
 import pytest
 
-from frameworks import client_of, stack_of
+from frameworks import client_of
+from holders import PythonHolder
 from races import Race, interleave, interleavings, new_chance
 from shops import shop_on
 
@@ -23,10 +22,9 @@ def client(place):
 
 
 def test_interleavings__let_no_edit_pass(client, shop):
-    with stack_of(shop, "driver") as stack, contextlib.closing(shop.connect()) as editor:
-        for case in new_chance().sample(interleavings(shop), 8):
-            interleave(client, shop, stack, editor, case)
+    chance = new_chance()
+    interleave(PythonHolder(client, shop), shop, chance.sample(interleavings(shop), 8), chance)
 
 
 def test_race__commits_no_result_over_changed_rows(client, shop):
-    Race(client, shop, new_chance()).play(lambda race: race.has_seen(20)).check()
+    Race(PythonHolder(client, shop), client, shop, new_chance()).play(lambda race: race.has_seen(20)).check()

@@ -1,11 +1,15 @@
-# ctest: LABEL clients,failover,slow TIMEOUT 1800 TAKES 90
+# ctest: LABEL clients,failover,slow TIMEOUT 1800 TAKES 150
 """A run while the application's database fails over or restarts. Clients reach it through one address, which moves."""
 
 import contextlib
+import functools
 
+import psycopg2
+import pymysql
 import pytest
 
 from frameworks import client_of, leasehold, stack_of
+from holders import ScriptHolder, StoppedError
 from mysql import MysqlDatabase
 from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
 from postgres import Database
@@ -86,6 +90,29 @@ def cluster(request, place, name):
         yield Cluster(pair, address, app, parts.enter_context(client_of(place)), name)
 
 
+@pytest.fixture
+def script(place, cluster, name):
+    """Starts `leasectl run --once` at the address."""
+    old, port = cluster.old, cluster.address.port
+    driver = pymysql if old.dialect == "mysql" else psycopg2
+
+    def connect():
+        connection = driver.connect(**old.login | {"port": port})
+        if driver is psycopg2:
+            connection.autocommit = True
+        return connection
+
+    url = old.url.replace(f":{cluster.pair.primary.port}/", f":{port}/")
+    return functools.partial(
+        ScriptHolder(place, Shop(old.dialect, {}, connect, url)).run, name, [f"contract/{CONTRACT}"]
+    )
+
+
+def pay_in(run):
+    with run.transaction() as execute:
+        execute(pay(CONTRACT))
+
+
 @pytest.mark.parametrize("kills", [True, False], ids=["crash", "old primary lives"])
 def test_promoted_server__without_the_pin_commits_nothing_over_an_edit(place, cluster, name, kills):
     cluster.pair.stop_replicating()
@@ -152,3 +179,39 @@ def test_restart__loses_the_pin_only_on_postgresql(place, cluster, name):
         assert (cluster.old.paid(CONTRACT), state_of(place, name)) == ([70], "free")
     else:
         assert (cluster.old.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([70, 70], "unchanged")
+
+
+@pytest.mark.parametrize("kills", [True, False], ids=["crash", "old primary lives"])
+def test_script__commits_nothing_over_an_edit_on_the_promoted_server(place, cluster, script, name, kills):
+    cluster.pair.stop_replicating()
+    with pytest.raises(StoppedError, match="LeaseLost: lost"), script() as run:
+        pay_in(run)
+        cluster.fail_over(kills)
+        cluster.new.query(edit(CONTRACT))
+        pay_in(run)
+    assert (cluster.new.paid(CONTRACT), state_of(place, name)) == ([], "free")
+
+    with pytest.raises(StoppedError, match="--afresh"), script() as run:
+        pay_in(run)
+    with script(options=["--afresh"]) as run:
+        pay_in(run)
+    assert (cluster.new.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([71], "unchanged")
+
+
+@pytest.mark.parametrize("kills", [True, False], ids=["crash", "old primary lives"])
+def test_script__gives_no_unchanged_finish_without_its_last_commit(place, cluster, script, name, kills):
+    with pytest.raises(StoppedError, match="basis is unknown"), script() as run:
+        cluster.pair.stop_replicating()
+        pay_in(run)
+        cluster.fail_over(kills)
+    assert (cluster.new.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([], "unknown")
+
+
+def test_script__is_stopped_when_the_promoted_server_calls_its_pin_lost(place, cluster, script, name):
+    with pytest.raises(StoppedError, match="pin is lost"), script(options=[f"--ttl={2 * SHORT_S}s"]) as run:
+        pay_in(run)
+        cluster.pair.stop_replicating()
+        cluster.fail_over()
+        eventually(lambda: state_of(place, name) == "free", 60, "the run has failed", every=0.2)
+    eventually(lambda: is_editable(cluster.new, edit(CONTRACT)), 60, "the rows have thawed", every=0.2)
+    assert cluster.new.paid(CONTRACT) == [70]

@@ -1,10 +1,11 @@
-# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 300
-"""The Python client's pins, gate and races on MySQL itself."""
+# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 450
+"""The Python client's pins and gate, and the races of every client, on MySQL itself."""
 
 import pytest
 
 from shops import shop_on
 from test_pin_races_in_full import *  # noqa: F403
+from test_pin_races_of_programs import *  # noqa: F403
 from test_python_pins import *  # noqa: F403
 
 

@@ -1,0 +1,33 @@
+# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 240
+"""Interleavings and the random race through a Spring application and `leasectl run`. Replay with LEASE_TEST_SEED."""
+
+import contextlib
+
+import pytest
+
+from holders import JavaHolder, ScriptHolder
+from races import Race, interleave, interleavings, new_chance
+from test_pin_races import client, shop  # noqa: F401
+
+
+@pytest.fixture(scope="module", params=["java", "script"])
+def program(request, place, shop):  # noqa: F811
+    if request.param == "script":
+        yield ScriptHolder(place, shop)
+    else:
+        with contextlib.closing(JavaHolder(place, shop)) as holder:
+            yield holder
+
+
+def test_program__lets_no_edit_pass(program, shop):  # noqa: F811
+    chance = new_chance()
+    interleave(program, shop, chance.sample(interleavings(shop), 80), chance)
+
+
+def test_program__commits_no_result_over_changed_rows(program, client, shop):  # noqa: F811
+    Race(program, client, shop, new_chance()).play(lambda race: race.has_seen(200)).check()
+
+
+def test_program__commits_wrong_results_without_verify(program, client, shop):  # noqa: F811
+    with shop.without_verify():
+        assert Race(program, client, shop, new_chance()).play(Race.wrong_claims).wrong_claims()
