@@ -131,6 +131,27 @@ def test_revoked_run__commits_in_no_other_form(request, shop, start, contract, n
         assert target.paid(contract) == [70]
 
 
+@pytest.mark.parametrize(
+    ("framework", "form"),
+    [("django", "callproc"), *itertools.product(["django", "sqlalchemy"], ["function", "definition"])],
+)
+def test_revoked_run__calls_no_routine_and_defines_nothing(shop, start, contract, name, framework, form):
+    routine, insert = f"pay_{contract}", f"INSERT INTO payout (contract_id, rate) VALUES ({contract}, 70)"
+    if form == "function":
+        only("postgresql", shop)
+    as_function = f"FUNCTION {routine}() RETURNS void LANGUAGE sql AS '{insert}'"
+    shop.query(f"CREATE {as_function}" if shop.dialect == "postgresql" else f"CREATE PROCEDURE {routine}() {insert}")
+    options = {"isolation_level": "AUTOCOMMIT"} if framework == "sqlalchemy" else {}
+    with stack_of(shop, framework, **options) as stack, pytest.raises(leasehold.LeaseLost), start(stack):
+        stack.execute(insert)
+        shop.revoke(f"settlement/{name}")
+        if form == "callproc":
+            stack.connection.cursor().callproc(routine)
+        else:
+            stack.execute(f"SELECT {routine}()" if form == "function" else "DROP TABLE payout")
+    assert shop.paid(contract) == [70]
+
+
 @pytest.mark.parametrize("is_edited", [False, True])
 def test_later_attempt__continues_only_over_the_same_rows(shop, django, start, contract, is_edited):
     with pytest.raises(OSError), start(django):

@@ -1,5 +1,6 @@
 """Django's transactions. It has no hook before a commit, so the methods of its connection class are wrapped."""
 
+import contextlib
 import functools
 import importlib
 import itertools
@@ -98,11 +99,8 @@ def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any,
     db, leases = cursor.db, _managed.leases()
     is_write = bool(leases) and _managed.is_write(sql)
     if leases and _is_autocommit(db):
-        if is_write:
-            with _managed.autocommitting():
-                return original(cursor, sql, *more, **options)
-        if _managed.may_write(str(sql)):
-            _managed.assume_output()
+        with _managed.in_autocommit(sql, db.connection):
+            return original(cursor, sql, *more, **options)
     transactions = list(filter(None, (_join(lease, db) for lease in leases if is_write or db.in_atomic_block)))
     try:
         for transaction in () if db.needs_rollback else transactions:
@@ -122,9 +120,8 @@ def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any,
 
 
 def _callproc(original: Callable[..., Any], cursor: Any, *more: Any, **options: Any) -> Any:
-    if _is_autocommit(cursor.db):
-        _managed.assume_output()
-    return original(cursor, *more, **options)
+    with _managed.autocommitting() if _is_autocommit(cursor.db) else contextlib.nullcontext():
+        return original(cursor, *more, **options)
 
 
 def _is_autocommit(db: Any) -> bool:

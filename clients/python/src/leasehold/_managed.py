@@ -22,9 +22,11 @@ _WRITE = re.compile(
     _COMMENTS + r"(?:insert|update|delete|merge|replace|truncate|call|with\b.*[()]\s*(?:insert|update|delete|merge))\b",
     re.IGNORECASE | re.DOTALL,
 )
-_UNSURE = re.compile(
-    _COMMENTS + r"(?:(?:do|copy|load|create|alter|drop|refresh|execute)\b"
-    r'|select\s+(?:\*\s+from\s+)?(?!(?:count|sum|min|max|avg|coalesce|exists|distinct|version)\b)[\w."`]+\s*\()',
+_SCRIPT = re.compile(_COMMENTS + r"(?:do|copy|load|execute)\b", re.IGNORECASE)
+_DEFINITION = re.compile(_COMMENTS + r"(?:create|alter|drop|rename|refresh)\b", re.IGNORECASE)
+_FUNCTION = re.compile(
+    _COMMENTS + r"select\s+(?:\*\s+from\s+)?"
+    r'(?!(?:count|sum|min|max|avg|coalesce|exists|distinct|version|nextval|set_config|pg_\w+)\b)[\w."`]+\s*\(',
     re.IGNORECASE,
 )
 
@@ -74,17 +76,6 @@ def is_write(statement: object) -> bool:
     return not isinstance(statement, str) or bool(_WRITE.match(statement))
 
 
-def may_write(statement: str) -> bool:
-    """For a statement that is no plain write: whether it calls a function, or loads or defines something."""
-    return bool(_UNSURE.match(statement))
-
-
-def assume_output() -> None:
-    """Comes before a statement that commits by itself and may write."""
-    for lease in leases():
-        lease._hand_out()
-
-
 def is_read(statement: object) -> bool:
     """Unlike SET TRANSACTION, it may follow a query of this package."""
     return isinstance(statement, str) and bool(_READ.match(statement))
@@ -124,6 +115,23 @@ def autocommitting() -> Iterator[None]:
             lease.check()
             lease._ledger.has_output = True
         yield
+
+
+@contextlib.contextmanager
+def in_autocommit(statement: object, driver: Any) -> Iterator[None]:
+    """Encloses any statement that commits by itself."""
+    is_function = _FUNCTION.match(text := str(statement))
+    if is_write(statement) or _SCRIPT.match(text) or (is_function and _sql.dialect(driver) == _sql.POSTGRESQL):
+        with autocommitting():
+            yield
+        return
+    if _DEFINITION.match(text):
+        with autocommitting():  # not held: the statement may wait for the locks of the check
+            pass
+    elif is_function:  # elsewhere, functions rarely write, and a check would read all pinned rows
+        for lease in leases():
+            lease._hand_out()
+    yield
 
 
 def commit(handle: object, driver: Any, do_commit: Callable[[], object], do_rollback: Callable[[], object]) -> None:

@@ -100,12 +100,11 @@ def _before_execute(connection: Any, _cursor: object, statement: str, *_: object
     if not (leases := _managed.leases()):
         return
     is_write = _managed.is_write(statement)
-    if is_write and _is_autocommit(connection):
+    if _is_autocommit(connection):
         _autocommitting[connection] = held = contextlib.ExitStack()
-        held.enter_context(_managed.autocommitting())
-        return
-    if _managed.may_write(statement) and _is_autocommit(connection):
-        _managed.assume_output()
+        held.enter_context(_managed.in_autocommit(statement, _driver_of(connection)))
+        if is_write:
+            return
     for lease in leases:
         if lease._has_checks and (is_write or _managed.is_read(statement)):
             _before_query(lease, connection, is_write)
