@@ -67,7 +67,8 @@ def test_no_change__finishes_unchanged(place, shop, stack, start, contract, name
 def test_change__rolls_back_and_the_retry_pays_the_new_rate(place, shop, stack, start, contract, name):
     with pytest.raises(leasehold.BasisChanged, match="SELECT rate") as raised:
         with start(transactional=True) as run, stack.transaction(run):
-            stack.execute(rate_of(contract))
+            if shop.dialect != "sqlite":  # it refuses a write from an outdated snapshot by itself
+                stack.execute(rate_of(contract))
             shop.query(edit(contract))
             stack.execute(pay(contract))
     assert not raised.value.has_finished and (shop.paid(contract), state_of(place, name)) == ([], "free")
