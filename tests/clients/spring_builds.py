@@ -15,6 +15,7 @@ CLIENTS = ROOT / "clients/java"
 OPTIONAL = re.compile(
     "jooq|mybatis|actuator|health|tracing|brave|micrometer-metrics|spring.*kafka|kotlin|test|junit|^h2-"
 )
+WEB = re.compile("tomcat|servlet|webmvc|web-server|http-converter")
 # What a user changes when moving to Spring Boot 4 and Spring Batch 6.
 BOOT_4 = {
     r"\bLeasedJobListener\b": "LeasedJobListener6",
@@ -33,8 +34,9 @@ BOOT_4 = {
 }
 
 
-def libraries(boot):
-    return sorted(Path(jars(name="spring" if boot == 3 else "spring-4")).glob("*.jar"))
+def libraries(boot, is_web=False):
+    found = sorted(Path(jars(name="spring" if boot == 3 else f"spring-{boot}")).glob("*.jar"))
+    return [jar for jar in found if is_web or not WEB.search(jar.name)]
 
 
 def join(paths):
@@ -75,7 +77,7 @@ def migrate(source):
 
 
 def payouts_classpath(boot):
-    sources = [source if boot == 3 else migrate(source) for source in sorted(HERE.glob("payouts/*.java"))]
+    sources = [source if boot < 4 else migrate(source) for source in sorted(HERE.glob("payouts/*.java"))]
     classpath = starter() + [jar for jar in libraries(boot) if not OPTIONAL.search(jar.name)]
     return join([compile_java("payouts", sources, classpath), *classpath])
 

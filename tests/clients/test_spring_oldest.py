@@ -1,0 +1,13 @@
+# ctest: LABEL clients,slow TIMEOUT 900 TAKES 70
+"""All of test_spring_transactions.py on the oldest Spring Boot that the starter accepts, with its own Kafka client."""
+
+import pytest
+
+from applications import Application
+from test_spring_transactions import *  # noqa: F403
+
+
+@pytest.fixture(scope="module")
+def app(place):
+    with Application(place, "jpa", boot=3.2) as app:
+        yield app
