@@ -35,18 +35,32 @@ def in_django(stack, place, folder, program):
 
 
 def test_frameworks(request, place, tmp_path):
-    in_atomic, in_session, in_coroutine = snippets("python-frameworks.md", "python")
+    in_atomic, in_session, on_connection, with_asyncpg, with_psycopg, _ = snippets("python-frameworks.md", "python")
     with shop_on("coordinator", request) as shop, stack_of(shop, "django") as stack:
         contract = shop.contract()
         in_django(stack, place, tmp_path, in_atomic)
         run(
-            [*python(), "-c", in_session],
+            [*python(), "-c", in_session + on_connection],
             env=place.environment() | {"SHOP_URL": url_of(shop, "postgresql+psycopg").render_as_string(False)},
         )
-        command = ["env", f"SHOP_DSN={place.database.uri()}", *python(), "-c", in_coroutine]
-        assert serve(place, command, tmp_path, lambda _: state_of(place, "refund-1") == "finished") == 0
-        assert shop.paid(contract) == [70, 70] and shop.query("SELECT rate FROM payout WHERE rate < 0") == [(-30,)]
+        assert shop.query("SELECT DISTINCT fence FROM payout") == [
+            (result_of(place, "core-2026-07", "finished")["fence"],)
+        ]
+        command = ["env", f"SHOP_DSN={place.database.uri()}", *python(), "-c"]
+        assert (
+            serve(place, [*command, with_asyncpg], tmp_path, lambda _: state_of(place, "refund-1") == "finished") == 0
+        )
+        run([*command, with_psycopg], env=place.environment())
+        assert shop.paid(contract) == [70, 70, 70] and shop.query("SELECT rate FROM payout WHERE rate < 0") == [(-30,)]
         assert state_of(place, "statement-2026-07") == "ready"
+
+
+def test_tracing(place):
+    setup = "from opentelemetry import trace; from opentelemetry.sdk.trace import TracerProvider\n"
+    setup += "trace.set_tracer_provider(TracerProvider())\n"
+    said = run([*python(), "-c", setup + snippets("python-frameworks.md", "python")[-1]], env=place.environment())
+    query = "SELECT traceparent FROM lease.timeline WHERE subject = 'traced-2026-07' AND event = 'finished'"
+    assert place.database.value(query) == said.strip()
 
 
 def test_basis(request, place, tmp_path):
