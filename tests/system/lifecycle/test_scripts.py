@@ -227,6 +227,22 @@ def test_run__a_later_attempt_is_not_run_after_an_edit_unless_it_starts_afresh(s
     assert ctl(*words, "echo ${LEASEHOLD_BASIS-none}").check(status).out == said
 
 
+def test_stuck__prints_the_command_that_lets_a_refused_attempt_run(stage, ctl):
+    query, subject = stage.place.database.query, "settlement/ann's $HOME"
+    query("CREATE TABLE public.mixed (id int PRIMARY KEY, rate int); INSERT INTO public.mixed VALUES (1, 70)")
+    ctl("guard", "add", "mixed", "--type", "mixed", "--columns", "rate").check(YES)
+    words = ["run", subject, "--resource", "mixed/1", "--once", "--"]
+    ctl(*words, "false").check(1)
+    query("UPDATE public.mixed SET rate = 10")
+    ctl(*words, "true").check(DATA)
+    (line,) = [line for line in ctl("stuck").out.splitlines() if subject in line]
+    assert "discard that output" in line
+    remedy = line[line.rindex("leasectl ") :].replace("leasectl", str(ctl.program), 1)
+    assert subprocess.run(["sh", "-c", remedy], env=stage.place.environment(), timeout=60, check=False).returncode == 1
+    ctl(*words, "true").check(YES)
+    assert subject not in ctl("stuck").out
+
+
 def test_run__does_not_run_in_a_paused_kind(stage, ctl):
     stage.place.database.query("UPDATE lease.kind SET is_paused = true WHERE kind = 'file-write'")
     done = ctl("run", "file-write/a", *GENERATION).check(TEMPORARY)
