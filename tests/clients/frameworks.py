@@ -12,6 +12,7 @@ import sys
 from applications import python_environment
 from java_client import ROOT
 
+# pytest.ini cannot name the environment: it is built on first use, under a digest of its requirements.
 sys.path[:0] = [str(ROOT / "clients/python/src"), *map(str, python_environment().glob("lib/*/site-packages"))]
 sys.dont_write_bytecode = True
 
