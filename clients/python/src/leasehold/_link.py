@@ -136,9 +136,14 @@ class Link:
             if command.grant:
                 self.give_back(command.grant)
 
-    def wait(self, command: Command, condition: Callable[[], object]) -> None:
+    def wait(
+        self, command: Command, condition: Callable[[], object], goes_on: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Each time the timeout has passed, `goes_on` says whether to wait again."""
         with self.lock:
-            self.lock.wait_for(lambda: condition() or command.error or self._is_closed, self.timeout)
+            while not self.lock.wait_for(lambda: condition() or command.error or self._is_closed, self.timeout):
+                if not goes_on():
+                    break
             if condition():
                 return
         if command.error:
@@ -148,8 +153,8 @@ class Link:
             cause = "the client is closed"
         raise Unanswered(f"no result for {command.type} {command.subject} within {self.timeout:g} s; {cause}")
 
-    def result(self, command: Command) -> Json:
-        self.wait(command, lambda: command.result)
+    def result(self, command: Command, goes_on: Callable[[], bool] = lambda: False) -> Json:
+        self.wait(command, lambda: command.result, goes_on)
         assert command.result
         return command.result
 

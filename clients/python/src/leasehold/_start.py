@@ -12,6 +12,7 @@ from ._run import Run, Runs
 from ._wire import VALUES, Json, check_name, fields, millis, split
 
 BUSY_S = 2  # how long a start that does not queue retries a locked row
+STALE = 0.75  # of the TTL: an older grant could be lost before its first renewal is answered
 
 
 def start(
@@ -35,7 +36,12 @@ def start(
     data |= fields(more=len(parts) > 1 or None, pinned=basis.pinned or None)
     try:
         with link.lock:
-            grant, granted = _obtain(link, kind, name, data, wait, min(terms.ttl / 6, 2))
+            while True:
+                grant, granted = _obtain(link, kind, name, data, until, min(terms.ttl / 6, 2))
+                if not granted.sent + STALE * terms.ttl < clock() < until:
+                    break
+                log.warning("%s/%s: its grant came too late to use, so it queues again", kind, name)
+                link.give_back(grant)
             run = Run(renewals, grant, granted.sent, terms, basis, names, "recurring" in data)
             run._own_effects = set() if "afresh" in data else None
             run._is_transactional = is_transactional
@@ -73,13 +79,16 @@ def _refuse_mixture(run: Run) -> None:
         )
 
 
-def _obtain(link: Link, kind: str, name: str, data: Json, wait: float, interval: float) -> tuple[Json, Command]:
+def _obtain(link: Link, kind: str, name: str, data: Json, until: float, interval: float) -> tuple[Json, Command]:
     """A queued start is repeated, because the deadline counts from the start that the grant names."""
     starts: list[Command] = []
-    until = clock() + wait
+    queues = clock() < until
 
     def granted() -> Command | None:
         return next((start for start in starts if start.grant or start.outcome == "granted"), None)
+
+    def is_queued() -> bool:
+        return len(starts) > 1 and clock() < until and not _async.is_cancelled()
 
     try:
         while not (winner := granted()):
@@ -88,20 +97,20 @@ def _obtain(link: Link, kind: str, name: str, data: Json, wait: float, interval:
             left = -BUSY_S if _async.is_cancelled() else until - clock()
             queue = {"wait_ms": millis(3 * interval)} if left > 0 else {}
             starts.append(link.ask(kind, "start", name, data | queue))
-            result = link.result(starts[-1])
+            result = link.result(starts[-1], is_queued)
             if left > 0 and result["outcome"] in ("waiting", "held", "busy"):
                 link.lock.wait_for(granted, min(interval, left))
             elif result["outcome"] == "busy" and result.get("reason") not in ("paused", "max_held") and left > -BUSY_S:
                 link.lock.wait_for(granted, RETRY_S)
             elif not granted():
                 raise refusal(result)
-        link.wait(winner, lambda: winner.grant)
+        link.wait(winner, lambda: winner.grant, is_queued)
         link.lock.wait_for(lambda: winner.outcome == "granted", interval)  # only the result has `unguarded`
         grant, winner.grant = winner.grant, None
         assert grant
         return grant, winner
     finally:
-        if wait > 0 and starts and starts[-1].outcome in (None, "waiting"):
+        if queues and starts and starts[-1].outcome in (None, "waiting"):
             link.tell(kind, "leave", name, {})
         for start in starts:
             link.forget(start)

@@ -145,8 +145,16 @@ final class Link {
     }
 
     void require(Command command, BooleanSupplier condition) {
+        require(command, condition, () -> false);
+    }
+
+    /** Each time the timeout has passed, {@code goesOn} says whether to wait again. */
+    void require(Command command, BooleanSupplier condition, BooleanSupplier goesOn) {
+        BooleanSupplier isOver = () -> condition.getAsBoolean() || command.error != null || isClosed;
         monitor.run(() -> {
-            await(() -> condition.getAsBoolean() || command.error != null, timeoutMs);
+            do {
+                await(isOver, timeoutMs);
+            } while (!isOver.getAsBoolean() && goesOn.getAsBoolean());
             if (condition.getAsBoolean()) {
                 return;
             }

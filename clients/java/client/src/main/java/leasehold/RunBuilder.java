@@ -19,6 +19,8 @@ import javax.sql.DataSource;
 public final class RunBuilder {
     private static final long BUSY_MS = 2000; // how long a start that does not queue retries a locked row
     private static final long REPEAT_MAX_MS = 2000;
+    /** Of the TTL: an older grant could be lost before its first renewal is answered. */
+    private static final double STALE = 0.75;
 
     final Leasehold client;
     final Renewals<Run> renewals;
@@ -223,7 +225,10 @@ public final class RunBuilder {
         if (plan.guards() != null && !plan.guards().pinned().isEmpty()) {
             plan.guards().pinned().keySet().forEach(data.putArray("pinned")::add);
         }
-        Run run = link.monitor.get(() -> obtain(data, terms, plan, until));
+        Run run;
+        do {
+            run = link.monitor.get(() -> obtain(data, terms, plan, until));
+        } while (run == null);
         try {
             cover(run, parts);
             run.reads.fix(Math.max(0, until - Link.now()), isTransactional);
@@ -294,13 +299,19 @@ public final class RunBuilder {
         }
     }
 
+    /** Null if the grant came late and was given back, because there is time to queue again. */
     private Run obtain(ObjectNode data, Lease.Terms terms, Basis.Plan plan, long until) {
         Deque<Command> starts = new ArrayDeque<>();
         long interval = Math.min(terms.ttlMs() / 6, REPEAT_MAX_MS);
         try {
             Command winner = queue(starts, data, interval, until);
-            link.require(winner, () -> winner.grant != null);
+            link.require(winner, () -> winner.grant != null, () -> isQueued(starts, until));
             link.await(() -> winner.is("granted"), interval); // only the result has `unguarded`
+            long now = Link.now();
+            if (now - winner.firstSent > STALE * terms.ttlMs() && now < until) {
+                Link.LOG.warn("{}/{}: its grant came too late to use, so it queues again", kind, name);
+                return null;
+            }
             var run = new Run(this, winner, terms, plan);
             winner.grant = null;
             renewals.add(run);
@@ -323,7 +334,7 @@ public final class RunBuilder {
             long left = until - Link.now();
             Command start = link.ask(kind, "start", name, data.put("wait_ms", left > 0 ? 3 * interval : 0));
             starts.add(start);
-            link.require(start, () -> start.result != null);
+            link.require(start, () -> start.result != null, () -> isQueued(starts, until));
             if (left > 0 && (start.is("waiting") || start.is("held") || start.is("busy"))) {
                 link.await(() -> granted(starts) != null, Math.min(interval, left));
             } else if (start.is("busy") && !isLimit(start) && left > -BUSY_MS) {
@@ -333,6 +344,10 @@ public final class RunBuilder {
             }
         }
         return granted(starts);
+    }
+
+    private static boolean isQueued(Deque<Command> starts, long until) {
+        return starts.size() > 1 && Link.now() < until;
     }
 
     /** An operator's limit on the kind, which does not pass in a moment as a row lock does. */

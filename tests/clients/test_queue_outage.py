@@ -1,0 +1,37 @@
+# ctest: LABEL clients,slow TIMEOUT 600 TAKES 80
+"""A start that is queued when the coordinator becomes unreachable."""
+
+from collections import Counter
+
+import pytest
+
+from services import LONG, SHORT
+from waiting import eventually
+
+pytestmark = pytest.mark.parametrize("language", ["java", "python"])
+
+ANSWER_TIMEOUT_MS = 10000  # a command is sent again after 2, 6 and 14 seconds
+
+
+def queue_and_cut_off(place, mirror, services, name, wait_ms):
+    holder, waiter = services.run(ttl_ms=LONG), services.run(ttl_ms=SHORT, answer_timeout_ms=ANSWER_TIMEOUT_MS)
+    assert holder.ask(f"start {name} 60000")["status"] == "accepted"
+    waiter.say(f"patient {name} {wait_ms}")
+    query = "SELECT count(*) FROM lease.timeline WHERE subject = %s AND event = 'waiting'"
+    eventually(lambda: place.database.value(query, [name]), 60, "it is queued")
+    place.wait_idle()
+    mirror.forwards = lambda command: command.value["holder"] != waiter.holder
+    return holder, waiter
+
+
+def test_outage__longer_than_the_ttl_and_the_answer_timeout_does_not_end_the_wait(place, mirror, services, name):
+    holder, waiter = queue_and_cut_off(place, mirror, services, name, 120000)
+    eventually(lambda: max(Counter(one.headers["ce_id"] for one in mirror.commands).values()) == 3, 60, "it is resent")
+    assert holder.ask("release 60000")["status"] == "accepted"
+    mirror.forwards = lambda command: True
+    assert waiter.wait_for("answer")["status"] == "accepted"
+
+
+def test_outage__longer_than_the_wait_ends_it(place, mirror, services, name):
+    _, waiter = queue_and_cut_off(place, mirror, services, name, 10000)
+    assert "no result for settlement.start" in waiter.wait_for("answer")["message"]
