@@ -20,6 +20,7 @@ CASES = {
     "resume {} 0; release; again {} 0; finish; finish",
     "steps": "start {} 0; advance calculated; release; release; start {} 0",
     "cancel": "start {} 0; cancel settlement {}; finish; cancel settlement {}; start {} 0; cancel settlement {}none",
+    "successor": "start {} 0; release; block {} 0 raise; cancel settlement {}; finish",
     "requests": "request cleanup {}; request cleanup {}; cancel cleanup {}; request cleanup {}; "
     "request cleanup {} again; bulk cleanup {} 3; cancel cleanup {}-1; bulk cleanup {} 3",
     "parts": "many {} 0 t{} 12000; patient {}2 500 t{}/11999; finish; start {}3 0 t{}/11999",

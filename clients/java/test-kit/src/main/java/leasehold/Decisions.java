@@ -182,7 +182,7 @@ final class Decisions {
             row.state = row.isFinal() ? row.state : "cancelled";
             return refusal != null ? refusal : row.answer("cancelled");
         }
-        if (row.isFinal() && !(row.is("cancelled") && isLatest)) {
+        if (row.isFinal() && !row.is("cancelled")) {
             return row.answer("final");
         }
         if (!isLatest || row.is("cancelled") || !row.is("held") && !row.hasLapsed) {
