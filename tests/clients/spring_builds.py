@@ -29,6 +29,7 @@ BOOT_4 = {
     "JobExplorer": "JobRepository",
     "TaskExecutorJobLauncher": "TaskExecutorJobOperator",
     r"launcher\.afterP": "launcher.setJobRegistry(new MapJobRegistry()); launcher.afterP",
+    r"markFailed\(repository, crashed": "launcher.recover(crashed",
     r"launcher\.run": "launcher.start",
     r">chunk\(1, ": ">chunk(1).transactionManager(",
 }

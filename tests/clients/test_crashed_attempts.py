@@ -37,3 +37,17 @@ def test_retry__runs_only_if_nothing_can_have_committed(place, framework):
         app.query("DELETE FROM payout WHERE name = %s", [names[0]])
         Leasectl.of(place)("run", f"settlement/{names[0]}", "--once", "--afresh", "--", "false").check(1)
         assert app.outcome(names[0], "run(tx(pay))") == (None, "finished", 1, 0)
+
+
+@pytest.mark.parametrize("boot", [3, 4])
+def test_job__continues_after_its_committed_chunks_once_it_is_recovered(place, name, boot):
+    with Application(place, "jpa", boot=boot) as app:
+        app.process.wait_for("hangs", 120, number=app.begin(name, "job:listener(chunk(pay) chunk(pay hang))"))
+        app.process.kill()
+        app.start()
+        wait_for_state(place, name, "free")
+        assert app.call(name, "job:listener(chunk(pay) chunk(pay))")["error"] == "JobExecutionAlreadyRunning"
+        assert app.call(name, "job:listener.recover(chunk(pay) chunk(pay))")["job"] == "COMPLETED"
+        assert (app.rates(name), state_of(place, name)) == ([70, 70], "finished")
+        for (table,) in app.query("SELECT tablename FROM pg_tables WHERE tablename LIKE 'batch%%'"):
+            app.query(f"DROP TABLE {table} CASCADE")  # the two versions have different schemas

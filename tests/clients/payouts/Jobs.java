@@ -1,8 +1,10 @@
 package payouts;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.LocalDateTime;
 import java.util.List;
 import leasehold.spring.LeasedJobListener;
+import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.JobExecution;
 import org.springframework.batch.core.JobExecutionListener;
 import org.springframework.batch.core.JobParametersBuilder;
@@ -68,12 +70,28 @@ record Jobs(Call call, List<String> features) {
         launcher.setJobRepository(repository);
         launcher.setTaskExecutor(features.contains("async") ? new SimpleAsyncTaskExecutor() : new SyncTaskExecutor());
         launcher.afterPropertiesSet();
-        JobExecution execution = launcher.run(job.start(step(repository, listener, chunks)).build(),
-                new JobParametersBuilder().addString("name", call.name + features.contains("other")).toJobParameters());
+        var parameters =
+                new JobParametersBuilder().addString("name", call.name + features.contains("other")).toJobParameters();
+        if (features.contains("recover")) {
+            JobExecution crashed = repository.getLastJobExecution("payout", parameters);
+            markFailed(repository, crashed);
+        }
+        JobExecution execution = launcher.run(job.start(step(repository, listener, chunks)).build(), parameters);
         JobExecution stored = call.beans.getBean(JobExplorer.class).getJobExecution(execution.getId());
         call.answer.put("job", stored.getStatus().name());
         call.answer.put("failures", execution.getAllFailureExceptions().toString());
         return execution;
+    }
+
+    private static void markFailed(JobRepository repository, JobExecution execution) {
+        execution.getStepExecutions().forEach(step -> {
+            step.setStatus(BatchStatus.FAILED);
+            step.setEndTime(LocalDateTime.now());
+            repository.update(step);
+        });
+        execution.setStatus(BatchStatus.FAILED);
+        execution.setEndTime(LocalDateTime.now());
+        repository.update(execution);
     }
 
     private Step step(JobRepository repository, LeasedJobListener listener, JsonNode chunks) {
