@@ -152,6 +152,24 @@ def test_revoked_run__calls_no_routine_and_defines_nothing(shop, start, contract
     assert shop.paid(contract) == [70]
 
 
+@pytest.mark.parametrize("fault", ["revoke", "raise"])
+@pytest.mark.parametrize("framework", ["django", "sqlalchemy"])
+def test_procedure__that_commits_the_transaction_is_checked_and_counts(shop, start, contract, name, framework, fault):
+    only("mysql", shop)
+    shop.query(f"CREATE PROCEDURE pay_{contract}() BEGIN START TRANSACTION; {pay(contract)}; COMMIT; END")
+    with stack_of(shop, framework) as stack:
+        with pytest.raises((leasehold.LeaseLost, OSError)), start(stack), stack.transaction():
+            stack.execute(f"CALL pay_{contract}()")
+            if fault == "revoke":
+                shop.revoke(f"settlement/{name}")
+                stack.execute(f"CALL pay_{contract}()")
+            raise OSError
+        shop.query(edit(contract))
+        with pytest.raises(leasehold.BasisChanged, match="afresh"), start(stack), stack.transaction():
+            stack.execute(f"CALL pay_{contract}()")
+    assert shop.paid(contract) == [70]
+
+
 @pytest.mark.parametrize("is_edited", [False, True])
 def test_later_attempt__continues_only_over_the_same_rows(shop, django, start, contract, is_edited):
     with pytest.raises(OSError), start(django):

@@ -15,9 +15,13 @@ ROUTINES = {
         f"CREATE PROCEDURE pay_and_commit(payee text) LANGUAGE plpgsql AS 'BEGIN {INSERT}; COMMIT; END'",
         f"CREATE FUNCTION pay(payee text) RETURNS void LANGUAGE sql AS '{INSERT}'",
     ],
-    "any_mysql_server": [f"CREATE PROCEDURE pay_and_commit(payee text) BEGIN {INSERT}; COMMIT; END"],
+    "any_mysql_server": [
+        f"CREATE PROCEDURE pay_and_commit(payee text) BEGIN START TRANSACTION; {INSERT}; COMMIT; END",
+        f"CREATE PROCEDURE pay(payee text) {INSERT}",
+        f"CREATE PROCEDURE pay_wait_and_fail(payee text) BEGIN {INSERT}; DO GET_LOCK(payee, 60); CALL absent(); END",
+    ],
 }
-PASSES = {"postgres": 23, "any_mysql_server": 21}
+PASSES = {"postgres": 24, "any_mysql_server": 25}
 
 
 @pytest.mark.parametrize(("server", "boot"), [("postgres", 3), ("any_mysql_server", 4)])

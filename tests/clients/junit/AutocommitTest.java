@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import jakarta.persistence.Entity;
@@ -27,7 +28,9 @@ import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
@@ -55,12 +58,14 @@ import org.springframework.boot.jdbc.DataSourceBuilder;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Primary;
+import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.orm.jpa.EntityManagerFactoryUtils;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Writes outside Spring's transactions, in the application's own database. Only the annotation names that. */
@@ -110,11 +115,6 @@ class AutocommitTest {
         }
 
         @Bean
-        FinalSource unchecked() {
-            return new FinalSource();
-        }
-
-        @Bean
         HikariDataSource manual() {
             HikariDataSource pool = DataSourceBuilder.create().type(HikariDataSource.class).url(URL).build();
             pool.setAutoCommit(false);
@@ -126,6 +126,12 @@ class AutocommitTest {
     static class Work {
         @Leased(kind = "settlement", name = "#{#name}", resources = "contract/#{#name}", database = "dataSource")
         public Object leased(String name, Callable<?> work) throws Exception {
+            return work.call();
+        }
+
+        @Leased(kind = "settlement", name = "#{#name}", resources = "contract/#{#name}", database = "dataSource")
+        @Transactional
+        public Object own(String name, Callable<?> work) throws Exception {
             return work.call();
         }
     }
@@ -219,7 +225,7 @@ class AutocommitTest {
                     }).join();
                 }),
                 Map.entry("function", name -> jdbc.execute(
-                        (IS_MYSQL ? "CALL pay_and_commit('" : "SELECT pay('") + name + "')")));
+                        (IS_MYSQL ? "CALL pay('" : "SELECT pay('") + name + "')")));
     }
 
     private static void assertStops(String name, Way way) {
@@ -243,7 +249,8 @@ class AutocommitTest {
     @Test
     void theBeanKeepsItsClassAndOtherWorkGetsThePoolsConnections() throws Exception {
         assertEquals(POOL, beans.getBean("dataSource", HikariDataSource.class).getMaximumPoolSize());
-        assertEquals(FinalSource.class, beans.getBean("unchecked").getClass());
+        var unchecked = new FinalSource();
+        assertSame(unchecked, beans.getBeanFactory().initializeBean(unchecked, "unchecked"));
         on(source, connection -> assertFalse(Proxy.isProxyClass(connection.getClass())));
     }
 
@@ -344,6 +351,65 @@ class AutocommitTest {
             jdbc.execute("SET application_name = 'a; b'");
             throw new IllegalStateException(jdbc.queryForObject("SELECT min(name) FROM contract", String.class));
         })));
+    }
+
+    @Test
+    void aProcedureThatCommitsTheMethodsTransactionIsStoppedToo() {
+        assumeTrue(IS_MYSQL);
+        var jdbc = new JdbcTemplate(source);
+        assertThrows(LeaseException.class, () -> work.own(name, () -> {
+            jdbc.update("CALL pay_and_commit(?)", name);
+            revokeAndEdit(name);
+            return jdbc.update("CALL pay_and_commit(?)", name);
+        }));
+        assertEquals(1, paid(name));
+    }
+
+    @Test
+    void aProcedureIsOutputOnlyIfItHasCommitted() throws Exception {
+        assumeTrue(IS_MYSQL);
+        var jdbc = new JdbcTemplate(source);
+        for (String procedure : List.of("pay", "pay_and_commit")) {
+            assertThrows(IllegalStateException.class, () -> work.own(name, () -> {
+                jdbc.update("CALL " + procedure + "(?)", name);
+                throw new IllegalStateException("halfway");
+            }));
+            edit(name);
+        }
+        assertThrows(BasisChangedException.class, () -> work.own(name, () -> jdbc.update(PAY, name)));
+        assertEquals(1, paid(name));
+    }
+
+    @Test
+    void aProcedureCommitsOnlyAtItsEndAndKeepsItsRowsIfItFails() throws Exception {
+        assumeTrue(IS_MYSQL);
+        try (Connection blocker = OTHER.getDataSource().getConnection()) {
+            blocker.createStatement().execute("DO GET_LOCK('" + name + "', 60)");
+            var call = new FutureTask<>(() -> work.leased(name,
+                    () -> new JdbcTemplate(source).update("CALL pay_wait_and_fail(?)", name)));
+            new Thread(call).start();
+            String waits = "SELECT 1 FROM information_schema.processlist WHERE state = 'User lock'";
+            Awaitility.await().until(() -> !OTHER.queryForList(waits).isEmpty());
+            assertEquals(0, paid(name));
+            blocker.createStatement().execute("DO RELEASE_ALL_LOCKS()");
+            assertInstanceOf(DataAccessException.class, assertThrows(ExecutionException.class, call::get).getCause());
+        }
+        assertEquals(1, paid(name));
+    }
+
+    @Test
+    void aLostAttemptThatCommittedNothingBlocksNoRetryDespiteSeveralDataSources() throws Exception {
+        var jdbc = new JdbcTemplate(source);
+        assertThrows(LeaseException.class, () -> work.own(name, () -> {
+            jdbc.update(PAY, name);
+            beans.getBean(Leasehold.class).cancel("settlement", name, "wrong rate");
+            revokeAndEdit(name);
+            return null;
+        }));
+        beans.getBean(Leasehold.class).send("settlement", "retry", name, Map.of("actor", "test", "reason", "test"));
+        assertTrue(assertThrows(BasisChangedException.class, () -> work.own(name, () -> jdbc.update(PAY, name)))
+                .hasFinished());
+        assertEquals(1, paid(name));
     }
 
     /** Fails a run that is declared transactional, edits its row, and starts it again. */

@@ -108,7 +108,8 @@ def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any,
                 transaction.before_write(db.connection)
             elif _managed.is_read(sql):
                 transaction.before_read(db.connection)
-        result = original(cursor, sql, *more, **options)
+        with _managed.in_transaction(sql, db.connection) if leases else contextlib.nullcontext():
+            result = original(cursor, sql, *more, **options)
     except Exception as error:
         _managed.note_error(db, error)
         for transaction in transactions:
@@ -120,7 +121,8 @@ def _execute(original: Callable[..., Any], cursor: Any, sql: object, *more: Any,
 
 
 def _callproc(original: Callable[..., Any], cursor: Any, *more: Any, **options: Any) -> Any:
-    with _managed.autocommitting() if _is_autocommit(cursor.db) else contextlib.nullcontext():
+    enclose = _managed.in_autocommit if _is_autocommit(cursor.db) else _managed.in_transaction
+    with enclose("CALL", cursor.db.connection):
         return original(cursor, *more, **options)
 
 

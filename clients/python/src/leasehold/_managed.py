@@ -23,6 +23,7 @@ _WRITE = re.compile(
     re.IGNORECASE | re.DOTALL,
 )
 _SCRIPT = re.compile(_COMMENTS + r"(?:do|copy|load|execute)\b", re.IGNORECASE)
+_COMMITS = re.compile(_COMMENTS + r"(?:call|truncate)\b", re.IGNORECASE)
 _DEFINITION = re.compile(_COMMENTS + r"(?:create|alter|drop|rename|refresh)\b", re.IGNORECASE)
 _FUNCTION = re.compile(
     _COMMENTS + r"select\s+(?:\*\s+from\s+)?"
@@ -132,6 +133,13 @@ def in_autocommit(statement: object, driver: Any) -> Iterator[None]:
         for lease in leases():
             lease._hand_out()
     yield
+
+
+def in_transaction(statement: object, driver: Any) -> contextlib.AbstractContextManager[None]:
+    """Encloses any other statement. On MySQL, a procedure or DDL can commit the open transaction."""
+    text = str(statement)
+    may_commit = _sql.dialect(driver) == _sql.MYSQL and (_COMMITS.match(text) or _DEFINITION.match(text))
+    return in_autocommit(statement, driver) if may_commit else contextlib.nullcontext()
 
 
 def commit(handle: object, driver: Any, do_commit: Callable[[], object], do_rollback: Callable[[], object]) -> None:

@@ -99,15 +99,13 @@ def _note_begin(connection: Any) -> None:
 def _before_execute(connection: Any, _cursor: object, statement: str, *_: object) -> None:
     if not (leases := _managed.leases()):
         return
-    is_write = _managed.is_write(statement)
-    if _is_autocommit(connection):
-        _autocommitting[connection] = held = contextlib.ExitStack()
-        held.enter_context(_managed.in_autocommit(statement, _driver_of(connection)))
-        if is_write:
-            return
-    for lease in leases:
+    is_write, is_autocommit = _managed.is_write(statement), _is_autocommit(connection)
+    for lease in () if is_write and is_autocommit else leases:
         if lease._has_checks and (is_write or _managed.is_read(statement)):
             _before_query(lease, connection, is_write)
+    enclose = _managed.in_autocommit if is_autocommit else _managed.in_transaction
+    _autocommitting[connection] = held = contextlib.ExitStack()
+    held.enter_context(enclose(statement, _driver_of(connection)))
 
 
 def _before_query(lease: "Lease", connection: Any, is_write: bool) -> None:

@@ -27,15 +27,17 @@ final class Commits {
     }
 
     Object execute(Statement statement, StatementType type, Call<Object, SQLException> call) throws SQLException {
-        boolean isRead = type == StatementType.READ || type == StatementType.FUNCTION
-                && (Dialect.of(connection) != Dialect.POSTGRESQL || connection.isReadOnly());
+        Dialect dialect = Dialect.of(connection);
+        boolean isRead = type == StatementType.READ
+                || type == StatementType.FUNCTION && (dialect != Dialect.POSTGRESQL || connection.isReadOnly());
+        boolean mayCommit = type.compareTo(StatementType.PROCEDURE) >= 0 && dialect == Dialect.MYSQL;
         if (!connection.getAutoCommit()) {
             if (!hasBegun && !connection.isReadOnly()) {
                 begin(leases.get());
             }
             hasBegun = true;
             hasWritten = hasWritten || !isRead && !leases.get().isEmpty();
-            return call.run();
+            return mayCommit && !connection.isReadOnly() ? mayEndTransaction(leases.get(), call) : call.run();
         }
         if (isRead) {
             return call.run();
@@ -43,9 +45,12 @@ final class Commits {
         List<Lease> current = leases.get();
         mayHaveState |= type == StatementType.OTHER;
         boolean fitsTransaction = !mayHaveState && statement.getFetchSize() == 0 // a commit would close a cursor
-                && Dialect.of(connection) != Dialect.OTHER && !connection.isReadOnly();
-        return fitsTransaction && current.stream().anyMatch(Transaction::verifiesRows) ? inTransaction(current, call)
-                : checked(current, List.of(), call);
+                && (dialect == Dialect.MYSQL || dialect == Dialect.POSTGRESQL && type != StatementType.PROCEDURE)
+                && !connection.isReadOnly();
+        if (!fitsTransaction || current.stream().noneMatch(Transaction::verifiesRows)) {
+            return committing(current, List.of(), call);
+        }
+        return inTransaction(current, mayCommit ? () -> mayEndTransaction(current, call) : call, mayCommit);
     }
 
     Object commit(Call<Object, SQLException> call) throws SQLException {
@@ -70,15 +75,32 @@ final class Commits {
 
     private Object commit(List<Lease> current, Call<Object, SQLException> call) throws SQLException {
         try {
-            return checked(current, List.of(connection), call);
+            return committing(current, List.of(connection), call);
         } catch (LeaseException refusal) {
             rollBack(refusal);
             throw refusal;
         }
     }
 
-    /** Verifying on the same connection needs no second one from the pool, and meets the same server. */
-    private Object inTransaction(List<Lease> current, Call<Object, SQLException> call) throws SQLException {
+    /** On MySQL, a procedure or DDL can commit the open transaction. A savepoint tells afterwards whether it has. */
+    private Object mayEndTransaction(List<Lease> current, Call<Object, SQLException> call) throws SQLException {
+        return checked(current, List.of(), () -> {
+            Dialect.query(connection, "SAVEPOINT leasehold_call");
+            try {
+                return call.run();
+            } finally {
+                try {
+                    Dialect.query(connection, "RELEASE SAVEPOINT leasehold_call");
+                } catch (SQLException ended) {
+                    current.forEach(lease -> lease.ledger.assumeOutput());
+                }
+            }
+        });
+    }
+
+    /** If the client dies, the statement rolls back. Verifying on its connection also meets the same server. */
+    private Object inTransaction(List<Lease> current, Call<Object, SQLException> call, boolean isProcedure)
+            throws SQLException {
         Call<Object, SQLException> commit = () -> {
             connection.commit();
             connection.setAutoCommit(true);
@@ -90,13 +112,13 @@ final class Commits {
             Object result;
             try {
                 result = call.run();
-            } catch (BatchUpdateException partial) { // its counts promise the caller that the other rows are stored
-                if (Dialect.of(connection) == Dialect.MYSQL) {
-                    checked(current, List.of(connection), commit);
+            } catch (SQLException failure) { // in autocommit mode, MySQL would have kept the parts that succeeded
+                if (isProcedure || failure instanceof BatchUpdateException && Dialect.of(connection) == Dialect.MYSQL) {
+                    commitRest(current, commit, failure);
                 }
-                throw partial;
+                throw failure;
             }
-            checked(current, List.of(connection), commit);
+            committing(current, List.of(connection), commit);
             return result;
         } catch (SQLException | RuntimeException | Error error) {
             if (rollBack(error)) {
@@ -104,6 +126,22 @@ final class Commits {
             }
             throw error;
         }
+    }
+
+    private void commitRest(List<Lease> current, Call<Object, SQLException> commit, SQLException failure) {
+        try {
+            committing(current, List.of(connection), commit);
+        } catch (SQLException second) {
+            failure.addSuppressed(second);
+        }
+    }
+
+    private Object committing(List<Lease> current, List<Connection> used, Call<Object, SQLException> call)
+            throws SQLException {
+        return checked(current, used, () -> {
+            current.forEach(lease -> lease.ledger.assumeOutput());
+            return call.run();
+        });
     }
 
     /** Without a connection to verify on, the client takes another, which keeps the rows frozen during the call. */
@@ -115,7 +153,6 @@ final class Commits {
                 checks.add(Transaction.uncounted(lease));
                 checks.get(checks.size() - 1).check(used, true);
             }
-            checks.forEach(Transaction::assumeOutput);
             return call.run();
         } finally {
             checks.forEach(Transaction::returnConnection);

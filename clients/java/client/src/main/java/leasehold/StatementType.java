@@ -1,6 +1,8 @@
 package leasehold;
 
+import java.util.Comparator;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /** What a statement may do, judged by its text. The later constants need more care. */
 enum StatementType {
@@ -10,24 +12,31 @@ enum StatementType {
     FUNCTION,
     /** It changes rows, and does the same inside a transaction. */
     WRITE,
-    /** It may commit by itself or be refused in a transaction, as a procedure or DDL may. */
+    /** It calls a procedure, which may commit by itself. */
+    PROCEDURE,
+    /** It may commit by itself or be refused in a transaction, as DDL may. */
     OTHER;
 
     private static final int FLAGS = Pattern.CASE_INSENSITIVE | Pattern.DOTALL;
     private static final Pattern TEXTS = Pattern.compile("'[^']*+'|--[^\\n]*+|/\\*.*?\\*/", FLAGS);
-    private static final Pattern SECOND = Pattern.compile(";\\s*+\\S");
+    private static final Pattern PROCEDURES = Pattern.compile("[{?=\\s]*call\\b", FLAGS);
     private static final Pattern WRITES = Pattern.compile(
             "(insert|update|delete|merge|replace|with\\b.*[()]\\s*(insert|update|delete|merge))\\b", FLAGS);
     private static final Pattern FUNCTIONS = Pattern.compile("select\\s+(\\*\\s+from\\s+)?"
             + "(?!(count|sum|min|max|avg|coalesce|exists|distinct|nextval|set_config|pg_\\w+)\\b)[\\w.\"]+\\s*\\(",
             FLAGS);
     private static final Pattern READS = Pattern.compile("\\(|(select|with|values|table|show|explain|describe"
-            + "|rollback|unlock|drop\\s+temporary|set(?!.*autocommit))\\b", FLAGS);
+            + "|savepoint|release|rollback|unlock|drop\\s+temporary|set(?!.*autocommit))\\b", FLAGS);
 
+    /** The strongest of the statements in the text. */
     static StatementType of(String sql) {
-        String words = TEXTS.matcher(sql).replaceAll(" ").strip();
-        if (SECOND.matcher(words).find()) {
-            return OTHER;
+        return Stream.of(TEXTS.matcher(sql).replaceAll(" ").split(";")).filter(words -> !words.isBlank())
+                .map(words -> ofOne(words.strip())).max(Comparator.naturalOrder()).orElse(OTHER);
+    }
+
+    private static StatementType ofOne(String words) {
+        if (PROCEDURES.matcher(words).lookingAt()) {
+            return PROCEDURE;
         }
         if (WRITES.matcher(words).lookingAt()) {
             return WRITE;

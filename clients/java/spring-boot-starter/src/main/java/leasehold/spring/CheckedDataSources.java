@@ -4,6 +4,8 @@ import java.lang.reflect.Modifier;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.CheckedConnection;
@@ -13,6 +15,8 @@ import org.aopalliance.intercept.MethodInvocation;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.support.NameMatchMethodPointcutAdvisor;
+import org.springframework.beans.factory.BeanFactoryUtils;
+import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.core.PriorityOrdered;
 import org.springframework.util.ClassUtils;
@@ -26,6 +30,15 @@ final class CheckedDataSources implements BeanPostProcessor, PriorityOrdered {
     private static final List<String> BOOKKEEPING = List.of(
             "org.hibernate.id.", "org.springframework.jdbc.support.incrementer.",
             "org.springframework.batch.core.repository.");
+
+    private final Set<String> checked = ConcurrentHashMap.newKeySet();
+
+    /** Whether a write can pass unseen through a DataSource bean, beside a transaction on another. */
+    static boolean hasBypass(ListableBeanFactory beans) {
+        List<String> names = List.of(BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, DataSource.class));
+        CheckedDataSources own = beans.getBeanProvider(CheckedDataSources.class).getIfUnique();
+        return names.size() != 1 && (names.isEmpty() || own == null || !own.checked.containsAll(names));
+    }
 
     /** It must exist before other post-processors make a DataSource. */
     @Override
@@ -49,6 +62,7 @@ final class CheckedDataSources implements BeanPostProcessor, PriorityOrdered {
         var proxy = new ProxyFactory(bean);
         proxy.setProxyTargetClass(true);
         proxy.addAdvisor(connecting);
+        checked.add(name);
         return proxy.getProxy();
     }
 

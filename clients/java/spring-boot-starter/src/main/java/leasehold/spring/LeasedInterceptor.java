@@ -9,7 +9,6 @@ import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import javax.sql.DataSource;
 import leasehold.FinalException;
 import leasehold.HeldException;
 import leasehold.LeaseScope;
@@ -24,7 +23,6 @@ import org.aopalliance.intercept.MethodInvocation;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.support.AopUtils;
-import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.context.expression.BeanFactoryResolver;
@@ -166,13 +164,12 @@ final class LeasedInterceptor implements MethodInterceptor {
         return leased.minHold().isEmpty() ? run : run.minHold(duration(leased.minHold()));
     }
 
-    /** With several data sources, the method's transaction covers only one of them. */
     private boolean isOneTransaction(Method method, MethodInvocation call) {
         TransactionAttributeSource source = beans.getBeanProvider(TransactionAttributeSource.class).getIfUnique();
         var declared = source == null ? null
                 : source.getTransactionAttribute(method, AopUtils.getTargetClass(call.getThis()));
         return declared != null && !declared.isReadOnly() && BEGINNING.contains(declared.getPropagationBehavior())
-                && BeanFactoryUtils.beanNamesForTypeIncludingAncestors(beans, DataSource.class).length == 1;
+                && !CheckedDataSources.hasBypass(beans);
     }
 
     /** Arguments are bound, so that they never become SQL. */
