@@ -36,6 +36,7 @@ FRAMEWORK = {
     "tx(client(run(pay)))": (None, "finished", 1, 0),
 }
 DJANGO = {
+    "run(tx(once:a pay) expire try(tx(once:b pay)) finish)": ("NotCommitted", "free", 1, 1),
     "tx(run(pay) cancel)": ("LeaseLost", "cancelled", 0, 0),
     "tx(try(run(once pay pay throw)) pay)": (None, "free", 1, 0),
     "run(tx(bad_orm))": ("NotCommitted", "free", 0, 0),

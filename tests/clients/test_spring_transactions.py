@@ -15,6 +15,7 @@ ENDINGS = {
     "own(pay cancel)": ("LeaseLost", "cancelled", 0, 0),
     "leased(tx(pay before_commit(cancel)))": ("LeaseLost", "cancelled", 0, 0),
     "leased(pay cancel pay)": ("LeaseLost", "cancelled", 1, 0),
+    "run(tx(once:a pay) expire try(tx(once:b pay)) finish)": ("NotCommitted", "free", 1, 1),
     "leased(try(tx(pay throw)) pay)": ("NotCommitted", "free", 1, 0),
     "own(once pay checked)": ("IO", "free", 0, 0),
     "own(pay checked)": ("IO", "free", 0, 0),

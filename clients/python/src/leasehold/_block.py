@@ -24,7 +24,7 @@ def transaction(lease: "Lease", driver: Any) -> Iterator[None]:
     is_autocommit = _sql.is_autocommit(driver) and not is_test
     if _managed.joined(driver) or (is_autocommit and _sql.status(driver) in (_sql.OPEN, _sql.ABORTED)):
         raise ValueError("the connection is already in a transaction block, so this one could not commit")
-    lease.check()
+    lease._check_write()
     with contextlib.ExitStack() as restoring:
         is_mysql = _sql.dialect(driver) == _sql.MYSQL
         if is_test:

@@ -119,13 +119,21 @@ class Lease:
     async def aonce(self, connection: _sql.Connection, effect: str) -> bool:
         return await _bridge.call(connection, lambda one: self.once(one, effect))
 
+    def _check_write(self) -> None:
+        """After a refusal the work is incomplete, so it can no longer finish."""
+        try:
+            self.check()
+        except LeaseLost:
+            self._ledger.has_refusal = True
+            raise
+
     def _permit(self, has_pin: bool) -> Permit:
         return Permit(self.kind, self.name, self.fence, self.claim_id, self.generation, has_pin)
 
     def _require(self, connection: _sql.Connection, resources: list[str], effect: str | None) -> list[bool]:
         if not self._is_here:  # no renewal reaches this copy, so only the database can tell
             return self.permit._require(connection, resources, effect)[0]
-        self.check()
+        self._check_write()
         permit, driver = self._permit(False), _sql.driver_of(connection)
         _sql.require_transaction(driver)
         transaction, is_mysql = _frameworks.join(self, connection), _sql.dialect(driver) == _sql.MYSQL
@@ -136,7 +144,8 @@ class Lease:
         try:
             is_new, xid = permit._require(connection, resources, effect)
         except Exception as error:
-            self._is_over |= isinstance(error, LeaseLost)
+            if isinstance(error, LeaseLost):
+                self._is_over = self._ledger.has_refusal = True
             if transaction:
                 transaction.is_aborted |= is_mysql
             raise

@@ -57,9 +57,9 @@ class Transaction:
         self.undone = missing(driver, self.passes)
         if any(map(self.lease._ledger.is_given_up, self.passes - self.undone)):
             raise self.lease._given_up()
-        self.lease.check()
+        self.lease._check_write()
         held.enter_context(self.lease._committing(driver, self.has_written or bool(self.passes)))
-        self.lease.check()
+        self.lease._check_write()
 
     @property
     def has_effects(self) -> bool:
@@ -78,6 +78,8 @@ class Ledger:
         self.unmanaged = Unmanaged(kind, label)
         self.has_output = False
         """Whether a write may have lasted other than by a commit that was seen."""
+        self.has_refusal = False
+        """Whether a write was refused because the lease was lost."""
         self._lock = threading.Lock()
         self._open: set[Transaction] = set()
         self._owed: set[Pass] = set()
@@ -159,6 +161,8 @@ class Ledger:
             self._owed = {one for one in self._owed | outcomes.keys() if not outcomes.get(one)}
             causes = [f"its transaction is still open ({one.name})" for one in self._open]
             causes += [f"{one} did not commit" for one in self._owed if one.resource not in self._given_up]
+            if self.has_refusal:
+                causes.append("one of its writes was refused, because the lease was lost")
             if not self._given_up:
                 causes += [f"its transaction rolled back ({name})" for name in self._discarded]
                 if self._has_raised and not self._has_commit:

@@ -111,9 +111,9 @@ def autocommitting() -> Iterator[None]:
     """Encloses a write that commits by itself."""
     with contextlib.ExitStack() as held:
         for lease in leases():
-            lease.check()
+            lease._check_write()
             held.enter_context(lease._committing(None, True))
-            lease.check()
+            lease._check_write()
             lease._ledger.has_output = True
         yield
 

@@ -194,6 +194,7 @@ final class Basis {
     private void requireSameRows() {
         compare();
         if (change != null) {
+            run.ledger.noteRefusal();
             throw new BasisChangedException(run + " cannot commit: " + change, null);
         }
     }
@@ -251,6 +252,7 @@ final class Basis {
             if (!"LE101".equals(error.getSQLState())) {
                 throw error;
             }
+            run.ledger.noteRefusal();
             Matcher words = CAUSE.matcher(error.getMessage());
             String cause = words.find() ? words.group() : "lost";
             if (cause.equals("changed")) {

@@ -94,6 +94,16 @@ public abstract class Lease {
         progressed = Link.now();
     }
 
+    /** Like {@link #check}, before a write. After a refusal the work is incomplete, so it can no longer finish. */
+    void checkWrite() {
+        try {
+            check();
+        } catch (LeaseLostException lost) {
+            ledger.noteRefusal();
+            throw lost;
+        }
+    }
+
     /** For another process that writes under this lease. */
     public Permit permit() {
         return credentials();
@@ -164,7 +174,7 @@ public abstract class Lease {
     void beforeUnseenCommit(Connection connection) throws SQLException {}
 
     Boolean[] require(Connection connection, List<String> resources, String effect) throws SQLException {
-        check();
+        checkWrite();
         Permit permit = credentials();
         if (!client.backend.isInProcess() && ledger.find(connection) == null && !connection.getAutoCommit()) {
             beforeUnseenCommit(connection);
@@ -174,6 +184,7 @@ public abstract class Lease {
             admission = client.backend.admit(this, connection, resources, effect);
         } catch (LeaseLostException stale) {
             isOver = true;
+            ledger.noteRefusal();
             throw stale;
         }
         List<Pass> admitted = IntStream.range(0, resources.size()).filter(i -> admission.isNew()[i])

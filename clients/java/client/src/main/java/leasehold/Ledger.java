@@ -34,6 +34,7 @@ final class Ledger {
     private boolean hasCommit;
     private boolean hasRollback;
     private volatile boolean hasOutput;
+    private volatile boolean hasRefusal;
     private boolean hasThrown;
     private boolean isComplete;
     private Runnable ending;
@@ -145,6 +146,10 @@ final class Ledger {
         hasOutput = true;
     }
 
+    void noteRefusal() {
+        hasRefusal = true;
+    }
+
     /** Whether the work wrote only in transactions, and all of them were seen to roll back. */
     synchronized boolean hasLeftNothing() {
         return seesAllWrites && hasRollback && !hasCommit && !hasOutput && open.isEmpty();
@@ -193,6 +198,9 @@ final class Ledger {
                 if (!givenUp.contains(pass.resource())) {
                     return pass + " did not commit";
                 }
+            }
+            if (hasRefusal && !isComplete) {
+                return "one of its writes was refused, because the lease was lost or its rows had changed";
             }
             if (isComplete || !givenUp.isEmpty()) {
                 return null;

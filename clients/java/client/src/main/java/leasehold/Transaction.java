@@ -170,9 +170,9 @@ public final class Transaction {
     }
 
     void check(Collection<Connection> used, boolean isChunk) {
-        lease.check();
+        lease.checkWrite();
         lease.beforeCommit(this, used, !isChunk);
-        lease.check();
+        lease.checkWrite();
     }
 
     /** Sends a run's ending if that waited for this transaction, and may then throw after a commit. Idempotent. */
@@ -212,7 +212,7 @@ public final class Transaction {
             throw new IllegalStateException("the connection is already in a managed transaction, which " + lease
                     + " checks before its commit; use it directly");
         }
-        lease.check();
+        lease.checkWrite();
         boolean wasAutoCommit = connection.getAutoCommit();
         connection.setAutoCommit(false);
         var transaction = new Transaction(lease, "JDBC");
