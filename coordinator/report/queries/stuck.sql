@@ -85,7 +85,8 @@ SELECT q.problem,
             CASE WHEN would_mix THEN 'its rows changed after an attempt that may have committed: discard that output and its keys in lease_gate.effect,'
                                      ' clear the basis with this empty attempt, and run it again'
                  ELSE concat('it failed ', CASE failures WHEN 1 THEN 'once' ELSE failures || ' times' END,
-                             ' (' || left(last_error, 100) || ')', ': run it again, or ''leasectl dismiss'' it') END,
+                             ' (' || left(last_error, 100) || ')', ': run it again, or ''leasectl dismiss'' it',
+                             CASE state WHEN 'failed' THEN '. To skip the effects that it has committed, ''leasectl retry'' it first' END) END,
             format(CASE WHEN would_mix THEN 'leasectl run %s --once --afresh -- false' ELSE 'leasectl timeline %s' END,
                    lease.shell_word(kind || '/' || lease)), 'leasectl jobs'
        FROM (SELECT * FROM lease.jobs WHERE failures > 0 ORDER BY failed_at DESC LIMIT 6) AS j

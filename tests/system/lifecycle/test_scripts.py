@@ -243,6 +243,15 @@ def test_stuck__prints_the_command_that_lets_a_refused_attempt_run(stage, ctl):
     assert subject not in ctl("stuck").out
 
 
+def test_stuck__says_how_a_failed_recurring_run_keeps_its_effect_keys(ctl):
+    def advice(name, *options):
+        ctl("run", f"settlement/{name}", *options, "--", "false").check(1)
+        return next(line for line in ctl("stuck").out.splitlines() if f"settlement/{name}" in line)
+
+    assert "'leasectl retry' it first" in advice("each-night")
+    assert "retry" not in advice("only-june", "--once")
+
+
 def test_run__does_not_run_in_a_paused_kind(stage, ctl):
     stage.place.database.query("UPDATE lease.kind SET is_paused = true WHERE kind = 'file-write'")
     done = ctl("run", "file-write/a", *GENERATION).check(TEMPORARY)
