@@ -162,18 +162,19 @@ def partitions_of(place, coordinator):
 
 def grant_through(place, events, coordinator, subject):
     """Has the coordinator grant a short lease: a run or an item, as the group gave it partitions."""
-    topic, partition = next(found for found in partitions_of(place, coordinator) if found[0] != "lease.renewals")
+    modes = dict(place.database.query("SELECT kind || '.events', mode FROM lease.kind WHERE kind NOT IN ('contract', 'maintenance')"))
+    topic, partition = next(found for found in partitions_of(place, coordinator) if found[0] in modes)
 
-    def send(kind, command, key, data):
-        value, headers = structured(kind, command, key, data, f"{subject}-{command}")
+    def send(command, key, data):
+        value, headers = structured(topic.removesuffix(".events"), command, key, data, f"{subject}-{command}")
         events.send_raw(topic, key, value, headers, partition=partition)
 
-    if topic == "settlement.events":
-        send("settlement", "start", subject, {"holder": "a", "ttl_ms": TTL_MS})
+    if modes[topic] == "run":
+        send("start", subject, {"holder": "a", "ttl_ms": TTL_MS})
     else:
-        send("cleanup", "request", subject, {})
+        send("request", subject, {})
         # Those of earlier rounds come out of their backoff, too.
-        send("cleanup", "claim", f"w-{subject}", {"credit_total": 100, "refresh": 1, "ttl_ms": TTL_MS})
+        send("claim", f"w-{subject}", {"credit_total": 100, "refresh": 1, "ttl_ms": TTL_MS})
     events.flush()
 
 
