@@ -50,7 +50,7 @@ final class Commits {
         if (!fitsTransaction || current.stream().noneMatch(Transaction::verifiesRows)) {
             return committing(current, List.of(), call);
         }
-        return inTransaction(current, mayCommit ? () -> mayEndTransaction(current, call) : call, mayCommit);
+        return inTransaction(current, mayCommit ? () -> committing(current, List.of(), call) : call, mayCommit);
     }
 
     Object commit(Call<Object, SQLException> call) throws SQLException {
