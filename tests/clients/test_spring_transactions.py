@@ -231,7 +231,7 @@ def test_result__keeps_decimals_dates_and_uuids(place, app, name):
     assert json.loads(record.raw, parse_float=Decimal)["result"] == {
         "total": Decimal("12345678901234567890.10"),
         "at": "2026-06-30T23:59:59.123456+09:00",
-        "stamp": f"2026-06-30T14:59:59.{123456 if app.boot == 3 else 123}Z",  # the application's mapper decides on 4
+        "stamp": f"2026-06-30T14:59:59.{123 if app.boot == 4 else 123456}Z",  # the application's mapper decides on 4
         "days": {"2026-06-30": ["03:00:01", "00000000-0000-0000-0000-000000000001"]},
     }
 

@@ -96,7 +96,7 @@ def test_edit__that_was_seen_is_not_forgotten_when_it_is_undone(place, app, name
         app.process.wait_for("waits", count=count, number=number)
         app.set_rate(name, new)
         app.process.say("go")
-    assert (app.answer(number)["error"], result_of(place, name, "finished")["basis"]) == ("BasisChanged", "changed")
+    assert (app.answer(number)["error"], app.rates(name), state_of(place, name)) == ("NotCommitted", [], "free")
 
 
 def test_query__that_fails_at_the_finish_leaves_the_basis_unknown(place, app, name, rate):
