@@ -137,10 +137,11 @@ def test_revoked_run__commits_in_no_other_form(request, shop, start, contract, n
 )
 def test_revoked_run__calls_no_routine_and_defines_nothing(shop, start, contract, name, framework, form):
     routine, insert = f"pay_{contract}", f"INSERT INTO payout (contract_id, rate) VALUES ({contract}, 70)"
-    if form == "function":
-        only("postgresql", shop)
-    as_function = f"FUNCTION {routine}() RETURNS void LANGUAGE sql AS '{insert}'"
-    shop.query(f"CREATE {as_function}" if shop.dialect == "postgresql" else f"CREATE PROCEDURE {routine}() {insert}")
+    if shop.dialect == "postgresql":
+        shop.query(f"CREATE FUNCTION {routine}() RETURNS void LANGUAGE sql AS '{insert}'")
+    else:
+        shop.query(f"CREATE FUNCTION {routine}() RETURNS int DETERMINISTIC BEGIN {insert}; RETURN 1; END")
+        shop.query(f"CREATE PROCEDURE {routine}() {insert}")
     options = {"isolation_level": "AUTOCOMMIT"} if framework == "sqlalchemy" else {}
     with stack_of(shop, framework, **options) as stack, pytest.raises(leasehold.LeaseLost), start(stack):
         stack.execute(insert)

@@ -18,6 +18,7 @@ ROUTINES = {
     "any_mysql_server": [
         f"CREATE PROCEDURE pay_and_commit(payee text) BEGIN START TRANSACTION; {INSERT}; COMMIT; END",
         f"CREATE PROCEDURE pay(payee text) {INSERT}",
+        f"CREATE FUNCTION pay(payee text) RETURNS int DETERMINISTIC BEGIN {INSERT}; RETURN 1; END",
         f"CREATE PROCEDURE pay_wait_and_fail(payee text) BEGIN {INSERT}; DO GET_LOCK(payee, 60); CALL absent(); END",
     ],
 }

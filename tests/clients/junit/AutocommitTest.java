@@ -224,8 +224,7 @@ class AutocommitTest {
                         }
                     }).join();
                 }),
-                Map.entry("function", name -> jdbc.execute(
-                        (IS_MYSQL ? "CALL pay('" : "SELECT pay('") + name + "')")));
+                Map.entry("function", name -> jdbc.queryForList("SELECT pay(?)", name)));
     }
 
     private static void assertStops(String name, Way way) {

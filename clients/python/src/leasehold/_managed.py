@@ -27,9 +27,11 @@ _COMMITS = re.compile(_COMMENTS + r"(?:call|truncate)\b", re.IGNORECASE)
 _DEFINITION = re.compile(_COMMENTS + r"(?:create|alter|drop|rename|refresh)\b", re.IGNORECASE)
 _FUNCTION = re.compile(
     _COMMENTS + r"select\s+(?:\*\s+from\s+)?"
-    r'(?!(?:count|sum|min|max|avg|coalesce|exists|distinct|version|nextval|set_config|pg_\w+)\b)[\w."`]+\s*\(',
+    r"(?!(?:count|sum|min|max|avg|coalesce|exists|distinct|now|version|database|uuid|nextval|last_insert_id"
+    r'|row_count|found_rows|set_config|get_lock|release_lock|pg_\w+)\b)[\w."`]+\s*\(',
     re.IGNORECASE,
 )
+_FROM = re.compile(r"\bfrom\b(?!\s+dual\b)", re.IGNORECASE)
 
 _scope: ContextVar[tuple["Lease", ...]] = ContextVar("leasehold", default=())
 _joined: weakref.WeakKeyDictionary[Any, dict["Lease", Transaction]] = weakref.WeakKeyDictionary()
@@ -122,14 +124,15 @@ def autocommitting() -> Iterator[None]:
 def in_autocommit(statement: object, driver: Any) -> Iterator[None]:
     """Encloses any statement that commits by itself."""
     is_function = _FUNCTION.match(text := str(statement))
-    if is_write(statement) or _SCRIPT.match(text) or (is_function and _sql.dialect(driver) == _sql.POSTGRESQL):
+    is_call = is_function and (_sql.dialect(driver) == _sql.POSTGRESQL or not _FROM.search(text))
+    if is_write(statement) or _SCRIPT.match(text) or is_call:
         with autocommitting():
             yield
         return
     if _DEFINITION.match(text):
         with autocommitting():  # not held: the statement may wait for the locks of the check
             pass
-    elif is_function:  # elsewhere, functions rarely write, and a check would read all pinned rows
+    elif is_function:  # nearly always a read, and on MySQL a check would read all pinned rows
         for lease in leases():
             lease._hand_out()
     yield

@@ -28,8 +28,13 @@ final class Commits {
 
     Object execute(Statement statement, StatementType type, Call<Object, SQLException> call) throws SQLException {
         Dialect dialect = Dialect.of(connection);
-        boolean isRead = type == StatementType.READ
-                || type == StatementType.FUNCTION && (dialect != Dialect.POSTGRESQL || connection.isReadOnly());
+        boolean isRead = switch (type) {
+            case READ -> true;
+            // Only PostgreSQL tells afterwards whether it wrote, so that a read does not count as output.
+            case FUNCTION_OF_ROWS -> dialect != Dialect.POSTGRESQL || connection.isReadOnly();
+            case FUNCTION -> dialect == Dialect.OTHER || connection.isReadOnly();
+            default -> false;
+        };
         boolean mayCommit = type.compareTo(StatementType.PROCEDURE) >= 0 && dialect == Dialect.MYSQL;
         if (!connection.getAutoCommit()) {
             if (!hasBegun && !connection.isReadOnly()) {

@@ -8,7 +8,9 @@ import java.util.stream.Stream;
 enum StatementType {
     /** It reads, or only tidies up its session, which a lost run must still be able to do. */
     READ,
-    /** It selects a function, which may write. */
+    /** It selects a function of some rows. That is nearly always a read. */
+    FUNCTION_OF_ROWS,
+    /** It selects only a function, which may write. */
     FUNCTION,
     /** It changes rows, and does the same inside a transaction. */
     WRITE,
@@ -23,8 +25,9 @@ enum StatementType {
     private static final Pattern WRITES = Pattern.compile(
             "(insert|update|delete|merge|replace|with\\b.*[()]\\s*(insert|update|delete|merge))\\b", FLAGS);
     private static final Pattern FUNCTIONS = Pattern.compile("select\\s+(\\*\\s+from\\s+)?"
-            + "(?!(count|sum|min|max|avg|coalesce|exists|distinct|nextval|set_config|pg_\\w+)\\b)[\\w.\"]+\\s*\\(",
-            FLAGS);
+            + "(?!(count|sum|min|max|avg|coalesce|exists|distinct|now|version|database|uuid|nextval|last_insert_id"
+            + "|row_count|found_rows|set_config|get_lock|release_lock|pg_\\w+)\\b)[\\w.\"`]+\\s*\\(", FLAGS);
+    private static final Pattern FROM = Pattern.compile("\\bfrom\\b(?!\\s+dual\\b)", FLAGS);
     private static final Pattern READS = Pattern.compile("\\(|(select|with|values|table|show|explain|describe"
             + "|savepoint|release|rollback|unlock|drop\\s+temporary|set(?!.*autocommit))\\b", FLAGS);
 
@@ -42,7 +45,7 @@ enum StatementType {
             return WRITE;
         }
         if (FUNCTIONS.matcher(words).lookingAt()) {
-            return FUNCTION;
+            return FROM.matcher(words).find() ? FUNCTION_OF_ROWS : FUNCTION;
         }
         return READS.matcher(words).lookingAt() ? READ : OTHER;
     }
