@@ -74,6 +74,7 @@ final class JobRuns {
 
     private static IllegalStateException refusal(Execution execution, String cause) {
         return new IllegalStateException("cannot restart the job " + execution.jobName()
-                + ": " + cause + "; launch a new job instance, or set allowRestart on the listener");
+                + ": " + cause + "; launch a new job instance that discards the earlier output and whose run is "
+                + "afresh, or set allowRestart on the listener");
     }
 }
