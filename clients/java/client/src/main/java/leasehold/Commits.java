@@ -52,7 +52,7 @@ final class Commits {
         boolean fitsTransaction = !mayHaveState && statement.getFetchSize() == 0 // a commit would close a cursor
                 && (dialect == Dialect.MYSQL || dialect == Dialect.POSTGRESQL && type != StatementType.PROCEDURE)
                 && !connection.isReadOnly();
-        if (!fitsTransaction || current.stream().noneMatch(Transaction::verifiesRows)) {
+        if (!fitsTransaction || current.stream().noneMatch(Commits::verifiesRows)) {
             return committing(current, List.of(), call);
         }
         return inTransaction(current, mayCommit ? () -> committing(current, List.of(), call) : call, mayCommit);
@@ -70,6 +70,10 @@ final class Commits {
         hasBegun = false;
         hasWritten = false;
         return call.run();
+    }
+
+    private static boolean verifiesRows(Lease lease) {
+        return lease instanceof Run run && run.reads.hasGuards();
     }
 
     private void begin(List<Lease> current) {

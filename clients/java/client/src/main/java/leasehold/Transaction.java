@@ -88,11 +88,6 @@ public final class Transaction {
         return lease.isEnding;
     }
 
-    /** Whether {@link #beforeCommit} verifies guarded rows for the lease. */
-    static boolean verifiesRows(Lease lease) {
-        return lease instanceof Run run && run.reads.hasGuards();
-    }
-
     /** Whether the client is the test kit's, and the thread's transaction is the test's own, which does not count. */
     public static boolean isOfTest(Leasehold client) {
         return client.backend.isInTestTransaction();
