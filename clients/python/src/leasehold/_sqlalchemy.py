@@ -21,7 +21,7 @@ MODULE = "sqlalchemy"
 
 _sessions: weakref.WeakKeyDictionary["Lease", weakref.WeakSet[Any]] = weakref.WeakKeyDictionary()
 _has_queried: weakref.WeakKeyDictionary["Lease", weakref.WeakKeyDictionary[Any, bool]] = weakref.WeakKeyDictionary()
-_autocommitting: weakref.WeakKeyDictionary[Any, contextlib.ExitStack] = weakref.WeakKeyDictionary()
+_statement_checks: weakref.WeakKeyDictionary[Any, contextlib.ExitStack] = weakref.WeakKeyDictionary()
 
 
 def install() -> None:
@@ -104,7 +104,7 @@ def _before_execute(connection: Any, _cursor: object, statement: str, *_: object
         if lease._has_checks and (is_write or _managed.is_read(statement)):
             _before_query(lease, connection, is_write)
     enclose = _managed.in_autocommit if is_autocommit else _managed.in_transaction
-    _autocommitting[connection] = held = contextlib.ExitStack()
+    _statement_checks[connection] = held = contextlib.ExitStack()
     held.enter_context(enclose(statement, _driver_of(connection)))
 
 
@@ -120,11 +120,11 @@ def _before_query(lease: "Lease", connection: Any, is_write: bool) -> None:
 def _note_error(context: Any) -> None:
     if context.connection is not None:
         _managed.note_error(context.connection, context.original_exception)
-        _end_autocommit(context.connection)
+        _end_statement(context.connection)
 
 
-def _end_autocommit(connection: Any) -> None:
-    if _autocommitting and (held := _autocommitting.pop(connection, None)):
+def _end_statement(connection: Any) -> None:
+    if _statement_checks and (held := _statement_checks.pop(connection, None)):
         held.close()
 
 
@@ -134,7 +134,7 @@ def _before_rollback_to(connection: Any, savepoint: str, _context: object) -> No
 
 
 def _after_execute(connection: Any, _cursor: object, statement: str, *_: object) -> None:
-    _end_autocommit(connection)
+    _end_statement(connection)
     if (leases := _managed.leases()) and _managed.is_write(statement) and not _is_autocommit(connection):
         for lease in leases:
             _join(lease, connection).has_written = True
