@@ -13,8 +13,9 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * For framework integrations: a proxy of a connection that lets nothing commit for a lost lease or over changed rows.
- * It covers the commits that no {@link Transaction} does: those of autocommit mode, and calls of {@code commit}.
+ * For framework integrations: a proxy of a connection that checks the leases and their rows before a write commits.
+ * It covers the commits that no {@link Transaction} does: those of autocommit mode, and calls of {@code commit}. It
+ * tells writes from reads by their text, so it misses a function that writes from within an ordinary query.
  */
 public final class CheckedConnection {
     public interface Call<T, E extends Throwable> {
