@@ -1,5 +1,5 @@
 # leasectl: the operator's command. What `migrate` applies comes with the core.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 
 add_executable(leasectl ${sources})
 target_link_libraries(leasectl PRIVATE lease_report lease_compose lease_coordinator_core lease_worker_core m) # witness, options, migration

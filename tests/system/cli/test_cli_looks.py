@@ -379,7 +379,7 @@ def test_the_journal_is_searched_by_time(troubled):
 
 def columns_of_reports():
     """report → (name, kind) of the columns that are members in JSON, as reports.c has them."""
-    source = (ROOT / "coordinator/report/reports.c").read_text() + (ROOT / "coordinator/cli/command_kind.c").read_text()
+    source = (ROOT / "coordinator/report/reports.c").read_text() + (ROOT / "coordinator/cli/setup/command_kind.c").read_text()
     tables = re.findall(r"output_column (\w+)_columns\[\] = \{(.*?)\n\};", source, re.S)
     return {report: [(name, kind) for name, kind, place in re.findall(r'\{"(\w+)", "[^"]*", OUTPUT_(\w+), OUTPUT_(\w+)\}', text) if place != "ONLY_TABLE"]
             for report, text in tables}

@@ -1,0 +1,260 @@
+/* leasectl retry, cancel and dismiss, for one lease or all that match a filter; leasectl retire. */
+#include "common/event_text.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/messages/exchange.h"
+#include "coordinator/cli/guard/pins.h"
+#include "coordinator/cli/messages/tally.h"
+#include "coordinator/cli/messages/word.h"
+#include "coordinator/report/report.h"
+
+#include <string.h>
+
+/* The names are read once and kept in memory, so an item that dies again meanwhile is not retried twice. */
+enum { SELECTION_MAX = 1000000 };
+
+static const struct argument_option options[] = {
+    {"kind", 'k', "KIND", "act on the matching leases of this kind"},
+    {"state", 's', "STATE", "only leases in this state"},
+    {"prefix", 0, "TEXT", "only names that start with this text"},
+    {"limit", 'n', "N", "act on at most this many (1000000)"},
+    {"dry-run", 0, NULL, "list and count the matches; change nothing"},
+    WORD_WHO("recorded in the journal"),
+    WORD_WAIT,
+    {0},
+};
+
+struct action {
+    enum lease_command command;
+    const char *default_states;
+    const char *states[4]; /* that --state may name; ends with NULL */
+    const char *wording;   /* of those */
+};
+
+static bool check_filter(const struct arguments *arguments, const struct action *action, struct error *error) {
+    const char *state = arguments_text(arguments, "state"), *prefix = arguments_text(arguments, "prefix");
+    if (!arguments_has(arguments, "kind"))
+        return error_set(error, ERROR_REJECT, "usage", "give KIND/NAME for one lease, or --kind KIND for many");
+    if (prefix != NULL && *prefix == '\0') /* an unset shell variable must not select everything */
+        return error_set(error, ERROR_REJECT, "usage", "--prefix is empty; omit it to select all names");
+    for (size_t i = 0; action->states[i] != NULL; i++)
+        if (state == NULL || strcmp(state, action->states[i]) == 0)
+            return true;
+    return error_set(error, ERROR_REJECT, "usage", "--state must be %s, not '%s'", action->wording, state);
+}
+
+static bool select_leases(struct cli *cli, const struct action *action, int64_t limit, struct report_rows *ret_rows,
+                          struct error *error) {
+    const char *state = arguments_text(&cli->arguments, "state");
+    const char *const parameters[] = {arguments_text(&cli->arguments, "kind"), state ? state : action->default_states,
+                                      arguments_text(&cli->arguments, "prefix")};
+    struct db *db = NULL;
+    bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
+                 report_ask(db, &report_selection, parameters, limit, ret_rows, error);
+    db_free(db);
+    return is_ok;
+}
+
+static enum cli_exit list_matches(struct cli *cli, const struct report_rows *rows) {
+    const char *values[SELECTION_COLUMNS];
+    struct output output;
+    output_begin(&output, cli->out, cli->format, cli->colored, report_selection.columns, SELECTION_COLUMNS);
+    for (size_t i = 0; i < rows->count; i++) {
+        report_read(rows, i, values);
+        output_row(&output, values);
+    }
+    output_end(&output);
+    cli_note(cli, "%zu selected; nothing was changed", rows->count);
+    return CLI_YES;
+}
+
+static bool count_result(void *context, const struct document *result, struct error *error) {
+    struct tally *tally = context;
+    return tally_add_named(tally, document_text(result, "outcome"), error);
+}
+
+/* A cancel rewrites the item's bundle, so a window touches only one. */
+static bool send_all(struct exchange *exchange, const struct report_rows *rows, const char *data, struct error *error) {
+    const char *values[SELECTION_COLUMNS], *bundle = NULL;
+    for (size_t i = 0; i < rows->count; i++) {
+        report_read(rows, i, values);
+        bool is_next_bundle =
+            bundle != NULL && (values[SELECTION_BUNDLE] == NULL || strcmp(bundle, values[SELECTION_BUNDLE]) != 0);
+        if ((is_next_bundle && !exchange_drain(exchange, error)) ||
+            !exchange_send(exchange, values[SELECTION_LEASE], data, error))
+            return false;
+        bundle = values[SELECTION_BUNDLE];
+    }
+    return exchange_drain(exchange, error);
+}
+
+static enum cli_exit apply(struct cli *cli, const struct action *action, const struct report_rows *rows,
+                           const char *data) {
+    struct tally tally = {.cli = cli, .expected = rows->count};
+    struct exchange_options settings = {.kind = arguments_text(&cli->arguments, "kind"),
+                                        .command = action->command,
+                                        .on_result = count_result,
+                                        .context = &tally};
+    struct exchange *exchange = NULL;
+    struct error error;
+    if (!word_read_wait(&cli->arguments, &settings.wait_ms, &error))
+        return cli_fail_usage(cli, &error);
+    cli_note(cli, "%zu selected", rows->count);
+    struct pins_revoker revoker = {.cli = cli};
+    const char *values[SELECTION_COLUMNS];
+    for (size_t i = 0; action->command == LEASE_COMMAND_CANCEL && i < rows->count; i++) {
+        report_read(rows, i, values);
+        if (strcmp(values[SELECTION_STATE], "held") == 0)
+            pins_revoke(&revoker, settings.kind, values[SELECTION_LEASE], 0);
+    }
+    bool is_ok = rows->count == 0 ||
+                 (exchange_open(cli, &settings, &exchange, &error) && send_all(exchange, rows, data, &error));
+    exchange_free(exchange);
+    enum cli_exit code = tally_print(&tally);
+    return pins_end_revoking(&revoker, is_ok ? code : cli_fail_with(cli, &error));
+}
+
+static bool append_data(const struct arguments *arguments, struct buf *data, struct error *error) {
+    struct compose compose = {0};
+    bool is_ok = compose_begin(&compose, NULL, error) && word_compose_who(&compose, arguments, NULL, error);
+    if (is_ok)
+        document_format(compose.data, data);
+    compose_release(&compose);
+    return is_ok;
+}
+
+/* Checked here, or the coordinator would refuse every single command. */
+static bool check_who(const struct arguments *arguments, struct error *error) {
+    const char *actor, *reason;
+    if (!word_read_who(arguments, &actor, &reason, error))
+        return false;
+    if (event_text_id((struct slice){actor, strlen(actor)}) != EVENT_REASON_NONE)
+        return error_set(error, ERROR_REJECT, "usage", "--actor must be " EVENT_RULE_ID);
+    return event_text_reason((struct slice){reason, strlen(reason)}) == EVENT_REASON_NONE ||
+           error_set(error, ERROR_REJECT, "usage", "--reason must be " EVENT_RULE_REASON);
+}
+
+static enum cli_exit run_filter(struct cli *cli, const struct action *action) {
+    const struct arguments *arguments = &cli->arguments;
+    bool is_dry = arguments_has(arguments, "dry-run");
+    struct report_rows rows = {0};
+    struct buf data = BUF_INIT;
+    struct error error;
+    int64_t limit = SELECTION_MAX;
+    enum cli_exit code;
+    if (!check_filter(arguments, action, &error) ||
+        !arguments_number(arguments, "limit", 1, SELECTION_MAX, &limit, &error) ||
+        !(is_dry || (check_who(arguments, &error) && append_data(arguments, &data, &error))))
+        return cli_fail_usage(cli, &error);
+    if (select_leases(cli, action, limit, &rows, &error))
+        code = is_dry ? list_matches(cli, &rows) : apply(cli, action, &rows, buf_text(&data));
+    else
+        code = cli_fail_with(cli, &error);
+    if (rows.is_cut)
+        cli_note(cli, "more than %zu match; the rest need another run", rows.count);
+    if (rows.is_cut && code == CLI_YES && !arguments_has(arguments, "limit"))
+        code = CLI_TEMPORARY;
+    report_release(&rows);
+    buf_release(&data);
+    return code;
+}
+
+static enum cli_exit run(struct cli *cli, const struct action *action) {
+    static const char *const filters[] = {"kind", "state", "prefix", "limit", "dry-run"};
+    if (cli->arguments.word_count == 0)
+        return run_filter(cli, action);
+    for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++)
+        if (arguments_has(&cli->arguments, filters[i]))
+            return cli_fail(cli, CLI_USAGE, "give KIND/NAME for one lease, or --kind KIND for many",
+                            "--%s cannot be used with a lease name", filters[i]);
+    return word_send_command(cli, action->command, word_compose_who, NULL);
+}
+
+static enum cli_exit run_retry(struct cli *cli) {
+    return run(cli,
+               &(struct action){
+                   LEASE_COMMAND_RETRY, "dead,failed", {"dead", "failed", "cancelled"}, "dead, failed or cancelled"});
+}
+
+static enum cli_exit run_cancel(struct cli *cli) {
+    return run(cli,
+               &(struct action){LEASE_COMMAND_CANCEL, "ready,free", {"ready", "free", "held"}, "ready, free or held"});
+}
+
+static enum cli_exit run_dismiss(struct cli *cli) {
+    return run(cli, &(struct action){
+                        LEASE_COMMAND_DISMISS, "dead,failed", {"dead", "failed", "free"}, "dead, failed or free"});
+}
+
+static enum cli_exit run_retire(struct cli *cli) {
+    return word_send_command(cli, LEASE_COMMAND_RETIRE, word_compose_who, NULL);
+}
+
+#define USAGE "[KIND/NAME] [--kind KIND [--state STATE] [--prefix TEXT] [--dry-run]] --actor NAME --reason TEXT"
+#define FILTER_HELP                                                                                                    \
+    "A filter reads its matches once from the database, sends the commands in small batches, and prints a\n"           \
+    "count by outcome. You can interrupt it and run it again. Exit code 1 if any command was refused.\n"               \
+    "Needs write access to the kind's topic.\n"
+
+const struct cli_command command_retry = {
+    .name = "retry",
+    .usage = USAGE,
+    .summary = "reopen dead, failed or cancelled work",
+    .help = "Makes an item ready, or a run free, with fresh attempts. Its payload and generation are kept.\n"
+            "--kind selects dead and failed leases that were not dismissed. Add --state cancelled to undo a cancel.\n"
+            "\n" FILTER_HELP,
+    .examples = "$ leasectl retry cleanup/file-18 --actor ann --reason 'the disk is mounted again'\n"
+                "  retries one item\n"
+                "$ leasectl retry --kind cleanup --prefix logs/ --dry-run\n"
+                "  lists the dead items that would be retried\n",
+    .options = options,
+    .words_most = 1,
+    .run = run_retry,
+};
+
+const struct cli_command command_cancel = {
+    .name = "cancel",
+    .usage = USAGE,
+    .summary = "cancel waiting or running work",
+    .help = "Ends a lease as `cancelled`. Its holder becomes stale, but effects already made are not undone.\n"
+            "--kind selects ready and free leases, including items in bundles, and cancels them even if they are\n"
+            "claimed meanwhile; pause the kind first to avoid that. --state held selects running work instead.\n"
+            "With --app-database, a run's pin there is revoked first, so that it can no longer commit. Without\n"
+            "it, the holder can commit in its own database until its next renewal, within a third of the TTL.\n"
+            "\n" FILTER_HELP,
+    .examples = "$ leasectl cancel cleanup/file-18 --actor ann --reason 'legal hold'\n"
+                "  cancels one item\n"
+                "$ leasectl cancel --kind cleanup --prefix logs/ --actor ann --reason 'wrong retention date'\n"
+                "  cancels all waiting items whose names start with logs/\n",
+    .options = options,
+    .words_most = 1,
+    .run = run_cancel,
+};
+
+const struct cli_command command_dismiss = {
+    .name = "dismiss",
+    .usage = USAGE,
+    .summary = "stop reporting a failed run or a dead item",
+    .help = "The lease keeps its state, but leaves 'leasectl stuck' and the alerts, and a retry with --kind skips it.\n"
+            "A run's next failure is reported again. --kind selects dead and failed leases; --state free selects\n"
+            "runs that may be tried again.\n"
+            "\n" FILTER_HELP,
+    .examples = "$ leasectl dismiss cleanup/file-18 --actor ann --reason 'deleted by hand'\n"
+                "  accepts that the item is dead\n",
+    .options = options,
+    .words_most = 1,
+    .run = run_dismiss,
+};
+
+const struct cli_command command_retire = {
+    .name = "retire",
+    .usage = "KIND/NAME --actor NAME --reason TEXT",
+    .summary = "stop expecting a recurring run",
+    .help = "The run is no longer overdue, and its failure is dismissed. A later start that says how often it must\n"
+            "succeed is expected again. Needs write access to the kind's topic.\n",
+    .examples = "$ leasectl retire settlement/nightly --actor ann --reason 'replaced by the hourly job'\n"
+                "  ends the alerts for a job that was removed\n",
+    .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), WORD_WAIT, {0}},
+    .words_least = 1,
+    .words_most = 1,
+    .run = run_retire,
+};

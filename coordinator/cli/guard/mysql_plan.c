@@ -1,0 +1,274 @@
+/* Resolves tables and links; see mysql_plan.h. */
+#include "coordinator/cli/guard/mysql_plan.h"
+
+#include "coordinator/cli/guard/mysql_keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A --child or --reference: TABLE, TABLE(COLUMNS) or TABLE(COLUMNS)=OTHER(COLUMNS). */
+struct relation {
+    const char *text;
+    enum mysql_role role;
+    const struct mysql_table *table;
+    const struct mysql_table *other; /* NULL: follow the foreign keys */
+    struct mysql_key key, other_key;
+    bool is_linked;
+};
+
+struct planner {
+    struct app_db *db;
+    struct mysql_plan *plan;
+    struct relation relations[ARGUMENTS_OPTIONS_MAX];
+    size_t relation_count;
+    const char *text, *at; /* the argument that is being parsed */
+};
+
+/* ---- arguments ---- */
+
+static bool refuse_syntax(const struct planner *planner, struct error *error) {
+    return error_set(error, ERROR_REJECT, "LE020",
+                     "cannot read '%s': write TABLE, TABLE(COLUMNS) or TABLE(COLUMNS)=TABLE(COLUMNS), and put a name "
+                     "with spaces or punctuation in backticks",
+                     planner->text);
+}
+
+static bool skip(struct planner *planner, char sign) {
+    planner->at += strspn(planner->at, " ");
+    if (*planner->at != sign)
+        return false;
+    planner->at += sign != '\0';
+    return true;
+}
+
+static bool parse_name(struct planner *planner, struct mysql_name *name, struct error *error) {
+    bool is_quoted = skip(planner, '`');
+    size_t size = 0;
+    for (; *planner->at != '\0' && size + 1 < sizeof name->text; planner->at++) {
+        if (is_quoted && planner->at[0] == '`' && planner->at[1] == '`')
+            planner->at++;
+        else if (strchr(is_quoted ? "`" : "`.,()= ", *planner->at) != NULL)
+            break;
+        name->text[size++] = *planner->at;
+    }
+    name->text[size] = '\0';
+    return (size > 0 && (!is_quoted || skip(planner, '`'))) || refuse_syntax(planner, error);
+}
+
+static bool is_named(const struct mysql_table *table, const struct mysql_name *schema, const struct mysql_name *name) {
+    return strcmp(table->schema.text, schema->text) == 0 && strcmp(table->name.text, name->text) == 0;
+}
+
+static bool parse_table(struct planner *planner, const struct mysql_table **ret_table, struct error *error) {
+    struct mysql_plan *plan = planner->plan;
+    struct mysql_name schema, name;
+    snprintf(schema.text, sizeof schema.text, "%s", plan->database);
+    if (!parse_name(planner, &name, error))
+        return false;
+    if (skip(planner, '.')) {
+        schema = name;
+        if (!parse_name(planner, &name, error))
+            return false;
+    }
+    if (schema.text[0] == '\0')
+        return error_set(error, ERROR_REJECT, "LE020", "--app-database names no database for table %s", name.text);
+    for (size_t i = 0; i < plan->table_count; i++) {
+        *ret_table = &plan->tables[i];
+        if (is_named(*ret_table, &schema, &name))
+            return true;
+    }
+    struct mysql_table *table = &plan->tables[plan->table_count++];
+    *table = (struct mysql_table){.schema = schema, .name = name};
+    *ret_table = table;
+    return mysql_table_read(planner->db, table, error);
+}
+
+/* After the opening parenthesis. */
+static bool parse_key(struct planner *planner, const struct mysql_table *table, struct mysql_key *key,
+                      struct error *error) {
+    struct mysql_name name;
+    *key = (struct mysql_key){0};
+    do {
+        if (!parse_name(planner, &name, error) ||
+            !mysql_table_find_column(table, name.text, &key->parts[key->size++], error))
+            return false;
+    } while (key->size < MYSQL_KEY_PARTS_MAX && skip(planner, ','));
+    return skip(planner, ')') || refuse_syntax(planner, error);
+}
+
+static bool parse_relation(struct planner *planner, enum mysql_role role, struct error *error) {
+    struct relation *relation = &planner->relations[planner->relation_count++];
+    *relation = (struct relation){.text = planner->text, .role = role};
+    if (!parse_table(planner, &relation->table, error))
+        return false;
+    if (!skip(planner, '('))
+        return true;
+    relation->other = planner->plan->nodes[0].table;
+    relation->other_key = relation->other->primary_key;
+    if (!parse_key(planner, relation->table, &relation->key, error))
+        return false;
+    return !skip(planner, '=') ||
+           (parse_table(planner, &relation->other, error) && (skip(planner, '(') || refuse_syntax(planner, error)) &&
+            parse_key(planner, relation->other, &relation->other_key, error));
+}
+
+static bool parse_columns(struct planner *planner, struct error *error) {
+    struct mysql_plan *plan = planner->plan;
+    struct mysql_name name;
+    do {
+        plan->columns = (const struct mysql_column **)memory_resize((void *)plan->columns, plan->column_count + 1,
+                                                                    sizeof(const struct mysql_column *));
+        if (!parse_name(planner, &name, error) ||
+            !mysql_table_find_column(plan->nodes[0].table, name.text, &plan->columns[plan->column_count++], error))
+            return false;
+    } while (skip(planner, ','));
+    return true;
+}
+
+static bool parse_root(struct planner *planner, struct error *error) {
+    struct mysql_node *root = &planner->plan->nodes[planner->plan->node_count++];
+    if (!parse_table(planner, &root->table, error) || !(skip(planner, '\0') || refuse_syntax(planner, error)))
+        return false;
+    root->key = root->table->primary_key;
+    root->is_owned = true;
+    if (root->key.size == 0)
+        return error_set(error, ERROR_REJECT, "LE020", "%s has no primary key, so its rows have no ids",
+                         root->table->name.text);
+    return mysql_key_check(&root->key, &root->key, error) || error_prefix(error, "%s", root->table->name.text);
+}
+
+static bool parse_option(struct planner *planner, const struct argument_given *given, struct error *error) {
+    const char *name = given->option->name;
+    bool is_ok = false;
+    planner->text = planner->at = given->value;
+    if (strcmp(name, "columns") == 0)
+        is_ok = parse_columns(planner, error);
+    else if (strcmp(name, "child") == 0)
+        is_ok = parse_relation(planner, MYSQL_CHILD, error);
+    else if (strcmp(name, "reference") == 0)
+        is_ok = parse_relation(planner, MYSQL_REFERENCE, error);
+    else
+        return true;
+    return is_ok && (skip(planner, '\0') || refuse_syntax(planner, error));
+}
+
+/* ---- the tree ---- */
+
+static bool is_same_key(const struct mysql_key *left, const struct mysql_key *right) {
+    for (size_t i = 0; i < left->size && i < right->size; i++)
+        if (left->parts[i] != right->parts[i])
+            return false;
+    return left->size == right->size;
+}
+
+/* A path visits a table once, except that a link from a table to itself is followed for one level. */
+static bool is_cycle(const struct mysql_plan *plan, const struct mysql_node *node) {
+    const struct mysql_node *above = &plan->nodes[node->parent];
+    while (above->role != MYSQL_ROOT) {
+        above = &plan->nodes[above->parent];
+        if (above->table == node->table)
+            return true;
+    }
+    return false;
+}
+
+static bool add_node(struct mysql_plan *plan, struct relation *relation, struct mysql_node node, struct error *error) {
+    const struct mysql_node *parent = &plan->nodes[node.parent];
+    node.role = relation->role;
+    node.table = relation->table;
+    if (is_cycle(plan, &node))
+        return true;
+    if (!mysql_key_check(&node.key, &node.parent_key, error))
+        return error_prefix(error, "cannot link %s to %s", node.table->name.text, parent->table->name.text);
+    relation->is_linked = true;
+    bool has_parents_key = is_same_key(&node.parent_key, &parent->key);
+    node.key_source = has_parents_key ? parent->key_source : plan->node_count;
+    node.is_owned = parent->is_owned && (has_parents_key || node.role == MYSQL_CHILD);
+    for (size_t i = 1; i < plan->node_count; i++) {
+        const struct mysql_node *sibling = &plan->nodes[i];
+        if (sibling->parent != node.parent || sibling->role != node.role ||
+            !is_same_key(&sibling->parent_key, &node.parent_key))
+            continue;
+        if (is_same_key(&sibling->key, &node.key))
+            return true;
+        node.key_source = sibling->key_source;
+    }
+    if (plan->node_count == MYSQL_NODES_MAX)
+        return error_set(error, ERROR_REJECT, "LE020",
+                         "there are more than %d paths to the related tables: name the links by their columns",
+                         MYSQL_NODES_MAX - 1);
+    plan->nodes[plan->node_count++] = node;
+    return true;
+}
+
+static bool follow_foreign_keys(struct mysql_plan *plan, size_t parent, struct relation *relation,
+                                struct error *error) {
+    bool is_child = relation->role == MYSQL_CHILD;
+    const struct mysql_table *source = is_child ? relation->table : plan->nodes[parent].table;
+    const struct mysql_table *target = is_child ? plan->nodes[parent].table : relation->table;
+    for (size_t i = 0; i < source->foreign_key_count; i++) {
+        const struct mysql_foreign_key *foreign_key = &source->foreign_keys[i];
+        if (!is_named(target, &foreign_key->schema, &foreign_key->table))
+            continue;
+        struct mysql_key target_key = {.size = foreign_key->key.size};
+        for (size_t part = 0; part < target_key.size; part++)
+            if (!mysql_table_find_column(target, foreign_key->target_columns[part].text, &target_key.parts[part],
+                                         error))
+                return false;
+        const struct mysql_node node = {
+            .parent = parent,
+            .key = is_child ? foreign_key->key : target_key,
+            .parent_key = is_child ? target_key : foreign_key->key,
+            .foreign_key = foreign_key->name.text,
+        };
+        if (!add_node(plan, relation, node, error))
+            return false;
+    }
+    return true;
+}
+
+static bool follow(struct mysql_plan *plan, size_t parent, struct relation *relation, struct error *error) {
+    if (relation->other == NULL)
+        return follow_foreign_keys(plan, parent, relation, error);
+    const struct mysql_node node = {.parent = parent, .key = relation->key, .parent_key = relation->other_key};
+    return relation->other != plan->nodes[parent].table || add_node(plan, relation, node, error);
+}
+
+static bool grow_tree(struct planner *planner, struct error *error) {
+    for (size_t parent = 0; parent < planner->plan->node_count; parent++)
+        for (size_t i = 0; i < planner->relation_count; i++)
+            if (!follow(planner->plan, parent, &planner->relations[i], error))
+                return false;
+    for (size_t i = 0; i < planner->relation_count; i++) {
+        const struct relation *relation = &planner->relations[i];
+        if (!relation->is_linked)
+            return error_set(error, ERROR_REJECT, "LE020",
+                             "no link leads from the guarded tables to '%s': add the tables on the way, or name the "
+                             "columns, as in '%s(COLUMN)=TABLE(COLUMN)'",
+                             relation->text, relation->table->name.text);
+    }
+    return true;
+}
+
+bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const char *database,
+                     struct mysql_plan **ret_plan, struct error *error) {
+    struct mysql_plan *plan = *ret_plan = memory_alloc(sizeof *plan);
+    struct planner planner = {.db = db, .plan = plan, .text = arguments->words[0], .at = arguments->words[0]};
+    plan->type = arguments_text(arguments, "type");
+    plan->database = database;
+    if (!parse_root(&planner, error))
+        return false;
+    for (size_t i = 0; i < arguments->given_count; i++)
+        if (!parse_option(&planner, &arguments->given[i], error))
+            return false;
+    return grow_tree(&planner, error);
+}
+
+void mysql_plan_free(struct mysql_plan *plan) {
+    if (plan == NULL)
+        return;
+    for (size_t i = 0; i < plan->table_count; i++)
+        mysql_table_release(&plan->tables[i]);
+    free((void *)plan->columns);
+    free(plan);
+}

@@ -1,0 +1,227 @@
+/* Assembles scripts from sql/mysql/ and from a plan; see mysql_script.h. */
+#include "coordinator/cli/guard/mysql_script.h"
+
+#include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql_triggers.h"
+
+#include <stdarg.h>
+#include <string.h>
+#include <zlib.h>
+
+static const char *const installed_files[] = {
+    "guard/tables.sql", "guard/edits.sql", "guard/slots.sql", "guard/health.sql", "guard/digest.sql", "guard/rows.sql",
+    "guard/pins.sql",   "guard/purge.sql", "guard/calls.sql", "guard/setup.sql",  "gate.sql",
+};
+
+static const char *const role_names[] = {"root", "child", "reference"};
+
+void mysql_script_end_statement(struct buf *script) {
+    buf_append_byte(script, '\0');
+}
+
+void mysql_script_add(struct buf *script, const char *format, ...) {
+    char statement[512];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(statement, sizeof statement, format, arguments);
+    va_end(arguments);
+    buf_append(script, statement, strlen(statement) + 1);
+}
+
+void mysql_script_begin(struct buf *script, int lock_wait_s) {
+    mysql_script_add(script, "SET NAMES utf8mb4");
+    mysql_script_add(script, "SET @lease_guard_sql_mode = @@sql_mode, @lease_guard_lock_wait = @@lock_wait_timeout");
+    mysql_script_add(script, "SET sql_mode = 'NO_ENGINE_SUBSTITUTION', lock_wait_timeout = %d", lock_wait_s);
+}
+
+void mysql_script_end(struct buf *script) {
+    mysql_script_add(script, "COMMIT");
+    mysql_script_add(script, "SET sql_mode = @lease_guard_sql_mode, lock_wait_timeout = @lease_guard_lock_wait");
+}
+
+static bool starts_with(const char *text, const char *prefix) {
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* A statement ends with " //" at the end of a line. Comment lines are left out, because Liquibase interprets some. */
+static void add_file(struct buf *script, const char *text) {
+    static const char delimiter[] = " //";
+    for (size_t size = 0; *text != '\0'; text += size + (text[size] == '\n')) {
+        size = strcspn(text, "\n");
+        if (size == 0 || starts_with(text + strspn(text, " "), "--") || starts_with(text, "DELIMITER"))
+            continue;
+        bool is_last = size >= strlen(delimiter) && starts_with(text + size - strlen(delimiter), delimiter);
+        buf_append(script, text, is_last ? size - strlen(delimiter) : size);
+        buf_append_byte(script, is_last ? '\0' : '\n');
+    }
+}
+
+void mysql_script_install(struct buf *script) {
+    for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
+        add_file(script, mysql_embedded(installed_files[i]));
+}
+
+size_t mysql_script_count_procedures(void) {
+    struct buf script = BUF_INIT;
+    size_t count = 0;
+    mysql_script_install(&script);
+    for (size_t at = 0; at < script.size; at += strlen(script.data + at) + 1)
+        count += starts_with(script.data + at, "CREATE PROCEDURE");
+    buf_release(&script);
+    return count;
+}
+
+/* ---- nodes ---- */
+
+static void append_schema(const struct mysql_plan *plan, const struct mysql_table *table, struct buf *sql) {
+    if (strcmp(table->schema.text, plan->database) == 0)
+        buf_append_text(sql, "CONVERT(DATABASE() USING utf8mb4)");
+    else
+        mysql_append_quoted(table->schema.text, '\'', sql);
+}
+
+/* Appends ", 'text'" and empties the text. */
+static void append_value(struct buf *text, struct buf *sql) {
+    buf_append_text(sql, ", ");
+    mysql_append_quoted(buf_text(text), '\'', sql);
+    buf_reset(text);
+}
+
+static void append_names(const struct mysql_column *const *columns, size_t count, struct buf *text) {
+    for (size_t i = 0; i < count; i++)
+        buf_appendf(text, "%s%s", i > 0 ? ", " : "", columns[i]->name.text);
+}
+
+static void append_protects(const struct mysql_plan *plan, const struct mysql_node *node, struct buf *text) {
+    if (node->role == MYSQL_ROOT) {
+        buf_append_text(text, "DELETE, UPDATE of ");
+        append_names(plan->columns, plan->column_count, text);
+        buf_append_text(text, " and keys");
+        return;
+    }
+    buf_append_text(text, "INSERT, DELETE, UPDATE of any column (");
+    append_names(node->key.parts, node->key.size, text);
+    buf_appendf(text, " = %s.", plan->nodes[node->parent].table->name.text);
+    append_names(node->parent_key.parts, node->parent_key.size, text);
+    buf_append_byte(text, ')');
+}
+
+static void append_json_item(const struct mysql_name *name, struct buf *json) {
+    buf_append_text(json, json->size == 0 ? "[" : ",");
+    buf_json_string(json, name->text, strlen(name->text));
+}
+
+static void append_columns(const struct mysql_plan *plan, size_t no, struct buf *sql) {
+    struct buf names = BUF_INIT, kinds = BUF_INIT;
+    for (size_t other = no; other < plan->node_count; other++) {
+        const struct mysql_node *node = &plan->nodes[other];
+        const struct mysql_key *key = other == no ? &node->key : &node->parent_key;
+        for (size_t i = 0; (other == no || node->parent == no) && i < key->size; i++) {
+            append_json_item(&key->parts[i]->name, &names);
+            append_json_item(&key->parts[i]->kind, &kinds);
+        }
+    }
+    for (size_t i = 0; no == 0 && i < plan->column_count; i++)
+        append_json_item(&plan->columns[i]->name, &names);
+    buf_append_byte(&names, ']');
+    buf_append_byte(&kinds, ']');
+    append_value(&names, sql);
+    append_value(&kinds, sql);
+    buf_release(&names);
+    buf_release(&kinds);
+}
+
+static void append_fragments(const struct mysql_node *node, size_t no, struct buf *sql) {
+    struct buf text = BUF_INIT;
+    char row[24], parent_row[24];
+    bool is_root = node->role == MYSQL_ROOT;
+    snprintf(row, sizeof row, "t%zu", no);
+    snprintf(parent_row, sizeof parent_row, "t%zu", node->parent);
+    if (node->key_source == no) {
+        mysql_key_append_canonical(is_root ? &node->key : &node->parent_key, no, is_root ? NULL : parent_row, &text);
+        append_value(&text, sql);
+    } else {
+        buf_append_text(sql, ", NULL");
+    }
+    mysql_key_append_match(&node->key, row, is_root ? NULL : &node->parent_key, parent_row, &text);
+    append_value(&text, sql);
+    buf_release(&text);
+}
+
+/* The values of MYSQL_NODE_COLUMNS, which are also the arguments of add_node. */
+static void append_node(const struct mysql_plan *plan, size_t no, const char *definition, struct buf *sql) {
+    const struct mysql_node *node = &plan->nodes[no];
+    struct buf text = BUF_INIT;
+    buf_appendf(sql, "'%s', %zu, ", plan->type, no);
+    if (no > 0)
+        buf_appendf(sql, "%zu", node->parent);
+    buf_appendf(sql, "%s, '%s', ", no > 0 ? "" : "NULL", role_names[node->role]);
+    append_schema(plan, node->table, sql);
+    buf_append_text(&text, node->table->name.text);
+    append_value(&text, sql);
+    buf_append_text(&text, node->foreign_key != NULL ? node->foreign_key : "");
+    append_value(&text, sql);
+    append_protects(plan, node, &text);
+    append_value(&text, sql);
+    mysql_triggers_append_stem(plan, node->table, definition, &text);
+    append_value(&text, sql);
+    buf_appendf(sql, ", %d", node->is_owned);
+    append_columns(plan, no, sql);
+    buf_appendf(sql, ", %zu", node->key.size);
+    append_fragments(node, no, sql);
+    buf_release(&text);
+}
+
+void mysql_script_append_nodes(const struct mysql_plan *plan, struct buf *sql) {
+    for (size_t no = 0; no < plan->node_count; no++) {
+        buf_append_text(sql, no > 0 ? "\nUNION ALL SELECT " : "SELECT ");
+        append_node(plan, no, "", sql);
+    }
+}
+
+/* ---- a guard ---- */
+
+static unsigned long checksum(const struct buf *text) {
+    return crc32(0, (const Bytef *)buf_text(text), (uInt)text->size);
+}
+
+void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]) {
+    struct buf text = BUF_INIT;
+    mysql_script_append_nodes(plan, &text);
+    mysql_triggers_add(&text, plan, "");
+    snprintf(ret_definition, MYSQL_DEFINITION_SIZE, "%08lx", checksum(&text));
+    buf_release(&text);
+}
+
+void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const struct buf *drops) {
+    char definition[MYSQL_DEFINITION_SIZE];
+    struct buf id = BUF_INIT;
+    mysql_script_definition(plan, definition);
+    buf_appendf(script, "CALL lease_guard.begin_guard('%s', ", plan->type);
+    append_schema(plan, plan->nodes[0].table, script);
+    mysql_script_add(script, ")");
+    buf_append(script, buf_text(drops), drops->size);
+    mysql_triggers_add(script, plan, definition);
+    for (size_t no = 0; no < plan->node_count; no++) {
+        buf_append_text(script, "CALL lease_guard.add_node(");
+        append_node(plan, no, definition, script);
+        mysql_script_add(script, ")");
+    }
+    buf_appendf(script, "CALL lease_guard.complete_guard('%s', '%s'", plan->type, definition);
+    mysql_key_append_id(&plan->nodes[0].key, "t0", &id);
+    append_value(&id, script);
+    mysql_script_add(script, ")");
+    buf_release(&id);
+}
+
+void mysql_script_print(const struct buf *script, const char *title, FILE *out) {
+    fprintf(out,
+            "-- liquibase formatted sql\n"
+            "-- changeset leasehold:%s-%08lx endDelimiter:// runInTransaction:false stripComments:false\n"
+            "-- ignoreLines:1\n"
+            "DELIMITER //\n",
+            title, checksum(script));
+    for (size_t at = 0; at < script->size; at += strlen(script->data + at) + 1)
+        fprintf(out, "%s\n//\n", script->data + at);
+    fputs("-- ignoreLines:1\nDELIMITER ;\n", out);
+}

@@ -1,0 +1,38 @@
+/* The statements that install the MySQL guard and gate, and that add or remove one guard. */
+#ifndef LEASE_CLI_MYSQL_SCRIPT_H
+#define LEASE_CLI_MYSQL_SCRIPT_H
+
+#include "coordinator/cli/guard/mysql_plan.h"
+
+/* What the files of sql/mysql/ record in lease_guard.version and lease_gate.version. */
+enum { MYSQL_GUARD_VERSION = 1, MYSQL_GATE_VERSION = 1 };
+
+enum { MYSQL_DEFINITION_SIZE = 9 };
+
+#define MYSQL_NODE_COLUMNS                                                                                             \
+    "type, no, parent, role, table_schema, table_name, foreign_key, protects, triggers, is_owned, column_names, "      \
+    "column_kinds, key_size, key_sql, on_sql"
+
+/* A script is a struct buf of statements, each followed by a NUL. */
+void mysql_script_end_statement(struct buf *script);
+void mysql_script_add(struct buf *script, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* The session's settings, which the routines and triggers keep. lock_wait_s bounds each wait for a table. */
+void mysql_script_begin(struct buf *script, int lock_wait_s);
+void mysql_script_end(struct buf *script);
+
+void mysql_script_install(struct buf *script);
+/* The number of procedures that it creates. */
+size_t mysql_script_count_procedures(void);
+
+/* A checksum of all that the plan's triggers and nodes depend on. */
+void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]);
+/* `drops` is a script that drops the type's earlier triggers. */
+void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const struct buf *drops);
+/* A query that yields MYSQL_NODE_COLUMNS of the plan's rows of lease_guard.node. */
+void mysql_script_append_nodes(const struct mysql_plan *plan, struct buf *sql);
+
+/* In a form that the mysql client, Flyway and Liquibase all read. */
+void mysql_script_print(const struct buf *script, const char *title, FILE *out);
+
+#endif

@@ -1,0 +1,42 @@
+/* What leasectl asks of the guard in the application's database without holding a pin there; pin.h is for a holder. */
+#ifndef LEASE_CLI_PINS_H
+#define LEASE_CLI_PINS_H
+
+#include "common/clock.h"
+#include "coordinator/cli/appdb/app_db.h"
+
+enum pins_guard {
+    PINS_UNGUARDED,   /* also if the database has no guard at all */
+    PINS_COORDINATED, /* it is the coordinator's own database, where the grant itself blocks edits */
+    PINS_NEEDED,
+};
+
+bool pins_find_guard(struct app_db *db, const char *type, enum pins_guard *ret_guard, struct error *error) MUST_USE;
+/* Whether any table is guarded. */
+bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;
+
+/* Texts of a live pin; all empty if there is none. */
+struct pins_holder {
+    char run[1536], holder[1536], fence[24], until[CLOCK_TEXT_SIZE], remaining_ms[24];
+};
+
+/* The pin on the resource, or on its whole table. */
+bool pins_find_holder(struct app_db *db, const char *type, const char *resource, struct pins_holder *ret_holder,
+                      struct error *error) MUST_USE;
+
+/* Revokes pins for an operator. It connects on first use, and does nothing without --app-database or a guard there. */
+struct pins_revoker {
+    struct cli *cli;
+    struct app_db *db;
+    bool has_no_guard;
+    struct error error; /* the first; nothing is tried after it */
+};
+
+/* Call before the coordinator is told, or a queued successor's pin could be hit. `fence`: only if the live pin has
+ * this one; 0: any. A holder's open transaction is waited for up to --wait. */
+void pins_revoke(struct pins_revoker *revoker, const char *kind, const char *name, int64_t fence);
+
+/* Returns `code`, the coordinator's verdict, unless that is CLI_YES and a pin could not be revoked. */
+enum cli_exit pins_end_revoking(struct pins_revoker *revoker, enum cli_exit code);
+
+#endif

@@ -1,0 +1,290 @@
+/* leasectl request: packs the items of a file into bulk requests. */
+#include "common/event.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/messages/exchange.h"
+#include "coordinator/cli/items/item_file.h"
+#include "coordinator/cli/items/item_spool.h"
+#include "coordinator/cli/messages/tally.h"
+#include "coordinator/cli/messages/word.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* The limits of a message, less room for its envelope. */
+enum { BYTES_MAX = EVENT_VALUE_MAX - 2048, ELEMENTS_MAX = EVENT_ELEMENTS_MAX - 100 };
+
+static const struct argument_option options[] = {
+    {"again", 0, NULL, "start a new generation of names that have ended"},
+    {"delay", 0, "DURATION", "make the items ready after this time, up to 30 days"},
+    {"dry-run", 0, NULL, "list the names and payloads; send nothing"},
+    {"format", 0, "names|jsonl|csv|tsv", "the input's format (default: detected)"},
+    {"null", '0', NULL, "the input is names that end in NUL, as from find -print0"},
+    {"column", 0, "TITLE|NUMBER", "table: the column of names; a number, from 1, if there is no header"},
+    {"payload", 0, "COLUMNS", "table: [FIELD=]COLUMN,... or '' (default: all others with a title)"},
+    {"url-decode", 0, NULL, "the names are URL-encoded, as in an S3 inventory"},
+    {"encoding", 0, "NAME", "the input's encoding (default: UTF-8, UTF-16 or CP949, detected)"},
+    WORD_WAIT,
+    {0},
+};
+
+struct request {
+    struct cli *cli;
+    struct item_file file;
+    struct item_spool spool;
+    struct exchange *exchange; /* NULL in a dry run */
+    struct output listing;     /* of a dry run */
+    struct tally tally;
+    char subject[COMPOSE_ID_SIZE];
+    int64_t delay_ms;
+
+    /* The message being filled. */
+    struct buf data;
+    size_t count, elements;
+    char *names[LEASE_ITEMS_MAX];
+    size_t lines[LEASE_ITEMS_MAX];
+};
+
+/* The result lists items in the order sent, without those that went into bundles. */
+static bool count_item(struct request *request, const struct document *item, size_t *position, struct error *error) {
+    const char *name = document_text(item, "lease"), *reason = document_text(item, "reason");
+    while (name != NULL && *position < request->count && strcmp(request->names[*position], name) != 0)
+        ++*position;
+    if (reason != NULL && *position < request->count)
+        cli_note(request->cli,
+                 "line %zu: %s; a name must be in Unicode form NFC (composed) and not start with ~bundle/",
+                 request->lines[*position], reason);
+    ++*position;
+    return tally_add_named(&request->tally, document_text(item, "outcome"), error);
+}
+
+static bool refuse(const struct document *result, struct error *error) {
+    const char *reason = document_text(result, "reason");
+    bool is_wrong_kind = reason != NULL && strcmp(reason, event_reason_name(EVENT_WRONG_KIND)) == 0;
+    return error_set(error, ERROR_REJECT, "refused", "the request was refused: %s%s",
+                     reason ? reason : document_text(result, "outcome"),
+                     is_wrong_kind ? "; only pool kinds have items" : "");
+}
+
+static bool count_result(void *context, const struct document *result, struct error *error) {
+    struct request *request = context;
+    int64_t bundled = 0;
+    size_t position = 0;
+    if (strcmp(document_text(result, "outcome"), lease_outcome_name(LEASE_OUTCOME_ANSWERED)) != 0)
+        return refuse(result, error);
+    if (document_number(result, "count", &bundled))
+        tally_add(&request->tally, LEASE_OUTCOME_REQUESTED, (size_t)bundled);
+    bool is_ok = true;
+    for (size_t i = 0; is_ok; i++) {
+        struct document *item = document_element(result, "items", i);
+        if (item == NULL)
+            break;
+        is_ok = count_item(request, item, &position, error);
+        document_free(item);
+    }
+    return is_ok;
+}
+
+static bool flush(struct request *request, struct error *error) {
+    if (request->count == 0)
+        return true;
+    buf_appendf(&request->data, "],\"again\":%s,\"delay_ms\":%lld}",
+                arguments_has(&request->cli->arguments, "again") ? "true" : "false", (long long)request->delay_ms);
+    bool is_ok = exchange_send(request->exchange, request->subject, buf_text(&request->data), error) &&
+                 exchange_drain(request->exchange, error);
+    while (request->count > 0)
+        free(request->names[--request->count]);
+    request->elements = 0;
+    buf_reset(&request->data);
+    return is_ok || error_prefix(error, "stopped at line %zu", request->lines[0]);
+}
+
+/* An upper bound for an item with this payload: punctuation in strings counts too. */
+static size_t count_elements(const char *payload) {
+    size_t count = 4;
+    for (; *payload != '\0'; payload++)
+        count += *payload == '{' || *payload == '[' ? 2 : (size_t)(*payload == ',');
+    return count;
+}
+
+static bool add_item(void *context, const struct item *item, struct error *error) {
+    struct request *request = context;
+    if (request->exchange == NULL) {
+        output_row(&request->listing, (const char *const[]){item->name, *item->payload ? item->payload : NULL});
+        return true;
+    }
+    size_t elements = count_elements(item->payload);
+    size_t bytes = buf_json_string_size(item->name) + strlen(item->payload);
+    bool is_full = request->count == LEASE_ITEMS_MAX || request->data.size + bytes > BYTES_MAX ||
+                   request->elements + elements > ELEMENTS_MAX;
+    if (is_full && !flush(request, error))
+        return false;
+    buf_append_text(&request->data, request->count == 0 ? "{\"items\":[{\"lease\":" : ",{\"lease\":");
+    buf_json_string(&request->data, item->name, strlen(item->name));
+    if (*item->payload != '\0')
+        buf_appendf(&request->data, ",\"payload\":%s", item->payload);
+    buf_append_byte(&request->data, '}');
+    request->elements += elements;
+    request->lines[request->count] = item->line;
+    request->names[request->count++] = memory_copy_text(item->name);
+    return true;
+}
+
+static bool take_item(struct request *request, struct error *error) {
+    const struct item_file *file = &request->file;
+    const struct item item = {file->number, buf_text(&file->name), buf_text(&file->payload)};
+    return file->table != NULL ? item_spool_add(&request->spool, &item, error) : add_item(request, &item, error);
+}
+
+static bool send_file(struct request *request, struct error *error) {
+    for (bool is_ok = true; is_ok;)
+        switch (item_file_next(&request->file, error)) {
+        case ITEM_READ:
+            is_ok = take_item(request, error);
+            break;
+        case ITEM_SKIPPED:
+        case ITEM_IDLE:
+            is_ok = flush(request, error);
+            break;
+        case ITEM_END:
+            return item_spool_replay(&request->spool, add_item, request, error) && flush(request, error);
+        case ITEM_ERROR:
+            return flush(request, error) &&
+                   error_prefix(error, request->file.table != NULL ? "nothing was requested" : "stopped");
+        case ITEM_INVALID:
+            cli_note(request->cli, "line %zu: %s", request->file.number, error->message);
+            tally_add(&request->tally, LEASE_OUTCOME_MALFORMED, 1);
+            break;
+        }
+    return false;
+}
+
+static bool read_format(const struct arguments *arguments, struct item_file *file, struct error *error) {
+    static const struct {
+        const char *name;
+        enum item_format format;
+    } formats[] = {{"names", ITEM_VERBATIM}, {"jsonl", ITEM_JSON}, {"csv", ITEM_CSV}, {"tsv", ITEM_TSV}};
+    const char *name = arguments_text(arguments, "format");
+    for (size_t i = 0; name != NULL && i < sizeof formats / sizeof *formats; i++)
+        if (strcmp(name, formats[i].name) == 0)
+            file->format = formats[i].format;
+    if (name != NULL && file->format == ITEM_DETECT)
+        return error_set(error, ERROR_REJECT, "usage", "--format must be names, jsonl, csv or tsv, not '%s'", name);
+    if (!arguments_has(arguments, "null"))
+        return true;
+    if (name != NULL && file->format != ITEM_VERBATIM)
+        return error_set(error, ERROR_REJECT, "usage", "--null applies only to names, not to %s", name);
+    file->format = ITEM_NUL;
+    return true;
+}
+
+static bool read_options(struct request *request, struct error *error) {
+    const struct arguments *arguments = &request->cli->arguments;
+    struct item_file *file = &request->file;
+    file->columns.column = arguments_text(arguments, "column");
+    file->columns.payload = arguments_text(arguments, "payload");
+    file->is_url_encoded = arguments_has(arguments, "url-decode");
+    if (!read_format(arguments, file, error))
+        return false;
+    bool has_columns = file->columns.column != NULL || file->columns.payload != NULL;
+    if (has_columns && file->format == ITEM_DETECT)
+        file->format = ITEM_CSV;
+    if (has_columns && file->format != ITEM_CSV && file->format != ITEM_TSV)
+        return error_set(error, ERROR_REJECT, "usage", "--column and --payload apply only to csv and tsv");
+    if (file->columns.column != NULL && *file->columns.column == '\0')
+        return error_set(error, ERROR_REJECT, "usage", "--column is empty");
+    return arguments_duration_ms(arguments, "delay", &request->delay_ms, error) &&
+           (request->delay_ms <= LEASE_DELAY_MS_MAX ||
+            error_set(error, ERROR_REJECT, "usage", "--delay must be at most 30 days"));
+}
+
+static enum cli_exit summarize(const struct tally *tally) {
+    enum cli_exit code = tally_print(tally);
+    if (tally->counts[LEASE_OUTCOME_FINAL] > 0)
+        cli_note(tally->cli, "`final` names have already ended; --again runs them again");
+    return tally->counts[LEASE_OUTCOME_MALFORMED] > 0 ? CLI_DATA : code;
+}
+
+static enum cli_exit send_all(struct request *request, int64_t wait_ms) {
+    struct cli *cli = request->cli;
+    const struct exchange_options settings = {.kind = cli->arguments.words[0],
+                                              .command = LEASE_COMMAND_REQUEST,
+                                              .wait_ms = wait_ms,
+                                              .on_result = count_result,
+                                              .context = request};
+    struct error error;
+    compose_make_id(request->subject);
+    bool is_ok = exchange_open(cli, &settings, &request->exchange, &error) && send_file(request, &error);
+    if (is_ok && request->tally.total == 0)
+        cli_note(cli, "the input has no items");
+    enum cli_exit code = summarize(&request->tally);
+    exchange_free(request->exchange);
+    return is_ok ? code : cli_fail_with(cli, &error);
+}
+
+static enum cli_exit list_all(struct request *request) {
+    static const struct output_column columns[] = {
+        {"lease", "NAME", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+        {"payload", "PAYLOAD", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
+    };
+    struct cli *cli = request->cli;
+    struct error error;
+    output_begin(&request->listing, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    bool is_ok = send_file(request, &error);
+    size_t count = output_end(&request->listing);
+    if (!is_ok)
+        return cli_fail_with(cli, &error);
+    cli_note(cli, "%zu to request, %zu invalid; nothing was sent", count, request->tally.total);
+    return request->tally.total > 0 ? CLI_DATA : CLI_YES;
+}
+
+static enum cli_exit run(struct cli *cli) {
+    const char *path = cli->arguments.word_count > 1 ? cli->arguments.words[1] : "-";
+    struct request request = {.cli = cli, .file = {.cli = cli, .path = path}, .tally = {.cli = cli}};
+    struct error error;
+    int64_t wait_ms = 0;
+    enum cli_exit code;
+    if (!read_options(&request, &error) || !word_read_wait(&cli->arguments, &wait_ms, &error))
+        return cli_fail_usage(cli, &error);
+    int descriptor = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0)
+        return cli_fail(cli, CLI_DATA, NULL, "cannot open %s: %s", path, strerror(errno));
+    event_prepare();
+    if (item_text_open(cli, descriptor, arguments_text(&cli->arguments, "encoding"), &request.file.source, &error))
+        code = arguments_has(&cli->arguments, "dry-run") ? list_all(&request) : send_all(&request, wait_ms);
+    else
+        code = cli_fail_usage(cli, &error);
+    buf_release(&request.data);
+    item_spool_release(&request.spool);
+    item_file_release(&request.file);
+    close(descriptor);
+    return code;
+}
+
+const struct cli_command command_request = {
+    .name = "request",
+    .usage = "KIND [FILE|-] [--dry-run] [--column TITLE] [--again] [--delay DURATION]",
+    .summary = "add items to a pool from a file or standard input",
+    .help = "Reads one name per line; or one JSON object per line, such as {\"lease\": \"logs/a.gz\", \"payload\":\n"
+            "{\"version\": \"7\"}}; or a CSV or TSV table. The input may be gzipped. Prints a count by outcome.\n"
+            "\n"
+            "An invalid line, or a second payload for a name, is reported with its number and counted as `malformed`;\n"
+            "the others are still sent. A table whose rows do not fit its columns is refused before anything is sent.\n"
+            "Names with surrounding white space, or that start with { \" # ` or //, need --format names.\n"
+            "A name is one item, so sending a file twice is safe unless you use --again.\n"
+            "\n"
+            "Exit code 65 if a line was invalid, otherwise 1 if an item was refused because it is being worked on\n"
+            "(`held`) or has ended (`final`). Needs write access to the kind's topic.\n",
+    .examples = "$ leasectl request cleanup expired-files.txt\n"
+                "  requests a cleanup for each line\n"
+                "$ leasectl request cleanup inventory.csv.gz --column 2 --url-decode --payload version=3 --dry-run\n"
+                "  shows the items that an S3 inventory would give\n"
+                "$ leasectl request delivery --again --delay 1h < messages.jsonl\n"
+                "  delivers the messages again in an hour\n",
+    .options = options,
+    .words_least = 1,
+    .words_most = 2,
+    .run = run,
+};

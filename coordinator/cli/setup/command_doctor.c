@@ -1,0 +1,157 @@
+/* leasectl doctor: could a coordinator start here, and would it keep its promises? The table of what is looked at, and the settings. */
+#include "common/token.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/setup/doctor.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A random key in hexadecimal has 14 or more different characters; a phrase that somebody thought up, or a placeholder, has fewer. */
+enum { KEY_CHARACTERS_LEAST = 10 };
+
+static const char *const state_names[DOCTOR_STATES] = {"ok", "warning", "problem"};
+
+static const struct output_column columns[] = {
+    {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"check", "CHECK", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"seen", "SEEN", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"advice", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+/* ---- saying it ---- */
+
+void doctor_say(struct doctor *doctor, enum doctor_state state, const char *check, const char *advice, const char *format, ...) {
+    char seen[1024];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(seen, sizeof seen, format, arguments);
+    va_end(arguments);
+    doctor->counts[state]++;
+    output_row(&doctor->output, (const char *const[]){state_names[state], check, seen, state == DOCTOR_OK ? NULL : advice});
+}
+
+void doctor_say_error(struct doctor *doctor, const char *check, const struct error *error) {
+    doctor_say(doctor, DOCTOR_PROBLEM, check, cli_advice(error), "%s", error->message);
+}
+
+/* ---- settings ---- */
+
+bool doctor_is_throwaway(const struct doctor *doctor) {
+    return doctor->cli->options.throwaway;
+}
+
+static void look_at_settings(struct doctor *doctor) {
+    struct cli *cli = doctor->cli;
+    struct error error;
+    if (cli->settings_error.kind == ERROR_NONE)
+        doctor->has |= DOCTOR_SETTINGS;
+    if (!cli_load_coordinator(cli, &doctor->coordinator, &error)) {
+        doctor_say_error(doctor, "configuration", &error);
+        return;
+    }
+    doctor->has |= DOCTOR_COORDINATOR;
+    const char *file = doctor->coordinator.config_file;
+    doctor_say(doctor, DOCTOR_OK, "configuration", NULL, "complete%s%s, secret files are private", file ? ", with " : "", file ? file : "");
+}
+
+static size_t count_characters(const char *text) {
+    bool is_there[256] = {false};
+    size_t count = 0;
+    for (; *text != '\0'; text++) {
+        count += !is_there[(unsigned char)*text];
+        is_there[(unsigned char)*text] = true;
+    }
+    return count;
+}
+
+static void look_at_key(struct doctor *doctor) {
+    const char *key = doctor->coordinator.token_key, *previous = doctor->coordinator.token_key_previous;
+    struct token_keys *keys = NULL;
+    struct error error;
+    if (!token_keys_new(key, strlen(key), previous, previous ? strlen(previous) : 0, &keys, &error)) {
+        doctor_say_error(doctor, "token key", &error);
+        return;
+    }
+    token_keys_free(keys);
+    bool is_random = count_characters(key) >= KEY_CHARACTERS_LEAST;
+    doctor_say(doctor, is_random ? DOCTOR_OK : DOCTOR_WARNING, "token key", "a guessed key can impersonate every holder; generate one with: openssl rand -hex 32",
+               is_random ? "%zu bytes%s" : "%zu bytes%s, with too few distinct characters to be random", strlen(key),
+               previous ? ", and the previous key is still accepted" : "");
+}
+
+/* ---- all of it, in the order in which a coordinator would meet it ---- */
+
+static const struct {
+    const char *name;
+    unsigned needs; /* DOCTOR_… */
+    void (*look)(struct doctor *doctor);
+} checks[] = {
+    {"configuration", 0, look_at_settings},
+    {"token key", DOCTOR_COORDINATOR, look_at_key},
+    {"postgresql", DOCTOR_SETTINGS, doctor_look_at_database},
+    {"clock", DOCTOR_DATABASE, doctor_look_at_clock},
+    {"server", DOCTOR_DATABASE, doctor_look_at_server},
+    {"migrations", DOCTOR_DATABASE, doctor_look_at_history},
+    {"functions and rights", DOCTOR_SCHEMA, doctor_look_at_functions},
+    {"durability, encoding, guard", DOCTOR_SCHEMA, doctor_look_at_schema},
+    {"kafka", DOCTOR_SETTINGS, doctor_look_at_brokers},
+    {"topics", DOCTOR_BROKERS, doctor_look_at_topics},
+    {"leaders", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_leaders},
+    {"outputs", DOCTOR_TOPICS, doctor_look_at_outputs},
+    {"inputs", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_inputs},
+    {"group", DOCTOR_BROKERS, doctor_look_at_group},
+    {"witness", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_witness},
+};
+
+static void look_at_all(struct doctor *doctor, struct buf *ret_left_out) {
+    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+        if ((checks[i].needs & ~doctor->has) == 0)
+            checks[i].look(doctor);
+        else
+            buf_appendf(ret_left_out, "%s%s", ret_left_out->size > 0 ? "; " : "", checks[i].name);
+}
+
+static void release(struct doctor *doctor) {
+    db_free(doctor->db);
+    kafka_admin_free(doctor->admin);
+    free(doctor->group);
+    if (doctor->has & DOCTOR_COORDINATOR)
+        options_release(&doctor->coordinator);
+}
+
+static enum cli_exit run(struct cli *cli) {
+    struct doctor doctor = {.cli = cli};
+    struct buf left_out = BUF_INIT;
+    output_begin(&doctor.output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof columns[0]);
+    look_at_all(&doctor, &left_out);
+    output_end(&doctor.output);
+    if (left_out.size > 0)
+        cli_note(cli, "skipped because an earlier check failed: %s", buf_text(&left_out));
+    cli_note(cli, "a coordinator could %s here; problems: %zu, warnings: %zu", doctor.counts[DOCTOR_PROBLEM] > 0 ? "not work" : "start",
+             doctor.counts[DOCTOR_PROBLEM], doctor.counts[DOCTOR_WARNING]);
+    buf_release(&left_out);
+    release(&doctor);
+    return doctor.counts[DOCTOR_PROBLEM] > 0 ? CLI_NO : CLI_YES;
+}
+
+const struct cli_command command_doctor = {
+    .name = "doctor",
+    .usage = "",
+    .summary = "check whether a coordinator can run with these settings",
+    .help =
+        "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
+        "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
+        "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
+        "decisions. Each line gives ok, warning or problem, the finding and the remedy. It changes nothing.\n"
+        "\n"
+        "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"
+        "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n",
+    .examples =
+        "$ leasectl doctor\n"
+        "  run it before the first start, after an upgrade, and when troubleshooting\n"
+        "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"
+        "  prints a JSON array of state, check, seen and advice\n",
+    .judges_settings = true,
+    .run = run,
+};
