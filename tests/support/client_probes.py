@@ -28,13 +28,18 @@ def _compile(sources: list[Path], classpath: str) -> Path:
     return cached(f"java-classes-{digest}", lambda target: run([*javac, "-d", target, *sources]))
 
 
+def probe_of(tree: Path, name: str) -> Path:
+    """The releases have their probes in other folders."""
+    return next((tree / "tests/clients").rglob(name))
+
+
 def java_library(tree: Path) -> Path:
     return _compile(sorted((tree / "clients/java/client/src/main/java").rglob("*.java")), dependencies())
 
 
 def java_probe(tree: Path, library: Path) -> Path:
     """The probe of `tree`, compiled against the client of `library`."""
-    return _compile([tree / "tests/clients/ClientProbe.java"], f"{java_library(library)}:{dependencies()}")
+    return _compile([probe_of(tree, "ClientProbe.java")], f"{java_library(library)}:{dependencies()}")
 
 
 class ClientProbes(Probes):
@@ -55,5 +60,5 @@ class ClientProbes(Probes):
             return ["env", f"DATABASE={jdbc_url(database)}", *JAVA, *JVM_QUICK, "-cp", classpath, "ClientProbe"]
         if self.language == "python":
             settings = [f"DATABASE={database}", f"PYTHONPATH={self.library}/clients/python/src"]
-            return ["env", *settings, sys.executable, "-B", f"{self.program}/tests/clients/client_probe.py"]
+            return ["env", *settings, sys.executable, "-B", str(probe_of(self.program, "client_probe.py"))]
         return list(self.system.command(c_program))

@@ -30,7 +30,7 @@ ELSEWHERE = [
     (r"(sudo )?apt |systemctl ", "needs a machine of its own: packages/test_installed_packages.py"),
     (r"docker compose |deploy/make-secrets", "needs an engine of its own: compose/"),
     (r"cmake |cc ", "builds: worker/test_installed.py, packages/"),
-    (r"pip |mvn ", "installs a client: clients/test_installed_clients.py"),
+    (r"pip |mvn ", "installs a client: clients/installed/test_installed_clients.py"),
     (r"leasectl accept ", "needs a topic that was halted: fault/test_changed_topics.py"),
     (r"audit/lease-audit ", "takes a compiler and a minute: audit/"),
     (r"export PATH=\$PWD/build|cd \"", "the shell of the test has it already"),

@@ -9,9 +9,9 @@ import pytest
 
 from frameworks import leasehold
 from holders import JavaHolder, PythonHolder
+from python.test_python_pins import is_editable
 from services import result_of
 from shops import edit, pay, shop_on
-from test_python_pins import is_editable
 
 ROWS = 10**6
 PROBES = [1, ROWS // 2, ROWS]

@@ -3,11 +3,11 @@
 
 from applications import python
 from frameworks import client_of, stack_of, url_of
+from installed.test_installed_clients import serve
 from maven import snippets
 from processes import run
 from services import result_of, state_of
 from shops import shop_on
-from test_installed_clients import serve
 
 MODELS = """
 from django.db import models

@@ -10,7 +10,7 @@ from java_client import JAVA, ROOT, jdbc_url
 from kafka import JVM_QUICK
 from maven import snippets
 from processes import run
-from spring_builds import HERE, compile_java, join, kit, kotlin_beans, libraries, starter
+from spring_builds import CLIENTS, compile_java, join, kit, kotlin_beans, libraries, starter
 
 SPRING = "beans.factory.annotation boot.test.context jdbc.core jdbc.datasource scheduling.annotation stereotype"
 IMPORTS = ["java.sql", "java.util", "javax.sql", "leasehold", "leasehold.spring", "org.junit.jupiter.api"]
@@ -26,7 +26,7 @@ def junit(boot, folder, classes, environment):
     (folder / "Guides.java").write_text("".join(["package shop;", *(f"import {it}.*;" for it in IMPORTS), *guides]))
     (folder / "schema.sql").write_text('CREATE TABLE bill ("month" text, id int)')
     (folder / "application.properties").write_text(PROPERTIES)
-    sources = [*sorted(HERE.glob("junit/*.java")), folder / "Guides.java"]
+    sources = [*sorted(CLIENTS.glob("spring/junit/*.java")), folder / "Guides.java"]
     classpath = starter() + kit() + libraries(boot)
     classpath = [compile_java("junit", sources, classpath), folder, *classpath, kotlin_beans()[0]]
     said = run([*JAVA, *JVM_QUICK, "-cp", join(classpath), "shop.Launch", *classes], env=environment)
@@ -37,7 +37,7 @@ def junit(boot, folder, classes, environment):
 
 def test_kit(boot, tmp_path):
     passed = junit(boot, tmp_path, ["KitTest", "BillingTest", "MailTest"], {})
-    assert passed == (HERE / "junit/KitTest.java").read_text().count("@Test\n") + 4
+    assert passed == (CLIENTS / "spring/junit/KitTest.java").read_text().count("@Test\n") + 4
 
 
 def test_integrations(boot, small_place, tmp_path):
@@ -47,4 +47,4 @@ def test_integrations(boot, small_place, tmp_path):
     place.database.query(SCHEMA)
     environment = {"DATABASE": jdbc_url(place.database.conninfo), "BROKERS": place.kafka.brokers}
     passed = junit(boot, tmp_path, ["IntegrationTest"], environment | {"LEASE_TOPIC_PREFIX": place.prefix})
-    assert passed == (HERE / "junit/IntegrationTest.java").read_text().count("@Test\n")
+    assert passed == (CLIENTS / "spring/junit/IntegrationTest.java").read_text().count("@Test\n")

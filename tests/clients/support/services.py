@@ -9,14 +9,14 @@ from kafka import JVM_QUICK
 from probe import Probes
 from waiting import eventually
 
-HERE = Path(__file__).resolve().parent
+PROBES = Path(__file__).resolve().parents[1] / "probes"
 LONG = 120000  # a TTL, in milliseconds, that no test waits for
 SHORT = 4000
 
 
 @cache
 def java_probe():
-    return [*JAVA, *JVM_QUICK, "-cp", classpath(HERE / "ClientProbe.java"), "ClientProbe"]
+    return [*JAVA, *JVM_QUICK, "-cp", classpath(PROBES / "ClientProbe.java"), "ClientProbe"]
 
 
 class Services(Probes):
@@ -31,7 +31,7 @@ class Services(Probes):
             return ["env", f"DATABASE={jdbc_url(database)}", *java_probe()]
         if self.language == "python":
             settings = [f"DATABASE={database}", f"PYTHONPATH={ROOT}/clients/python/src"]
-            return ["env", *settings, sys.executable, "-B", HERE / "client_probe.py"]
+            return ["env", *settings, sys.executable, "-B", PROBES / "client_probe.py"]
         return self.system.command(c_program)
 
 

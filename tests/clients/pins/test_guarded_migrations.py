@@ -13,7 +13,7 @@ import pytest
 
 from applications import python
 
-POM = pathlib.Path(__file__).resolve().parents[1] / "support/flyway/pom.xml"
+POM = pathlib.Path(__file__).resolve().parents[2] / "support/flyway/pom.xml"
 DJANGO_STEPS = {
     "0001_tables": """
         m.CreateModel("Deal", [("id", f.AutoField(primary_key=True)), ("rate", f.IntegerField()),

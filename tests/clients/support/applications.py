@@ -32,7 +32,7 @@ from probe import Probes
 from processes import run
 from spring_builds import payouts_classpath
 
-SOURCES = Path(__file__).resolve().parent / "payouts"
+SOURCES = Path(__file__).resolve().parents[1] / "payouts"
 SHORT_S = 6  # the TTL of a script that loses its lease
 SCHEMA = """
 CREATE TABLE contract (name text PRIMARY KEY, rate int NOT NULL);

@@ -14,11 +14,11 @@ from mysql import MysqlDatabase
 from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
 from postgres import Database
 from proxy import Proxy
+from python.test_python_pins import SHORT_S, is_editable
 from servers import Server
 from services import result_of, state_of
 from shops import Shop, edit, mysql_shop, pay, postgresql_shop
 from system import temporary_folder
-from test_python_pins import SHORT_S, is_editable
 from waiting import eventually
 
 CONTRACT = 10

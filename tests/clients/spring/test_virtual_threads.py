@@ -11,7 +11,7 @@ from java_client import JAVA, jdbc_url
 from kafka import JVM_QUICK
 from processes import Child, run
 from services import state_of
-from spring_builds import HERE, compile_java, join, payouts_classpath
+from spring_builds import CLIENTS, compile_java, join, payouts_classpath
 from waiting import eventually
 
 
@@ -28,7 +28,7 @@ def test_sigterm__lets_the_run_commit_and_finish(java, place, name, tmp_path, bo
     if place.database.value("SELECT to_regclass('payout') IS NULL"):
         place.database.query(SCHEMA)
     libraries = [payouts_classpath(boot)]
-    classpath = join([compile_java("nightly", [HERE / "Nightly.java"], libraries), *libraries])
+    classpath = join([compile_java("nightly", [CLIENTS / "spring/Nightly.java"], libraries), *libraries])
     properties = {
         "spring.threads.virtual.enabled": "true",
         "spring.datasource.url": jdbc_url(place.database.conninfo),

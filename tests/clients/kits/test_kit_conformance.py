@@ -9,12 +9,10 @@ from types import SimpleNamespace
 
 import pytest
 
-import test_client_features
-import test_conformance
-import test_conformance_faults
+from conformance import test_client_features, test_conformance, test_conformance_faults
 from frameworks import leasehold
 from probe import Probe, Probes
-from services import HERE
+from services import PROBES
 from waiting import eventually
 
 CASES = {
@@ -39,7 +37,7 @@ class ThreadProbe(Probe):
         self.events, self.log, self._lines, self._orders = [], "the kit", queue.SimpleQueue(), queue.SimpleQueue()
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(sys, "argv", ["", *words])
-            serve = runpy.run_path(HERE / "client_probe.py")["serve"]
+            serve = runpy.run_path(PROBES / "client_probe.py")["serve"]
         serve.__globals__["write"] = self._lines.put
         self._thread = threading.Thread(target=serve, args=[iter(self._orders.get, "end")], daemon=True)
         self._thread.start()

@@ -3,10 +3,10 @@
 
 import pytest
 
+from python.test_python_pins import *  # noqa: F403
 from shops import shop_on
 from test_pin_races_in_full import *  # noqa: F403
 from test_pin_races_of_programs import *  # noqa: F403
-from test_python_pins import *  # noqa: F403
 
 
 @pytest.fixture(scope="module")

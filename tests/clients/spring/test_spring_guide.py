@@ -9,6 +9,7 @@ from http.client import HTTPConnection
 
 import pytest
 
+from conformance.test_client_tls import PASSWORD, authority, kafka  # noqa: F401
 from fixtures import folder_of
 from harness import Place
 from java_client import JAVA, jdbc_url
@@ -18,8 +19,7 @@ from maven import snippets
 from processes import Child, free_port
 from services import result_of, state_of
 from shops import postgresql_shop
-from spring_builds import HERE, compile_java, join, libraries, starter
-from test_client_tls import PASSWORD, authority, kafka  # noqa: F401
+from spring_builds import CLIENTS, compile_java, join, libraries, starter
 from waiting import eventually
 
 SPRING = """beans.factory.annotation context.annotation http jdbc.core transaction web.bind.annotation
@@ -37,7 +37,13 @@ def build_server(boot, folder):
     (folder / "Guide.java").write_text("".join(["package web;", *(f"import {name};" for name in imports), code]))
     (folder / "application.properties").write_text("".join(snippets("spring.md", "properties")))
     classpath = starter() + libraries(boot, is_web=True)
-    return join([compile_java("web", [HERE / "web/Server.java", folder / "Guide.java"], classpath), folder, *classpath])
+    return join(
+        [
+            compile_java("web", [CLIENTS / "spring/web/Server.java", folder / "Guide.java"], classpath),
+            folder,
+            *classpath,
+        ]
+    )
 
 
 @pytest.fixture(scope="module", params=[3, 4])

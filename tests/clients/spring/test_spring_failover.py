@@ -5,9 +5,9 @@ import contextlib
 
 from applications import Application
 from java_client import jdbc_url
+from pins.test_pins_failover import PostgresqlPair
 from postgres import Database
 from proxy import Proxy
-from test_pins_failover import PostgresqlPair
 from test_spring_pins import TABLES
 
 
