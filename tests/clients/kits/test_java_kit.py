@@ -10,7 +10,7 @@ import pytest
 from java_client import JAVA, classpath
 from kafka import JVM_QUICK
 from services import LONG, PROBES, SHORT, Services
-from spring_builds import CLIENTS, join, libraries
+from spring_builds import MODULES, join, libraries
 
 # The cases of test_conformance.py and test_client_features.py that one process can play. `{}` is a fresh name.
 CASES = {
@@ -32,7 +32,7 @@ MOVES += ["block N 0 return", "cancel settlement N", *["finish", "release", "thr
 class KitServices(Services):
     def command(self, _program):
         sources = [PROBES / "ClientProbe.java", PROBES / "KitProbe.java"]
-        sources += sorted((CLIENTS / "test-kit/src/main/java/leasehold").glob("*.java"))
+        sources += sorted((MODULES / "test-kit/src/main/java/leasehold").glob("*.java"))
         junit = [jar for jar in libraries(3) if jar.name.startswith("junit-platform-commons")]
         return [*JAVA, *JVM_QUICK, "-cp", join([classpath(*sources), *junit]), "KitProbe"]
 

@@ -10,7 +10,7 @@ from kafka import JVM_QUICK, jars
 from processes import run
 
 CLIENTS = Path(__file__).resolve().parents[1]
-CLIENTS = ROOT / "clients/java"
+MODULES = ROOT / "clients/java"
 # Without these the payout application starts sooner, and shows that the starter does not need them.
 OPTIONAL = re.compile(
     "jooq|mybatis|actuator|health|tracing|brave|micrometer-metrics|spring.*kafka|kotlin|test|junit|^h2-"
@@ -53,13 +53,13 @@ def compile_java(name, sources, classpath):
 def starter():
     """The class path entries of the client and the starter."""
     folders = ["client/src/main", "spring-boot-starter/src/main"]
-    sources = sorted(source for folder in folders for source in (CLIENTS / folder).rglob("*.java"))
+    sources = sorted(source for folder in folders for source in (MODULES / folder).rglob("*.java"))
     both = libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("*.jar"))
-    return [compile_java("starter", sources, both), CLIENTS / "spring-boot-starter/src/main/resources"]
+    return [compile_java("starter", sources, both), MODULES / "spring-boot-starter/src/main/resources"]
 
 
 def kit():
-    folder = CLIENTS / "test-kit/src/main"
+    folder = MODULES / "test-kit/src/main"
     classpath = starter() + libraries(3)
     return [compile_java("kit", sorted(folder.rglob("*.java")), classpath), folder / "resources"]
 
