@@ -80,8 +80,13 @@ static bool init_client(struct kafka_member *member, const struct kafka_consumer
     /* A commit can stand behind a join, which waits for a dead member's session. Its timeout would abort that join. */
     snprintf(socket_ms, sizeof socket_ms, "%d",
              session + ANSWER_MS < SOCKET_MS_MAX ? session + ANSWER_MS : SOCKET_MS_MAX);
-    const struct kafka_default defaults[] = {
-        {"heartbeat.interval.ms", heartbeat_ms}, {"socket.timeout.ms", socket_ms}, {NULL, NULL}};
+    /* While a group's leader waits for the metadata of its assignment, any other metadata makes librdkafka rejoin. With
+     * a refresh each second and a slow broker, no member is ever assigned. A member fetches nothing, so it needs a
+     * refresh only to notice added partitions. */
+    const struct kafka_default defaults[] = {{"heartbeat.interval.ms", heartbeat_ms},
+                                             {"socket.timeout.ms", socket_ms},
+                                             {"topic.metadata.refresh.interval.ms", "30000"},
+                                             {NULL, NULL}};
     const struct kafka_default fixed[] = {
         {"group.id", options->group},
         {"partition.assignment.strategy", "cooperative-sticky"},

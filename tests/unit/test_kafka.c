@@ -728,6 +728,22 @@ static void test_kafka_consumer__tells_each_end_of_the_log_once(void **state) {
         assert_int_equal(kafka_consumer_poll(f->consumer, 20, &message, &error), KAFKA_POLL_NOTHING);
 }
 
+/* A request takes longer than other clients wait between two refreshes of their metadata. */
+static void test_kafka_consumer__is_assigned_by_a_slow_broker(void **state) {
+    enum { REQUEST_MS = 1100, ASSIGNMENT_LIMIT_MS = 90000 };
+    struct fixture *f = *state;
+    struct message message;
+    struct error error;
+    rd_kafka_mock_broker_set_rtt(f->cluster, 1, REQUEST_MS);
+    f->start_at = KAFKA_OFFSET_NONE;
+    open_consumer(f, 0);
+    int64_t until_us = clock_monotonic_us() + ASSIGNMENT_LIMIT_MS * 1000LL;
+    while (f->assigned == 0 && clock_monotonic_us() < until_us)
+        (void)kafka_consumer_poll(f->consumer, 20, &message, &error);
+    assert_int_equal(f->assigned, 1);
+    rd_kafka_mock_broker_set_rtt(f->cluster, 1, 0);
+}
+
 static void test_kafka_consumer__wakes_for_whoever_asks(void **state) {
     struct fixture *f = *state;
     open_consumer(f, 0);
@@ -773,6 +789,7 @@ int main(void) {
         CASE(test_kafka_consumer__reports_an_offset_that_the_log_does_not_have),
         CASE(test_kafka_consumer__goes_on_over_passing_fetch_errors),
         CASE(test_kafka_consumer__tells_each_end_of_the_log_once),
+        CASE(test_kafka_consumer__is_assigned_by_a_slow_broker),
         CASE(test_kafka_consumer__wakes_for_whoever_asks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
