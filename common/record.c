@@ -411,6 +411,7 @@ bool record_encode_grant(struct record *record, const struct journal_row *row, i
         member_number(json, "count", row->amount);
     member_of_basis(json, row, "basis");
     member_of_basis(json, row, "earlier_commits");
+    member_of_basis(json, row, "earlier_digest");
     member_payload(json, row, "payload");
     close_object(json);
     end_record(record);

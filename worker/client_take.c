@@ -44,14 +44,14 @@ static void keep_grant(struct lease_run *run, const struct lease_grant *grant) {
     run->has_grant = true;
 }
 
-enum { ANSWER_TEXTS = 13 };
+enum { ANSWER_TEXTS = 14 };
 
 /* Where the texts of an answer are, in one order for copying out and in. */
 static void texts_of(struct lease_answer *answer, const char **ret_texts[ANSWER_TEXTS]) {
     const char **const texts[ANSWER_TEXTS] = {
         &answer->outcome, &answer->state, &answer->reason, &answer->field, &answer->step, &answer->until,
         &answer->held_by.kind, &answer->held_by.lease, &answer->held_by.resource, &answer->held_by.holder,
-        &answer->held_by.since, &answer->held_by.until, &answer->basis};
+        &answer->held_by.since, &answer->held_by.until, &answer->basis, &answer->earlier_digest};
     memcpy(ret_texts, texts, sizeof texts);
 }
 
@@ -124,7 +124,7 @@ static void take_start(struct lease_run *run, const struct messages_grant *read,
     int64_t now_us = hold_clock_us();
     struct lease_answer answer = {.outcome = "granted", .until = read->until, .fence = read->grant.fence, .remaining_ms = -1,
                                   .held_by = {.fence = -1, .remaining_ms = -1}, .basis = read->basis,
-                                  .earlier_commits = read->earlier_commits};
+                                  .earlier_commits = read->earlier_commits, .earlier_digest = read->earlier_digest};
     keep_grant(run, &read->grant);
     client_keep_answer(run, &answer);
     hold_init(&run->hold, &run->terms, sent_us(run, number), now_us);

@@ -283,6 +283,7 @@ struct lease_answer {
                           first attempt. granted: the same so far, if an earlier attempt covered such rows. See also THE BASIS */
     bool is_recovered; /* the result was lost, and a duplicate gave only its outcome: a basis, if there is one, is unknown */
     bool earlier_commits; /* granted, and the answer to lease_run_report: an earlier attempt of the generation may have committed */
+    const char *earlier_digest; /* granted: the digest that the earlier attempts reported, if they all reported the same */
 };
 
 /* From the handle's own thread, once per command that returned LEASE_PENDING, unless the run is freed first; answer NULL: none

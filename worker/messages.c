@@ -283,6 +283,7 @@ bool messages_read_grant(const struct message *record, struct messages_grant *re
         .until = text_of(root, "until"),
         .basis = text_of(root, "basis"),
         .earlier_commits = has_earlier_commits(root),
+        .earlier_digest = text_of(root, "earlier_digest"),
         .document = document,
     };
     int64_t generation = number_of(root, "generation"), bundled = number_of(root, "count");
@@ -327,7 +328,8 @@ bool messages_read_result(const struct message *record, struct messages_result *
         .answer = {.outcome = text_of(root, "outcome"), .state = text_of(root, "state"), .reason = text_of(root, "reason"),
                    .field = text_of(root, "field"), .step = text_of(root, "step"), .until = text_of(root, "until"),
                    .remaining_ms = number_of(root, "remaining_ms"), .fence = number_of(root, "fence"),
-                   .basis = text_of(root, "basis"), .earlier_commits = has_earlier_commits(root)},
+                   .basis = text_of(root, "basis"), .earlier_commits = has_earlier_commits(root),
+                   .earlier_digest = text_of(root, "earlier_digest")},
         .refresh = refresh > 0 ? (uint64_t)refresh : 0,
         .item_count = json_array_size(json_object_get(root, "items")),
         .document = document,

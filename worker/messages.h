@@ -89,6 +89,7 @@ struct messages_grant {
     const char *until;
     const char *basis; /* NULL: no earlier attempt covered guarded rows */
     bool earlier_commits;
+    const char *earlier_digest;
     struct messages_document *document;
 };
 /* False: not a grant. messages_free(ret->document) otherwise. */

@@ -82,11 +82,15 @@ BEGIN
 END
 $$;
 
--- What a grant, or the result of `begin`, says about the run's basis and resources.
+-- What a grant, or the result of `begin`, says about the run's basis and resources. With `earlier_digest`, a holder can
+-- answer in the form of digest that an earlier release has stored.
 CREATE OR REPLACE FUNCTION lease.granted_basis(l lease.lease) RETURNS jsonb
 LANGUAGE plpgsql AS $$
 BEGIN
-  RETURN lease.with_unguarded(CASE WHEN l.guarded OR NOT l.evidence IS NULL THEN lease.basis_so_far(l) END, l.unguarded_types);
+  RETURN lease.with_unguarded(
+    CASE WHEN cardinality((l.evidence).earlier_digests) = 1
+           THEN coalesce(lease.basis_so_far(l), '{}') || jsonb_build_object('earlier_digest', (l.evidence).earlier_digests[1])
+         WHEN l.guarded OR NOT l.evidence IS NULL THEN lease.basis_so_far(l) END, l.unguarded_types);
 END
 $$;
 
