@@ -141,6 +141,14 @@ CREATE TABLE lease.fence_sample (
   CONSTRAINT fence_sample_pkey PRIMARY KEY (fence)
 );
 
+-- The tables that were fenced, with their names then, to report a lost trigger.
+CREATE TABLE lease.fenced_table (
+  relation regclass NOT NULL,
+  table_name text NOT NULL,
+  column_name name COLLATE "C" NOT NULL,
+  CONSTRAINT fenced_table_pkey PRIMARY KEY (relation)
+);
+
 -- Who may edit guarded rows under a live lease. The run is told of each edit when it finishes.
 CREATE TABLE lease.guard_exception (
   no bigint NOT NULL GENERATED ALWAYS AS IDENTITY,

@@ -90,6 +90,8 @@ CREATE OR REPLACE VIEW lease.guard_advice AS SELECT * FROM lease.link_advice;
 CREATE OR REPLACE VIEW lease.guard_findings AS
   SELECT d.type, d.table_name, d.code, d.stops_starts, d.finding, d.remedy, false AS is_advice FROM lease.side_guard_damage d
   UNION ALL
+  SELECT NULL, d.table_name, d.code, false, d.finding, d.remedy, false FROM lease.fenced_table_damage d
+  UNION ALL
   SELECT a.type, a.table_name, a.code, false, a.finding, a.remedy, true FROM lease.guard_advice a;
 
 CREATE OR REPLACE VIEW lease.admitted_edits AS

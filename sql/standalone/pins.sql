@@ -3,10 +3,11 @@
 
 CREATE OR REPLACE VIEW lease_guard.types AS SELECT g.type, true AS needs_pin FROM lease.guarded g;
 
+-- A run that pins no rows, for the sake of a fenced table, has one row without a resource.
 CREATE OR REPLACE VIEW lease_guard.pinned AS
   SELECT x.type || '/' || i AS resource, p.run, p.holder, p.fence, p.lease_until AS until
-    FROM lease.pin p JOIN lease.pin_part x USING (fence), unnest(coalesce(x.ids, '{*}')) i
-   WHERE p.lease_until > clock_timestamp();
+    FROM lease.pin p LEFT JOIN lease.pin_part x USING (fence), unnest(coalesce(x.ids, '{*}')) i
+   WHERE p.lease_until > clock_timestamp() AND (x.fence IS NOT NULL OR p.state = 'held' AND p.digest IS NOT NULL);
 
 CREATE OR REPLACE FUNCTION lease.assert_pin_call(p_ttl_ms int DEFAULT 1) RETURNS void
 LANGUAGE plpgsql AS $$

@@ -20,8 +20,8 @@ BEGIN
       USING ERRCODE = '42501', HINT = 'Load the file as the owner of these schemas.';
   ELSIF pg_catalog.to_regprocedure('lease_guard.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_guard.version()' INTO v_loaded;
-    IF v_loaded > 1 THEN
-      RAISE EXCEPTION 'this file is version 1 of the guard, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 2 THEN
+      RAISE EXCEPTION 'this file is version 2 of the guard, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
     -- With a fact that the catalog lacks, the next pin generates the guard's functions again if they are outdated.
     UPDATE lease.guarded SET facts = facts || ROW(0, 'reloaded', '', '')::lease.guard_fact;
@@ -137,4 +137,10 @@ BEGIN
 END
 $$;
 
-CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1';
+CREATE TABLE IF NOT EXISTS lease.fenced_table (
+  relation    regclass PRIMARY KEY,
+  table_name  text NOT NULL,
+  column_name name NOT NULL
+);
+
+CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';

@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_db.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/mysql_fence.h"
 #include "coordinator/cli/guard/mysql_guard.h"
 #include "coordinator/cli/guard/pins.h"
 #include "coordinator/report/embedded.h"
@@ -42,6 +43,7 @@ static bool has_code(const struct error *error, const char *prefix) {
 static enum cli_exit fail(struct cli *cli, const struct error *error) {
     static const char *const bad_name_codes[] = {"42P01", "3F000", "42601", "42602", "0A000"};
     bool is_own = cli->options.app_database != NULL;
+    bool adds = cli->command == &command_guard_add || cli->command == &command_guard_fence;
     if (has_code(error, "LE020") || has_code(error, "query_file"))
         return cli_fail(cli, CLI_DATA, NULL, "%s", error->message);
     if (has_code(error, "LE021"))
@@ -51,7 +53,7 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
             cli, CLI_PERMISSION,
             "ls and check need lease_reader; the others need the tables' owner with lease_owner and lease_stamper",
             "%s", error->message);
-    if (is_own && cli->command != &command_guard_add && strstr(error->message, "\"lease") != NULL &&
+    if (is_own && !adds && strstr(error->message, "\"lease") != NULL &&
         (has_code(error, "3F000") || has_code(error, "42P01")))
         return app_db_fail_unguarded(cli);
     if (arguments_has(&cli->arguments, "query") && !has_code(error, "42501") &&
@@ -61,7 +63,7 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
                         "of parameters",
                         "%s", error->message);
     for (size_t i = 0; i < sizeof bad_name_codes / sizeof *bad_name_codes; i++)
-        if (cli->command == &command_guard_add && has_code(error, bad_name_codes[i]))
+        if (adds && has_code(error, bad_name_codes[i]))
             return cli_fail(cli, CLI_DATA,
                             "name tables as in SQL, in the database that 'leasectl migrate' prepared or that "
                             "--app-database names; a name with spaces or capitals needs double quotes: "
@@ -124,12 +126,15 @@ static enum cli_exit execute(struct cli *cli, struct statement statement) {
     return !is_ok ? fail(cli, &error) : has_rows ? statement.exit_if_rows : CLI_YES;
 }
 
-static enum cli_exit print_add(struct cli *cli) {
+static enum cli_exit print_migration(struct cli *cli) {
     struct error error;
     struct buf sql = BUF_INIT;
     bool is_ok = cli->options.app_database == NULL || guard_sql_install(&sql, NULL, &error);
     buf_append_text(&sql, "SELECT * FROM ");
-    is_ok = is_ok && guard_sql_add(&sql, &cli->arguments, &error);
+    if (cli->command == &command_guard_fence)
+        guard_sql_fence(&sql, &cli->arguments);
+    else
+        is_ok = is_ok && guard_sql_add(&sql, &cli->arguments, &error);
     if (is_ok)
         fprintf(cli->out, "%s;\n", buf_text(&sql));
     buf_release(&sql);
@@ -145,7 +150,7 @@ static enum cli_exit run_add(struct cli *cli) {
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'",
                         "--type is required, and so is --columns or --query");
     if (arguments_has(arguments, "print-sql"))
-        return print_add(cli);
+        return print_migration(cli);
     struct error error;
     struct buf sql = BUF_INIT, refill = BUF_INIT;
     buf_append_text(&sql, "SELECT ");
@@ -165,6 +170,24 @@ static enum cli_exit run_add(struct cli *cli) {
     enum cli_exit code = is_ok ? execute(cli, statement) : fail(cli, &error);
     buf_release(&sql);
     buf_release(&refill);
+    return code;
+}
+
+static enum cli_exit run_fence(struct cli *cli) {
+    if (mysql_guard_applies(cli))
+        return mysql_fence_add(cli);
+    if (arguments_has(&cli->arguments, "print-sql"))
+        return print_migration(cli);
+    struct buf sql = BUF_INIT;
+    buf_append_text(&sql, "SELECT ");
+    guard_sql_fence(&sql, &cli->arguments);
+    const struct statement statement = {
+        .sql = buf_text(&sql),
+        .installs = cli->options.app_database != NULL,
+        .note_if_rows = GUARD_FENCED_NOTE,
+    };
+    enum cli_exit code = execute(cli, statement);
+    buf_release(&sql);
     return code;
 }
 
@@ -203,7 +226,7 @@ static enum cli_exit run_check(struct cli *cli) {
     return code;
 }
 
-static enum cli_exit call_with_type(struct cli *cli, const char *function, const char *note) {
+static enum cli_exit call_with_word(struct cli *cli, const char *function, const char *note) {
     struct buf sql = BUF_INIT;
     buf_appendf(&sql, "SELECT lease.%s(", function);
     guard_sql_literal(&sql, cli->arguments.words[0]);
@@ -220,13 +243,16 @@ static enum cli_exit call_with_type(struct cli *cli, const char *function, const
 static enum cli_exit run_convert(struct cli *cli) {
     if (cli->options.app_database != NULL)
         return cli_fail(cli, CLI_USAGE, NULL, "only the coordinator's database has guards with a fence column");
-    return call_with_type(cli, "convert_guard", "the guard uses side rows");
+    return call_with_word(cli, "convert_guard", "the guard uses side rows");
 }
 
 static enum cli_exit run_remove(struct cli *cli) {
+    if (arguments_has(&cli->arguments, "fenced"))
+        return mysql_guard_applies(cli) ? mysql_fence_remove(cli)
+                                        : call_with_word(cli, "unfence_table", GUARD_UNFENCED_NOTE);
     if (mysql_guard_applies(cli))
         return mysql_guard_remove(cli);
-    return call_with_type(cli, "unguard_table", "the guard was removed");
+    return call_with_word(cli, "unguard_table", "the guard was removed");
 }
 
 static const struct argument_option no_options[] = {{0}};
@@ -247,7 +273,13 @@ static const struct argument_option check_options[] = {
     {"type", 0, "A,B", "with --query: the types that the run covers; by default, all"},
     {0},
 };
+static const struct argument_option fence_options[] = {
+    {"column", 0, "COLUMN", "the bigint column that holds the fence (default: " GUARD_FENCE_COLUMN ")"},
+    {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
+    {0},
+};
 static const struct argument_option remove_options[] = {
+    {"fenced", 0, NULL, "the argument is a fenced table; stop checking its fences"},
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
 };
@@ -273,11 +305,26 @@ const struct cli_command command_guard_add = {
     .run = run_add,
 };
 
+const struct cli_command command_guard_fence = {
+    .name = "guard fence",
+    .usage = "TABLE [--column COLUMN]",
+    .summary = "refuse output rows unless their fence's run is live",
+    .help =
+        "Adds triggers to an output table. An insert, or an update that changes the column, then fails with\n"
+        "SQLSTATE LE101 unless the column holds the fence of a live and intact run. Other updates and deletes\n"
+        "pass. It needs the privileges of 'leasectl guard add', and installs the same. In SQL: lease.fence_table.\n",
+    .examples = "$ leasectl guard fence payout\n  a cancelled or expired run can add no payout, by any route\n",
+    .options = fence_options,
+    .words_least = 1,
+    .words_most = 1,
+    .run = run_fence,
+};
+
 const struct cli_command command_guard_ls = {
     .name = "guard ls",
     .usage = "",
     .summary = "list what each guard protects and leaves open",
-    .help = "Lists what the guards are set up to protect. 'leasectl guard check' shows whether they are intact.\n"
+    .help = "Lists what guards and fenced tables protect. 'leasectl guard check' shows whether they are intact.\n"
             "In SQL: lease.guard_protection.\n",
     .examples = "$ leasectl guard ls\n  all guards\n",
     .options = no_options,
@@ -313,10 +360,10 @@ const struct cli_command command_guard_convert = {
 
 const struct cli_command command_guard_remove = {
     .name = "guard remove",
-    .usage = "TYPE",
+    .usage = "TYPE | --fenced TABLE",
     .summary = "remove a guard",
     .help = "Removes the guard from the table and its related tables. While a live run covers a row, it changes\n"
-            "nothing and exits with status 1. In SQL: lease.unguard_table.\n",
+            "nothing and exits with status 1. In SQL: lease.unguard_table, lease.unfence_table.\n",
     .examples = "$ leasectl guard remove album-contract\n  leases no longer block edits of that table\n",
     .options = remove_options,
     .words_least = 1,

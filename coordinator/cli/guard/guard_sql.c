@@ -130,6 +130,17 @@ bool guard_sql_add(struct buf *sql, const struct arguments *arguments, struct er
     return is_ok;
 }
 
+const char *guard_sql_fence_column(const struct arguments *arguments) {
+    return arguments_has(arguments, "column") ? arguments_text(arguments, "column") : GUARD_FENCE_COLUMN;
+}
+
+void guard_sql_fence(struct buf *sql, const struct arguments *arguments) {
+    buf_append_text(sql, "lease.fence_table(");
+    guard_sql_literal(sql, arguments->words[0]);
+    append_option(sql, "p_column", guard_sql_fence_column(arguments));
+    buf_append_byte(sql, ')');
+}
+
 bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments, struct error *error) {
     buf_append_text(sql, "lease.query_findings(");
     bool is_ok = append_reads(sql, arguments, error);

@@ -4,11 +4,21 @@
 
 #include "coordinator/cli/cli.h"
 
+#define GUARD_FENCE_COLUMN "fence"
+#define GUARD_FENCED_NOTE "the table is fenced: its rows now need the fence of a live run"
+#define GUARD_UNFENCED_NOTE "the table's fences are no longer checked"
+
+/* The value of --column, or its default. */
+const char *guard_sql_fence_column(const struct arguments *arguments);
+
 void guard_sql_literal(struct buf *sql, const char *text);
 
 /* Append calls of lease.add_guard and lease.query_findings. They fail if the file of --query cannot be read. */
 bool guard_sql_add(struct buf *sql, const struct arguments *arguments, struct error *error) MUST_USE;
 bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments, struct error *error) MUST_USE;
+
+/* Appends the call of lease.fence_table. */
+void guard_sql_fence(struct buf *sql, const struct arguments *arguments);
 
 /* Appends what loads the standalone guard and the gate. With `db`, it leaves out what that database has already. */
 bool guard_sql_install(struct buf *sql, struct db *db, struct error *error) MUST_USE;

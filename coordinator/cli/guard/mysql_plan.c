@@ -59,19 +59,31 @@ static bool is_named(const struct mysql_table *table, const struct mysql_name *s
     return strcmp(table->schema.text, schema->text) == 0 && strcmp(table->name.text, name->text) == 0;
 }
 
+static bool parse_qualified(struct planner *planner, const char *database, struct mysql_name *schema,
+                            struct mysql_name *name, struct error *error) {
+    snprintf(schema->text, sizeof schema->text, "%s", database);
+    if (!parse_name(planner, name, error))
+        return false;
+    if (skip(planner, '.')) {
+        *schema = *name;
+        if (!parse_name(planner, name, error))
+            return false;
+    }
+    return schema->text[0] != '\0' ||
+           error_set(error, ERROR_REJECT, "LE020", "--app-database names no database for table %s", name->text);
+}
+
+bool mysql_plan_name_table(const char *text, const char *database, struct mysql_table *table, struct error *error) {
+    struct planner planner = {.text = text, .at = text};
+    return parse_qualified(&planner, database, &table->schema, &table->name, error) &&
+           (skip(&planner, '\0') || refuse_syntax(&planner, error));
+}
+
 static bool parse_table(struct planner *planner, const struct mysql_table **ret_table, struct error *error) {
     struct mysql_plan *plan = planner->plan;
     struct mysql_name schema, name;
-    snprintf(schema.text, sizeof schema.text, "%s", plan->database);
-    if (!parse_name(planner, &name, error))
+    if (!parse_qualified(planner, plan->database, &schema, &name, error))
         return false;
-    if (skip(planner, '.')) {
-        schema = name;
-        if (!parse_name(planner, &name, error))
-            return false;
-    }
-    if (schema.text[0] == '\0')
-        return error_set(error, ERROR_REJECT, "LE020", "--app-database names no database for table %s", name.text);
     for (size_t i = 0; i < plan->table_count; i++) {
         *ret_table = &plan->tables[i];
         if (is_named(*ret_table, &schema, &name))

@@ -36,4 +36,8 @@ bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const
                      struct mysql_plan **ret_plan, struct error *error) MUST_USE;
 void mysql_plan_free(struct mysql_plan *plan);
 
+/* Sets the table's schema and name from an argument, without asking the server. */
+bool mysql_plan_name_table(const char *text, const char *database, struct mysql_table *table, struct error *error)
+    MUST_USE;
+
 #endif

@@ -8,9 +8,15 @@
 #include <string.h>
 #include <zlib.h>
 
-static const char *const installed_files[] = {
-    "guard/tables.sql", "guard/edits.sql", "guard/slots.sql", "guard/health.sql", "guard/digest.sql", "guard/rows.sql",
-    "guard/pins.sql",   "guard/purge.sql", "guard/calls.sql", "guard/setup.sql",  "gate.sql",
+/* With the versions of the guard that added them and last changed them. An upgrade leaves the others alone: while a
+ * procedure is being replaced, calls of it fail and triggers miss edits. setup.sql records the version. */
+static const struct {
+    const char *path;
+    int added, changed;
+} installed_files[] = {
+    {"guard/tables.sql", 1, 2}, {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1}, {"guard/health.sql", 1, 1},
+    {"guard/digest.sql", 1, 1}, {"guard/rows.sql", 1, 1},   {"guard/pins.sql", 1, 1},  {"guard/purge.sql", 1, 1},
+    {"guard/calls.sql", 1, 1},  {"guard/fenced.sql", 2, 2}, {"guard/setup.sql", 1, 2}, {"gate.sql", 1, 1},
 };
 
 static const char *const role_names[] = {"root", "child", "reference"};
@@ -56,15 +62,18 @@ static void add_file(struct buf *script, const char *text) {
     }
 }
 
-void mysql_script_install(struct buf *script) {
+void mysql_script_install(struct buf *script, int installed_version) {
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
-        add_file(script, mysql_embedded(installed_files[i]));
+        if (installed_files[i].changed > installed_version)
+            add_file(script, mysql_embedded(installed_files[i].path));
 }
 
-size_t mysql_script_count_procedures(void) {
+size_t mysql_script_count_procedures(int version) {
     struct buf script = BUF_INIT;
     size_t count = 0;
-    mysql_script_install(&script);
+    for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
+        if (installed_files[i].added <= version)
+            add_file(&script, mysql_embedded(installed_files[i].path));
     for (size_t at = 0; at < script.size; at += strlen(script.data + at) + 1)
         count += starts_with(script.data + at, "CREATE PROCEDURE");
     buf_release(&script);

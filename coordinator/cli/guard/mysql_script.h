@@ -5,7 +5,8 @@
 #include "coordinator/cli/guard/mysql_plan.h"
 
 /* What the files of sql/mysql/ record in lease_guard.version and lease_gate.version. */
-enum { MYSQL_GUARD_VERSION = 1, MYSQL_GATE_VERSION = 1 };
+enum { MYSQL_GUARD_VERSION = 2, MYSQL_GATE_VERSION = 1 };
+enum { MYSQL_FENCED_VERSION = 2 }; /* the first with fenced tables */
 
 enum { MYSQL_DEFINITION_SIZE = 9 };
 
@@ -21,9 +22,10 @@ void mysql_script_add(struct buf *script, const char *format, ...) __attribute__
 void mysql_script_begin(struct buf *script, int lock_wait_s);
 void mysql_script_end(struct buf *script);
 
-void mysql_script_install(struct buf *script);
-/* The number of procedures that it creates. */
-size_t mysql_script_count_procedures(void);
+/* Adds the files that have changed since that version of the guard; 0 stands for none. */
+void mysql_script_install(struct buf *script, int installed_version);
+/* The number of procedures in that version of the guard, with the gate's. */
+size_t mysql_script_count_procedures(int version);
 
 /* A checksum of all that the plan's triggers and nodes depend on. */
 void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]);

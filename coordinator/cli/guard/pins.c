@@ -31,8 +31,18 @@ static void note_row(void *context, const struct app_row *row) {
     *(bool *)context = true;
 }
 
+bool pins_find_fenced(struct app_db *db, enum pins_guard *ret_guard, struct error *error) {
+    *ret_guard = PINS_UNGUARDED;
+    return app_db_query(db, "SELECT CASE WHEN needs_pin THEN 1 ELSE 0 END FROM lease_guard.fenced_tables LIMIT 1", NULL,
+                        0, &(struct app_reader){keep_guard, ret_guard}, error) ||
+           lacks_guard(error);
+}
+
 bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) {
-    *ret_found = false;
+    enum pins_guard fenced = PINS_UNGUARDED;
+    if (!pins_find_fenced(db, &fenced, error))
+        return false;
+    *ret_found = fenced != PINS_UNGUARDED;
     return app_db_query(db, "SELECT 1 FROM lease_guard.types LIMIT 1", NULL, 0,
                         &(struct app_reader){note_row, ret_found}, error);
 }

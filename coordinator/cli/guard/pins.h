@@ -11,6 +11,9 @@ enum pins_guard {
     PINS_NEEDED,
 };
 
+/* The same for fenced tables, which need a pin of every run that writes to them. */
+bool pins_find_fenced(struct app_db *db, enum pins_guard *ret_guard, struct error *error) MUST_USE;
+
 bool pins_find_guard(struct app_db *db, const char *type, enum pins_guard *ret_guard, struct error *error) MUST_USE;
 /* Whether any table is guarded. */
 bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;

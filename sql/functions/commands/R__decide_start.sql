@@ -31,6 +31,8 @@ BEGIN
   ELSIF t.refusal IS NULL AND k.max_held IS NOT NULL AND NOT lease.has_room(c, k, p_leases, p_batch.at) THEN
     t.refusal := 'busy';
     t.reason := 'max_held';
+  ELSIF t.refusal IS NULL AND l.fence IS NOT NULL THEN
+    t.refusal := CASE WHEN lease.is_writing_output(l.fence) THEN 'busy' END;
   END IF;
   IF t.refusal IS NULL AND (c.more OR c.resources <> '{}') THEN
     t := lease.take_resources(l, c, lease.names_of(c), p_batch, p_leases, p_fences);

@@ -28,6 +28,11 @@ CREATE OR REPLACE VIEW lease.guard_protection AS
     SELECT a.type, NULL, a.table_name, false, a.finding FROM lease.guard_advice a
     UNION ALL
     SELECT d.type, NULL, d.table_name, false, d.finding FROM lease.side_guard_damage d WHERE d.stops_starts AND d.was_built
+    UNION ALL
+    SELECT NULL, NULL, f.table_name, true, format('INSERT, UPDATE of %s, except under a live run (fenced table)', f.column_name)
+      FROM lease_guard.fenced_tables f
+    UNION ALL
+    SELECT NULL, NULL, d.table_name, false, d.finding FROM lease.fenced_table_damage d
   )
   SELECT type, table_name, is_protected, detail FROM line ORDER BY type, NOT is_protected, no, table_name, detail;
 

@@ -101,4 +101,4 @@ BEGIN
   COMMIT;
 END //
 
-INSERT IGNORE INTO lease_guard.version VALUES (1) //
+INSERT IGNORE INTO lease_guard.version VALUES (2) //

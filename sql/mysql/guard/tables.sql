@@ -12,7 +12,7 @@ BEGIN
     SIGNAL SQLSTATE 'LE102' SET MESSAGE_TEXT = 'a newer version of lease_guard is installed';
   END IF;
 END //
-CALL lease_guard.refuse_downgrade(1) //
+CALL lease_guard.refuse_downgrade(2) //
 
 -- ---- what is guarded ----
 
@@ -141,7 +141,11 @@ SELECT p.fence, CONVERT(p.run USING utf8mb4) COLLATE utf8mb4_bin AS run, p.holde
   FROM lease_guard.verdict v JOIN lease_guard.pin p ON p.fence = v.fence
  WHERE v.ended_at IS NULL //
 
+-- A run that pins no rows, for the sake of a fenced table, has one row without a resource.
 CREATE OR REPLACE VIEW lease_guard.pinned AS
 SELECT k.resource, p.run, p.holder, p.fence, p.until
   FROM lease_guard.intact_pins p STRAIGHT_JOIN lease_guard.pinned_key k ON k.fence = p.fence
- WHERE k.is_root AND p.until > UTC_TIMESTAMP(6) //
+ WHERE p.until > UTC_TIMESTAMP(6)
+   AND (k.is_root OR k.hash = REPEAT(0x00, 16)
+        AND EXISTS (SELECT 1 FROM lease_guard.verdict s WHERE s.fence = p.fence AND s.digest IS NOT NULL)
+        AND NOT EXISTS (SELECT 1 FROM lease_guard.pinned_type t WHERE t.fence = p.fence)) //

@@ -61,6 +61,7 @@ BEGIN
   END LOOP;
   DROP FOREIGN DATA WRAPPER IF EXISTS w CASCADE;
   DELETE FROM lease.guarded;
+  DELETE FROM lease.fenced_table;
   DELETE FROM lease.lease;
   DELETE FROM lease.side_row;
   DELETE FROM lease.relinked;

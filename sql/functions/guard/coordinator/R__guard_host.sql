@@ -29,6 +29,15 @@ LANGUAGE sql STABLE AS $$
      AND pg_has_role(session_user, 'lease_holder', 'MEMBER')
 $$;
 
+-- Whether an open transaction has written to a fenced table under the fence. If not, none can before the caller commits.
+CREATE OR REPLACE FUNCTION lease.is_writing_output(p_fence bigint) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN CASE WHEN EXISTS (SELECT FROM lease.fenced_table) THEN NOT pg_try_advisory_xact_lock(lease.verify_lock(p_fence))
+              ELSE false END;
+END
+$$;
+
 -- Overlapping transactions could starve a queued start over the whole table. While only they are in its way, later
 -- ones are refused. Parked edits keep their turn.
 CREATE OR REPLACE FUNCTION lease.yield_to_queued_start(p_type text) RETURNS void

@@ -106,6 +106,8 @@ CREATE OR REPLACE VIEW lease.guard_findings AS
   UNION ALL
   SELECT d.type, d.table_name, d.code, d.stops_starts, d.finding, d.remedy, false FROM lease.side_guard_damage d
   UNION ALL
+  SELECT NULL, d.table_name, d.code, false, d.finding, d.remedy, false FROM lease.fenced_table_damage d
+  UNION ALL
   SELECT a.type, a.table_name, a.code, false, a.finding, a.remedy, true FROM lease.guard_advice a;
 
 -- Those that stop starts, the first six of them. Most houses guard no table or some, and to plan the view costs more than to run it: it is not touched

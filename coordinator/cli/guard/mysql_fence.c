@@ -1,0 +1,173 @@
+/* Writes the triggers of a fenced table; see mysql_fence.h and sql/mysql/guard/fenced.sql. */
+#include "coordinator/cli/guard/mysql_fence.h"
+
+#include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql_script.h"
+#include "coordinator/cli/guard/mysql_session.h"
+
+#include <string.h>
+#include <zlib.h>
+
+enum { CHECKSUM_SIZE = 9, STEM_SIZE = 32 };
+
+struct fence {
+    struct mysql_session session;
+    struct mysql_table table;
+    const char *column;           /* NULL while it is removed */
+    char checksum[CHECKSUM_SIZE]; /* of the two names, because a trigger's name is unique in its database */
+    char stem[STEM_SIZE];         /* the triggers' name without the event; empty while it is removed */
+};
+
+/* $1 is the schema, $2 the table, $3 the column and $4 the stem. */
+static bool count(struct fence *fence, const char *sql, long *ret_count) {
+    const char *const parameters[] = {fence->table.schema.text, fence->table.name.text, fence->column, fence->stem};
+    return app_db_query(fence->session.db, sql, parameters, 4, &(struct app_reader){mysql_keep_number, ret_count},
+                        &fence->session.error);
+}
+
+static bool open_fence(struct fence *fence) {
+    return mysql_session_open(&fence->session) &&
+           mysql_plan_name_table(fence->session.cli->arguments.words[0], fence->session.database.text, &fence->table,
+                                 &fence->session.error);
+}
+
+static void name_triggers(struct fence *fence) {
+    const char *table = fence->table.name.text, *column = fence->column != NULL ? fence->column : "";
+    uLong sum =
+        crc32(crc32(0, (const Bytef *)table, (uInt)strlen(table) + 1), (const Bytef *)column, (uInt)strlen(column));
+    snprintf(fence->checksum, sizeof fence->checksum, "%08lx", sum);
+    if (fence->column != NULL)
+        snprintf(fence->stem, sizeof fence->stem, "lease_guard_%s_fence_", fence->checksum);
+}
+
+/* The table's fence triggers, other than those of the stem. */
+static bool find_drops(struct fence *fence, struct buf *script) {
+    const char *const parameters[] = {fence->table.schema.text, fence->table.name.text, fence->stem};
+    return mysql_session_find_drops(&fence->session, mysql_embedded("queries/fence_triggers.sql"), parameters, 3,
+                                    script);
+}
+
+/* The schema and the name, as two values. */
+static void append_table(const struct fence *fence, struct buf *sql) {
+    if (strcmp(fence->table.schema.text, fence->session.database.text) == 0)
+        buf_append_text(sql, "CONVERT(DATABASE() USING utf8mb4)");
+    else
+        mysql_append_quoted(fence->table.schema.text, '\'', sql);
+    buf_append_text(sql, ", ");
+    mysql_append_quoted(fence->table.name.text, '\'', sql);
+}
+
+/* ---- adding ---- */
+
+static bool find_column(struct fence *fence) {
+    struct error *error = &fence->session.error;
+    const struct mysql_column *column = NULL;
+    long is_bigint = 0;
+    fence->column = guard_sql_fence_column(&fence->session.cli->arguments);
+    if (!mysql_table_read(fence->session.db, &fence->table, error) ||
+        !count(fence,
+               "SELECT COUNT(*) FROM information_schema.columns "
+               "WHERE table_schema = $1 AND table_name = $2 AND column_name = $3 AND data_type = 'bigint'",
+               &is_bigint))
+        return false;
+    if (!is_bigint)
+        return error_set(error, ERROR_REJECT, "LE020", "%s has no bigint column %s; a fence needs 53 bits, so add one",
+                         fence->table.name.text, fence->column);
+    if (!mysql_table_find_column(&fence->table, fence->column, &column, error))
+        return false;
+    fence->column = column->name.text;
+    return true;
+}
+
+/* A check costs twenty times as much as a row in bulk, and its locks last until the commit. So a row skips it if the
+ * statement's previous row had the same fence. A statement is known by the microsecond of its start. A session can
+ * freeze that clock, so the previous row must also be less than 50 microseconds old, in which no transaction can end
+ * and another begin. An AFTER trigger sees the value that other triggers have set. */
+static void add_trigger(const struct fence *fence, const char *event, struct buf *script) {
+    const char *database = fence->session.database.text, *schema = fence->table.schema.text;
+    struct buf name = BUF_INIT, column = BUF_INIT;
+    buf_appendf(&name, "%s%s", fence->stem, event);
+    mysql_append_quoted(fence->column, '`', &column);
+    buf_append_text(script, "DROP TRIGGER IF EXISTS ");
+    mysql_append_name(database, schema, name.data, script);
+    mysql_script_end_statement(script);
+    buf_append_text(script, "CREATE TRIGGER ");
+    mysql_append_name(database, schema, name.data, script);
+    buf_appendf(script, " AFTER %s ON ", event);
+    mysql_append_name(database, schema, fence->table.name.text, script);
+    buf_append_text(script, " FOR EACH ROW\nBEGIN IF NOT @lease_guard_restoring <=> 1");
+    if (strcmp(event, "update") == 0)
+        buf_appendf(script, " AND NOT OLD.%s <=> NEW.%s", column.data, column.data);
+    buf_appendf(script,
+                " THEN\n"
+                "  IF (@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
+                "      AND SYSDATE(6) - @lease_guard_row_at BETWEEN 0.000001 AND 0.00005) IS NOT TRUE THEN\n"
+                "    CALL lease_guard.admit_fence(NEW.%s);\n"
+                "    SET @lease_guard_fence = NEW.%s, @lease_guard_began = @@timestamp;\n"
+                "  END IF;\n"
+                "  SET @lease_guard_row_at = SYSDATE(6) + 0;\n"
+                "END IF; END",
+                column.data, column.data, column.data);
+    mysql_script_end_statement(script);
+    buf_release(&name);
+    buf_release(&column);
+}
+
+/* The table is listed first, so that runs pin by the time that it refuses rows. Former triggers go last. */
+static bool add_fence(struct fence *fence) {
+    struct buf steps = BUF_INIT;
+    mysql_script_add(&steps, "CALL lease_guard.find_server_fault(@lease_guard_cause)");
+    mysql_script_add(&steps, "CALL lease_guard.refuse(@lease_guard_cause)");
+    buf_append_text(&steps, "REPLACE INTO lease_guard.fenced_table VALUES (");
+    append_table(fence, &steps);
+    buf_append_text(&steps, ", ");
+    mysql_append_quoted(fence->column, '\'', &steps);
+    mysql_script_add(&steps, ", '%s')", fence->stem);
+    add_trigger(fence, "insert", &steps);
+    add_trigger(fence, "update", &steps);
+    bool is_ok = find_drops(fence, &steps) && mysql_session_deliver(&fence->session, "fence", fence->checksum, &steps);
+    buf_release(&steps);
+    return is_ok;
+}
+
+enum cli_exit mysql_fence_add(struct cli *cli) {
+    bool prints = arguments_has(&cli->arguments, "print-sql");
+    struct fence fence = {.session = {.cli = cli}};
+    long is_in_place = 0;
+    bool is_ok = open_fence(&fence) && find_column(&fence);
+    name_triggers(&fence);
+    if (is_ok && !prints) /* replacing intact triggers would leave the table open for a moment */
+        is_ok = mysql_session_upgrade(&fence.session) &&
+                count(&fence, mysql_embedded("queries/fence_in_place.sql"), &is_in_place);
+    is_ok = is_ok && (is_in_place || add_fence(&fence));
+    if (is_ok && !prints)
+        cli_note(cli, GUARD_FENCED_NOTE);
+    mysql_table_release(&fence.table);
+    return mysql_session_close(&fence.session, is_ok, CLI_YES);
+}
+
+/* ---- removing ---- */
+
+enum cli_exit mysql_fence_remove(struct cli *cli) {
+    struct fence fence = {.session = {.cli = cli}};
+    struct buf steps = BUF_INIT;
+    long is_listed = 0;
+    bool is_ok =
+        open_fence(&fence) && find_drops(&fence, &steps) &&
+        (fence.session.version < MYSQL_FENCED_VERSION ||
+         count(&fence, "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE table_schema = $1 AND table_name = $2",
+               &is_listed));
+    if (is_ok && !is_listed && steps.size == 0)
+        is_ok =
+            error_set(&fence.session.error, ERROR_REJECT, "LE020", "%s is not a fenced table", fence.table.name.text);
+    name_triggers(&fence);
+    buf_append_text(&steps, "DELETE FROM lease_guard.fenced_table WHERE (table_schema, table_name) = (");
+    append_table(&fence, &steps);
+    mysql_script_add(&steps, ")");
+    is_ok = is_ok && mysql_session_deliver(&fence.session, "unfence", fence.checksum, &steps);
+    if (is_ok && !arguments_has(&cli->arguments, "print-sql"))
+        cli_note(cli, GUARD_UNFENCED_NOTE);
+    buf_release(&steps);
+    return mysql_session_close(&fence.session, is_ok, CLI_YES);
+}

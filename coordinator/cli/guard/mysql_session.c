@@ -1,0 +1,165 @@
+/* See mysql_session.h. */
+#include "coordinator/cli/guard/mysql_session.h"
+
+#include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql_script.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    /* Queries queue behind DDL that waits for a table, so it waits briefly and tries again. A printed script cannot. */
+    LOCK_WAIT_S = 1,
+    LOCK_TRIES = 15,
+    LOCK_PAUSE_MS = 1000,
+    PRINTED_LOCK_WAIT_S = 10,
+};
+
+/* ---- statements ---- */
+
+bool mysql_session_query(struct mysql_session *session, const char *sql, const char *parameter,
+                         const struct app_reader *reader) {
+    return app_db_query(session->db, sql, &parameter, parameter != NULL, reader, &session->error);
+}
+
+void mysql_keep_number(void *context, const struct app_row *row) {
+    *(long *)context = row->values[0] != NULL ? strtol(row->values[0], NULL, 10) : 0;
+}
+
+bool mysql_session_query_number(struct mysql_session *session, const char *sql, const char *parameter,
+                                long *ret_number) {
+    return mysql_session_query(session, sql, parameter, &(struct app_reader){mysql_keep_number, ret_number});
+}
+
+static bool run_statement(struct mysql_session *session, const char *sql) {
+    for (int tries = 1; !mysql_session_query(session, sql, NULL, NULL); tries++) {
+        if (strcmp(session->error.code, "55P03") != 0 || tries == LOCK_TRIES)
+            return false;
+        if (tries == 1)
+            cli_note(session->cli, "waiting for open transactions on the tables");
+        cli_pause_ms(LOCK_PAUSE_MS);
+    }
+    return true;
+}
+
+static bool run_script(struct mysql_session *session, const struct buf *script) {
+    for (size_t at = 0; at < script->size; at += strlen(script->data + at) + 1)
+        if (!run_statement(session, script->data + at))
+            return false;
+    return true;
+}
+
+static void print_row(void *context, const struct app_row *row) {
+    output_row(context, row->values);
+}
+
+bool mysql_session_print(struct mysql_session *session, const char *const *queries, const struct output_column *columns,
+                         size_t count, size_t *ret_rows) {
+    struct cli *cli = session->cli;
+    struct output output;
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, count);
+    bool is_ok = true;
+    for (; is_ok && *queries != NULL; queries++)
+        is_ok = mysql_session_query(session, *queries, NULL, &(struct app_reader){print_row, &output});
+    *ret_rows = output_end(&output);
+    return is_ok;
+}
+
+/* ---- the session ---- */
+
+static void keep_installed(void *context, const struct app_row *row) {
+    enum { DATABASE, TABLES, PROCEDURES, TRIGGERS };
+    struct mysql_session *session = context;
+    snprintf(session->database.text, sizeof session->database.text, "%s", row->values[DATABASE]);
+    session->has_tables = strcmp(row->values[TABLES], "3") == 0;
+    session->procedures = strtoul(row->values[PROCEDURES], NULL, 10);
+    session->has_triggers = strcmp(row->values[TRIGGERS], "0") != 0;
+}
+
+bool mysql_session_open(struct mysql_session *session) {
+    struct buf settings = BUF_INIT;
+    long guard_version = 0, gate_version = 0;
+    mysql_script_begin(&settings, LOCK_WAIT_S);
+    mysql_script_add(&settings, "SET group_concat_max_len = 1000000, innodb_lock_wait_timeout = %d", LOCK_WAIT_S);
+    bool is_ok = app_db_open(session->cli->options.app_database, CLI_UNBOUNDED, &session->db, &session->error) &&
+                 run_script(session, &settings) &&
+                 mysql_session_query(session, mysql_embedded("queries/installed.sql"), NULL,
+                                     &(struct app_reader){keep_installed, session});
+    buf_release(&settings);
+    if (!is_ok || !session->has_tables)
+        return is_ok;
+    if (!mysql_session_query_number(session, "SELECT MAX(version) FROM lease_guard.version", NULL, &guard_version) ||
+        !mysql_session_query_number(session, "SELECT MAX(version) FROM lease_gate.version", NULL, &gate_version))
+        return false;
+    if (gate_version == MYSQL_GATE_VERSION && session->procedures >= mysql_script_count_procedures((int)guard_version))
+        session->version = (int)guard_version;
+    return (guard_version <= MYSQL_GUARD_VERSION && gate_version <= MYSQL_GATE_VERSION) ||
+           error_set(&session->error, ERROR_FATAL, "LE102", "the installed guard is newer than this leasectl");
+}
+
+enum cli_exit mysql_session_close(struct mysql_session *session, bool is_ok, enum cli_exit code) {
+    static const struct {
+        const char *code;
+        enum cli_exit exit;
+        const char *next;
+    } meanings[] = {
+        {"LE021", CLI_NO, "wait until the run ends, or cancel it"},
+        {"LE102", CLI_CONFIGURATION, "use the leasectl of that version"},
+        {"55P03", CLI_TEMPORARY, "end the open transactions on the tables, and run the command again to complete it"},
+        {"42501", CLI_PERMISSION,
+         "the login needs ALL on lease_guard.* and lease_gate.*, and SELECT and TRIGGER on the tables; with binary "
+         "logging, also SUPER or the server setting log_bin_trust_function_creators = 1"},
+    };
+    app_db_free(session->db);
+    for (size_t i = 0; !is_ok && i < sizeof meanings / sizeof *meanings; i++)
+        if (strcmp(session->error.code, meanings[i].code) == 0)
+            return cli_fail(session->cli, meanings[i].exit, meanings[i].next, "%s", session->error.message);
+    return is_ok ? code : app_db_fail(session->cli, &session->error);
+}
+
+/* ---- changing ---- */
+
+struct drops {
+    const char *database;
+    struct buf *script;
+};
+
+static void add_drop(void *context, const struct app_row *row) {
+    struct drops *drops = context;
+    buf_append_text(drops->script, "DROP TRIGGER IF EXISTS ");
+    mysql_append_name(drops->database, row->values[0], row->values[1], drops->script);
+    mysql_script_end_statement(drops->script);
+}
+
+bool mysql_session_find_drops(struct mysql_session *session, const char *sql, const char *const *parameters,
+                              size_t count, struct buf *script) {
+    struct drops drops = {session->database.text, script};
+    return app_db_query(session->db, sql, parameters, count, &(struct app_reader){add_drop, &drops}, &session->error);
+}
+
+bool mysql_session_deliver(struct mysql_session *session, const char *action, const char *name,
+                           const struct buf *steps) {
+    bool prints = arguments_has(&session->cli->arguments, "print-sql");
+    struct buf script = BUF_INIT, title = BUF_INIT;
+    mysql_script_begin(&script, prints ? PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
+    mysql_script_install(&script, prints ? 0 : session->version);
+    buf_append(&script, buf_text(steps), steps->size);
+    mysql_script_end(&script);
+    buf_appendf(&title, "%s-%s", action, name);
+    if (prints)
+        mysql_script_print(&script, buf_text(&title), session->cli->out);
+    bool is_ok = prints || run_script(session, &script);
+    buf_release(&script);
+    buf_release(&title);
+    return is_ok;
+}
+
+bool mysql_session_upgrade(struct mysql_session *session) {
+    struct buf script = BUF_INIT;
+    mysql_script_install(&script, session->version);
+    bool is_ok = run_script(session, &script);
+    if (is_ok)
+        session->version = MYSQL_GUARD_VERSION;
+    buf_release(&script);
+    return is_ok;
+}

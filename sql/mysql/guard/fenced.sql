@@ -1,0 +1,97 @@
+-- Fenced tables: a row may be inserted, or given another fence, only under a live and intact pin.
+-- coordinator/cli/guard/mysql_fence.c writes their triggers, which call admit_fence.
+
+CREATE TABLE IF NOT EXISTS lease_guard.fenced_table (
+  table_schema varchar(64),
+  table_name   varchar(64),
+  column_name  varchar(64) NOT NULL,
+  triggers     varchar(64) NOT NULL COMMENT 'their name without the event',
+  PRIMARY KEY (table_schema, table_name)
+) ENGINE = InnoDB //
+
+CREATE OR REPLACE VIEW lease_guard.fenced_tables AS
+SELECT CONCAT(table_schema, '.', table_name) AS table_name, column_name, true AS needs_pin
+  FROM lease_guard.fenced_table //
+
+-- verify for a trigger, which may neither set a savepoint nor roll back. It raises the same errors and takes the same
+-- locks. The expiry is judged by the real time, because a statement's clock stands still and a session can set it.
+DROP PROCEDURE IF EXISTS lease_guard.admit_fence //
+CREATE PROCEDURE lease_guard.admit_fence(p_fence bigint) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_claim_id, v_state, v_detail, v_digest text;
+  DECLARE v_zone varchar(64) DEFAULT @@time_zone;
+  DECLARE v_now, v_until datetime(6);
+  DECLARE v_message varchar(128);
+  DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
+
+  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+  SELECT p.claim_id INTO v_claim_id FROM pin p WHERE p.fence = p_fence;
+  CALL read_verdict(p_fence, v_claim_id, v_state, v_detail, v_digest);
+  IF p_fence IS NULL THEN
+    SET v_detail = 'a row of a fenced table has no fence';
+  ELSEIF v_state = 'intact' AND v_digest IS NULL THEN
+    SET v_state = 'incomplete', v_detail = 'the pin was not sealed when this transaction began';
+  ELSEIF v_state = 'intact' THEN
+    SET v_state = 'lost';
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    SELECT locked.state, locked.detail INTO v_state, v_detail FROM verdict locked
+     WHERE locked.fence = p_fence LOCK IN SHARE MODE;
+    SET time_zone = '+00:00';
+    SET v_now = SYSDATE(6);
+    SET time_zone = v_zone;
+    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+    SELECT t.until INTO v_until FROM term t FORCE INDEX (PRIMARY)
+     WHERE t.fence = p_fence AND t.until > v_now LIMIT 1 LOCK IN SHARE MODE;
+    IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
+      SET v_state = 'expired', v_detail = 'the pin was not extended in time';
+    ELSEIF v_state = 'intact' THEN
+      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+      SELECT MAX(e.detail) INTO v_detail
+        FROM (SELECT l.detail FROM late_edit l WHERE l.no > 64 * p_fence ORDER BY l.no LIMIT 63 LOCK IN SHARE MODE) e;
+      SET v_state = IF(v_detail IS NULL, 'intact', 'changed');
+    END IF;
+  END IF;
+  IF v_state <> 'intact' THEN
+    SET v_message = LEFT(CONCAT(v_state, ': ', CONCAT_WS(', ', CONCAT('fence ', p_fence), v_detail)), 128);
+    SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_message;
+  END IF;
+END //
+
+-- For leasectl: with p_lists the lines of `guard ls`, and otherwise the findings, in the columns of check_guards.
+-- It runs as its definer, which can see the triggers.
+DROP PROCEDURE IF EXISTS lease_guard.report_fenced_tables //
+CREATE PROCEDURE lease_guard.report_fenced_tables(p_lists boolean)
+BEGIN
+  DECLARE v_schema, v_table, v_column, v_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin;
+  DECLARE v_name, v_engine, v_finding text;
+  DECLARE v_trigger_count, v_has_column int;
+  DECLARE fenced CURSOR FOR SELECT table_schema, table_name, column_name, triggers FROM fenced_table ORDER BY 1, 2;
+  DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+  OPEN fenced;
+  LOOP
+    FETCH fenced INTO v_schema, v_table, v_column, v_triggers;
+    SELECT MAX(engine) INTO v_engine FROM information_schema.tables WHERE table_schema = v_schema AND table_name = v_table;
+    SELECT COUNT(*) INTO v_trigger_count FROM information_schema.triggers
+     WHERE event_object_schema = v_schema AND event_object_table = v_table
+       AND LEFT(trigger_name, CHAR_LENGTH(v_triggers)) = v_triggers;
+    SELECT COUNT(*) INTO v_has_column FROM information_schema.columns
+     WHERE table_schema = v_schema AND table_name = v_table AND HEX(column_name) = HEX(v_column);
+    SET v_name = CONCAT(v_schema, '.', v_table), v_finding = CASE
+      WHEN v_engine IS NULL THEN 'the fenced table is gone or was renamed'
+      WHEN v_trigger_count < 2 THEN 'stale fences are not refused: a trigger is missing, or the table was replaced'
+      WHEN NOT v_has_column THEN CONCAT('writes fail, because column ', v_column, ' was renamed or dropped')
+      WHEN v_engine <> 'InnoDB' THEN 'a refused row stays, because the table does not use InnoDB' END;
+    IF p_lists THEN
+      SELECT NULL, v_name, IF(v_finding IS NULL, 'true', 'false'),
+             COALESCE(v_finding, CONCAT('INSERT, UPDATE of ', v_column, ', except under a live run (fenced table)'));
+    ELSEIF v_engine IS NULL THEN
+      SELECT NULL, v_name, 'fence_table_dropped', 'false', v_finding,
+             'run ''leasectl guard remove --fenced'' with this name; after a rename, also fence the new name';
+    ELSEIF v_finding IS NOT NULL THEN
+      SELECT NULL, v_name, 'fence_not_checked', 'false', v_finding,
+             IF(v_engine = 'InnoDB', 'run ''leasectl guard fence'' again, with the present names',
+                CONCAT('ALTER TABLE ', v_name, ' ENGINE = InnoDB'));
+    END IF;
+  END LOOP;
+END //
