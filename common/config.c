@@ -26,6 +26,7 @@ struct setting {
     char *value; /* as given, or read from the secret file */
     char *where; /* "--batch-messages", "LEASE_BATCH_MESSAGES", "/etc/lease.conf:12"; NULL = this source said nothing */
     bool is_path; /* value is still the path of a secret file */
+    char *path;   /* of the secret file, once it has been read */
 };
 
 struct property {
@@ -204,6 +205,7 @@ void config_free(struct config *config) {
         for (int origin = 0; origin < CONFIG_ORIGINS; origin++) {
             wipe_and_free(config->settings[i][origin].value);
             free(config->settings[i][origin].where);
+            free(config->settings[i][origin].path);
         }
     for (size_t i = 0; i < config->property_count; i++) {
         free(config->properties[i].name);
@@ -837,9 +839,25 @@ static bool read_secret_setting(struct config *config, const struct config_row *
     if (!config_read_secret(setting->value, &secret, error))
         return error_prefix(error, "%s (%s)", row->key, setting->where);
     drop_byte_order_mark(secret, (size_t)row->minimum);
-    free(setting->value);
+    setting->path = setting->value;
     setting->value = secret;
     setting->is_path = false;
+    return true;
+}
+
+bool config_reread_secret(const struct config *config, const char *key, char **ret_secret, struct error *error) {
+    const struct config_row *row = config->schema->rows;
+    while (strcmp(row->key, key) != 0)
+        row++;
+    enum config_origin origin;
+    const struct setting *setting = winner(config, row, &origin);
+    if (setting->path == NULL) {
+        *ret_secret = memory_copy_text(setting->value);
+        return true;
+    }
+    if (!config_read_secret(setting->path, ret_secret, error))
+        return error_prefix(error, "%s (%s)", row->key, setting->where);
+    drop_byte_order_mark(*ret_secret, (size_t)row->minimum);
     return true;
 }
 

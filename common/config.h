@@ -129,6 +129,8 @@ void config_help_each(const struct config_schema *schema, void (*each)(void *con
  * engines mount secrets so, with the modes and owners of wherever they come from. Trailing line ends are dropped.
  * free() the text, better after wiping. */
 bool config_read_secret(const char *path, char **ret_secret, struct error *error) MUST_USE;
+/* A copy of a secret setting that is set, as it is now: its file, if it has one, is read again. After config_store; any thread. */
+bool config_reread_secret(const struct config *config, const char *key, char **ret_secret, struct error *error) MUST_USE;
 
 /* For documents and tests: "--batch-messages" and "LEASE_BATCH_MESSAGES". */
 void config_flag_name(const char *key, struct buf *out);

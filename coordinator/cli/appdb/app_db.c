@@ -62,6 +62,19 @@ bool app_db_open(const char *url, int deadline_ms, struct app_db **ret_db, struc
     return true;
 }
 
+bool app_db_open_setting(const struct options *options, const char *key, int deadline_ms, struct app_db **ret_db,
+                         struct error *error) {
+    char *url = NULL;
+    if (!config_reread_secret(options->config, key, &url, error)) {
+        error->kind = ERROR_RETRY; /* it was readable at the start, so it is being replaced */
+        return false;
+    }
+    bool is_open = app_db_open(url, deadline_ms, ret_db, error);
+    explicit_bzero(url, strlen(url));
+    free(url);
+    return is_open;
+}
+
 void app_db_free(struct app_db *db) {
     if (db == NULL)
         return;

@@ -34,6 +34,10 @@ enum app_dialect app_db_dialect_of(const char *url);
 
 /* deadline_ms bounds the wait for each answer (MySQL: rounded up to seconds); CLI_UNBOUNDED waits for ever. */
 bool app_db_open(const char *url, int deadline_ms, struct app_db **ret_db, struct error *error) MUST_USE;
+/* For long work: opens the database of a setting, and first rereads its file, where a short-lived password is renewed.
+ */
+bool app_db_open_setting(const struct options *options, const char *key, int deadline_ms, struct app_db **ret_db,
+                         struct error *error) MUST_USE;
 void app_db_free(struct app_db *db);
 
 enum app_dialect app_db_dialect(const struct app_db *db);

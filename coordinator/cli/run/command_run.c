@@ -183,16 +183,19 @@ static enum cli_exit check_basis(struct job *job) {
     return CLI_YES;
 }
 
-/* leasectl cannot see the command's commits, so it announces them in advance. */
+/* leasectl cannot see the command's commits, so it announces them in advance. That renewal follows the pin, so it is
+ * refused after a cancel that found no pin to revoke. */
 static enum cli_exit establish_basis(struct job *job) {
     struct error error;
     enum cli_exit code = check_basis(job);
     bool may_be_continued = job->start.resource_count > 0 && !job->start.recurring;
-    if (code != CLI_YES || !(run_basis_exists(&job->basis) || may_be_continued))
+    bool announces = run_basis_exists(&job->basis) || may_be_continued;
+    if (code != CLI_YES || !(announces || job->basis.has_pin))
         return code;
     if (!run_basis_take(&job->basis, job->run, &error))
         return explain_basis_error(job, &error);
-    enum lease_status status = lease_run_report(job->run, job->basis.digest.data, true, job->wait_ms, &job->failure);
+    enum lease_status status =
+        lease_run_report(job->run, job->basis.digest.data, announces, job->wait_ms, &job->failure);
     if (status != LEASE_ACCEPTED)
         return cli_fail(job->cli, status == LEASE_REFUSED ? CLI_TEMPORARY : CLI_UNAVAILABLE, NULL,
                         "%s was not run: its basis was not recorded (%s)", job->label, last_outcome(job));
@@ -232,6 +235,11 @@ static void record_failure(struct job *job, const char *reason, bool retry) {
 
 static enum cli_exit finish(struct job *job) {
     const char *found = run_basis_end(&job->basis, true);
+    if (job->basis.has_lost_output) {
+        record_failure(job, "the command succeeded, but its pin was lost", !job->start.recurring);
+        return cli_fail(job->cli, CLI_LEASE_LOST, "check the command's output", "%s has not finished: its pin was lost",
+                        job->label);
+    }
     if (found != NULL)
         lease_run_set_basis(job->run, is(found, "changed"));
     if (lease_run_finish(job->run, NULL, job->wait_ms, &job->failure) != LEASE_ACCEPTED) {

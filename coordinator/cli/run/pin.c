@@ -34,7 +34,7 @@ static bool call_once(struct pin *pin, struct app_db **db, int deadline_ms, stru
         app_db_free(*db);
         *db = NULL;
     }
-    if (*db == NULL && !app_db_open(pin->plan.url, deadline_ms, db, error))
+    if (*db == NULL && !app_db_open_setting(pin->plan.options, "app_database", deadline_ms, db, error))
         return false;
     if (call->ends_with_ttl) {
         int64_t now_ms = watchdog_clock_ms(), ttl_ms = lease_run_remaining_ms(pin->run);
@@ -130,7 +130,8 @@ bool pin_take(struct pin *pin, struct lease_run *run, struct buf *digest, struct
     struct call call = {"seal_pin", {parts}, .more_count = 1};
     if (!expect(pin, &call, "intact", error))
         return false;
-    buf_append_text(digest, call.answer.detail);
+    if (pin->plan.type_count > 0)
+        buf_append_text(digest, call.answer.detail);
     return true;
 }
 

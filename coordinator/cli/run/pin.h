@@ -10,8 +10,8 @@
 #include <stdatomic.h>
 
 struct pin_plan {
-    const char *url;
-    const char *const *types; /* that need a pin */
+    const struct options *options; /* with app_database */
+    const char *const *types;      /* that need a pin */
     size_t type_count;
     const char *const *resources; /* of any type */
     size_t resource_count;
@@ -30,8 +30,8 @@ struct pin {
     struct error failure;     /* why the last extension failed; the keeper's until it has ended */
 };
 
-/* Pins all rows, and appends the digest of their values. A refusal is an error with the code `pin`: ERROR_REJECT if the
- * resources are at fault. Release the pin in either case. */
+/* Pins all rows, and appends the digest of their values if there are any types. A refusal is an error with the code
+ * `pin`: ERROR_REJECT if the resources are at fault. Release the pin in either case. */
 bool pin_take(struct pin *pin, struct lease_run *run, struct buf *digest, struct error *error) MUST_USE;
 
 /* Extends the pin if the lease has been renewed since. The keeper's thread. */

@@ -3,7 +3,7 @@
 
 #include "common/process.h"
 #include "coordinator/cli/guard/pins.h"
-#include "coordinator/cli/run/query_digest.h"
+#include "coordinator/cli/run/digest.h"
 #include "coordinator/cli/run/watchdog.h"
 
 #include <errno.h>
@@ -70,14 +70,21 @@ static bool add_type(struct run_basis *basis, struct app_db *db, const char *res
     return is_ok;
 }
 
-static bool find_types(struct run_basis *basis, struct error *error) {
+/* A job without resources or queries may have nothing to do with the database, and runs while that is down. */
+static bool find_guards(struct run_basis *basis, struct error *error) {
     const struct pin_plan *plan = &basis->pin.plan;
     struct app_db *db = NULL;
-    bool is_ok = plan->resource_count == 0 || app_db_open(plan->url, CLI_QUERY_MS, &db, error);
+    enum pins_guard fenced = PINS_UNGUARDED;
+    bool is_ok =
+        app_db_open(plan->options->app_database, CLI_QUERY_MS, &db, error) && pins_find_fenced(db, &fenced, error);
     for (size_t i = 0; is_ok && i < plan->resource_count; i++)
         is_ok = add_type(basis, db, plan->resources[i], error);
     app_db_free(db);
-    return is_ok;
+    basis->has_pin = plan->type_count > 0 || fenced == PINS_NEEDED;
+    if (is_ok || plan->resource_count > 0 || basis->query_count > 0)
+        return is_ok;
+    cli_note(basis->cli, "running without a pin, so fenced tables will refuse its rows: %s", error->message);
+    return true;
 }
 
 bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsigned wait_ms,
@@ -85,7 +92,7 @@ bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsign
     const struct options *options = &holder->cli->options;
     basis->cli = holder->cli;
     basis->pin.plan = (struct pin_plan){
-        .url = options->app_database,
+        .options = options,
         .types = (const char *const *)basis->types,
         .resources = start->resources,
         .resource_count = start->resource_count,
@@ -99,7 +106,7 @@ bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsign
     if (options->app_database == NULL)
         return basis->query_count == 0 ||
                error_set(error, ERROR_REJECT, "usage", "--watch needs --app-database, where the query is run");
-    if (!find_types(basis, error))
+    if (!find_guards(basis, error))
         return false;
     if (options->app_replica != NULL && basis->has_guarded_rows && basis->query_count == 0)
         return error_set(error, ERROR_REJECT, "usage", "--app-replica needs --watch, to tell whether the replica lags");
@@ -112,20 +119,32 @@ bool run_basis_exists(const struct run_basis *basis) {
     return basis->has_guarded_rows || basis->query_count > 0;
 }
 
-static bool has_pin(const struct run_basis *basis) {
-    return basis->pin.plan.type_count > 0;
-}
-
 /* ---- watching ---- */
 
+static bool watch_query(struct app_db *db, const char *query, bool is_released, struct buf *digests,
+                        struct error *error) {
+    struct digest_sum sum = {.is_released = is_released};
+    struct buf sql = BUF_INIT;
+    if (is_released || app_db_dialect(db) == APP_MYSQL) {
+        bool is_ok = app_db_stream(db, query, &(struct app_reader){digest_sum_add, &sum}, error);
+        digest_sum_append(&sum, digests);
+        return is_ok;
+    }
+    digest_append_statement(query, &sql);
+    bool is_ok = app_db_stream(db, buf_text(&sql), &(struct app_reader){digest_take_answer, digests}, error);
+    buf_release(&sql);
+    return is_ok;
+}
+
 /* On a new connection: the command may run for longer than the server keeps an idle one. */
-static bool watch_once(const struct run_basis *basis, const char *url, struct buf *digests, struct error *error) {
+static bool watch_once(const struct run_basis *basis, const char *setting, bool is_released, struct buf *digests,
+                       struct error *error) {
     struct app_db *db = NULL;
     buf_reset(digests);
-    bool is_ok = app_db_open(url, basis->pin.plan.deadline_ms, &db, error);
+    bool is_ok = app_db_open_setting(&basis->cli->options, setting, basis->pin.plan.deadline_ms, &db, error);
     for (size_t i = 0; is_ok && i < basis->query_count; i++)
-        is_ok =
-            query_digest_append(db, basis->queries[i], digests, error) || error_prefix(error, "%s", basis->files[i]);
+        is_ok = watch_query(db, basis->queries[i], is_released, digests, error) ||
+                error_prefix(error, "%s", basis->files[i]);
     app_db_free(db);
     return is_ok;
 }
@@ -134,8 +153,9 @@ static bool watch_once(const struct run_basis *basis, const char *url, struct bu
 static bool watch_both(const struct run_basis *basis, struct buf *digests, bool *ret_is_current, struct error *error) {
     const char *replica = basis->cli->options.app_replica;
     struct buf replicated = BUF_INIT;
-    bool is_ok = watch_once(basis, basis->pin.plan.url, digests, error) &&
-                 (replica == NULL || watch_once(basis, replica, &replicated, error) || error_prefix(error, "replica"));
+    bool is_ok = watch_once(basis, "app_database", false, digests, error) &&
+                 (replica == NULL || watch_once(basis, "app_replica", false, &replicated, error) ||
+                  error_prefix(error, "replica"));
     *ret_is_current = replica == NULL || strcmp(buf_text(digests), buf_text(&replicated)) == 0;
     buf_release(&replicated);
     return is_ok;
@@ -179,24 +199,30 @@ static void *keep(void *context) {
     return NULL;
 }
 
+/* The released form is read last, so that a change in between differs from `watched` at the end. */
 static bool take_digest(struct run_basis *basis, struct error *error) {
-    struct buf parts = BUF_INIT;
-    bool is_ok = (!has_pin(basis) || pin_take(&basis->pin, basis->run, &parts, error)) &&
-                 (basis->query_count == 0 || watch_at_start(basis, error));
-    buf_append_text(&parts, buf_text(&basis->watched));
-    if (is_ok && (has_pin(basis) || basis->query_count > 0))
-        query_digest_combine(buf_text(&parts), &basis->digest);
-    buf_release(&parts);
+    const char *earlier = lease_run_answer(basis->run)->earlier_digest;
+    struct buf pinned = BUF_INIT, released = BUF_INIT;
+    bool has_queries = basis->query_count > 0;
+    bool is_ok =
+        (!basis->has_pin || pin_take(&basis->pin, basis->run, &pinned, error)) &&
+        (!has_queries || watch_at_start(basis, error)) &&
+        (!has_queries || !digest_is_released(earlier) || watch_once(basis, "app_database", true, &released, error));
+    const struct digest_parts parts = {buf_text(&pinned), buf_text(&basis->watched), earlier, buf_text(&released)};
+    if (is_ok && (pinned.size > 0 || has_queries))
+        digest_append(&parts, &basis->digest);
+    buf_release(&pinned);
+    buf_release(&released);
     return is_ok;
 }
 
 bool run_basis_take(struct run_basis *basis, struct lease_run *run, struct error *error) {
-    if (!run_basis_exists(basis))
+    if (!run_basis_exists(basis) && !basis->has_pin)
         return true;
     const struct lease_grant *grant = lease_run_grant(run);
-    if (basis->has_guarded_rows)
+    if (basis->has_guarded_rows || basis->has_pin)
         buf_appendf(&basis->verify, "%s lease_guard.verify(%" PRId64 ", '%s', true)",
-                    app_db_dialect_of(basis->pin.plan.url) == APP_MYSQL ? "CALL" : "SELECT", grant->fence,
+                    app_db_dialect_of(basis->cli->options.app_database) == APP_MYSQL ? "CALL" : "SELECT", grant->fence,
                     grant->claim_id);
     basis->run = run;
     atomic_store(&basis->is_kept, true);
@@ -207,7 +233,7 @@ bool run_basis_take(struct run_basis *basis, struct lease_run *run, struct error
 }
 
 int64_t run_basis_remaining_ms(struct run_basis *basis) {
-    return has_pin(basis) ? pin_remaining_ms(&basis->pin) : INT64_MAX;
+    return basis->has_pin ? pin_remaining_ms(&basis->pin) : INT64_MAX;
 }
 
 const char *run_basis_end(struct run_basis *basis, bool is_wanted) {
@@ -225,6 +251,7 @@ const char *run_basis_end(struct run_basis *basis, bool is_wanted) {
         if (is_wanted)
             cli_note(basis->cli, "no verdict on the pinned rows: %s", error.message);
         verdict = NULL;
+        basis->has_lost_output = basis->digest.size == 0 && strcmp(error.code, "pin") == 0;
     }
     atomic_store(&basis->is_kept, false);
     pthread_join(basis->keeper, NULL);

@@ -19,13 +19,15 @@ struct run_basis {
     size_t query_count;
     char *types[ARGUMENTS_OPTIONS_MAX]; /* that need a pin, sorted */
     bool has_guarded_rows;
+    bool has_pin;         /* for guarded rows, or only for fenced tables */
+    bool has_lost_output; /* after run_basis_end: a pin without rows was lost, and no basis can say so */
     struct pin pin;
     struct lease_run *run;
     pthread_t keeper;
     atomic_bool is_kept;
     struct buf watched; /* the queries' digests at the start */
     struct buf digest;  /* of the attempt; empty if it pins and watches nothing */
-    struct buf verify;  /* the statement for the command's transactions; empty without guarded rows */
+    struct buf verify;  /* the statement for the command's transactions; empty without guarded rows or a pin */
 };
 
 /* Reads the queries, and adds the types that need a pin to the start. Release the basis in either case. */
