@@ -404,7 +404,7 @@ def test_asyncio__pins_and_verifies(client, shop, contract, name, driver):
 
 
 def test_slow_database__does_not_hold_up_other_renewals(client, django, start, name, monkeypatch):
-    call, is_stuck, has_ended = leasehold._pin.Pin._call, threading.Event(), threading.Event()
+    call, is_stuck, has_ended = leasehold._basis.pin.Pin._call, threading.Event(), threading.Event()
 
     def hang(pin, routine, *arguments):
         if routine == "extend_pin":
@@ -412,7 +412,7 @@ def test_slow_database__does_not_hold_up_other_renewals(client, django, start, n
             has_ended.wait(120)
         return call(pin, routine, *arguments)
 
-    monkeypatch.setattr(leasehold._pin.Pin, "_call", hang)
+    monkeypatch.setattr(leasehold._basis.pin.Pin, "_call", hang)
     with start(django, ttl=SHORT_S):
         assert is_stuck.wait(60)
         client.run("settlement", name + "other").finish()

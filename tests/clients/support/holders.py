@@ -42,8 +42,8 @@ def translating_errors():
     except leasehold.LeaseError as error:
         raise StoppedError(getattr(error, "outcome", None) or type(error).__name__, error) from error
     except Exception as error:
-        state = leasehold._sql.sqlstate(error)
-        if state == "40P01" or leasehold._sql.has_rolled_back(error):
+        state = leasehold._db.sql.sqlstate(error)
+        if state == "40P01" or leasehold._db.sql.has_rolled_back(error):
             raise StoppedError("deadlock", error) from error
         raise
 
@@ -157,7 +157,7 @@ class ScriptHolder:
         try:
             run_on(connection, statement)
         except connection.Error as error:
-            if leasehold._sql.sqlstate(error) != "LE101":
+            if leasehold._db.sql.sqlstate(error) != "LE101":
                 raise
-            message = leasehold._sql.message_of(error)
+            message = leasehold._db.sql.message_of(error)
             raise StoppedError("BasisChanged" if message.startswith("changed") else "LeaseLost", message) from error

@@ -60,13 +60,13 @@ def interleavings(shop):
 @contextlib.contextmanager
 def pin_outcomes():
     """Collects what the database answers to the Python client, which tells a test that a start is waiting."""
-    outcomes, call = [], leasehold._pin.Pin._call
+    outcomes, call = [], leasehold._basis.pin.Pin._call
 
     def note(*arguments):
         outcomes.append((answer := call(*arguments))[0])
         return answer
 
-    with mock.patch.object(leasehold._pin.Pin, "_call", note):
+    with mock.patch.object(leasehold._basis.pin.Pin, "_call", note):
         yield outcomes
 
 

@@ -1,5 +1,6 @@
 """Client for the Leasehold lease coordinator. Start with `Client`. Durations are in seconds."""
 
+from ._basis.watch import Watch
 from ._batch import Batch, Entry
 from ._client import Client
 from ._enqueue import aenqueue, enqueue
@@ -10,7 +11,6 @@ from ._permit import Permit
 from ._results import Position, Result, Results
 from ._row_leased import RowLeased
 from ._run import Run
-from ._watch import Watch
 from ._worker import Worker
 
 __all__ = [

@@ -5,11 +5,11 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 
-from . import _bridge
+from ._db import bridge as _bridge
+from ._db.sql import Connection
 from ._errors import Rollback
 from ._item import Item, is_undone
-from ._kafka import log
-from ._sql import Connection
+from ._link.kafka import log
 from ._wire import PAYLOAD_BYTES, REASON_CHARACTERS, Json, encode, reason_of
 
 

@@ -9,19 +9,19 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from typing import TYPE_CHECKING, Any
 
 from . import _async
-from ._basis import Basis
+from ._attempt.unmanaged import OBSERVERS
+from ._basis.basis import Basis
 from ._batch import Batch
-from ._database import Source
+from ._db.database import Source
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
-from ._kafka import Kafka, log
 from ._lease import Terms
-from ._link import Link
+from ._link.kafka import Kafka, log
+from ._link.link import Link
 from ._results import Results
 from ._run import Run, Runs
 from ._start import start
-from ._unmanaged import OBSERVERS
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
 from ._worker import Worker, WorkerOptions
 

@@ -1,6 +1,7 @@
 """Requests that share the application's transaction."""
 
-from . import _bridge, _sql
+from ._db import bridge as _bridge
+from ._db import sql as _sql
 from ._wire import Json, check_payload, encode
 
 _ENQUEUE = "SELECT lease.enqueue(%s, %s, %s::text::jsonb, %s::float8 * interval '1 s', %s)"

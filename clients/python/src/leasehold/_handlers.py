@@ -5,7 +5,8 @@ import inspect
 from collections.abc import Callable
 from typing import Any
 
-from . import _async, _frameworks, _managed
+from . import _async, _frameworks
+from ._attempt import managed as _managed
 from ._batch import Batch
 from ._item import Item
 from ._wire import Json

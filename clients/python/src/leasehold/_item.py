@@ -4,12 +4,14 @@ import inspect
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 
-from . import _frameworks, _managed, _trace
+from . import _frameworks
+from ._attempt import managed as _managed
+from ._db.sql import Connection
 from ._errors import LeaseLost, NotCommitted, Rollback
-from ._kafka import log
 from ._lease import Lease
-from ._link import clock
-from ._sql import Connection
+from ._link import trace as _trace
+from ._link.kafka import log
+from ._link.link import clock
 from ._wire import Json, fields, millis, reason_of
 
 DELAY_MAX_S = 30 * 86400

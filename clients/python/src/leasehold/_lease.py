@@ -9,15 +9,18 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from . import _async, _block, _bridge, _frameworks, _sql
-from ._bridge import Bridge, bridge_of
+from . import _async, _frameworks
+from ._attempt import block as _block
+from ._attempt.ledger import Ledger
+from ._db import bridge as _bridge
+from ._db import sql as _sql
+from ._db.bridge import Bridge, bridge_of
+from ._db.gate import Pass
 from ._errors import LeaseLost, NotCommitted
-from ._gate import Pass
-from ._kafka import log
-from ._ledger import Ledger
-from ._link import Command, Link, clock, credentials
+from ._link.kafka import log
+from ._link.link import Command, Link, clock, credentials
+from ._link.trace import UNSAMPLED
 from ._permit import Permit
-from ._trace import UNSAMPLED
 from ._wire import Json, check_payload, fields, millis, reason_of, split
 
 TRUSTED = 0.9  # of the TTL; the rest is the margin in which a holder stops

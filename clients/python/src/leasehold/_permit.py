@@ -2,7 +2,10 @@
 
 from dataclasses import dataclass
 
-from . import _bridge, _gate, _pin, _sql
+from ._basis import pin as _pin
+from ._db import bridge as _bridge
+from ._db import gate as _gate
+from ._db import sql as _sql
 from ._errors import LeaseLost
 
 

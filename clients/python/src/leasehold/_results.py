@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from confluent_kafka import OFFSET_BEGINNING, KafkaError, KafkaException, Message, TopicPartition
 
 from ._errors import LeaseError
-from ._kafka import Kafka, count_partitions, find_end, log
+from ._link.kafka import Kafka, count_partitions, find_end, log
 from ._wire import Json
 
 if TYPE_CHECKING:

@@ -4,7 +4,7 @@ import contextlib
 import re
 from collections.abc import Iterator
 
-from . import _sql
+from ._db import sql as _sql
 from ._errors import LeaseError
 from ._wire import parse_time
 

@@ -5,12 +5,14 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING
 
-from . import _async, _frameworks, _managed, _sql
-from ._basis import Basis
+from . import _async, _frameworks
+from ._attempt import managed as _managed
+from ._basis.basis import Basis
+from ._db import sql as _sql
 from ._errors import BasisChanged, LeaseError, LeaseLost, NotCommitted, Unanswered
-from ._kafka import log
 from ._lease import Lease, Renewals, Terms
-from ._link import Link
+from ._link.kafka import log
+from ._link.link import Link
 from ._wire import Json, fields, millis, reason_of
 
 if TYPE_CHECKING:

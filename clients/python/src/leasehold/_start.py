@@ -3,11 +3,11 @@
 from collections.abc import Callable, Iterable
 
 from . import _async
-from ._basis import Basis
+from ._basis.basis import Basis
 from ._errors import BasisChanged, Refused, refusal
-from ._kafka import log
 from ._lease import Terms
-from ._link import RETRY_S, Command, Link, clock
+from ._link.kafka import log
+from ._link.link import RETRY_S, Command, Link, clock
 from ._run import Run, Runs
 from ._wire import VALUES, Json, check_name, fields, millis, split
 

@@ -13,12 +13,12 @@ from functools import partial
 from typing import TYPE_CHECKING, TypedDict
 
 from . import _async
-from ._demand import Demand
 from ._errors import LeaseError
 from ._item import Item
-from ._kafka import log
 from ._lease import Renewals, Terms
-from ._link import RETRY_S, TICK_S, Command, Link, clock
+from ._link.demand import Demand
+from ._link.kafka import log
+from ._link.link import RETRY_S, TICK_S, Command, Link, clock
 from ._wire import Json, split
 
 if TYPE_CHECKING:

@@ -4,8 +4,9 @@ import contextlib
 from collections.abc import Iterator
 from typing import Any
 
-from .. import _database, _sql
-from .._basis import Basis
+from .._basis.basis import Basis
+from .._db import database as _database
+from .._db import sql as _sql
 from .._errors import BasisChanged
 
 

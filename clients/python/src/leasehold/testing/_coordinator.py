@@ -8,7 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 
-from .._link import clock
+from .._link.link import clock
 from .._wire import Json, fields
 
 FINAL = ("finished", "failed", "dead", "cancelled")

@@ -6,7 +6,7 @@ Effect keys are rows of a table that is created on first use, so they commit and
 import secrets
 from typing import Any
 
-from .. import _sql
+from .._db import sql as _sql
 
 _CREATE = "CREATE {}TABLE IF NOT EXISTS leasehold_test_effect (kit text, resource text, effect text)"
 _TURN = "SELECT pg_current_xact_id()::text AS xid, pg_advisory_xact_lock(hashtext('leasehold_test_effect')) AS turn"

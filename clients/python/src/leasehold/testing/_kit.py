@@ -10,14 +10,17 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 from unittest import mock
 
-from .. import _async, _client, _enqueue, _gate, _managed, _sql
+from .. import _async, _client, _enqueue
+from .._attempt import managed as _managed
 from .._batch import Batch
 from .._client import Client
+from .._db import gate as _gate
+from .._db import sql as _sql
 from .._errors import LeaseError, refusal
 from .._handlers import Handler, adapt
 from .._item import Item
 from .._lease import Lease, Renewals, Terms
-from .._link import clock, credentials
+from .._link.link import clock, credentials
 from .._run import Run, Runs
 from .._wire import Json, check_name, check_payload, fields, millis
 from ._basis import LocalBasis

@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from .._kafka import Kafka
-from .._link import TICK_S, Link, clock
+from .._link.kafka import Kafka
+from .._link.link import TICK_S, Link, clock
 from .._results import Position, Result, Results
 from .._wire import Json
 from ._coordinator import Coordinator

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
-from ._errors import LeaseError
-from ._kafka import Kafka, count_partitions, find_end, log
-from ._wire import Json, partition_of
+from .._errors import LeaseError
+from .._wire import Json, partition_of
+from .kafka import Kafka, count_partitions, find_end, log
 
 QUERY_S = 2
 # A start on a new partition waits for the poll, which cannot be woken. Another thread cannot assign the partition

@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from . import _async
-from ._bridge import Bridge
+from .. import _async
+from .bridge import Bridge
 
 Connection = Any
 
@@ -18,7 +18,7 @@ SIGNALLED = 1644  # MySQL's number for the errors that routines and triggers rai
 _ROLLED_BACK = (1020, 1213)  # a snapshot conflict and a deadlock, after which InnoDB has ended the transaction
 
 _DIALECTS = {
-    POSTGRESQL: {"psycopg", "psycopg2", "asyncpg", "pg8000", "_bridge"},
+    POSTGRESQL: {"psycopg", "psycopg2", "asyncpg", "pg8000", "leasehold"},
     MYSQL: {"pymysql", "MySQLdb", "mysql", "mariadb"},
 }
 _DESCRIBE_POSTGRESQL = """

@@ -9,9 +9,10 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from . import _database, _sql
-from ._database import Database, Source
-from ._link import clock
+from .._db import database as _database
+from .._db import sql as _sql
+from .._db.database import Database, Source
+from .._link.link import clock
 
 FETCH_ROWS = 1000
 LAG_RETRY_S = 0.2

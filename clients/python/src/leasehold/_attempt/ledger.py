@@ -6,14 +6,14 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from . import _sql
-from ._errors import LeaseError, NotCommitted
-from ._gate import Pass, missing
-from ._kafka import log
-from ._unmanaged import Unmanaged
+from .._db import sql as _sql
+from .._db.gate import Pass, missing
+from .._errors import LeaseError, NotCommitted
+from .._link.kafka import log
+from .unmanaged import Unmanaged
 
 if TYPE_CHECKING:
-    from ._lease import Lease
+    from .._lease import Lease
 
 
 class Outcome(enum.Enum):

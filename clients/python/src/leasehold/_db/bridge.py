@@ -5,7 +5,7 @@ import weakref
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from . import _async
+from .. import _async
 
 T = TypeVar("T")
 

@@ -5,16 +5,17 @@ import hashlib
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from . import _pin, _sql
-from ._database import Database, Source
-from ._errors import BasisChanged, LeaseError, LeaseLost
-from ._kafka import log
-from ._link import clock
-from ._pin import Pin
-from ._watch import Watcher
+from .._db import sql as _sql
+from .._db.database import Database, Source
+from .._errors import BasisChanged, LeaseError, LeaseLost
+from .._link.kafka import log
+from .._link.link import clock
+from . import pin as _pin
+from .pin import Pin
+from .watch import Watcher
 
 if TYPE_CHECKING:
-    from ._run import Run
+    from .._run import Run
 
 LAG_S = 5  # the least time for which a start waits for a replica
 

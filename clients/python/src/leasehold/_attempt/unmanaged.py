@@ -13,9 +13,9 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from . import _sql
-from ._gate import Pass, missing
-from ._kafka import log
+from .._db import sql as _sql
+from .._db.gate import Pass, missing
+from .._link.kafka import log
 
 T = TypeVar("T")
 Login = tuple[str, tuple[tuple[str, str], ...]]  # the driver's module and its parameters

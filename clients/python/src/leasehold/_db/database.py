@@ -7,9 +7,10 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
 
-from . import _async, _sql
-from ._bridge import Bridge
-from ._errors import LeaseError
+from .. import _async
+from .._errors import LeaseError
+from . import sql as _sql
+from .bridge import Bridge
 
 T = TypeVar("T")
 

@@ -2,10 +2,10 @@
 
 import math
 
-from ._errors import LeaseError, refusal
-from ._kafka import log
-from ._link import Command, Link, clock
-from ._wire import Json, fields, millis
+from .._errors import LeaseError, refusal
+from .._wire import Json, fields, millis
+from .kafka import log
+from .link import Command, Link, clock
 
 CLAIMS_KEPT = 4096  # a grant that names an older claim is released
 SILENCE_S = 3600  # far below the setting demand_keep, after which the coordinator forgets a worker's totals

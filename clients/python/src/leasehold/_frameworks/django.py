@@ -8,11 +8,11 @@ import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from . import _managed
-from ._ledger import Outcome, Transaction
+from .._attempt import managed as _managed
+from .._attempt.ledger import Outcome, Transaction
 
 if TYPE_CHECKING:
-    from ._lease import Lease
+    from .._lease import Lease
 
 MODULE = "django.db"
 

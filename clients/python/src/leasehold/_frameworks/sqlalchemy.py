@@ -11,11 +11,12 @@ import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from . import _managed, _sql
-from ._ledger import Transaction
+from .._attempt import managed as _managed
+from .._attempt.ledger import Transaction
+from .._db import sql as _sql
 
 if TYPE_CHECKING:
-    from ._lease import Lease
+    from .._lease import Lease
 
 MODULE = "sqlalchemy"
 

@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from . import _sql
+from . import sql as _sql
 
 _REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
                 FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""

@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterator, MutableMapping
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any
 
-from . import _async, _sql
-from ._errors import LeaseError
-from ._ledger import Outcome, Transaction
+from .. import _async
+from .._db import sql as _sql
+from .._errors import LeaseError
+from .ledger import Outcome, Transaction
 
 if TYPE_CHECKING:
-    from ._lease import Lease
+    from .._lease import Lease
 
 _COMMENTS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
 _READ = re.compile(_COMMENTS + r"(?:\(|select\b|with\b)", re.IGNORECASE)

@@ -5,11 +5,12 @@ import functools
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from . import _managed, _sql
-from ._ledger import Outcome
+from .._db import sql as _sql
+from . import managed as _managed
+from .ledger import Outcome
 
 if TYPE_CHECKING:
-    from ._lease import Lease
+    from .._lease import Lease
 
 _MARK = "SAVEPOINT leasehold"
 

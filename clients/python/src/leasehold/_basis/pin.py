@@ -9,15 +9,16 @@ from collections.abc import Iterable, Iterator
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any
 
-from . import _database, _sql
-from ._database import Database
-from ._errors import BasisChanged, LeaseError, LeaseLost, refusal
-from ._kafka import log
-from ._link import clock
-from ._wire import fields
+from .._db import database as _database
+from .._db import sql as _sql
+from .._db.database import Database
+from .._errors import BasisChanged, LeaseError, LeaseLost, refusal
+from .._link.kafka import log
+from .._link.link import clock
+from .._wire import fields
 
 if TYPE_CHECKING:
-    from ._run import Run
+    from .._run import Run
 
 PART_IDS = 5000  # of at most 1,200 bytes each, so that a call fits MariaDB's default packet of 16 MB
 RETRY_S = 0.1

@@ -8,11 +8,14 @@ from collections.abc import Callable, Iterator
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from . import _django, _managed, _sql, _sqlalchemy
-from ._ledger import Transaction
+from .._attempt import managed as _managed
+from .._attempt.ledger import Transaction
+from .._db import sql as _sql
+from . import django as _django
+from . import sqlalchemy as _sqlalchemy
 
 if TYPE_CHECKING:
-    from ._lease import Lease
+    from .._lease import Lease
 
 _lock = threading.Lock()
 _installed: set[ModuleType] = set()

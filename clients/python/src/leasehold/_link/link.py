@@ -15,11 +15,11 @@ from functools import partial
 
 from confluent_kafka import KafkaException, Producer
 
-from . import _trace
-from ._errors import LeaseError, Unanswered, refusal
-from ._kafka import Kafka, log
-from ._reader import Reader
-from ._wire import Json, check_name, encode
+from .._errors import LeaseError, Unanswered, refusal
+from .._wire import Json, check_name, encode
+from . import trace as _trace
+from .kafka import Kafka, log
+from .reader import Reader
 
 TICK_S = 0.025
 RETRY_S = 0.05

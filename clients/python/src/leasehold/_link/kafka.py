@@ -7,7 +7,7 @@ from typing import Any
 
 from confluent_kafka import OFFSET_END, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from ._errors import LeaseError
+from .._errors import LeaseError
 
 log = logging.getLogger("leasehold")
 

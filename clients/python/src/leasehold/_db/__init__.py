@@ -1,0 +1,1 @@
+"""The application's databases. Nothing here knows of a lease."""
