@@ -94,7 +94,7 @@ def test_basis__blocks_a_later_attempt_only_after_a_possible_commit(kit):
     for name, commits in [("may", True), ("june", True), ("july", False)]:
         run = kit.run("settlement", name, ["contract/1"], transactional=name != "may")
         _ = name == "june" and run.permit
-        run.fail("halfway")
+        kit.expire("settlement", name)
         kit.change_basis("settlement", name)
         with pytest.raises(leasehold.BasisChanged) as raised:
             kit.run("settlement", name, ["contract/1"]).finish()

@@ -32,7 +32,7 @@ def main(name):
         permit = leasehold.Permit(**json.loads(json.dumps(dataclasses.asdict(run.permit))))
         with multiprocessing.get_context("spawn").Pool(1) as pool:
             seen["spawned"] = pool.starmap(once, [(permit, "forked"), (permit, "a"), (run, "a"), (run, "b")])
-        seen["has_token"] = run._credentials["token"].encode() in pickle.dumps([run, permit])
+        seen["has_token"] = run._attempt.credentials["token"].encode() in pickle.dumps([run, permit])
         run.release()
         with client.run("settlement", name) as successor:
             seen["successor"], seen["stale"] = once(successor, "b"), once(permit, "c")

@@ -406,11 +406,11 @@ def test_asyncio__pins_and_verifies(client, shop, contract, name, driver):
 def test_slow_database__does_not_hold_up_other_renewals(client, django, start, name, monkeypatch):
     call, is_stuck, has_ended = leasehold._basis.pin.Pin._call, threading.Event(), threading.Event()
 
-    def hang(pin, routine, *arguments):
+    def hang(pin, routine, *arguments, **options):
         if routine == "extend_pin":
             is_stuck.set()
             has_ended.wait(120)
-        return call(pin, routine, *arguments)
+        return call(pin, routine, *arguments, **options)
 
     monkeypatch.setattr(leasehold._basis.pin.Pin, "_call", hang)
     with start(django, ttl=SHORT_S):

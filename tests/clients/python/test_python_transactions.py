@@ -143,12 +143,20 @@ def test_basis__a_loss_that_committed_nothing_does_not_block_the_retry(place, ap
     assert (app.rates(name), state_of(place, name)) == ([10], "finished")
 
 
-@pytest.mark.parametrize("first", ["run(read_orm tx(pay throw))", "tx(run(pay throw))"])
-def test_basis__leaves_out_attempts_that_rolled_back(applications, name, first):
-    app = applications("django")
-    app.call(name, first)
+@pytest.mark.parametrize(
+    ("framework", "first", "is_declared", "error"),
+    [
+        ("django", "run(read_orm tx(pay throw))", True, None),
+        ("django", "run(read_orm tx(pay throw))", False, "BasisChanged"),
+        ("django", "tx(run(pay throw))", False, None),
+        ("sqlalchemy", "tx(read run(clear) throw)", False, None),
+    ],
+)
+def test_basis__leaves_out_only_transactional_rollbacks(applications, name, framework, first, is_declared, error):
+    app = applications(framework)
+    app.call(name, first, transactional=is_declared)
     app.set_rate(name, 10)
-    assert app.outcome(name, "run(tx(pay))") == (None, "finished", 1, 0)
+    assert app.call(name, "run(tx(pay))")["error"] == error
 
 
 @pytest.mark.parametrize("lease", ["run", "item"])

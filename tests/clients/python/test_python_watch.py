@@ -273,7 +273,7 @@ def test_replica__that_lags_is_never_the_basis(place, client, replicated, name, 
         shop.query(edit(10))
 
     def settle(meanwhile=lambda: None):
-        with client.run("settlement", name, watch=Contract.objects.filter(id=10), wait=wait):
+        with client.run("settlement", name, watch=Contract.objects.filter(id=10), wait=wait, transactional=True):
             rate = Contract.objects.get(id=10).rate
             meanwhile()
             with primary.transaction():

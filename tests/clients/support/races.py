@@ -62,8 +62,8 @@ def pin_outcomes():
     """Collects what the database answers to the Python client, which tells a test that a start is waiting."""
     outcomes, call = [], leasehold._basis.pin.Pin._call
 
-    def note(*arguments):
-        outcomes.append((answer := call(*arguments))[0])
+    def note(*arguments, **options):
+        outcomes.append((answer := call(*arguments, **options))[0])
         return answer
 
     with mock.patch.object(leasehold._basis.pin.Pin, "_call", note):

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 
-from ._db import bridge as _bridge
+from ._db import bridge
 from ._db.sql import Connection
 from ._errors import Rollback
 from ._item import Item, is_undone
@@ -33,7 +33,7 @@ class Entry:
     def _give_up(self, reason: str | BaseException, retry: bool) -> None:
         self._failure = reason_of(reason), retry
         if self._lease:
-            self._lease._ledger.give_up(f"{self._lease.kind}/{self.name}")
+            self._lease._attempt.ledger.give_up(f"{self._lease.kind}/{self.name}")
 
 
 class Batch:
@@ -67,7 +67,7 @@ class Batch:
         return self._lease.atransaction(connection)
 
     async def aonce(self, connection: Connection, effect: str) -> list[Entry]:
-        return await _bridge.call(connection, lambda one: self.once(one, effect))
+        return await bridge.call(connection, lambda one: self.once(one, effect))
 
     def _handle(self, handler: Callable[["Batch"], object]) -> Json | None:
         try:
@@ -78,8 +78,8 @@ class Batch:
             for item in self.items:
                 if not item._failure:
                     item._give_up(rollback, True)
-            self._lease._ledger.give_up(f"{self._lease.kind}/{self._lease.name}")
-            self._lease._ledger.unmanaged.roll_back()
+            self._lease._attempt.ledger.give_up(f"{self._lease.kind}/{self._lease.name}")
+            self._lease._attempt.ledger.unmanaged.roll_back()
         if not self._lease._is_bundle:
             if failure := self.items[0]._failure:
                 self._lease.fail(failure[0], retry=failure[1])

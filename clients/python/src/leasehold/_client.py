@@ -9,14 +9,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from typing import TYPE_CHECKING, Any
 
 from . import _async
+from ._attempt.attempt import Terms
 from ._attempt.unmanaged import OBSERVERS
-from ._basis.basis import Basis
+from ._basis.basis import RunBasis
 from ._batch import Batch
 from ._db.database import Source
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
-from ._lease import Terms
 from ._link.kafka import Kafka, log
 from ._link.link import Link
 from ._results import Results
@@ -111,7 +111,7 @@ class Client:
         data |= fields(min_hold_ms=millis(min_hold), recurring=(again and not resume) or None, afresh=afresh or None)
         data |= fields(expect_every_ms=millis(expect_every))
         terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database
-        basis_of = functools.partial(Basis, source, watch)
+        basis_of = functools.partial(RunBasis, source, watch)
         return start(self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional)
 
     @contextlib.asynccontextmanager

@@ -1,14 +1,13 @@
 """Requests that share the application's transaction."""
 
-from ._db import bridge as _bridge
-from ._db import sql as _sql
+from ._db import bridge, sql
 from ._wire import Json, check_payload, encode
 
 _ENQUEUE = "SELECT lease.enqueue(%s, %s, %s::text::jsonb, %s::float8 * interval '1 s', %s)"
 
 
 def enqueue(
-    connection: _sql.Connection,
+    connection: sql.Connection,
     kind: str,
     name: str,
     payload: Json | None = None,
@@ -17,12 +16,12 @@ def enqueue(
     again: bool = False,
 ) -> None:
     """Requests an item if the connection's transaction commits. Needs the role lease_producer."""
-    _sql.refuse_async(connection)
+    sql.refuse_async(connection)
     _store(connection, kind, name, None if payload is None else encode(check_payload(payload)).decode(), delay, again)
 
 
 async def aenqueue(
-    connection: _sql.Connection,
+    connection: sql.Connection,
     kind: str,
     name: str,
     payload: Json | None = None,
@@ -31,12 +30,12 @@ async def aenqueue(
     again: bool = False,
 ) -> None:
     """`enqueue` for an asyncio connection or session."""
-    await _bridge.call(connection, lambda one: enqueue(one, kind, name, payload, delay=delay, again=again))
+    await bridge.call(connection, lambda one: enqueue(one, kind, name, payload, delay=delay, again=again))
 
 
 def _store(
-    connection: _sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
+    connection: sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
 ) -> None:
-    if _sql.dialect(_sql.driver_of(connection)) == _sql.MYSQL:
+    if sql.dialect(sql.driver_of(connection)) == sql.MYSQL:
         raise ValueError("enqueue needs a connection to the coordinator's database; from MySQL, use Client.request")
-    _sql.select(connection, _ENQUEUE, kind, name, text, delay, again)
+    sql.select(connection, _ENQUEUE, kind, name, text, delay, again)

@@ -1,11 +1,6 @@
 """The exceptions of this package."""
 
-from typing import TYPE_CHECKING
-
 from ._wire import Json, parse_time
-
-if TYPE_CHECKING:
-    from ._lease import Lease
 
 
 class LeaseError(Exception):
@@ -71,10 +66,6 @@ class BasisChanged(LeaseError):
         self.result = result
         self.changes: list[Json] = result.get("changes", [])
         self.has_finished = cause is None
-
-    @classmethod
-    def of(cls, run: "Lease", cause: str) -> "BasisChanged":
-        return cls({"kind": run.kind, "lease": run.name, "basis": "changed"}, cause)
 
     def __str__(self) -> str:
         name = f"{self.result['kind']}/{self.result['lease']}"

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from . import _async, _frameworks
-from ._attempt import managed as _managed
+from ._attempt import managed
 from ._batch import Batch
 from ._item import Item
 from ._wire import Json
@@ -33,6 +33,6 @@ def is_coroutine_function(handler: Any) -> bool:
 async def awaited(handler: Any, work: Item | Batch) -> Any:
     await _frameworks.before_coroutine()
     result = await handler(work)
-    for lease in _managed.leases():
-        await _frameworks.join_async_sessions(lease)
+    for attempt in managed.current():
+        await _frameworks.join_async_sessions(attempt)
     return result

@@ -3,13 +3,15 @@
 import inspect
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
+from functools import partial
 
 from . import _frameworks
-from ._attempt import managed as _managed
+from ._attempt import managed
+from ._attempt.attempt import Phase, Terms
 from ._db.sql import Connection
 from ._errors import LeaseLost, NotCommitted, Rollback
 from ._lease import Lease
-from ._link import trace as _trace
+from ._link import trace
 from ._link.kafka import log
 from ._link.link import clock
 from ._wire import Json, fields, millis, reason_of
@@ -40,6 +42,10 @@ class Item(Lease):
     _verdict: tuple[str, Json] | None = None
     _is_recorded = False
 
+    def __init__(self, grant: Json, asked: float, terms: Terms) -> None:
+        super().__init__(grant, asked, terms)
+        self._attempt.given_up = partial(Rollback, f"{self.name} was given up after once()")
+
     def once(self, connection: Connection, effect: str) -> bool:
         is_new = super().once(connection, effect)
         self._is_recorded |= is_new
@@ -47,7 +53,7 @@ class Item(Lease):
 
     def finish(self, result: Json | None = None) -> None:
         """Reports success, even if the lease has expired, unless the work did not commit."""
-        self._ledger.accept_exceptions()
+        self._attempt.ledger.accept_exceptions()
         self._verdict = "finish", self._result(result)
 
     def fail(self, reason: str | BaseException, *, retry: bool = True, delay: float | None = None) -> None:
@@ -63,25 +69,23 @@ class Item(Lease):
     def _give_up(self, verb: str, data: Json) -> None:
         self._verdict = verb, data
         if self._is_recorded:
-            self._ledger.give_up()
-            raise self._given_up()
-
-    def _given_up(self) -> Exception:
-        return Rollback(f"{self.name} was given up after once()")
+            self._attempt.ledger.give_up()
+            raise self._attempt.given_up()
 
     def _is(self, verb: str) -> bool:
         return self._verdict is not None and self._verdict[0] == verb
 
     def _hangs(self) -> bool:
         """Whether the lease ran out, and the handler has reported no progress within its timeout."""
-        return not self.held and clock() - self._progressed >= self._terms.timeout
+        return not self.held and clock() - self._attempt.progressed >= self._attempt.terms.timeout
 
     def _handle(self, handler: Callable[["Item"], Json | None]) -> None:
         try:
             self.check()
         except LeaseLost:
             return self.release()
-        _managed.enter(self)
+        self._attempt.enter(Phase.WORKING)
+        managed.enter(self._attempt)
         try:
             self._call(handler)
         except Rollback:
@@ -90,12 +94,12 @@ class Item(Lease):
             log.warning("%s failed", self, exc_info=not isinstance(error, LeaseLost))
             self._verdict = "fail", {"reason": reason_of(error), "retry": True}
         finally:
-            _managed.leave(self)
+            managed.leave(self._attempt)
         if not self._is("finish"):
-            self._abandon_effects()
+            self._attempt.abandon_effects()
 
     def _call(self, handler: Callable[["Item"], Json | None]) -> None:
-        with _trace.continuing(self.traceparent), _frameworks.handling():
+        with trace.continuing(self.traceparent), _frameworks.handling():
             result = handler(self)
         # After a loss the handler may have returned early, so only an explicit finish counts.
         if self._verdict is None and self.held:
@@ -106,6 +110,6 @@ class Item(Lease):
             else:
                 self._verdict = "finish", self._result(result)
         if self._is("finish"):
-            _frameworks.join_open(self)
-            if objection := self._ledger.objection():
+            _frameworks.join_open(self._attempt)
+            if objection := self._attempt.ledger.objection():
                 raise NotCommitted(objection)

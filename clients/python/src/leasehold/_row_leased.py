@@ -4,7 +4,7 @@ import contextlib
 import re
 from collections.abc import Iterator
 
-from ._db import sql as _sql
+from ._db import sql
 from ._errors import LeaseError
 from ._wire import parse_time
 
@@ -41,11 +41,11 @@ class RowLeased(LeaseError):
         """Looks for LE010 in an exception and its causes."""
         if isinstance(error, cls):
             return error
-        if _sql.sqlstate(error) != "LE010":
+        if sql.sqlstate(error) != "LE010":
             return None
-        *_, first = _sql.causes(error)
+        *_, first = sql.causes(error)
         detail = getattr(getattr(first, "diag", None), "message_detail", None) or getattr(first, "detail", None)
-        return cls(_sql.message_of(error).splitlines()[0], detail or "")
+        return cls(sql.message_of(error).splitlines()[0], detail or "")
 
     @classmethod
     @contextlib.contextmanager

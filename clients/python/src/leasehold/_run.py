@@ -1,16 +1,19 @@
 """A run that was granted: its commits and its ending. Calls without the prefix a block the caller's thread."""
 
 import contextlib
-import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from . import _async, _frameworks
-from ._attempt import managed as _managed
-from ._basis.basis import Basis
-from ._db import sql as _sql
+from ._attempt import managed
+from ._attempt.attempt import Attempt, Phase, Terms
+from ._attempt.checks import Basis
+from ._attempt.ledger import Fact
+from ._attempt.renewals import Renewals
+from ._db import sql
 from ._errors import BasisChanged, LeaseError, LeaseLost, NotCommitted, Unanswered
-from ._lease import Lease, Renewals, Terms
+from ._lease import Lease
 from ._link.kafka import log
 from ._link.link import Link
 from ._wire import Json, fields, millis, reason_of
@@ -24,21 +27,25 @@ class Runs(Renewals):
 
     def __init__(self, link: Link) -> None:
         super().__init__(link)
-        self.ending: set[Run] = set()
+        self.ending: set[Attempt] = set()
         self._is_closing = False
-        link.held_runs = lambda: [run.name for run in self.leases]
+        link.held_runs = lambda: [attempt.name for attempt in self.leases]
 
-    def let_go(self, run: "Run") -> None:
+    def lose_now(self, attempt: Attempt) -> None:
         with self.link.lock:
-            self.ending.discard(run)
+            self.lose(attempt)
+
+    def let_go(self, attempt: Attempt) -> None:
+        with self.link.lock:
+            self.ending.discard(attempt)
         if self._is_closing:
             self.close()
 
     def close(self) -> None:
         with self.link.lock:
             self._is_closing = True
-            for run in self.leases - self.ending:
-                self.lose(run)
+            for attempt in self.leases.keys() - self.ending:
+                self.lose(attempt)
             if self.ending:
                 return
         self.link.close()
@@ -50,16 +57,7 @@ class Run(Lease):
     If one of its Django or SQLAlchemy transactions is open, the ending is sent when that transaction ends.
     """
 
-    def __init__(
-        self,
-        runs: Runs,
-        grant: Json,
-        asked: float,
-        terms: Terms,
-        basis: Basis,
-        resources: list[str],
-        is_recurring: bool,
-    ) -> None:
+    def __init__(self, runs: Runs, grant: Json, asked: float, terms: Terms, basis: Basis, start: Json) -> None:
         super().__init__(grant, asked, terms)
         self.unguarded: set[str] = set()
         """The covered resource types that no guard protects."""
@@ -70,41 +68,38 @@ class Run(Lease):
 
         It may be None if no earlier attempt counts. After "changed", the finish will report that too.
         """
-        self._owner, self._basis = runs, basis
-        self._types = {resource.partition("/")[0] for resource in resources}
-        self._has_checks = self._ledger.unmanaged.must_have_ended = basis.has_checks
-        self._has_pin = basis.pin is not None
+        self._owner, self._has_pin = runs, basis.has_pin
+        self._attempt.basis, self._attempt.on_loss = basis, partial(runs.lose_now, self._attempt)
+        self._attempt.ledger.unmanaged.must_have_ended = basis.has_checks
+        self._is_recurring, self._has_resources = "recurring" in start, "resources" in start
         self._has_earlier_commits = bool(grant.get("earlier_commits"))
-        self._announcing, self._has_announced = threading.Lock(), False
         self._verdict: Json | None = None
-        self._is_recurring = is_recurring
-        self._has_ending = False
-        self._own_effects: set[str] | None = None  # of an attempt that is afresh
+        self._own_effects: set[str] | None = set() if "afresh" in start else None
         self._undo: list[Callable[[], None]] = []
 
     def __enter__(self) -> "Self":
         try:
-            self._undo = _frameworks.savepoints(self)
+            self._undo = _frameworks.savepoints(self._attempt)
         except BaseException as error:
             self._abort(error)
             raise
-        _managed.enter(self)
+        managed.enter(self._attempt)
         return self
 
     def __exit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        _managed.leave(self)
+        managed.leave(self._attempt)
         self._exit(error)
 
     async def __aenter__(self) -> "Self":
         _frameworks.present()
-        _managed.enter(self)
+        managed.enter(self._attempt)
         return self
 
     async def __aexit__(self, _type: object, error: BaseException | None, _traceback: object) -> None:
-        _managed.leave(self)
+        managed.leave(self._attempt)
         try:
             if error is None:
-                await _frameworks.join_async_sessions(self)
+                await _frameworks.join_async_sessions(self._attempt)
         except BaseException as second:
             error = second
             raise
@@ -112,7 +107,7 @@ class Run(Lease):
             await _async.in_thread(lambda: self._exit(error))
 
     def _exit(self, error: BaseException | None) -> None:
-        if self._has_ending or not self._is_here:
+        if self._attempt.phase >= Phase.ENDING or not self._attempt.is_here:
             return
         if error is not None:
             return self._abort(error)
@@ -123,7 +118,7 @@ class Run(Lease):
             raise
         self._finish({})
 
-    def once(self, connection: _sql.Connection, effect: str) -> bool:
+    def once(self, connection: sql.Connection, effect: str) -> bool:
         """Like `gate`, and returns False if an attempt of this generation has already committed the effect.
 
         With `afresh`, it raises rather than skip an earlier attempt's effect, whose output may have been discarded.
@@ -148,7 +143,7 @@ class Run(Lease):
 
         Raises BasisChanged if guarded rows or watched queries changed since the first attempt.
         """
-        self._ledger.accept_exceptions()
+        self._attempt.ledger.accept_exceptions()
         self._finish(self._result(result))
 
     def fail(self, reason: str | BaseException, *, retry: bool | None = None) -> None:
@@ -164,7 +159,7 @@ class Run(Lease):
         await _async.in_thread(lambda: self.advance(step))
 
     async def afinish(self, result: Json | None = None) -> None:
-        await _frameworks.join_async_sessions(self)
+        await _frameworks.join_async_sessions(self._attempt)
         await _async.in_thread(lambda: self.finish(result))
 
     async def afail(self, reason: str | BaseException, *, retry: bool | None = None) -> None:
@@ -173,40 +168,14 @@ class Run(Lease):
     async def arelease(self) -> None:
         await _async.in_thread(self.release)
 
-    def _check_snapshot(self, driver: _sql.Connection) -> None:
-        self._basis.check_snapshot(driver)
-
-    def _verifies_first(self, driver: _sql.Connection) -> bool:
-        return self._basis.verifies_first(driver)
-
-    def _before_write(self, driver: _sql.Connection) -> None:
-        self._basis.before_write(driver)
-
-    @contextlib.contextmanager
-    def _committing(self, driver: _sql.Connection, has_written: bool) -> Iterator[None]:
-        found = _sql.Description(identity=object())
-        if driver is not None and (self._has_checks or (self._must_announce and not has_written)):
-            found = _sql.describe(driver)
-        with self._basis.committing(driver, found._replace(may_have_written=found.may_have_written or has_written)):
-            if self._must_announce and (has_written or found.may_have_written):
-                _async.blocking(self._announce)
-            yield
-
-    def _hand_out(self) -> None:
-        if self._is_here and self.held:
-            self._ledger.has_output = True
-            self._announce()
-
-    @property
-    def _must_announce(self) -> bool:
-        return not self._has_announced and (self._has_checks or bool(self._types - self.unguarded))
-
-    def _report(self, digest: str | None) -> None:
+    def _begin(self, digest: str | None, types: set[str]) -> None:
         """Comes before the work. Unless that is transactional, it may commit unseen at any moment."""
-        compared = self.basis
-        is_committing = self._must_announce and not self._is_transactional
-        if data := fields(digest=digest or None, committing=is_committing or None):
-            self._call("renew", data | {"ttl_ms": millis(self._terms.ttl)}, "renewed")
+        attempt, compared = self._attempt, self.basis
+        if attempt.basis.has_content or types - self.unguarded:
+            attempt.announce = self._announce
+        is_committing = attempt.announce is not None and Fact.TRANSACTIONAL not in attempt.ledger.facts
+        if data := fields(digest=digest, committing=is_committing or None):
+            self._call("renew", data | {"ttl_ms": millis(attempt.terms.ttl)}, "renewed")
             self.basis = self.basis if digest else compared  # a first attempt has nothing to be "unchanged" from
 
     def _announce(self) -> None:
@@ -214,63 +183,54 @@ class Run(Lease):
 
         If the start has said so already, this still learns of a cancel in time.
         """
-        with self._announcing:
-            if self._must_announce:
-                data = {"holder": self.holder, "ttl_ms": millis(self._terms.ttl), "committing": True}
-                try:
-                    self._renewals.link.call(self.kind, "renew", self.name, data | self._credentials, "renewed")
-                except LeaseLost:
-                    with self._renewals.link.lock:
-                        self._renewals.lose(self)
-                    raise
-                self._has_announced = True
-
-    def _note_renewal(self, is_renewed: bool) -> None:
-        if self._basis.pin:
-            (self._basis.pin.wake if is_renewed else self._basis.pin.drop)()
-
-    def _lose_rows(self, loss: LeaseLost) -> None:
-        """The lease itself may still be live, so the end of the work will fail it."""
-        with self._renewals.link.lock:
-            self._loss = self._loss or str(loss)
-            self._renewals.lose(self)
+        data = {"holder": self.holder, "ttl_ms": millis(self._attempt.terms.ttl), "committing": True}
+        try:
+            self._renewals.link.call(self.kind, "renew", self.name, data | self._attempt.credentials, "renewed")
+        except LeaseLost:
+            self._attempt.ledger.facts.add(Fact.REFUSED)
+            self._renewals.lose_now(self._attempt)
+            raise
 
     @property
     def _renewals(self) -> Runs:
-        if not self._is_here:
+        if not self._attempt.is_here:
             raise LeaseError(f"only the process that started {self} can report on it")
         return self._owner
 
     def _finish(self, data: Json) -> None:
+        attempt = self._attempt
+
         def ending() -> None:
-            if refusal := self._basis.refusal:
-                self._abort(refusal)
-                raise refusal
-            if objection := self._ledger.objection():
+            if not attempt.refusal and (objection := attempt.ledger.objection()):
                 self._abort(objection)
                 raise NotCommitted(f"{self} has not finished: {objection}")
-            if self._verdict is None:  # a repeated finish says the same
-                self._verdict = fields(basis=self._basis.verdict())
+            try:
+                if self._verdict is None:  # a repeated finish says the same
+                    self._verdict = fields(basis=attempt.verdict())
+            except LeaseError as refusal:
+                self._abort(refusal)
+                raise
             data.update(self._verdict)
             try:
                 answer = self._end("finish", data, "finished")
             except Unanswered:  # a late finish still keeps the work from being repeated
-                self._renewals.link.tell(self.kind, "finish", self.name, self._credentials | data)
+                self._renewals.link.tell(self.kind, "finish", self.name, attempt.credentials | data)
                 raise
-            is_lost = bool(self._types or self._has_checks) and "original" in answer and "basis" not in answer
+            has_basis = self._has_resources or attempt.basis.has_content
+            is_lost = has_basis and "original" in answer and "basis" not in answer
             if is_lost or answer.get("basis") in ("changed", "unknown"):
                 raise BasisChanged(answer)
 
-        _frameworks.join_open(self)
+        _frameworks.join_open(attempt)
         self._after_transactions(ending)
 
     def _give_up(self, verb: str, data: Json, expected: str) -> None:
         def ending() -> None:
-            self._basis.give_up(is_blocked=False)
+            self._attempt.basis.give_up(is_blocked=False)
             self._end(verb, data, expected)
 
-        if self._is_here:
-            self._abandon_effects()
+        if self._attempt.is_here:
+            self._attempt.abandon_effects()
         self._after_transactions(ending)
 
     def _after_transactions(self, ending: Callable[[], None]) -> None:
@@ -278,27 +238,27 @@ class Run(Lease):
             try:
                 _async.blocking(ending)
             finally:
-                self._renewals.let_go(self)
+                self._renewals.let_go(self._attempt)
 
         with self._renewals.link.lock:
-            self._renewals.ending.add(self)
-        self._has_ending = True
-        if not self._ledger.defer(whole):
+            self._renewals.ending.add(self._attempt)
+        self._attempt.enter(Phase.ENDING)
+        if not self._attempt.ledger.defer(whole):
             whole()
 
     def _abort(self, cause: str | BaseException) -> None:
         """Fails the run at once, so that none of its open transactions can commit. A lost run has already failed."""
+        attempt = self._attempt
         try:
             while self._undo:
                 self._undo.pop()()
         except Exception as error:
             log.warning("could not roll back the work of %s: %s", self, error)
-        self._abandon_effects()
-        self._basis.give_up(is_blocked=self._ledger.has_open)
-        self._basis.disconnect()
+        attempt.abandon_effects()
+        attempt.basis.give_up(is_blocked=bool(attempt.ledger.open))
+        attempt.basis.disconnect()
         try:
-            if self.held or (self._loss and not self._is_ending):
-                self._has_ending = True
+            if self.held or (attempt.loss and attempt.phase < Phase.REPORTING):
                 self._end("fail", {"reason": reason_of(cause), "retry": not self._is_recurring}, "failed")
         except LeaseError as second:
             log.warning("could not record the failure of %s: %s", self, second)
@@ -311,22 +271,23 @@ class Run(Lease):
         return result
 
     def _call(self, verb: str, data: Json, expected: str) -> Json:
-        data = {"holder": self.holder, **self._credentials, **data}
+        data = {"holder": self.holder, **self._attempt.credentials, **data}
         return self._note(self._renewals.link.call(self.kind, verb, self.name, data, expected))
 
     def _end(self, verb: str, data: Json, expected: str) -> Json:
-        if verb != "finish" and self._ledger.has_left_nothing:
+        attempt = self._attempt
+        if verb != "finish" and attempt.ledger.has_left_nothing:
             data = data | {"rolled_back": True}
         with self._renewals.link.lock:
             if not self.held:
-                self._renewals.lose(self)
-            self._is_ending = True
+                self._renewals.lose(attempt)
+            attempt.enter(Phase.REPORTING)
         try:
             return self._call(verb, data, expected)
         finally:
             with self._renewals.link.lock:
-                self._renewals.remove(self)
-            self._basis.disconnect()
+                self._renewals.remove(attempt)
+            attempt.basis.disconnect()
 
     @property
     def _would_mix(self) -> bool:
@@ -334,10 +295,10 @@ class Run(Lease):
 
     def _abandon(self, waits: bool) -> None:
         """Releases a run whose work has not begun. One that cannot be continued fails, so that operators see it."""
-        self._basis.give_up(is_blocked=False)
-        self._basis.disconnect()
+        self._attempt.basis.give_up(is_blocked=False)
+        self._attempt.basis.disconnect()
         with self._renewals.link.lock:
-            self._renewals.remove(self)
+            self._renewals.remove(self._attempt)
         if self._would_mix:
             reason = "its rows changed after an earlier attempt that may have committed; "
             reason += "discard that output, then start it afresh"
@@ -347,4 +308,4 @@ class Run(Lease):
             with contextlib.suppress(LeaseError):
                 self._call("release", {"rolled_back": True}, "released")
         else:
-            self._renewals.link.tell(self.kind, "release", self.name, self._credentials | {"rolled_back": True})
+            self._renewals.link.tell(self.kind, "release", self.name, self._attempt.credentials | {"rolled_back": True})

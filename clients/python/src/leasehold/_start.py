@@ -3,9 +3,10 @@
 from collections.abc import Callable, Iterable
 
 from . import _async
-from ._basis.basis import Basis
+from ._attempt.attempt import Phase, Terms
+from ._attempt.ledger import Fact
+from ._basis.basis import RunBasis
 from ._errors import BasisChanged, Refused, refusal
-from ._lease import Terms
 from ._link.kafka import log
 from ._link.link import RETRY_S, Command, Link, clock
 from ._run import Run, Runs
@@ -23,7 +24,7 @@ def start(
     data: Json,
     wait: float,
     terms: Terms,
-    basis_of: Callable[[list[str]], Basis],
+    basis_of: Callable[[list[str]], RunBasis],
     is_transactional: bool,
 ) -> Run:
     link, until = renewals.link, clock() + wait
@@ -42,10 +43,11 @@ def start(
                     break
                 log.warning("%s/%s: its grant came too late to use, so it queues again", kind, name)
                 link.give_back(grant)
-            run = Run(renewals, grant, granted.sent, terms, basis, names, "recurring" in data)
-            run._own_effects = set() if "afresh" in data else None
-            run._is_transactional = is_transactional
-            renewals.add(run)
+            run = Run(renewals, grant, granted.sent, terms, basis, data)
+            attempt = run._attempt
+            if is_transactional:
+                attempt.ledger.facts.add(Fact.TRANSACTIONAL)
+            renewals.add(attempt, run)
     except BaseException:
         basis.disconnect()
         raise
@@ -57,9 +59,11 @@ def start(
         if len(parts) > 1:
             run._call("begin", {"count": len(names)}, "granted")
         _refuse_mixture(run)
-        run._report(basis.take(run, names, until))
+        digest = basis.take(attempt, names, until, grant.get("earlier_digest"))
+        run._begin(digest, {one.partition("/")[0] for one in names})
         _refuse_mixture(run)
         run.check()
+        attempt.enter(Phase.WORKING)
     except BaseException as error:
         run._abandon(waits=isinstance(error, BasisChanged | Refused))
         raise
@@ -72,8 +76,7 @@ def start(
 
 def _refuse_mixture(run: Run) -> None:
     if run._would_mix:
-        raise BasisChanged.of(
-            run,
+        raise run._attempt.changed(
             "an earlier attempt may have committed work, and its guarded rows or watched queries have changed since. "
             "Discard that work, and redo it in a run with afresh=True that uses gate instead of once",
         )

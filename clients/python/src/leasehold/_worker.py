@@ -12,10 +12,11 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, TypedDict
 
-from . import _async
+from . import _async, _frameworks
+from ._attempt.attempt import Phase, Terms
+from ._attempt.renewals import Renewals
 from ._errors import LeaseError
 from ._item import Item
-from ._lease import Renewals, Terms
 from ._link.demand import Demand
 from ._link.kafka import log
 from ._link.link import RETRY_S, TICK_S, Command, Link, clock
@@ -24,6 +25,7 @@ from ._wire import Json, split
 if TYPE_CHECKING:
     from typing_extensions import Self
 
+CLOSING_S = 5  # how long `close` waits for the idle threads to close their database connections
 HUNG_MAX = 256  # each keeps a thread, and perhaps a database connection
 
 
@@ -68,7 +70,9 @@ class Worker:
         self._unstarted: dict[Item, bool] = {}
         self._ready: queue.SimpleQueue[Item | None] = queue.SimpleQueue()
         self._done: queue.SimpleQueue[Item] = queue.SimpleQueue()
-        self._running: dict[Item, bool] = {}  # popped by the item's thread, or by the timer if it replaces that thread
+        # An item is popped by its thread, or by the timer if that replaces the thread.
+        self._running: dict[Item, threading.Thread] = {}
+        self._threads: set[threading.Thread] = set()  # without those that hang
         self._hung: set[Item] = set()
         self._pid = os.getpid()
         self._outcomes: Counter[str] = Counter()
@@ -158,16 +162,27 @@ class Worker:
             self._tick(clock())
             self._demand.abandon()
             for item in list(self._in_hand):
-                self._renewals.lose(item)
-                self._settle(item, "unanswered" if item._is_ending else "lost")
+                self._renewals.lose(item._attempt)
+                self._settle(item, "unanswered" if item._attempt.phase is Phase.REPORTING else "lost")
+            idle = self._threads - set(self._running.copy().values())
         self._link.close()
+        until = clock() + CLOSING_S
+        for thread in idle:
+            thread.join(max(0, until - clock()))
 
     @property
     def _busy(self) -> int:
         return len(self._in_hand) - len(self._hung)
 
     def _add_thread(self) -> None:
-        threading.Thread(target=self._work, name=f"leasehold-{self._kind}", daemon=True).start()
+        def work() -> None:
+            try:
+                self._work()
+            finally:
+                _frameworks.close_connections()
+
+        self._threads.add(thread := threading.Thread(target=work, name=f"leasehold-{self._kind}", daemon=True))
+        thread.start()
 
     def _stop_claiming(self) -> None:
         with self._link.lock:
@@ -187,7 +202,7 @@ class Worker:
         if self._is_draining or not item.held:
             self._give_back(item)
         else:
-            self._renewals.add(item)
+            self._renewals.add(item._attempt, item)
             self._ready.put(item)
 
     def _give_back(self, item: Item) -> None:
@@ -201,10 +216,10 @@ class Worker:
                 log.error("the worker for %s stops, because its event loop was closed", self._kind)
                 self._stop_claiming()
             if self._unstarted.pop(item, False):
-                item._progressed = clock()
-                self._running[item] = True
+                item._attempt.progressed = clock()
+                self._running[item] = threading.current_thread()
                 item._handle(self._handler)
-                is_replaced = not self._running.pop(item, False)
+                is_replaced = not self._running.pop(item, None)
                 self._done.put(item)
                 if is_replaced:
                     return
@@ -215,10 +230,10 @@ class Worker:
         done = [self._done.get() for _ in range(self._done.qsize())]
         for item in done:
             if not item.held:
-                self._renewals.lose(item)
+                self._renewals.lose(item._attempt)
                 if item._is("fail"):  # it would use the attempt that an expiry in an outage refunds
                     item._verdict = None
-            item._is_ending = True
+            item._attempt.enter(Phase.REPORTING)
         self._report(done)
         self._replace_hung_threads()
         if not self._is_draining:
@@ -227,7 +242,8 @@ class Worker:
     def _replace_hung_threads(self) -> None:
         for item in list(self._running):
             is_hung = item._hangs() and item in self._in_hand
-            if is_hung and len(self._hung) < HUNG_MAX and self._running.pop(item, False):
+            if is_hung and len(self._hung) < HUNG_MAX and (thread := self._running.pop(item, None)):
+                self._threads.remove(thread)
                 self._hung.add(item)
                 self._add_thread()
                 count = f"{len(self._hung)} of at most {HUNG_MAX}"
@@ -240,7 +256,7 @@ class Worker:
                 self._settle(item, "lost")
             else:
                 verb, data = item._verdict
-                by_verb[verb].append((item, item.name, {"lease": item.name, **item._credentials, **data}))
+                by_verb[verb].append((item, item.name, {"lease": item.name, **item._attempt.credentials, **data}))
         for verb, entries in by_verb.items():
             for part, values in split(entries):
                 data = {"holder": self.holder, "items": values}
@@ -265,7 +281,7 @@ class Worker:
         if item in self._in_hand:
             self._in_hand.remove(item)
             self._hung.discard(item)
-            self._renewals.remove(item)
+            self._renewals.remove(item._attempt)
             self._outcomes[outcome] += 1
             self._active_at = clock()
             self._link.notify(self._on_settled, item, outcome)

@@ -3,78 +3,75 @@
 import contextlib
 import functools
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from .._db import sql as _sql
-from . import managed as _managed
-from .ledger import Outcome
-
-if TYPE_CHECKING:
-    from .._lease import Lease
+from .._db import sql
+from . import managed
+from .attempt import Attempt
+from .checks import Route
+from .ledger import Event, Fact, Outcome
 
 _MARK = "SAVEPOINT leasehold"
 
 
 def is_in_test(driver: Any) -> bool:
-    return getattr(driver, "connection", driver) in _managed.test_connections
+    return getattr(driver, "connection", driver) in managed.test_connections
+
+
+def route_of(driver: Any) -> Route:
+    return Route(driver, driver, "transaction()", sql.text_of(getattr(driver, "db", None)))
 
 
 @contextlib.contextmanager
-def transaction(lease: "Lease", driver: Any) -> Iterator[None]:
-    is_test = is_in_test(driver)
-    is_autocommit = _sql.is_autocommit(driver) and not is_test
-    if _managed.joined(driver) or (is_autocommit and _sql.status(driver) in (_sql.OPEN, _sql.ABORTED)):
+def transaction(attempt: Attempt, driver: Any) -> Iterator[None]:
+    is_test, is_mysql, route = is_in_test(driver), sql.dialect(driver) == sql.MYSQL, route_of(driver)
+    is_autocommit = sql.is_autocommit(driver) and not is_test
+    if managed.joined(driver) or (is_autocommit and sql.status(driver) in (sql.OPEN, sql.ABORTED)):
         raise ValueError("the connection is already in a transaction block, so this one could not commit")
-    lease._check_write()
+    attempt.check_write()
+
+    def send(text: str) -> Callable[[], object]:
+        return functools.partial(sql.rows, driver, text)
+
     with contextlib.ExitStack() as restoring:
-        is_mysql = _sql.dialect(driver) == _sql.MYSQL
         if is_test:
-            commit, rollback = (
-                _statement(driver, f"RELEASE {_MARK}_test"),
-                _statement(driver, f"ROLLBACK TO {_MARK}_test"),
-            )
-            _sql.rows(driver, f"{_MARK}_test")
+            commit, rollback = send(f"RELEASE {_MARK}_test"), send(f"ROLLBACK TO {_MARK}_test")
+            sql.rows(driver, f"{_MARK}_test")
         elif is_autocommit and not is_mysql:
-            commit, rollback = _statement(driver, "COMMIT"), _statement(driver, "ROLLBACK")
-            _sql.rows(driver, "BEGIN")
+            commit, rollback = send("COMMIT"), send("ROLLBACK")
+            sql.rows(driver, "BEGIN")
         else:
             commit, rollback = driver.commit, driver.rollback
         if is_autocommit and is_mysql:  # after a deadlock, the statements that follow a BEGIN would commit
-            _sql.set_autocommit(driver, False)
-            restoring.callback(_quietly, lambda: _sql.set_autocommit(driver, True))
+            sql.set_autocommit(driver, False)
+            restoring.callback(sql.quietly, lambda: sql.set_autocommit(driver, True))
         try:
-            for one in dict.fromkeys([*_managed.leases(), lease]):
-                joined = _managed.join(driver, one, "transaction()")
-                joined.has_written = True
-                one._ledger.has_output |= not one._is_transactional  # the driver's other statements are not seen
-                joined.before_write(driver)
+            for one in dict.fromkeys([*managed.current(), attempt]):
+                managed.join(route, one).events.add(Event.WROTE)
+                if Fact.TRANSACTIONAL not in one.ledger.facts:  # the driver's other statements are not seen
+                    one.ledger.facts.add(Fact.OUTPUT)
+                one.before_query(route)
             if is_mysql:
-                _sql.rows(driver, _MARK)
+                sql.rows(driver, _MARK)
             yield
-            if is_mysql and not _has_mark(driver):
-                joined.is_aborted = lease._ledger.has_output = True  # DDL commits, and a deadlock rolls back
-        except BaseException:
-            _quietly(rollback)
-            _managed.end(driver, Outcome.RAISED)
+            if is_mysql and not _has_mark(driver):  # DDL commits, and a deadlock rolls back
+                managed.join(route, attempt).events.add(Event.ABORTED)
+                attempt.ledger.facts.add(Fact.OUTPUT)
+        except BaseException as error:
+            sql.quietly(rollback)
+            managed.note_error(driver, error)
+            managed.end(driver, Outcome.RAISED)
             raise
-        _managed.commit(driver, driver, commit, rollback)
-
-
-def _statement(driver: Any, text: str) -> Callable[[], object]:
-    return functools.partial(_sql.rows, driver, text)
-
-
-def _quietly(call: Callable[[], object]) -> None:
-    with contextlib.suppress(Exception):  # a broken connection has rolled back
-        call()
+        with managed.committing(route, rollback):
+            commit()
 
 
 def _has_mark(driver: Any) -> bool:
     """Whether the transaction is still the one that the block began."""
     try:
-        _sql.rows(driver, f"RELEASE {_MARK}")
+        sql.rows(driver, f"RELEASE {_MARK}")
     except Exception as error:
-        if _sql.number_of(error) != 1305:
+        if sql.number_of(error) != 1305:
             raise
         return False
     return True

@@ -1,19 +1,14 @@
-"""What became of a lease's transactions, which decides whether it may finish."""
+"""What became of an attempt's writes, which decides its ending. The rules are in tests/clients/rules/endings.txt."""
 
-import contextlib
 import enum
 import threading
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field
 
-from .._db import sql as _sql
-from .._db.gate import Pass, missing
-from .._errors import LeaseError, NotCommitted
+from .._db.gate import Pass
+from .._errors import LeaseError
 from .._link.kafka import log
 from .unmanaged import Unmanaged
-
-if TYPE_CHECKING:
-    from .._lease import Lease
 
 
 class Outcome(enum.Enum):
@@ -23,52 +18,43 @@ class Outcome(enum.Enum):
     UNDONE = enum.auto()  # the failed work was rolled back to a savepoint, and the transaction goes on without it
 
 
+class Event(enum.Enum):
+    """What has happened in a transaction."""
+
+    WROTE = enum.auto()
+    FAILED = enum.auto()  # a statement has raised
+    ABORTED = enum.auto()  # MySQL has rolled it back, savepoints included, and let the connection go on
+    DUPLICATE = enum.auto()  # `once` has returned false
+
+
+class Fact(enum.Enum):
+    """What is known of the whole work."""
+
+    TRANSACTIONAL = enum.auto()  # it writes only in transactions that are seen: declared so, or enclosed by one
+    COMMITTED = enum.auto()
+    RAISED = enum.auto()  # a transaction that wrote has rolled back on an exception
+    OUTPUT = enum.auto()  # a write may have lasted other than by a commit that was seen
+    REFUSED = enum.auto()  # the client or the database has refused a write
+
+
+@dataclass(eq=False)
 class Transaction:
-    """One open transaction of a lease's work."""
+    """One open transaction of the work."""
 
-    def __init__(self, lease: "Lease", name: str) -> None:
-        self.lease, self.name = lease, name
-        self.passes: set[Pass] = set()
-        self.undone: set[Pass] = set()
-        self.has_written = self.has_error = self.has_duplicate = self._has_read = self._is_verified = False
-        self.is_aborted = False
-        """Whether MySQL has rolled it back, savepoints included, and let the connection go on."""
-        lease._ledger.begin(self)
+    name: str
+    events: set[Event] = field(default_factory=set)
+    passes: set[Pass] = field(default_factory=set)
+    undone: set[Pass] = field(default_factory=set)
+    is_older: bool = False
+    """Whether it began before the run."""
 
-    def before_read(self, driver: _sql.Connection) -> None:
-        if not (self._has_read or self._is_verified):
-            self._has_read = True
-            if self.lease._verifies_first(driver):
-                self.before_write(driver)
-
-    def before_write(self, driver: _sql.Connection) -> None:
-        if not self._is_verified:
-            self._is_verified = True
-            try:
-                self.lease._before_write(driver)
-            except Exception:
-                self.is_aborted |= _sql.dialect(driver) == _sql.MYSQL
-                raise
-
-    def before_commit(self, driver: _sql.Connection, held: contextlib.ExitStack) -> None:
-        """Comes last before the commit, after which `held` is closed. If it raises, the caller rolls back."""
-        if self.is_aborted or _sql.is_aborted(driver):  # the commit would report success without the earlier writes
-            raise NotCommitted(f"{self.lease}: its transaction cannot commit, because a statement in it has failed")
-        self.undone = missing(driver, self.passes)
-        if any(map(self.lease._ledger.is_given_up, self.passes - self.undone)):
-            raise self.lease._given_up()
-        self.lease._check_write()
-        held.enter_context(self.lease._committing(driver, self.has_written or bool(self.passes)))
-        self.lease._check_write()
+    @property
+    def has_written(self) -> bool:
+        return Event.WROTE in self.events or bool(self.passes)
 
     @property
     def has_effects(self) -> bool:
         return any(one.effect is not None for one in self.passes)
-
-    @property
-    def is_redundant(self) -> bool:
-        """Whether it found its work already done, so that a rollback loses nothing."""
-        return self.has_duplicate and not self.has_effects
 
 
 class Ledger:
@@ -76,28 +62,25 @@ class Ledger:
 
     def __init__(self, kind: str, label: str) -> None:
         self.unmanaged = Unmanaged(kind, label)
-        self.has_output = False
-        """Whether a write may have lasted other than by a commit that was seen."""
-        self.has_refusal = False
-        """Whether a write was refused because the lease was lost."""
+        self.facts: set[Fact] = set()
+        self.open: set[Transaction] = set()
         self._lock = threading.Lock()
-        self._open: set[Transaction] = set()
         self._owed: set[Pass] = set()
         self._discarded: set[str] = set()
         self._given_up: set[str | None] = set()
-        self._has_commit = self._has_rollback = self._has_raised = False
         self._ending: Callable[[], None] | None = None
 
-    def begin(self, transaction: Transaction) -> None:
+    def begin(self, name: str) -> Transaction:
         with self._lock:
-            self._open.add(transaction)
+            self.open.add(transaction := Transaction(name))
+        return transaction
 
     def end(self, transaction: Transaction, outcome: Outcome) -> None:
         """Sends a run's ending if that waited for the transaction, and may then raise after a commit."""
         with self._lock:
-            self._open.discard(transaction)
+            self.open.discard(transaction)
             self._note(transaction, outcome)
-            if self._open or not self._ending:
+            if self.open or not self._ending:
                 return
             ending, self._ending = self._ending, None
         try:
@@ -109,36 +92,36 @@ class Ledger:
 
     def _note(self, transaction: Transaction, outcome: Outcome) -> None:
         if outcome is Outcome.COMMITTED:
-            self._has_commit = True
+            self.facts.add(Fact.COMMITTED)
             self._owed = (self._owed - transaction.passes) | transaction.undone
             return
-        self._has_rollback = True
-        if transaction.is_redundant or not (transaction.has_written or transaction.passes or self._ending):
+        if transaction.is_older and (self._ending or outcome is Outcome.UNDONE):
+            self.facts.add(Fact.TRANSACTIONAL)
+        is_redundant = Event.DUPLICATE in transaction.events and not transaction.has_effects
+        if is_redundant or not (transaction.has_written or self._ending):
             return
         self._owed |= transaction.passes
         if outcome is Outcome.RAISED and not self._ending:
-            self._has_raised = True
+            self.facts.add(Fact.RAISED)
         elif not transaction.has_effects:  # otherwise a retry can commit the same effects
             self._discarded.add(transaction.name)
 
-    def discard(self, name: str) -> None:
-        """Notes writes that were rolled back without an exception."""
-        with self._lock:
-            self._discarded.add(name)
-
-    @property
-    def has_open(self) -> bool:
-        return bool(self._open)
+    def discard(self, transaction: Transaction) -> None:
+        """Notes a rollback without an exception. If the transaction has keys, they tell what is missing."""
+        is_keyed = transaction.has_effects or Event.DUPLICATE in transaction.events
+        if transaction.events & {Event.WROTE, Event.FAILED} and not is_keyed:
+            with self._lock:
+                self._discarded.add(transaction.name)
 
     def defer(self, ending: Callable[[], None]) -> bool:
         """Leaves the call to the end of the last open transaction. False if none is open."""
         with self._lock:
-            self._ending = ending if self._open else None
-            return bool(self._open)
+            self._ending = ending if self.open else None
+            return bool(self.open)
 
     def accept_exceptions(self) -> None:
         """An explicit finish says that the work has handled the exceptions so far."""
-        self._has_raised = False
+        self.facts.discard(Fact.RAISED)
 
     def give_up(self, resource: str | None = None) -> None:
         """From now on no effect on the resource, or on any for None, may commit, and none is required."""
@@ -150,21 +133,21 @@ class Ledger:
 
     @property
     def has_left_nothing(self) -> bool:
-        """Whether the work had transactions, and all of them were seen to roll back."""
+        """Whether every write of the work was seen, and none has committed or still can."""
         with self._lock:
-            return self._has_rollback and not (self._has_commit or self.has_output or self._open)
+            return Fact.TRANSACTIONAL in self.facts and not (self.facts & {Fact.COMMITTED, Fact.OUTPUT} or self.open)
 
     def objection(self) -> str | None:
         """Why the work cannot count as committed."""
         outcomes = self.unmanaged.outcomes()
         with self._lock:
             self._owed = {one for one in self._owed | outcomes.keys() if not outcomes.get(one)}
-            causes = [f"its transaction is still open ({one.name})" for one in self._open]
+            causes = [f"its transaction is still open ({one.name})" for one in self.open]
             causes += [f"{one} did not commit" for one in self._owed if one.resource not in self._given_up]
-            if self.has_refusal:
-                causes.append("one of its writes was refused, because the lease was lost")
+            if Fact.REFUSED in self.facts:
+                causes.append("one of its writes was refused, because the lease was lost or its rows had changed")
             if not self._given_up:
                 causes += [f"its transaction rolled back ({name})" for name in self._discarded]
-                if self._has_raised and not self._has_commit:
+                if Fact.RAISED in self.facts and Fact.COMMITTED not in self.facts:
                     causes.append("none of its transactions committed")
         return min(causes, default=None)

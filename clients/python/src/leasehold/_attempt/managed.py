@@ -1,179 +1,216 @@
-"""Transactions whose commit this package sees. A handle is the object that commits: a framework's or a driver's."""
+"""Statements and commits that this package sees. Each is reported to the attempts whose work it is."""
 
 import contextlib
-import functools
 import os
-import re
 import weakref
 from collections.abc import Callable, Iterator, MutableMapping
 from contextvars import ContextVar
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .. import _async
-from .._db import sql as _sql
+from .._db import sql
+from .._db.statements import Kind, Statement, may_commit
 from .._errors import LeaseError
-from .ledger import Outcome, Transaction
+from .attempt import Attempt, Phase
+from .checks import Hold, Moment, Route
+from .ledger import Event, Fact, Outcome, Transaction
 
-if TYPE_CHECKING:
-    from .._lease import Lease
-
-_COMMENTS = r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-_READ = re.compile(_COMMENTS + r"(?:\(|select\b|with\b)", re.IGNORECASE)
-_WRITE = re.compile(
-    _COMMENTS + r"(?:insert|update|delete|merge|replace|truncate|call|with\b.*[()]\s*(?:insert|update|delete|merge))\b",
-    re.IGNORECASE | re.DOTALL,
-)
-_SCRIPT = re.compile(_COMMENTS + r"(?:do|copy|load|execute)\b", re.IGNORECASE)
-_COMMITS = re.compile(_COMMENTS + r"(?:call|truncate)\b", re.IGNORECASE)
-_DEFINITION = re.compile(_COMMENTS + r"(?:create|alter|drop|rename|refresh)\b", re.IGNORECASE)
-_FUNCTION = re.compile(
-    _COMMENTS + r"select\s+(?:\*\s+from\s+)?"
-    r"(?!(?:count|sum|min|max|avg|coalesce|exists|distinct|now|version|database|uuid|nextval|last_insert_id"
-    r'|row_count|found_rows|set_config|get_lock|release_lock|pg_\w+)\b)[\w."`]+\s*\(',
-    re.IGNORECASE,
-)
-_FROM = re.compile(r"\bfrom\b(?!\s+dual\b)", re.IGNORECASE)
-
-_scope: ContextVar[tuple["Lease", ...]] = ContextVar("leasehold", default=())
-_joined: weakref.WeakKeyDictionary[Any, dict["Lease", Transaction]] = weakref.WeakKeyDictionary()
-_joined_strongly: dict[Any, dict["Lease", Transaction]] = {}  # sqlite3's connections allow no weak reference
+_scope: ContextVar[tuple[Attempt, ...]] = ContextVar("leasehold", default=())
+_entered: weakref.WeakSet[Attempt] = weakref.WeakSet()  # a task that has copied the context outlives the block
+_joined: weakref.WeakKeyDictionary[Any, dict[Attempt, Transaction]] = weakref.WeakKeyDictionary()
+_joined_strongly: dict[Any, dict[Attempt, Transaction]] = {}  # sqlite3's connections allow no weak reference
+_queried: weakref.WeakKeyDictionary[Any, set[Attempt]] = weakref.WeakKeyDictionary()  # in a handle's transaction
+_moved: weakref.WeakSet[Any] = weakref.WeakSet()  # the handles whose last statement may have changed their schema
 
 test_connections: list[object] = []
 """Those in a test's transaction, which never commits. Their outermost savepoints count as transactions."""
 
 
-def enter(lease: "Lease") -> None:
-    """Until `leave`, the transactions of this thread or task are the lease's work."""
-    lease._is_in_scope = True
-    _scope.set((*_scope.get(), lease))
+def enter(attempt: Attempt) -> None:
+    """Until `leave`, the transactions of this thread or task are the attempt's work."""
+    _entered.add(attempt)
+    _scope.set((*_scope.get(), attempt))
 
 
-def leave(lease: "Lease") -> None:
-    lease._is_in_scope = False  # for the tasks that have copied the context
-    _scope.set(tuple(other for other in _scope.get() if other is not lease))
+def leave(attempt: Attempt) -> None:
+    _entered.discard(attempt)
+    _scope.set(tuple(other for other in _scope.get() if other is not attempt))
 
 
-def leases() -> list["Lease"]:
-    return [lease for lease in _scope.get() if lease._is_in_scope and lease._is_here and not lease._is_ending]
+def current() -> list[Attempt]:
+    return [one for one in _scope.get() if one in _entered and one.is_here and one.phase < Phase.REPORTING]
 
 
 def _before_fork() -> None:
-    for lease in leases():
+    for attempt in current():
         with contextlib.suppress(LeaseError):  # it is lost, which the work learns at its next check
-            lease._hand_out()
+            attempt.hand_out()
 
 
 os.register_at_fork(before=_before_fork)
 
 
-def wrap(owner: type, **wrappers: Callable[..., Any]) -> None:
-    """Replaces the named methods. A wrapper gets the original as its first argument."""
-
-    def around(original: Callable[..., Any], wrapper: Callable[..., Any]) -> Callable[..., Any]:
-        return functools.wraps(original)(lambda *arguments, **options: wrapper(original, *arguments, **options))
-
-    for name, wrapper in wrappers.items():
-        setattr(owner, name, around(getattr(owner, name), wrapper))
-
-
-def is_write(statement: object) -> bool:
-    return not isinstance(statement, str) or bool(_WRITE.match(statement))
-
-
-def is_read(statement: object) -> bool:
-    """Unlike SET TRANSACTION, it may follow a query of this package."""
-    return isinstance(statement, str) and bool(_READ.match(statement))
-
-
-def _registry(handle: object) -> MutableMapping[Any, dict["Lease", Transaction]]:
+def _registry(handle: object) -> MutableMapping[Any, dict[Attempt, Transaction]]:
     return _joined if type(handle).__weakrefoffset__ else _joined_strongly
 
 
-def join(handle: object, lease: "Lease", name: str) -> Transaction:
-    transactions = _registry(handle).setdefault(handle, {})
-    if lease not in transactions:
-        transactions[lease] = Transaction(lease, name)
-    return transactions[lease]
+def join(route: Route, attempt: Attempt) -> Transaction:
+    transactions = _registry(route.handle).setdefault(route.handle, {})
+    if attempt not in transactions:
+        transactions[attempt] = attempt.ledger.begin(route.name)
+    return transactions[attempt]
 
 
-def joined(handle: object) -> dict["Lease", Transaction]:
+def joined(handle: object) -> dict[Attempt, Transaction]:
     return _registry(handle).get(handle, {})
 
 
 def is_aborted(handle: object) -> bool:
-    return any(transaction.is_aborted for transaction in joined(handle).values())
+    return any(Event.ABORTED in transaction.events for transaction in joined(handle).values())
 
 
 def note_error(handle: object, error: BaseException) -> None:
     for transaction in joined(handle).values():
-        transaction.is_aborted |= _sql.has_rolled_back(error)
+        transaction.events |= {Event.FAILED, Event.ABORTED} if sql.has_rolled_back(error) else {Event.FAILED}
+    if sql.sqlstate(error) == "LE101":
+        for attempt in {*current(), *joined(handle)}:
+            attempt.ledger.facts.add(Fact.REFUSED)
+
+
+def before_query(route: Route, attempt: Attempt) -> None:
+    """Comes before each query of a framework's transaction."""
+    if attempt.basis.has_pin and attempt not in (queried := _queried.setdefault(route.handle, set())):
+        queried.add(attempt)
+        if attempt.before_query(route):
+            join(route, attempt)
 
 
 @contextlib.contextmanager
-def autocommitting() -> Iterator[None]:
-    """Encloses a write that commits by itself."""
+def executing(route: Route, statement: Statement, is_autocommit: bool) -> Iterator[None]:
+    """Encloses a statement that goes through a framework."""
+    try:
+        if statement.is_query and not statement.moves and route.handle in _moved:
+            _moved.discard(route.handle)
+            for attempt in current():
+                with attempt.refusing():
+                    attempt.basis.check_names(route)
+        if statement.moves:
+            _moved.add(route.handle)
+        is_open = sql.status(route.driver) in (sql.OPEN, sql.ABORTED)
+        enclosure: contextlib.AbstractContextManager[None]
+        if statement.kind is Kind.COMMIT and (is_open or not is_autocommit):
+            enclosure = _committing_by_text(route)
+        elif is_autocommit or sql.has_left_transaction(route.driver):
+            enclosure = _in_autocommit(route, statement)
+        else:
+            enclosure = _in_transaction(route, statement)
+        with enclosure:
+            yield
+    except Exception as error:
+        note_error(route.handle, error)
+        raise
+
+
+@contextlib.contextmanager
+def _in_transaction(route: Route, statement: Statement) -> Iterator[None]:
+    for attempt in current() if statement.is_query else ():
+        before_query(route, attempt)
+    is_commit = statement.kind >= Kind.CALL and sql.dialect(route.driver) == sql.MYSQL
+    with _writing(route, _hold_beside(statement)) if is_commit else contextlib.nullcontext():
+        yield
+    if statement.kind >= Kind.WRITE and not (statement.runs_alone and sql.dialect(route.driver) != sql.MYSQL):
+        for attempt in current():
+            join(route, attempt).events.add(Event.WROTE)
+
+
+def _in_autocommit(route: Route, statement: Statement) -> contextlib.AbstractContextManager[None]:
+    """A second connection is the last resort, because a pooler such as PgBouncer may have none left."""
+    dialect, status = sql.dialect(route.driver), sql.status(route.driver)
+    if statement.kind is Kind.READ or (dialect is None and statement.kind is Kind.OTHER and statement.runs_alone):
+        return contextlib.nullcontext()
+    if dialect != sql.POSTGRESQL:  # on MySQL a BEGIN would end LOCK TABLES, and a COMMIT would drop unread results
+        return _writing(route, _hold_beside(statement))
+    if status == sql.OPEN and sql.is_autocommit(route.driver):  # after the work's own BEGIN
+        return _writing(route, Hold.HERE, Moment.TRANSACTION)
+    if not any(attempt.basis.has_checks for attempt in current()):
+        return _writing(route, Hold.HERE)
+    if status != sql.IDLE or may_commit(statement, route.driver):
+        return _writing(route, _hold_beside(statement))
+    return _writing(route, Hold.HERE) if statement.runs_alone else _in_own_transaction(route, statement)
+
+
+def _hold_beside(statement: Statement) -> Hold:
+    return Hold.VERDICT if statement.kind is Kind.OTHER else Hold.BESIDE
+
+
+@contextlib.contextmanager
+def _writing(route: Route, hold: Hold, moment: Moment = Moment.STATEMENT) -> Iterator[None]:
     with contextlib.ExitStack() as held:
-        for lease in leases():
-            lease._check_write()
-            held.enter_context(lease._committing(None, True))
-            lease._check_write()
-            lease._ledger.has_output = True
+        for attempt in dict.fromkeys([*current(), *joined(route.handle)]):
+            held.enter_context(attempt.writing(route, hold, moment))
         yield
 
 
 @contextlib.contextmanager
-def in_autocommit(statement: object, driver: Any) -> Iterator[None]:
-    """Encloses any statement that commits by itself."""
-    is_function = _FUNCTION.match(text := str(statement))
-    is_call = is_function and (_sql.dialect(driver) == _sql.POSTGRESQL or not _FROM.search(text))
-    if is_write(statement) or _SCRIPT.match(text) or is_call:
-        with autocommitting():
-            yield
-        return
-    if _DEFINITION.match(text):
-        with autocommitting():  # not held: the statement may wait for the locks of the check
-            pass
-    elif is_function:  # nearly always a read, and on MySQL a check would read all pinned rows
-        for lease in leases():
-            lease._hand_out()
-    yield
+def _in_own_transaction(route: Route, statement: Statement) -> Iterator[None]:
+    """The checks follow the statement, so they see whatever it has read."""
+    for attempt in current():
+        attempt.check_write()
+    sql.rows(route.driver, "BEGIN")
+    try:
+        for attempt in current() if statement.is_query else ():
+            attempt.before_query(route)
+        yield
+        with _writing(route, Hold.HERE):
+            sql.rows(route.driver, "COMMIT")
+    except BaseException:
+        sql.quietly(lambda: sql.rows(route.driver, "ROLLBACK"))
+        raise
 
 
-def in_transaction(statement: object, driver: Any) -> contextlib.AbstractContextManager[None]:
-    """Encloses any other statement. On MySQL, a procedure or DDL can commit the open transaction."""
-    text = str(statement)
-    may_commit = _sql.dialect(driver) == _sql.MYSQL and (_COMMITS.match(text) or _DEFINITION.match(text))
-    return in_autocommit(statement, driver) if may_commit else contextlib.nullcontext()
+@contextlib.contextmanager
+def _committing_by_text(route: Route) -> Iterator[None]:
+    for attempt in current():
+        join(route, attempt).events.add(Event.WROTE)  # other statements may precede the COMMIT in the text
+    with committing(route, lambda: sql.rows(route.driver, "ROLLBACK")):
+        for attempt in joined(route.handle):
+            attempt.ledger.facts.add(Fact.OUTPUT)  # or follow it, and fail
+        yield
 
 
-def commit(handle: object, driver: Any, do_commit: Callable[[], object], do_rollback: Callable[[], object]) -> None:
+@contextlib.contextmanager
+def committing(route: Route, roll_back: Callable[[], object]) -> Iterator[None]:
+    """Encloses a commit, or rolls back and raises. The transaction may have written unseen, on the driver's cursor."""
+    for attempt in current():
+        join(route, attempt)
     outcome = Outcome.RAISED
     try:
         with contextlib.ExitStack() as held:
             try:
-                for transaction in joined(handle).values():
-                    transaction.before_commit(driver, held)
+                for attempt, transaction in joined(route.handle).items():
+                    held.enter_context(attempt.committing(transaction, route))
             except BaseException:
-                with contextlib.suppress(Exception):  # a broken connection has rolled back
-                    do_rollback()
+                sql.quietly(roll_back)
                 raise
             try:
-                do_commit()
+                yield
             except BaseException as error:
-                for lease in joined(handle):
-                    lease._ledger.has_output |= not _sql.is_refusal(error)
+                note_error(route.handle, error)
+                for attempt in () if sql.is_refusal(error) else joined(route.handle):
+                    attempt.ledger.facts.add(Fact.OUTPUT)
                 raise
             outcome = Outcome.COMMITTED
     finally:
-        end(handle, outcome)
+        end(route.handle, outcome)
 
 
 def rolled_back(handle: object) -> None:
-    if joined(handle):
-        end(handle, Outcome.RAISED if _async.is_handling_exception() else Outcome.DISCARDED)
+    end(handle, Outcome.RAISED if joined(handle) and _async.is_handling_exception() else Outcome.DISCARDED)
 
 
 def end(handle: object, outcome: Outcome) -> None:
-    with contextlib.ExitStack() as stack:  # every lease learns of it, whichever raises
-        for lease, transaction in _registry(handle).pop(handle, {}).items():
-            stack.callback(lease._ledger.end, transaction, outcome)
+    if handle in _queried:
+        del _queried[handle]
+    with contextlib.ExitStack() as stack:  # every attempt learns of it, whichever raises
+        for attempt, transaction in _registry(handle).pop(handle, {}).items():
+            stack.callback(attempt.ledger.end, transaction, outcome)

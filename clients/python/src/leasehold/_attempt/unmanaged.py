@@ -13,7 +13,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from .._db import sql as _sql
+from .._db import sql
 from .._db.gate import Pass, missing
 from .._link.kafka import log
 
@@ -67,7 +67,7 @@ def _login_of(driver: Any) -> Login:
 
 
 def _statuses(login: Login, xids: list[str]) -> dict[str, str | None]:
-    (statuses,) = OBSERVERS.ask(login, lambda observer: _sql.select(observer, _STATUSES, xids))
+    (statuses,) = OBSERVERS.ask(login, lambda observer: sql.select(observer, _STATUSES, xids))
     return dict(zip(xids, statuses, strict=True))
 
 
@@ -106,7 +106,7 @@ class Unmanaged:
             return
         statuses = _statuses(login, list(set(xids.values())))
         for driver, (other, xid) in self._last.items():
-            if other == login and statuses.get(xid) == "in progress" and _sql.status(driver) == _sql.ABORTED:
+            if other == login and statuses.get(xid) == "in progress" and sql.status(driver) == sql.ABORTED:
                 statuses[xid] = "aborted"  # inside a savepoint, a failed statement leaves it in progress
         if self.must_have_ended:
             statuses = {xid: "aborted" if status == "in progress" else status for xid, status in statuses.items()}
@@ -122,9 +122,9 @@ class Unmanaged:
             for driver, (login, xid) in list(self._last.items()):
                 has_key = any(one.effect is not None and at == xid for one, at in self._xids[login].items())
                 try:
-                    if has_key and _sql.status(driver) == _sql.OPEN and _statuses(login, [xid])[xid] == "in progress":
+                    if has_key and sql.status(driver) == sql.OPEN and _statuses(login, [xid])[xid] == "in progress":
                         log.warning("%s was given up after once(), so its transaction is rolled back", self._label)
-                        _sql.rows(driver, "ROLLBACK AND CHAIN")  # the driver still expects to be in one
+                        sql.rows(driver, "ROLLBACK AND CHAIN")  # the driver still expects to be in one
                 except sys.modules[login[0]].Error as error:
                     log.warning("could not roll back the transaction of %s: %s", self._label, error)
 

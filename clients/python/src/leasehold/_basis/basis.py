@@ -1,142 +1,139 @@
-"""What a run's results rest on: its guarded rows and watched queries, and their checks at each commit."""
+"""A run's basis in its databases: its guarded rows and watched queries."""
 
 import contextlib
-import hashlib
-from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Any
+from collections.abc import Container, Iterable, Iterator
+from typing import Any
 
-from .._db import sql as _sql
+from .._attempt.attempt import Attempt
+from .._attempt.checks import Basis, Check, Hold, Moment, Route
+from .._db import sql
 from .._db.database import Database, Source
-from .._errors import BasisChanged, LeaseError, LeaseLost
+from .._errors import LeaseError
 from .._link.kafka import log
 from .._link.link import clock
-from . import pin as _pin
-from .pin import Pin
+from . import digest
+from .pin import BUSY_S, Pin, listed
 from .watch import Watcher
 
-if TYPE_CHECKING:
-    from .._run import Run
-
 LAG_S = 5  # the least time for which a start waits for a replica
+UNAVAILABLE_S = 60  # how long a finish waits for a connection: longer than the usual timeout of a pool
 
 
-class Basis:
+class RunBasis(Basis):
     """That of one attempt. Without a database or a watched query, it checks nothing."""
 
     def __init__(self, database: Source = None, watch: Any = None, resources: Iterable[str] = ()) -> None:
-        self.pin: Pin | None = None
-        self.refusal: LeaseError | None = None
-        """Why a commit was refused. No later one is allowed, and the run cannot finish."""
         self._databases: dict[Source, Database] = {}
-        self._run: Run
+        self._attempt: Attempt
+        self._pin: Pin | None = None
         try:
             queries = watch if isinstance(watch, list | tuple) else [] if watch is None else [watch]
             self._watchers = [Watcher(one, database, self._database_of) for one in queries]
-            types = {resource.partition("/")[0] for resource in resources}
-            guarded = _pin.guarded_types(self._database_of(database)) if types and database is not None else {}
-            if types := types & guarded.keys():
-                self.pin = Pin(self._database_of(database), filter(guarded.get, types))
+            self.has_content = bool(self._watchers)
+            if database is not None:
+                self._find_pin(database, {resource.partition("/")[0] for resource in resources})
         except BaseException:
             self.disconnect()
             raise
-
-    @property
-    def pinned(self) -> list[str]:
+        self.has_pin = self._pin is not None
+        self.has_checks = self.has_pin or self.has_content
+        self.pinned: list[str] = self._pin.types if self._pin else []
         """The types that the start declares."""
-        return self.pin.types if self.pin else []
 
-    @property
-    def has_checks(self) -> bool:
-        return bool(self.pin or self._watchers)
+    def _find_pin(self, source: Source, types: set[str]) -> None:
+        """A run without guarded rows needs an empty pin if a fenced table is to accept its rows."""
+        try:
+            database = self._database_of(source)
+            guards = listed(database, "SELECT type, needs_pin FROM lease_guard.types", warns=True) if types else []
+            if guarded := {sql.text_of(name): needs for name, needs in guards if sql.text_of(name) in types}:
+                self._pin = Pin(database, filter(guarded.get, guarded), any(guarded.values()))
+                self.has_content = True
+            elif listed(database, "SELECT 1 FROM lease_guard.fenced_tables WHERE needs_pin LIMIT 1"):
+                self._pin = None if database.description.is_replica else Pin(database, (), True)
+        except Exception as error:
+            if types:
+                raise
+            log.warning("could not look for fenced tables, which will refuse the rows of this run: %s", error)
 
-    def take(self, run: "Run", resources: Iterable[str], until: float) -> str | None:
+    def take(self, attempt: Attempt, resources: Iterable[str], until: float, earlier: str | None) -> str | None:
         """Comes after the grant and before any work. Returns the attempt's digest, if it has one."""
-        self._run = run
-        pinned = self.pin.take(run, resources, until) if self.pin else b""
+        self._attempt = attempt
+        pinned = self._pin.take(attempt, resources, until) if self._pin else None
         for watcher in self._watchers:
             if not watcher.take(max(until, clock() + LAG_S)):
-                raise BasisChanged.of(run, f"its replica lags behind the primary, so it did not begin: {watcher}")
-        digests = b"".join(watcher.digest for watcher in self._watchers) + pinned
-        return hashlib.sha256(digests).hexdigest() if digests else None
+                raise attempt.changed(f"its replica lags behind the primary, so it did not begin: {watcher}")
+        texts = [watcher.text for watcher in self._watchers]
+        return digest.of_attempt(pinned, texts, earlier, lambda: [one.old_form() for one in self._watchers])
 
-    def check_snapshot(self, driver: Any) -> None:
-        """For a transaction that began before the run: raises if it would read values from before the grant."""
-        if self.has_checks and not (found := _sql.describe(driver)).sees_commits:
-            is_visible = not (self.pin and self.pin.is_in(found)) or self.pin.is_visible(driver)
-            if not (is_visible and all(watcher.is_unchanged_in(driver, found) for watcher in self._watchers)):
-                with self._refusing():
-                    raise LeaseError(
-                        f"{self._run} would read from a snapshot that is older than its grant: "
-                        "commit or roll back the open transaction before the run starts"
-                    )
+    def check_snapshot(self, route: Route) -> None:
+        if self.has_checks and not (found := sql.describe(route.driver)).sees_commits:
+            pin, driver = self._pin, route.driver
+            is_visible = not (pin and pin.is_in(driver, found)) or pin.is_visible(driver)
+            if not (is_visible and all(watcher.is_unchanged_in(route, found) for watcher in self._watchers)):
+                raise LeaseError(
+                    f"{self._attempt} would read from a snapshot that is older than its grant: "
+                    "commit or roll back the open transaction before the run starts"
+                )
 
-    def verifies_first(self, driver: Any) -> bool:
-        """In a PostgreSQL snapshot from before a renewal, a transaction's first `verify` fails with 40001."""
-        if not self.pin or _sql.dialect(driver) != _sql.POSTGRESQL:
-            return False
-        return self.pin.is_in(found := _sql.describe(driver)) and not (found.sees_commits or found.is_read_only)
-
-    def before_write(self, driver: Any) -> None:
-        """Takes the verdict's lock before the transaction's own locks, and fails before the work is done."""
-        if self.pin and self.pin.is_in(found := _sql.describe(driver)) and not found.is_read_only:
-            with self._refusing():
-                self.pin.verify(driver, False)
+    def check_names(self, route: Route, translated: set[tuple[str | None, str]] | None = None) -> None:
+        for watcher in self._watchers:
+            if translated is None:
+                watcher.is_read_by(route, sql.describe(route.driver))
+            elif watcher.is_home(route):
+                watcher.check_names(translated)
 
     @contextlib.contextmanager
-    def committing(self, driver: Any, found: _sql.Description) -> Iterator[None]:
-        """Encloses a commit, or raises to prevent it."""
+    def checking(
+        self, checks: Container[Check], moment: Moment, route: Route, found: sql.Description, hold: Hold
+    ) -> Iterator[bool]:
+        is_postgresql = sql.dialect(route.driver) == sql.POSTGRESQL
+        if moment is Moment.STATEMENT and is_postgresql:  # its snapshot is no older than the statement
+            found = found._replace(sees_commits=True)
+        for watcher in self._watchers if Check.WATCH in checks else ():
+            if not watcher.allows_commit(route, found, hold is Hold.HERE or is_postgresql):
+                raise self._attempt.changed(f"the result of a watched query has changed: {watcher}")
+        pin, compare = self._pin, Check.COMPARE in checks
         with contextlib.ExitStack() as held:
-            with self._refusing():
-                for watcher in self._watchers:
-                    if found.may_have_written:
-                        is_unchanged = watcher.allows_commit(driver, found)
-                    else:
-                        is_unchanged = found.sees_commits or watcher.is_unchanged_in(driver, found)
-                    if not is_unchanged:
-                        raise BasisChanged.of(self._run, f"the result of a watched query has changed: {watcher}")
-                if self.pin and self.pin.is_in(found) and not found.is_read_only:
-                    self.pin.verify(driver, found.may_have_written)
-                elif self.pin and found.may_have_written:
-                    if driver is not None and _sql.dialect(driver):
-                        self.pin.follow_failover(found)
-                    held.enter_context(self.pin.verified(True))
-            yield
+            is_due = compare or Check.VERIFY in checks
+            is_here = bool(pin and is_due and hold is Hold.HERE and pin.is_in(route.driver, found))
+            if pin and is_here and not found.is_read_only:
+                pin.verify(route.driver, compare)
+            elif pin and Check.WATCH in checks:  # it may have written
+                if sql.dialect(route.driver):
+                    pin.follow_failover(found)
+                if compare and hold is Hold.VERDICT:
+                    with pin.verified(True):
+                        compare = False
+                held.enter_context(pin.verified(compare))
+            self.compare_s = pin.compare_s if pin else 0
+            yield is_here
 
-    def verdict(self) -> str | None:
-        """Closes the pin, and returns the `basis` of the finish: None if there is none, or it is unknown."""
-        verdicts: set[str | None] = set()
-        for watcher in self._watchers:
+    def verdict(self, checks: Container[Check]) -> str | None:
+        verdicts: set[str | None] = {"unchanged"} if self._watchers else set()
+        until = clock() + UNAVAILABLE_S
+        for watcher in self._watchers if Check.WATCH in checks else ():
             try:
-                verdicts.add("unchanged" if watcher.is_unchanged() else "changed")
+                verdicts.add("unchanged" if watcher.is_unchanged(until - clock()) else "changed")
             except Exception as error:
-                log.warning("could not read a watched query of %s: %s", self._run, error)
+                log.warning("could not read a watched query of %s: %s", self._attempt, error)
                 verdicts.add(None)
-        if self.pin and self.pinned:
-            verdicts.add(self.pin.close(max(_pin.BUSY_S, self._run._terms.ttl)))
+        if self._pin and self.pinned:
+            verdicts.add(self._pin.close(max(BUSY_S, self._attempt.terms.ttl), until - clock()))
+        elif self._pin and (outcome := self._pin.close(BUSY_S)) in ("lost", "revoked", "superseded"):
+            raise self._pin.error_of(outcome)
         return "changed" if "changed" in verdicts else "unchanged" if verdicts == {"unchanged"} else None
 
+    def note_renewal(self, is_renewed: bool) -> None:
+        if self._pin:
+            (self._pin.wake if is_renewed else self._pin.drop)()
+
     def give_up(self, is_blocked: bool) -> None:
-        """Closes the pin. `is_blocked`: one of the run's own transactions is open, and has to end first."""
-        if self.pin and is_blocked:
-            self.pin.drop()
-        elif self.pin:
-            self.pin.close(0)
+        if self._pin:
+            (self._pin.drop if is_blocked else self._pin.close)()
 
     def disconnect(self) -> None:
         for database in self._databases.values():
             database.close()
-
-    @contextlib.contextmanager
-    def _refusing(self) -> Iterator[None]:
-        if self.refusal:
-            raise self.refusal
-        try:
-            yield
-        except LeaseError as error:
-            self.refusal = error
-            if isinstance(error, LeaseLost):
-                self._run._lose_rows(error)
-            raise
 
     def _database_of(self, source: Source) -> Database:
         if source not in self._databases:

@@ -1,5 +1,6 @@
 """A pin: the copy of a run's grant in the application's database, where the guard and the results meet it."""
 
+import enum
 import json
 import math
 import threading
@@ -7,18 +8,15 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from .._db import database as _database
-from .._db import sql as _sql
-from .._db.database import Database
-from .._errors import BasisChanged, LeaseError, LeaseLost, refusal
+from .._attempt.attempt import Attempt
+from .._db import sql
+from .._db.database import Database, begin
+from .._errors import LeaseError, LeaseLost, refusal
 from .._link.kafka import log
 from .._link.link import clock
 from .._wire import fields
-
-if TYPE_CHECKING:
-    from .._run import Run
 
 PART_IDS = 5000  # of at most 1,200 bytes each, so that a call fits MariaDB's default packet of 16 MB
 RETRY_S = 0.1
@@ -30,83 +28,93 @@ OLD_SNAPSHOT = "its transaction began before the run and cannot see the pin, or 
 
 def verify(driver: Any, fence: int, claim_id: str, compare: bool) -> str | None:
     """Locks the verdict until the transaction ends. Returns the cause if results must not commit."""
-    call = "CALL" if _sql.dialect(driver) == _sql.MYSQL else "SELECT"
+    call = "CALL" if sql.dialect(driver) == sql.MYSQL else "SELECT"
     try:
-        _sql.rows(driver, f"{call} lease_guard.verify(%s, %s, %s)", (fence, claim_id, compare))
+        sql.rows(driver, f"{call} lease_guard.verify(%s, %s, %s)", (fence, claim_id, compare))
     except Exception as error:
-        if _sql.sqlstate(error) != "LE101":
+        if sql.sqlstate(error) != "LE101":
             raise
-        return _sql.message_of(error).splitlines()[0]
+        return sql.message_of(error).splitlines()[0]
     return None
 
 
-def guarded_types(database: Database) -> dict[str, bool]:
-    """Whether each needs a pin. None does in the coordinator's own database."""
+def listed(database: Database, query: str, warns: bool = False) -> list[tuple[Any, ...]]:
+    """The rows of one of the guard's views, which the database need not have."""
 
     def read(driver: Any) -> list[tuple[Any, ...]]:
-        if not _sql.dialect(driver):
-            return []
         try:
-            return _sql.rows(driver, "SELECT type, needs_pin FROM lease_guard.types")
+            return sql.rows(driver, query) if sql.dialect(driver) else []
         except Exception as error:
-            if _sql.number_of(error) in _INVISIBLE:
-                log.warning("no guard is visible in the run's database: %s", _sql.message_of(error))
-            elif _sql.sqlstate(error) != "42P01":
+            if sql.number_of(error) not in _INVISIBLE and sql.sqlstate(error) != "42P01":
                 raise
+            if warns and sql.number_of(error):
+                log.warning("no guard is visible in the run's database: %s", sql.message_of(error))
             return []
 
-    return {_sql.text_of(name): bool(needs_pin) for name, needs_pin in database.call(read)}
+    return database.call(read)
+
+
+class State(enum.IntEnum):
+    """A pin only moves forward."""
+
+    UNUSED = enum.auto()
+    OPENING = enum.auto()
+    OPEN = enum.auto()
+    CLOSING = enum.auto()
+    CLOSED = enum.auto()
 
 
 class Pin:
-    """Thread-safe once it is taken. With no types to pin, it only verifies."""
+    """Thread-safe once it is taken. One that is not stored only verifies, in the coordinator's own database."""
 
-    def __init__(self, database: Database, types: Iterable[str]) -> None:
-        self.types = sorted(types)
-        self._database, self._description = database, database.description
+    def __init__(self, database: Database, types: Iterable[str], is_stored: bool) -> None:
+        self.types, self.compare_s = sorted(types), 0.0
+        self._database, self._description, self._is_stored = database, database.description, is_stored
         self._other_servers: list[object] = []
-        self._wake = threading.Event()
-        self._is_kept = self._is_open = self._is_unwanted = self._is_closing = self._is_closed = False
-        self._run: Run
+        self._wake, self._lock = threading.Event(), threading.Lock()
+        self._state, self._is_unwanted = State.UNUSED, False
+        self._attempt: Attempt
 
-    def take(self, run: "Run", resources: Iterable[str], until: float) -> bytes:
+    def take(self, attempt: Attempt, resources: Iterable[str], until: float) -> str | None:
         """Pins the resources, waiting for other runs up to `until`, and returns the digest of their values."""
-        self._run = run
-        if not self.types:
-            return b""
+        self._attempt, deadline = attempt, attempt.deadline
+        if not self._is_stored:
+            return None
         if self._description.is_replica:
             raise ValueError("the run's database is a read-only replica; name the primary")
-        deadline = run._deadline
-        self._is_kept = True
+        self._enter(State.OPENING)
         threading.Thread(target=self._keep, args=[deadline], name="leasehold-pin", daemon=True).start()
-        self._insist("intact", until, "open_pin", f"{run.kind}/{run.name}", run.holder, self._left_ms(deadline))
-        self._is_open = True
-        parts = 0
-        for part in self._parts(resources):
-            self._insist("pinned", until, "pin_rows", *part)
-            parts += 1
-        return self._insist("intact", until, "seal_pin", parts).encode()
+        self._insist("intact", until, "open_pin", f"{attempt.kind}/{attempt.name}", attempt.holder, _left_ms(deadline))
+        self._enter(State.OPEN)
+        parts = [self._insist("pinned", until, "pin_rows", *part) for part in self._parts(resources)]
+        digest = self._insist("intact", until, "seal_pin", len(parts))
+        return digest if self.types else None
 
-    def is_in(self, found: _sql.Description) -> bool:
-        return bool(found.identity == self._description.identity)
+    def is_in(self, driver: Any, found: sql.Description) -> bool:
+        """On MySQL, the user of another database may lack the privilege to verify."""
+        is_elsewhere = sql.dialect(driver) == sql.MYSQL and found.scope != self._description.scope
+        return found.server == self._description.server and not is_elsewhere
 
-    def follow_failover(self, found: _sql.Description) -> None:
+    def follow_failover(self, found: sql.Description) -> None:
         """A server that is new to the run may have replaced the pin's, which would go on calling the pin intact."""
-        if found.identity not in self._other_servers:
-            self._other_servers.append(found.identity)
+        if found.server not in (self._description.server, *self._other_servers):
+            self._other_servers.append(found.server)
             self._database.reconnect()
 
     def verify(self, driver: Any, compare: bool) -> None:
-        if cause := verify(driver, self._run.fence, self._run.claim_id, compare):
-            raise self._error_of(cause)
+        began = clock()
+        cause = verify(driver, self._attempt.fence, self._attempt.claim_id, compare)
+        self.compare_s += clock() - began if compare else 0
+        if cause:
+            raise self.error_of(cause)
 
     def verified(self, compare: bool) -> AbstractContextManager[None]:
-        """For a commit that `verify` cannot share: in another database, or of a single statement."""
+        """For a commit that `verify` cannot share: in another database, or inside a statement."""
         return self._database.holding(lambda driver: self.verify(driver, compare))
 
     def is_visible(self, driver: Any) -> bool:
         query = "SELECT 1 FROM lease_guard.pinned WHERE fence = %s LIMIT 1"
-        return not self.types or bool(_sql.rows(driver, query, [self._run.fence]))
+        return not self.types or bool(sql.rows(driver, query, [self._attempt.fence]))
 
     def wake(self) -> None:
         """The run's deadline has moved."""
@@ -117,22 +125,33 @@ class Pin:
         self._is_unwanted = True
         self._wake.set()
 
-    def close(self, patience: float) -> str | None:
-        """Returns "unchanged", "changed", or None if that is unknown, as when the work went on after a close."""
-        if not self._is_kept:
+    def close(self, busy_s: float = 0, unavailable_s: float = 0) -> str | None:
+        """Returns the outcome of close_pin. None if that is unknown, as when the work went on after a close."""
+        if self._state is State.UNUSED:
             return None
-        was_dropped, until = self._is_closing, clock() + patience
-        self._is_closing = True
+        was_closing, until = self._enter(State.CLOSING) >= State.CLOSING, clock() + busy_s
         self._database.reconnect()  # the verdict must come from the server that has the results now
         try:
-            while (outcome := self._call("close_pin")[0]) == "busy" and clock() < until:
+            while (outcome := self._call("close_pin", patience=unavailable_s)[0]) == "busy" and clock() < until:
                 time.sleep(RETRY_S)
         except Exception as error:
-            log.warning("could not close the pin of %s: %s", self._run, error)
+            log.warning("could not close the pin of %s: %s", self._attempt, error)
             outcome = "busy"
-        self._is_closed = outcome != "busy"
+        self._enter(State.CLOSING if outcome == "busy" else State.CLOSED)
         self.drop()
-        return outcome if outcome == "changed" or (outcome == "unchanged" and not was_dropped) else None
+        return None if outcome == "busy" or (outcome == "unchanged" and was_closing) else outcome
+
+    def error_of(self, cause: str) -> LeaseError:
+        if cause.startswith("changed"):
+            return self._attempt.changed("its guarded rows have changed")
+        hint = f"; {OLD_SNAPSHOT}" if cause.startswith("lost") else ""
+        return LeaseLost(f"{self._attempt} no longer holds its rows: {cause}{hint}")
+
+    def _enter(self, state: State) -> State:
+        """Returns the former state."""
+        with self._lock:
+            former, self._state = self._state, max(self._state, state)
+        return former
 
     def _parts(self, resources: Iterable[str]) -> Iterator[tuple[str, str | None]]:
         ids = defaultdict(list)
@@ -149,7 +168,7 @@ class Pin:
     def _insist(self, expected: str, until: float, routine: str, *arguments: object) -> str:
         busy_until = max(until, clock() + BUSY_S)
         while True:
-            self._run.check()
+            self._attempt.check()
             outcome, detail = self._call(routine, *arguments)
             if outcome == expected:
                 return detail or ""
@@ -159,58 +178,51 @@ class Pin:
 
     def _refusal(self, outcome: str, detail: str | None) -> LeaseError:
         if outcome not in ("busy", "held", "unknown", "not_guarded"):
-            return self._error_of(outcome)
-        result = fields(kind=self._run.kind, lease=self._run.name, outcome=outcome, detail=detail)
+            return self.error_of(outcome)
+        result = fields(kind=self._attempt.kind, lease=self._attempt.name, outcome=outcome, detail=detail)
         return refusal(result | ({"outcome": "unknown", "reason": outcome} if outcome == "not_guarded" else {}))
 
-    def _error_of(self, cause: str) -> LeaseError:
-        if cause.startswith("changed"):
-            return BasisChanged.of(self._run, "its guarded rows have changed")
-        hint = f"; {OLD_SNAPSHOT}" if cause.startswith("lost") else ""
-        return LeaseLost(f"{self._run} no longer holds its rows: {cause}{hint}")
-
-    def _call(self, routine: str, *arguments: object) -> tuple[str, str | None]:
-        values = self._run.fence, self._run.claim_id, *arguments
+    def _call(self, routine: str, *arguments: object, patience: float = 0) -> tuple[str, str | None]:
+        values = self._attempt.fence, self._attempt.claim_id, *arguments
         call = f"lease_guard.{routine}({', '.join(['%s'] * len(values))})"
 
         def send(driver: Any) -> tuple[Any, ...]:
-            if _sql.dialect(driver) == _sql.MYSQL:
-                return _sql.select(driver, f"CALL {call}", *values)
+            if sql.dialect(driver) == sql.MYSQL:
+                return sql.select(driver, f"CALL {call}", *values)
             if self._description.sees_commits:  # one statement, so a paused holder keeps no lock
-                return _sql.select(driver, f"SELECT * FROM {call}", *values)
-            _database.begin(driver)
-            row = _sql.select(driver, f"SELECT * FROM {call}", *values)
-            _sql.rows(driver, "COMMIT")
+                return sql.select(driver, f"SELECT * FROM {call}", *values)
+            begin(driver)
+            row = sql.select(driver, f"SELECT * FROM {call}", *values)
+            sql.rows(driver, "COMMIT")
             return row
 
-        outcome, detail = map(_sql.text_of, self._database.call(send))
+        outcome, detail = map(sql.text_of, self._database.call(send, patience))
         return outcome, detail
-
-    @staticmethod
-    def _left_ms(deadline: float) -> int:
-        return max(1, math.ceil((deadline - clock()) * 1000))
 
     def _keep(self, extended: float) -> None:
         """Follows the run's deadline on a thread of its own, because the database may block."""
-        run, failure, is_due = self._run, None, False
-        while not self._is_closed and (left := run._deadline - clock()) > 0:
+        attempt, failure, is_due = self._attempt, None, False
+        while self._state is not State.CLOSED and (left := attempt.deadline - clock()) > 0:
             self._wake.wait(min(RETRY_S, left) if is_due else left)
             self._wake.clear()
-            deadline = run._deadline
+            deadline = attempt.deadline
             try:
-                if self._is_unwanted:
-                    self._is_closing = True
-                    self._is_closed = self._is_closed or self._call("close_pin")[0] != "busy"
-                elif deadline > extended and self._is_open and self._extend(deadline):
+                if self._is_unwanted and self._enter(State.CLOSING) is not State.CLOSED:
+                    self._enter(State.CLOSING if self._call("close_pin")[0] == "busy" else State.CLOSED)
+                elif deadline > extended and self._state in (State.OPEN, State.CLOSING) and self._extend(deadline):
                     extended = deadline
             except Exception as error:
                 if str(error) != failure:
-                    log.warning("the pin of %s will be tried again: %s", run, failure := str(error))
-            is_due = self._is_unwanted or run._deadline > extended
+                    log.warning("the pin of %s will be tried again: %s", attempt, failure := str(error))
+            is_due = self._is_unwanted or attempt.deadline > extended
         self._database.close()
 
     def _extend(self, deadline: float) -> bool:
-        outcome, _ = self._call("extend_pin", self._left_ms(deadline))
-        if outcome not in ("intact", "busy") and not self._is_closing:
-            self._run._lose_rows(LeaseLost(f"{self._run} no longer holds its rows: {outcome}"))
+        outcome, _ = self._call("extend_pin", _left_ms(deadline))
+        if outcome not in ("intact", "busy") and self._state is State.OPEN:
+            self._attempt.lose_rows(LeaseLost(f"{self._attempt} no longer holds its rows: {outcome}"))
         return outcome != "busy"
+
+
+def _left_ms(deadline: float) -> int:
+    return max(1, math.ceil((deadline - clock()) * 1000))

@@ -1,28 +1,30 @@
 """Watched queries: an order-independent digest of their rows, which is compared with the first."""
 
-import contextlib
-import hashlib
-import importlib
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any
+from functools import partial
+from typing import Any, TypeVar
 
-from .._db import database as _database
-from .._db import sql as _sql
-from .._db.database import Database, Source
+from .._attempt.checks import Route
+from .._db import sql, statements
+from .._db.database import Database, Source, begin, roll_back
+from .._errors import LeaseError
 from .._link.link import clock
+from . import digest
 
-FETCH_ROWS = 1000
+T = TypeVar("T")
+
 LAG_RETRY_S = 0.2
 _GONE = (1054, 1146, 1356)  # MySQL's unknown column, missing table and broken view
-
-# The server adds up the rows' SHA-256 in four parts, so no row is sent. A record's text tells NULL from empty.
-_PARTS = (f"sum(('x' || substr(hash, {at}, 16))::bit(64)::bigint)::text AS s{at}" for at in range(1, 64, 16))
-_BEFORE = f"""SELECT count(*), {", ".join(_PARTS)}
-                FROM (SELECT encode(sha256(convert_to(ROW(watched.*)::text, 'UTF8')), 'hex') AS hash FROM (\n"""
-_AFTER = "\n) watched OFFSET 0) hashes"
+_TABLES = {
+    sql.POSTGRESQL: """SELECT relname::text AS name, nspname::text AS schema
+                         FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
+                        WHERE relname IN ({}) AND pg_table_is_visible(pg_class.oid)""",
+    sql.MYSQL: """SELECT table_name, table_schema FROM information_schema.tables
+                   WHERE table_name IN ({}) AND table_schema = DATABASE()""",
+}
 
 
 @dataclass(frozen=True)
@@ -57,42 +59,91 @@ class Watcher:
         self._source, self._primary = database_of(source), database_of(primary or source)
         if self._primary.description.is_replica:
             raise ValueError("a watched query reads a replica, which may lag: pass Watch(query, primary=...)")
-        self._identities = self._source.description.identity, self._primary.description.identity
         self._statement, self._parameters = self._compile(source)
-        self.digest = b""
+        self._scopes: dict[Database, str | None] = {}
+        self._names: set[tuple[str | None, str]] = set()
+        self._tables: dict[str, str] = {}  # the schema of each table that the query does not qualify
+        self.text = ""
 
     def __str__(self) -> str:
         return " ".join((self._statement or "").split())[:200]
 
     def take(self, until: float) -> bool:
         """Takes the first digest. False if the replica still differs from the primary at `until`."""
+        self._scopes = {one: one.scope_of_work() for one in (self._primary, self._source)}
         while True:
-            self.digest = self._primary.call(self._committed)
-            if self._source is self._primary or self._source.call(self._committed) == self.digest:
+            self.text = self._read(self._primary, self._first_digest)
+            if self._source is self._primary or self._read(self._source, self._digest) == self.text:
                 return True
             if clock() >= until:
                 return False
             time.sleep(LAG_RETRY_S)
 
-    def is_unchanged(self) -> bool:
-        return all(map(self._is_unchanged_at, dict.fromkeys([self._primary, self._source])))
+    def old_form(self) -> bytes:
+        """That of release 0.3.0, for the rows of the first digest. It matches none if they have changed since."""
 
-    def is_unchanged_in(self, driver: Any, found: _sql.Description) -> bool:
+        def read(driver: Any) -> bytes:
+            old = digest.old_of_query(driver, self._statement, self._parameters)
+            return old if self._digest(driver) == self.text else b"changed"
+
+        return self._read(self._primary, read, level="REPEATABLE READ")
+
+    def is_unchanged(self, patience: float) -> bool:
+        return all(self._matches(partial(self._read, one, self._digest, patience)) for one in self._scopes)
+
+    def is_unchanged_in(self, route: Route, found: sql.Description) -> bool:
         """As an open transaction sees it: with its own writes, and in a snapshot that may be older than the run."""
-        return found.identity not in self._identities or self._matches(lambda: self._digest(driver))
+        return not self.is_read_by(route, found) or self._matches(lambda: self._digest(route.driver))
 
-    def allows_commit(self, driver: Any, found: _sql.Description) -> bool:
-        is_enough = found.sees_commits and found.identity == self._identities[1]
-        return self.is_unchanged_in(driver, found) and (is_enough or self._is_unchanged_at(self._primary))
+    def allows_commit(self, route: Route, found: sql.Description, may_share: bool) -> bool:
+        if self.is_read_by(route, found) and may_share:
+            if not self._matches(lambda: self._digest(route.driver)):
+                return False
+            if found.sees_commits and found.server == self._primary.description.server:
+                return True
+        return self._matches(lambda: self._read(self._primary, self._digest))
 
-    def _is_unchanged_at(self, database: Database) -> bool:
-        return self._matches(lambda: database.call(self._committed))
+    def is_read_by(self, route: Route, found: sql.Description) -> bool:
+        """Whether the query reads the same tables on that connection. Raises if it would read others."""
+        for database, scope in self._scopes.items():
+            if found.server == database.description.server and found.scope == scope:
+                return True
+        if not any(found.server == one.description.server for one in self._scopes):
+            return False
+        if sql.dialect(route.driver) == sql.MYSQL and not self.is_home(route):
+            return False
+        tables = self._tables_in(route.driver)
+        self.check_names({(schema, name) for name, schema in tables.items() if name in self._tables})
+        return sql.dialect(route.driver) == sql.POSTGRESQL and self._tables.keys() <= tables.keys()
 
-    def _matches(self, digest: Callable[[], bytes]) -> bool:
+    def check_names(self, names: set[tuple[str | None, str]]) -> None:
+        """Raises if the work reads a watched table in another schema."""
+        for schema, name in names:
+            watched = {one or self._tables.get(name) for one, other in self._names if other == name} - {None}
+            if watched and schema not in watched:
+                raise LeaseError(
+                    f"the run reads {schema}.{name}, but watches {watched.pop()}.{name}: "
+                    f"name the schema in the watched query, or choose it before the run starts: {self}"
+                )
+
+    def is_home(self, route: Route) -> bool:
+        """False for a connection to another database, whose tables may have the same names."""
+        is_mysql = sql.dialect(route.driver) == sql.MYSQL
+        homes = {one.home or (one.description.scope if is_mysql else None) for one in self._scopes}
+        return route.home is None or bool(homes & {route.home, None})
+
+    def _tables_in(self, driver: Any) -> dict[str, str]:
+        names = [name for schema, name in self._names if schema is None]
+        if not names or not (dialect := sql.dialect(driver)):
+            return {}
+        found = sql.rows(driver, _TABLES[dialect].format(", ".join(["%s"] * len(names))), names)
+        return {sql.text_of(name): sql.text_of(schema) for name, schema in found}
+
+    def _matches(self, read: Callable[[], str]) -> bool:
         try:
-            return digest() == self.digest
+            return read() == self.text
         except Exception as error:
-            if _sql.sqlstate(error) in ("42P01", "42703", "42883") or _sql.number_of(error) in _GONE:
+            if sql.sqlstate(error) in ("42P01", "42703", "42883") or sql.number_of(error) in _GONE:
                 return False  # a migration has removed what it read
             raise
 
@@ -111,44 +162,34 @@ class Watcher:
             return (statement, parameters) if parameters else (statement.replace("%%", "%"), None)
         if not hasattr(source, "dialect"):
             raise TypeError("to watch a SQLAlchemy statement, the database must be an engine")
-        statement = str(self._query.compile(dialect=source.dialect, compile_kwargs={"literal_binds": True}))
+        schemas = (source.get_execution_options() | self._query.get_execution_options()).get("schema_translate_map")
+        options = {"schema_translate_map": schemas, "render_schema_translate": True} if schemas else {}
+        statement = str(self._query.compile(dialect=source.dialect, compile_kwargs={"literal_binds": True}, **options))
         return statement.replace("%%", "%") if source.dialect.paramstyle.endswith("format") else statement, None
 
-    def _committed(self, driver: Any) -> bytes:
-        _database.begin(driver)
-        digest = self._digest(driver)
-        _database.roll_back(driver)
-        return digest
+    def _read(
+        self, database: Database, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"
+    ) -> T:
+        """On a connection of the client's own, where names mean what they meant to the work at the start."""
+        scope = self._scopes[database]
+        is_moved = scope != database.description.scope
 
-    def _digest(self, driver: Any) -> bytes:
-        if self._statement is None:
-            sums: object = None
-        elif _sql.dialect(driver) == _sql.POSTGRESQL:
-            sums = _sql.rows(driver, _BEFORE + self._statement + _AFTER, self._parameters)
-        else:
-            count = total = 0
-            for row in _stream(driver, self._statement, self._parameters):
-                count += 1
-                total += int.from_bytes(hashlib.sha256(b"".join(map(_encode, row))).digest(), "big")
-            sums = count, total % 2**256
-        return hashlib.sha256(repr(sums).encode()).digest()
+        def work(driver: Any) -> T:
+            begin(driver, level)
+            if is_moved and sql.dialect(driver) == sql.POSTGRESQL:
+                sql.select(driver, "SELECT set_config('search_path', %s, true)", scope)
+            elif is_moved and scope:  # only Django's connections get here, and they return to no pool
+                sql.rows(driver, "USE `{}`".format(scope.replace("`", "``")))
+            result = read(driver)
+            roll_back(driver)
+            return result
 
+        return database.call(work, patience)
 
-def _stream(driver: Any, statement: str, parameters: Any) -> Iterator[tuple[Any, ...]]:
-    buffering = (name for name in ("pymysql", "MySQLdb") if _sql.is_from(driver, name))
-    unbuffered = [importlib.import_module(f"{name}.cursors").SSCursor for name in buffering]
-    with contextlib.closing(driver.cursor(*unbuffered[:1])) as cursor:
-        cursor.execute(statement, *[parameters] if parameters else [])
-        while part := cursor.fetchmany(FETCH_ROWS):
-            yield from map(_sql.values_of, part)
+    def _first_digest(self, driver: Any) -> str:
+        self._names = statements.names(self._statement or "", sql.dialect(driver))
+        self._tables = self._tables_in(driver)
+        return self._digest(driver)
 
-
-def _encode(value: Any) -> bytes:
-    if value is None:
-        return b"-"
-    if hasattr(value, "read"):  # a large object
-        value = value.read()
-    data = (
-        bytes(value) if isinstance(value, bytes | bytearray | memoryview) else str(value).encode(errors="surrogatepass")
-    )
-    return b"%d:%b" % (len(data), data)
+    def _digest(self, driver: Any) -> str:
+        return digest.of_query(driver, self._statement, self._parameters)

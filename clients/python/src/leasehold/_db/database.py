@@ -1,15 +1,17 @@
 """Connections of the client's own to an application's database, which see only what is committed."""
 
 import contextlib
+import functools
 import inspect
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
 
 from .. import _async
 from .._errors import LeaseError
-from . import sql as _sql
+from . import sql
 from .bridge import Bridge
 
 T = TypeVar("T")
@@ -18,11 +20,14 @@ Source = Any
 """A Django alias, a SQLAlchemy engine, or a function that opens a connection."""
 
 LOCK_S = 30  # how long a read waits for a table lock, which the run's own transaction may hold
+RETRY_S = 0.2
+_VENDORS = ("postgresql", "mysql")
 
 
 class Session(NamedTuple):
     driver: Any
     close: Callable[[], object]
+    is_bare: bool = True  # false behind a proxy, which a pool may close in one case and keep in the next
     epoch: int = 0  # of its Database when it was opened
 
 
@@ -45,10 +50,14 @@ def _is_engine(source: Source) -> bool:
 
 
 def _open_django(alias: str) -> Session:
+    """Leaves Django's pool alone, because the work may need all of it."""
     db = sys.modules["django.db"].connections.create_connection(alias)
+    options = {name: value for name, value in db.settings_dict["OPTIONS"].items() if name != "pool"}
+    db.settings_dict = db.settings_dict | {"OPTIONS": options}
+    db.is_of_leasehold = True  # so what it sends while it connects is not taken for the work's
     db.inc_thread_sharing()
     db.ensure_connection()
-    return Session(db.connection if db.vendor in ("postgresql", "mysql") else db, db.close)
+    return Session(db.connection if db.vendor in _VENDORS else db, db.close)
 
 
 def _open_sqlalchemy(engine: Any) -> Session:
@@ -71,7 +80,10 @@ def _open_own(factory: Callable[[], Any]) -> Session:
     connection = factory()
     if inspect.isawaitable(connection):
         return _bridged(lambda: connection)
-    return Session(_sql.driver_of(connection), connection.close)
+    driver = sql.driver_of(connection)
+    if is_detached := bool(sql.dialect(driver)) and hasattr(connection, "detach"):
+        connection.detach()  # its pool opens another for the work
+    return Session(driver, connection.close, is_detached or driver is connection)
 
 
 def _bridged(connect: Callable[[], Any]) -> Session:
@@ -80,61 +92,85 @@ def _bridged(connect: Callable[[], Any]) -> Session:
 
 
 def _open(source: Source) -> Session:
+    """Its `close` restores the connection first, because that may return to a pool."""
     opener = _open_django if isinstance(source, str) else _open_sqlalchemy if _is_engine(source) else _open_own
-    driver, close, _ = opener(source)
+    driver, close, is_bare, _ = opener(source)
     with contextlib.ExitStack() as closing:
         closing.callback(close)
-        if _sql.dialect(driver) and not _sql.is_autocommit(driver):
+        if sql.dialect(driver) and not sql.is_autocommit(driver):
             driver.commit()
-            _sql.set_autocommit(driver, True)
-            closing.callback(_sql.set_autocommit, driver, False)  # it may return to a pool
-        if _sql.dialect(driver) == _sql.MYSQL:
-            _sql.rows(driver, f"SET SESSION lock_wait_timeout = {LOCK_S}")
-        return Session(driver, closing.pop_all().close)
+            sql.set_autocommit(driver, True)
+            closing.callback(sql.set_autocommit, driver, False)
+        if sql.dialect(driver) == sql.MYSQL:
+            (seconds,) = sql.select(driver, "SELECT @@SESSION.lock_wait_timeout")
+            sql.rows(driver, f"SET SESSION lock_wait_timeout = {LOCK_S}")
+            closing.callback(sql.rows, driver, f"SET SESSION lock_wait_timeout = {int(seconds)}")
+        return Session(driver, closing.pop_all().close, is_bare)
 
 
-def _discard(session: Session) -> None:
-    with contextlib.suppress(Exception):  # it may be broken
-        session.close()
+def _is_closed(driver: Any) -> bool:
+    return bool(getattr(driver, "closed", False) or not getattr(driver, "open", True))
 
 
-def begin(driver: Any) -> None:
+def begin(driver: Any, level: str = "READ COMMITTED") -> None:
     """Begins a transaction that reads what is committed, whatever the session's default."""
-    if _sql.dialect(driver) == _sql.POSTGRESQL:
-        _sql.rows(driver, "BEGIN ISOLATION LEVEL READ COMMITTED")
-        _sql.rows(driver, f"SET LOCAL lock_timeout = '{LOCK_S}s'")
-    elif _sql.dialect(driver) == _sql.MYSQL:
-        _sql.rows(driver, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
-        _sql.rows(driver, "START TRANSACTION")
+    if sql.dialect(driver) == sql.POSTGRESQL:
+        sql.rows(driver, f"BEGIN ISOLATION LEVEL {level}")
+        sql.rows(driver, f"SET LOCAL lock_timeout = '{LOCK_S}s'")
+    elif sql.dialect(driver) == sql.MYSQL:
+        sql.rows(driver, f"SET TRANSACTION ISOLATION LEVEL {level}")
+        sql.rows(driver, "START TRANSACTION")
 
 
 def roll_back(driver: Any) -> None:
-    if _sql.dialect(driver):
-        _sql.rows(driver, "ROLLBACK")
+    if sql.dialect(driver):
+        sql.rows(driver, "ROLLBACK")
     else:
         driver.rollback()
 
 
 class Database:
-    """Thread-safe. It opens a connection for each concurrent use, and keeps them until `close`."""
+    """Thread-safe. It opens a connection for each concurrent use, and keeps them until `close`.
+
+    A function may draw on the pool that the work needs. Its connections are kept only once one was seen to close.
+    """
 
     def __init__(self, source: Source) -> None:
         check_source(source)
+        self.home: str | None = source.url.database if _is_engine(source) else None
+        """The database that the source's settings name."""
+        if isinstance(source, str):
+            self.home = sys.modules["django.db"].connections.settings[source]["NAME"] or None
         self._source = source
-        self._description: _sql.Description | None = None
+        self._description: sql.Description | None = None
         self._lock = threading.Lock()
         self._idle: list[Session] = []
         self._epoch = 0
+        self._may_keep = isinstance(source, str) or _is_engine(source)
         self._is_closed = False
 
     @property
-    def description(self) -> _sql.Description:
-        self._description = self._description or self.call(_sql.describe)
+    def description(self) -> sql.Description:
+        self._description = self._description or self.call(sql.describe)
         return self._description
 
-    def call(self, work: Callable[[Any], T]) -> T:
-        """`work` gets a driver's connection in autocommit mode. It is repeated if a kept connection fails."""
-        session, result = _async.blocking(lambda: self._borrow(work))
+    def scope_of_work(self) -> str | None:
+        """That of the connection which Django gives this thread. Other sources cannot name the work's connection."""
+        db = sys.modules["django.db"].connections[self._source] if isinstance(self._source, str) else None
+        if db is None or db.needs_rollback or db.vendor not in _VENDORS:
+            return self.description.scope
+        with contextlib.ExitStack() as restoring:
+            if db.connection is None:
+                restoring.callback(db.close)
+            with db.cursor():  # django-tenants sets the search path here
+                return sql.describe(db.connection).scope
+
+    def call(self, work: Callable[[Any], T], patience: float = 0) -> T:
+        """`work` gets a driver's connection in autocommit mode. It is repeated if a kept connection fails.
+
+        While no connection is available, the call is repeated for `patience` seconds.
+        """
+        session, result = _async.blocking(lambda: self._borrow(work, time.monotonic() + patience))
         self._give_back(session)
         return result
 
@@ -150,11 +186,11 @@ class Database:
             try:
                 roll_back(session.driver)
             except Exception:  # a broken connection has rolled back
-                _discard(session)
+                sql.quietly(session.close)
             else:
                 self._give_back(session)
 
-        session, _ = _async.blocking(lambda: self._borrow(take))
+        session, _ = _async.blocking(lambda: self._borrow(take, 0))
         try:
             yield
         finally:
@@ -166,7 +202,7 @@ class Database:
             idle, self._idle = self._idle, []
             self._epoch += 1
         for session in idle:
-            _discard(session)
+            sql.quietly(session.close)
 
     def close(self) -> None:
         """Later calls still work, each on a connection of its own."""
@@ -174,20 +210,27 @@ class Database:
             self._is_closed = True
         self.reconnect()
 
-    def _borrow(self, work: Callable[[Any], T]) -> tuple[Session, T]:
+    def _borrow(self, work: Callable[[Any], T], until: float) -> tuple[Session, T]:
         while True:
             with self._lock:
-                kept, epoch = self._idle.pop() if self._idle else None, self._epoch
-            session = kept or _open(self._source)._replace(epoch=epoch)
+                session = kept = self._idle.pop() if self._idle else None
+                epoch = self._epoch
             try:
+                session = kept or _open(self._source)._replace(epoch=epoch)
                 return session, work(session.driver)
             except BaseException as error:
-                _discard(session)
-                if not kept or isinstance(error, LeaseError) or not isinstance(error, Exception):
+                if session:
+                    sql.quietly(functools.partial(roll_back, session.driver))
+                    sql.quietly(session.close)
+                is_unavailable = not session or (sql.sqlstate(error) or "").startswith("08")
+                is_repeated = kept or (is_unavailable and time.monotonic() < until)
+                if not is_repeated or isinstance(error, LeaseError) or not isinstance(error, Exception):
                     raise
+            time.sleep(0 if kept else RETRY_S)
 
     def _give_back(self, session: Session) -> None:
         with self._lock:
-            if not self._is_closed and session.epoch == self._epoch:
+            if self._may_keep and not self._is_closed and session.epoch == self._epoch:
                 return self._idle.append(session)
-        _discard(session)
+        sql.quietly(session.close)
+        self._may_keep = self._may_keep or (session.is_bare and _is_closed(session.driver))

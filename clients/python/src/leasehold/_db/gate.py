@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from . import sql as _sql
+from . import sql
 
 _REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
                 FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""
@@ -24,23 +24,23 @@ class Pass(NamedTuple):
 
 
 def require(
-    connection: _sql.Connection, resources: list[str], fence: int, claim_id: str, effect: str | None
+    driver: sql.Connection, resources: list[str], fence: int, claim_id: str, effect: str | None
 ) -> tuple[list[bool], str]:
     """Whether each resource was admitted, and on PostgreSQL the id of the transaction."""
-    if _sql.dialect(_sql.driver_of(connection)) == _sql.MYSQL:
+    if sql.dialect(driver) == sql.MYSQL:
         values = json.dumps(resources, ensure_ascii=False), fence, claim_id, effect
-        verdicts = sorted(_sql.rows(connection, "CALL lease_gate.require_each(%s, %s, %s, %s)", values))
-        return [_sql.text_of(verdict) == "admit" for _, _, verdict in verdicts], ""
-    is_new, xid = _sql.select(connection, _REQUIRE, resources, fence, claim_id, effect)
+        verdicts = sorted(sql.rows(driver, "CALL lease_gate.require_each(%s, %s, %s, %s)", values))
+        return [sql.text_of(verdict) == "admit" for _, _, verdict in verdicts], ""
+    is_new, xid = sql.select(driver, _REQUIRE, resources, fence, claim_id, effect)
     return list(is_new), xid
 
 
-def recorded(driver: _sql.Connection, effect: str, resources: list[str]) -> set[str]:
-    found = _sql.rows(driver, _RECORDED.format(", ".join(["%s"] * len(resources))), [effect, *resources])
-    return {_sql.text_of(resource) for (resource,) in found}
+def recorded(driver: sql.Connection, effect: str, resources: list[str]) -> set[str]:
+    found = sql.rows(driver, _RECORDED.format(", ".join(["%s"] * len(resources))), [effect, *resources])
+    return {sql.text_of(resource) for (resource,) in found}
 
 
-def missing(driver: _sql.Connection, passes: Iterable[Pass]) -> set[Pass]:
+def missing(driver: sql.Connection, passes: Iterable[Pass]) -> set[Pass]:
     """The passes whose effect key the connection does not see, as after a rollback to a savepoint."""
     by_effect = defaultdict(set)
     for one in passes:

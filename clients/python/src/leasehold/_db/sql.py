@@ -4,7 +4,7 @@ import contextlib
 import functools
 import itertools
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from .. import _async
@@ -14,6 +14,7 @@ Connection = Any
 
 IDLE, OPEN, ABORTED = 0, 2, 3  # libpq's transaction statuses
 POSTGRESQL, MYSQL = "PostgreSQL", "MySQL"
+_BEGUN = 2  # psycopg2's status of a connection on which it has sent BEGIN
 SIGNALLED = 1644  # MySQL's number for the errors that routines and triggers raise
 _ROLLED_BACK = (1020, 1213)  # a snapshot conflict and a deadlock, after which InnoDB has ended the transaction
 
@@ -22,9 +23,11 @@ _DIALECTS = {
     MYSQL: {"pymysql", "MySQLdb", "mysql", "mariadb"},
 }
 _DESCRIBE_POSTGRESQL = """
-    SELECT current_database() || ' ' || extract(epoch FROM pg_postmaster_start_time()) AS a, pg_is_in_recovery() AS b,
-           current_setting('transaction_isolation') IN ('read committed', 'read uncommitted') AS c,
-           current_setting('transaction_read_only') = 'on' AS d, txid_current_if_assigned() IS NOT NULL AS e"""
+    SELECT current_database() || ' ' || extract(epoch FROM pg_postmaster_start_time()) AS a,
+           array_to_string(ARRAY(SELECT quote_ident(unnest(current_schemas(false)))), ',') AS b,
+           pg_is_in_recovery() AS c,
+           current_setting('transaction_isolation') IN ('read committed', 'read uncommitted') AS d,
+           current_setting('transaction_read_only') = 'on' AS e, txid_current_if_assigned() IS NOT NULL AS f"""
 _DESCRIBE_MYSQL = """
     SELECT @@hostname, @@port, @@server_id, DATABASE(),
            CAST(@@read_only AS CHAR) NOT IN ('0', 'OFF') OR CAST(@@innodb_read_only AS CHAR) NOT IN ('0', 'OFF')"""
@@ -33,7 +36,10 @@ _DESCRIBE_MYSQL = """
 class Description(NamedTuple):
     """A connection's database and transaction. What a server cannot tell has the value that causes more checks."""
 
-    identity: object
+    server: object = None
+    """On PostgreSQL, with the database."""
+    scope: str | None = None
+    """Where an unqualified name is looked up: PostgreSQL's search path, or MySQL's current database."""
     is_replica: bool = False
     sees_commits: bool = False
     is_read_only: bool = False
@@ -115,20 +121,35 @@ def describe(driver: Any) -> Description:
     if dialect(driver) == POSTGRESQL:
         return Description(*select(driver, _DESCRIBE_POSTGRESQL))
     if dialect(driver) == MYSQL:
-        *identity, is_replica = select(driver, _DESCRIBE_MYSQL)
-        return Description(identity, bool(is_replica))
+        *server, scope, is_replica = select(driver, _DESCRIBE_MYSQL)
+        return Description(server, text_of(scope), bool(is_replica))
     return Description(object())
 
 
 def status(driver: Any) -> int | None:
     """None if the driver does not tell."""
-    if isinstance(driver, Bridge) and driver.is_asyncpg:
-        return OPEN if driver.connection.is_in_transaction() else IDLE
+    inner = driver.connection if isinstance(driver, Bridge) else getattr(driver, "driver_connection", driver)
+    if hasattr(inner, "is_in_transaction"):  # asyncpg
+        return OPEN if inner.is_in_transaction() else IDLE
     if is_from(driver, "sqlite3"):
         return OPEN if driver.in_transaction else IDLE
     if is_from(driver, "pymysql"):
         return OPEN if driver.server_status & 1 else IDLE
     return getattr(getattr(driver, "info", None), "transaction_status", None)
+
+
+def has_left_transaction(driver: Any) -> bool:
+    """Whether a statement such as COMMIT has ended a transaction behind its owner's back, so that later ones commit."""
+    if dialect(driver) == MYSQL:
+        return is_autocommit(driver)
+    has_begun = driver.status == _BEGUN if is_from(driver, "psycopg2") else getattr(driver, "_transaction", None)
+    return bool(has_begun) and status(driver) == IDLE  # `_transaction` is that of SQLAlchemy's adapter for asyncpg
+
+
+def quietly(call: Callable[[], object]) -> None:
+    """For a rollback or the like, which a broken connection no longer needs."""
+    with contextlib.suppress(Exception):
+        call()
 
 
 def is_aborted(driver: Any) -> bool:
@@ -167,7 +188,7 @@ def require_transaction(driver: Any) -> None:
 
 def is_refusal(error: BaseException) -> bool:
     """Whether the server refused a commit, for a constraint or a conflict. After other errors it may have happened."""
-    return (sqlstate(error) or "").startswith(("23", "40001", "40P01"))
+    return (sqlstate(error) or "").startswith(("23", "40001", "40P01", "LE"))
 
 
 def has_rolled_back(error: BaseException) -> bool:

@@ -6,16 +6,14 @@ import sys
 import threading
 from collections.abc import Callable, Iterator
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from .._attempt import managed as _managed
-from .._attempt.ledger import Transaction
-from .._db import sql as _sql
+from .._attempt import block, managed
+from .._attempt.attempt import Attempt
+from .._attempt.checks import Route
+from .._db import sql
 from . import django as _django
 from . import sqlalchemy as _sqlalchemy
-
-if TYPE_CHECKING:
-    from .._lease import Lease
 
 _lock = threading.Lock()
 _installed: set[ModuleType] = set()
@@ -36,20 +34,20 @@ def owns(connection: object) -> bool:
     return any(framework.is_connection(connection) for framework in present())
 
 
-def join(lease: "Lease", connection: Any) -> Transaction | None:
-    """The managed transaction of a connection. None if the application ends it itself, or it is a test's."""
+def route_of(connection: Any) -> Route | None:
+    """That of a connection's managed transaction. None if the application ends it itself, or it is a test's."""
     for framework in present():
         if framework.is_connection(connection):
-            transaction: Transaction | None = framework.join(lease, connection)
-            return transaction
-    driver = _sql.driver_of(connection)
-    return _managed.join(driver, lease, "transaction()") if _managed.joined(driver) else None
+            route: Route | None = framework.route_of(connection)
+            return route
+    driver = sql.driver_of(connection)
+    return block.route_of(driver) if managed.joined(driver) else None
 
 
-def join_open(lease: "Lease") -> None:
-    """Joins the transactions that enclose the lease's ending."""
+def join_open(attempt: Attempt) -> None:
+    """Joins the transactions that enclose the attempt's ending."""
     for framework in present():
-        framework.join_open(lease)
+        framework.join_open(attempt)
 
 
 @contextlib.contextmanager
@@ -61,7 +59,13 @@ def handling() -> Iterator[None]:
         yield
     finally:
         if _django in present():
-            _django.return_pooled()
+            _django.close(only_pooled=True)
+
+
+def close_connections() -> None:
+    """Those that the frameworks keep for this thread, which is about to end."""
+    if _django in present():
+        _django.close(only_pooled=False)
 
 
 async def before_coroutine() -> None:
@@ -70,10 +74,10 @@ async def before_coroutine() -> None:
         await importlib.import_module("asgiref.sync").sync_to_async(_django.drop_unusable)()
 
 
-async def join_async_sessions(lease: "Lease") -> None:
+async def join_async_sessions(attempt: Attempt) -> None:
     if _sqlalchemy in present():
-        await _sqlalchemy.join_async_sessions(lease)
+        await _sqlalchemy.join_async_sessions(attempt)
 
 
-def savepoints(lease: "Lease") -> list[Callable[[], None]]:
-    return _django.savepoints(lease) if _django in present() else []
+def savepoints(attempt: Attempt) -> list[Callable[[], None]]:
+    return _django.savepoints(attempt) if _django in present() else []

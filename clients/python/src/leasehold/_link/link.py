@@ -17,7 +17,7 @@ from confluent_kafka import KafkaException, Producer
 
 from .._errors import LeaseError, Unanswered, refusal
 from .._wire import Json, check_name, encode
-from . import trace as _trace
+from . import trace
 from .kafka import Kafka, log
 from .reader import Reader
 
@@ -110,7 +110,7 @@ class Link:
                 expires=clock() + lifetime,
                 due=clock() + delay,
                 is_followed=self._reader.is_following(topic, subject),
-                traceparent=_trace.for_claim() if verb == "claim" else _trace.current(),
+                traceparent=trace.for_claim() if verb == "claim" else trace.current(),
             )
             self._commands[command.id] = command
             if not command.is_followed:

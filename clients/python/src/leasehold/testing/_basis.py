@@ -1,33 +1,26 @@
 """A run's basis in a test: no database is asked, and it changes only when the test says so."""
 
-import contextlib
-from collections.abc import Iterator
+from collections.abc import Container
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
-from .._basis.basis import Basis
-from .._db import database as _database
-from .._db import sql as _sql
-from .._errors import BasisChanged
+from .._attempt.checks import Check
+from .._basis.basis import RunBasis
+from .._db.database import Source, check_source
 
 
-class LocalBasis(Basis):
-    def __init__(self, database: _database.Source, watch: Any, resources: list[str]) -> None:
+class LocalBasis(RunBasis):
+    def __init__(self, database: Source, watch: Any, resources: list[str]) -> None:
         super().__init__()
         if database is not None:
-            _database.check_source(database)
+            check_source(database)
         self.is_changed = False
-        self._is_checked = watch is not None or (database is not None and bool(resources))
+        self.has_checks = self.has_content = watch is not None or (database is not None and bool(resources))
 
-    @property
-    def has_checks(self) -> bool:
-        return self._is_checked
+    def checking(self, checks: Container[Check], *_: Any) -> AbstractContextManager[bool]:  # type: ignore[override]
+        if self.has_checks and self.is_changed and Check.WATCH in checks:
+            raise self._attempt.changed("the test has changed its basis")
+        return nullcontext(False)
 
-    @contextlib.contextmanager
-    def committing(self, driver: Any, found: _sql.Description) -> Iterator[None]:
-        with self._refusing():
-            if self._is_checked and self.is_changed and found.may_have_written:
-                raise BasisChanged.of(self._run, "the test has changed its basis")
-        yield
-
-    def verdict(self) -> str | None:
-        return ("changed" if self.is_changed else "unchanged") if self._is_checked else None
+    def verdict(self, checks: Container[Check]) -> str | None:
+        return ("changed" if self.is_changed else "unchanged") if self.has_checks else None

@@ -6,7 +6,7 @@ Effect keys are rows of a table that is created on first use, so they commit and
 import secrets
 from typing import Any
 
-from .._db import sql as _sql
+from .._db import sql
 
 _CREATE = "CREATE {}TABLE IF NOT EXISTS leasehold_test_effect (kit text, resource text, effect text)"
 _TURN = "SELECT pg_current_xact_id()::text AS xid, pg_advisory_xact_lock(hashtext('leasehold_test_effect')) AS turn"
@@ -22,24 +22,23 @@ class Effects:
         self._highest: dict[str, int] = {}
 
     def require(
-        self, connection: _sql.Connection, resources: list[str], fence: int, _claim_id: str, effect: str | None
+        self, driver: sql.Connection, resources: list[str], fence: int, _claim_id: str, effect: str | None
     ) -> tuple[list[bool], str]:
         if any(fence < self._highest.get(resource, 0) for resource in resources):
             raise Stale
         self._highest.update(dict.fromkeys(resources, fence))
-        driver = _sql.driver_of(connection)
-        xid = _sql.select(driver, _TURN)[0] if _sql.dialect(driver) == _sql.POSTGRESQL else ""
+        xid = sql.select(driver, _TURN)[0] if sql.dialect(driver) == sql.POSTGRESQL else ""
         done = set() if effect is None else self.recorded(driver, effect, resources)
         for resource in () if effect is None else set(resources) - done:
             self._run(driver, "INSERT INTO leasehold_test_effect VALUES (%s, %s, %s)", resource, effect)
         return [resource not in done for resource in resources], xid
 
-    def recorded(self, driver: _sql.Connection, effect: str, resources: list[str]) -> set[str]:
-        is_mysql = _sql.dialect(driver) == _sql.MYSQL  # where any other CREATE TABLE would commit
-        _sql.rows(driver, _CREATE.format("TEMPORARY " if is_mysql else ""))
+    def recorded(self, driver: sql.Connection, effect: str, resources: list[str]) -> set[str]:
+        is_mysql = sql.dialect(driver) == sql.MYSQL  # where any other CREATE TABLE would commit
+        sql.rows(driver, _CREATE.format("TEMPORARY " if is_mysql else ""))
         found = self._run(driver, "SELECT resource, effect FROM leasehold_test_effect WHERE kit = %s")
         return {resource for resource, key in found if key == effect}.intersection(resources)
 
-    def _run(self, driver: _sql.Connection, statement: str, *values: object) -> list[tuple[Any, ...]]:
-        mark = "?" if _sql.is_from(driver, "sqlite3") else "%s"
-        return _sql.rows(driver, statement.replace("%s", mark), [self._kit, *values])
+    def _run(self, driver: sql.Connection, statement: str, *values: object) -> list[tuple[Any, ...]]:
+        mark = "?" if sql.is_from(driver, "sqlite3") else "%s"
+        return sql.rows(driver, statement.replace("%s", mark), [self._kit, *values])

@@ -11,15 +11,15 @@ from typing import TYPE_CHECKING, Any
 from unittest import mock
 
 from .. import _async, _client, _enqueue
-from .._attempt import managed as _managed
+from .._attempt import managed
+from .._attempt.attempt import Attempt, Terms
+from .._attempt.renewals import Renewals
 from .._batch import Batch
 from .._client import Client
-from .._db import gate as _gate
-from .._db import sql as _sql
+from .._db import gate, sql
 from .._errors import LeaseError, refusal
 from .._handlers import Handler, adapt
 from .._item import Item
-from .._lease import Lease, Renewals, Terms
 from .._link.link import clock, credentials
 from .._run import Run, Runs
 from .._wire import Json, check_name, check_payload, fields, millis
@@ -46,7 +46,7 @@ class Kit:
         self._coordinator = Coordinator(attempts, self._publish)
         self._links: dict[LocalLink, Client] = {}
         self._connections: dict[Client, Runs | None] = {}  # what each had before
-        self._leases: dict[tuple[str, str], tuple[Lease, Renewals | None]] = {}
+        self._attempts: dict[tuple[str, str], tuple[Attempt, Renewals | None]] = {}
         self._enqueued: dict[Item, tuple[str, str, Json]] = {}
         self._numbers = itertools.count(1)
         self._patches = contextlib.ExitStack()
@@ -63,9 +63,9 @@ class Kit:
                     self._connections[client], client._renewals = client._renewals, None
             return connect(client)
 
-        def note(renewals: Renewals, lease: Lease) -> None:
-            self._leases[lease.kind, lease.name] = lease, renewals
-            add(renewals, lease)
+        def note(renewals: Renewals, attempt: Attempt, lease: object) -> None:
+            self._attempts[attempt.kind, attempt.name] = attempt, renewals
+            add(renewals, attempt, lease)
 
         def results(_: Client, positions: Any = None, *, from_end: bool = False) -> LocalResults:
             return LocalResults(self._coordinator.results, positions or {}, from_end)
@@ -73,10 +73,10 @@ class Kit:
         replacements: dict[Any, dict[str, Any]] = {
             Client: {"_connect": reconnect, "_new_link": lambda client: self._link(client), "results": results},
             Renewals: {"add": note},
-            _client: {"Basis": LocalBasis},
-            _gate: {"require": effects.require, "recorded": effects.recorded},
+            _client: {"RunBasis": LocalBasis},
+            gate: {"require": effects.require, "recorded": effects.recorded},
             _enqueue: {"_store": self._enqueue},
-            _managed: {"test_connections": []},
+            managed: {"test_connections": []},
         }
         for owner, attributes in replacements.items():
             self._patches.enter_context(mock.patch.multiple(owner, **attributes))
@@ -121,16 +121,15 @@ class Kit:
         if not (record := self.lease(kind, name)) or record.is_item:
             raise ValueError(f"{kind}/{name} is not a run that has started")
         record._is_changed = True
-        lease, _ = self._leases[kind, name]
-        if isinstance(lease, Run) and isinstance(lease._basis, LocalBasis):
-            lease._basis.is_changed = True
+        if isinstance(basis := self._attempts[kind, name][0].basis, LocalBasis):
+            basis.is_changed = True
 
-    def inside(self, connection: _sql.Connection) -> None:
+    def inside(self, connection: sql.Connection) -> None:
         """Names a connection whose transaction the test will roll back. Its savepoints then count as transactions.
 
         It is a SQLAlchemy Connection or a driver's. Django's TestCase needs no such call.
         """
-        _managed.test_connections.append(getattr(connection, "sync_connection", connection))
+        managed.test_connections.append(getattr(connection, "sync_connection", connection))
 
     def work(self, kind: str, handler: Any, *, batches: bool = False) -> Counter[str]:
         """Gives each waiting item one attempt, on this thread and whatever its delay. Returns the outcomes."""
@@ -175,7 +174,7 @@ class Kit:
             listed = [{"lease": record.name, "payload": check_payload(record.payload)} for record in records]
             grant |= {"lease": f"bundle-{grant['fence']}", "count": len(listed), "payload": {"items": listed}}
         item = Item(grant, clock(), _DAY)
-        self._leases.update({(record.kind, record.name): (item, None) for record in records})
+        self._attempts.update({(record.kind, record.name): (item._attempt, None) for record in records})
         return item, grants
 
     def _work(self, kind: str, handle: Handler, batches: bool) -> Counter[str]:
@@ -192,17 +191,17 @@ class Kit:
                     continue
                 verb, data = _ending_of(position, *item._verdict) if batches else item._verdict
                 outcomes[self._coordinator.apply(kind, verb, grant["lease"], credentials(grant) | data)["outcome"]] += 1
-            item._is_over = True
+            item._attempt.expire()
         return outcomes
 
     def _lose(self, kind: str, name: str) -> None:
-        lease, renewals = self._leases.get((kind, name), (None, None))
-        if lease and renewals:
+        attempt, renewals = self._attempts.get((kind, name), (None, None))
+        if attempt and renewals:
             with renewals.link.lock:
-                renewals.lose(lease)
+                renewals.lose(attempt)
             renewals.link._run_callbacks()
-        elif lease:
-            lease._is_over = True
+        elif attempt:
+            attempt.expire()
 
     def _link(self, client: Client) -> LocalLink:
         link = LocalLink(Transport(self._coordinator, self._tick), client._name, client._timeout)
@@ -215,12 +214,12 @@ class Kit:
                 link.transport.records.put((is_grant, json.loads(json.dumps(record))))
 
     def _enqueue(
-        self, connection: _sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
+        self, connection: sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
     ) -> None:
         """An item that nobody sees records an effect in the transaction, and so learns whether that commits."""
         grant = fields(kind="enqueue", lease=str(next(self._numbers)), holder="", fence=1, claim_id="", token="")
         carrier = Item(grant, clock(), _DAY)
-        carrier._ledger.unmanaged.must_have_ended = True
+        carrier._attempt.ledger.unmanaged.must_have_ended = True
         with contextlib.suppress(ValueError):  # autocommit, or a transaction whose end the client cannot see
             carrier.once(connection, "enqueue")
         data = fields(payload=text and json.loads(text), delay_ms=millis(delay), again=again)
@@ -229,7 +228,7 @@ class Kit:
     def _tick(self) -> None:
         with self._coordinator.lock:
             for carrier, (kind, name, data) in list(self._enqueued.items()):
-                if not carrier._ledger.objection():
+                if not carrier._attempt.ledger.objection():
                     del self._enqueued[carrier]
                     self._coordinator.apply(kind, "request", name, data)
             self._coordinator.tick()

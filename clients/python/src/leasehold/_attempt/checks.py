@@ -1,0 +1,98 @@
+"""What an attempt checks, and when. The rules are those of tests/clients/rules/checks.txt."""
+
+import enum
+from collections.abc import Container
+from contextlib import AbstractContextManager, nullcontext
+from typing import Any, NamedTuple
+
+from .._db import sql
+
+
+class Moment(enum.Enum):
+    BEGIN = enum.auto()  # before a transaction's first statement
+    TRANSACTION = enum.auto()  # before a transaction commits
+    STATEMENT = enum.auto()  # before a statement commits by itself
+    FINISH = enum.auto()
+
+
+class Check(enum.Enum):
+    WATCH = enum.auto()
+    VERIFY = enum.auto()
+    COMPARE = enum.auto()
+    CLOSE = enum.auto()
+
+
+def checks_at(
+    moment: Moment,
+    *,
+    snapshot: bool = False,
+    wrote: bool = False,
+    read_only: bool = False,
+    costly: bool = False,
+    enclosed: bool = False,
+) -> list[Check]:
+    if moment is Moment.FINISH:
+        return [Check.CLOSE] if enclosed else [Check.WATCH, Check.CLOSE]
+    if read_only:
+        return []
+    if moment is Moment.BEGIN:
+        return [Check.VERIFY] if snapshot else []
+    if not wrote:
+        return [Check.VERIFY]
+    return [Check.WATCH, Check.VERIFY if costly and moment is Moment.STATEMENT else Check.COMPARE]
+
+
+class Route(NamedTuple):
+    """A connection of the work."""
+
+    handle: Any
+    """The object that commits: a framework's or a driver's."""
+    driver: Any
+    name: str
+    home: str | None = None
+    """The database that its settings name."""
+
+
+class Hold(enum.Enum):
+    """Where the pin's verdict is locked until a commit."""
+
+    HERE = enum.auto()  # in the transaction that commits, if that is in the pin's database
+    BESIDE = enum.auto()  # on a connection of the client's, because the statement may end its transaction
+    VERDICT = enum.auto()  # likewise, but with no lock on the guarded tables, which the statement may alter
+
+
+class Basis:
+    """What an attempt's results rest on. This one, of an item or a run without a database, checks nothing."""
+
+    has_checks = False
+    """Whether it has a pin or a watched query."""
+    has_content = False
+    """Whether it has guarded rows or a watched query, and so a verdict for the finish."""
+    has_pin = False
+    compare_s = 0.0
+    """How long the comparisons of its pin have taken."""
+
+    def check_snapshot(self, route: Route) -> None:
+        """For a transaction that began before the run: raises if it would read values from before the grant."""
+
+    def check_names(self, route: Route, translated: set[tuple[str | None, str]] | None = None) -> None:
+        """Raises if the session, or a statement with these schemas and names, reads other tables than are watched."""
+
+    def checking(
+        self, checks: Container[Check], moment: Moment, route: Route, found: sql.Description, hold: Hold
+    ) -> AbstractContextManager[object]:
+        """Encloses a commit, or raises to prevent it."""
+        return nullcontext()
+
+    def verdict(self, checks: Container[Check]) -> str | None:
+        """Closes the pin, and returns the `basis` of the finish: None if there is none, or it is unknown."""
+        return None
+
+    def note_renewal(self, is_renewed: bool) -> None:
+        """Called under the link's lock."""
+
+    def give_up(self, is_blocked: bool) -> None:
+        """Closes the pin. `is_blocked`: one of the run's own transactions is open, and has to end first."""
+
+    def disconnect(self) -> None:
+        """Closes the client's own connections."""

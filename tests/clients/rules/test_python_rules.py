@@ -1,0 +1,182 @@
+# ctest: LABEL client-rules TIMEOUT 300
+"""Every row of the tables, against the Python client. The kit is the coordinator, and SQLite the database."""
+
+import ast
+import contextlib
+import graphlib
+import importlib.util
+import json
+import sqlite3
+from pathlib import Path
+
+import pytest
+
+from frameworks import leasehold, sqlalchemy
+from rule_tables import HERE, rows
+
+checks, unmanaged = leasehold._attempt.checks, leasehold._attempt.unmanaged
+digest, sql, statements = leasehold._basis.digest, leasehold._db.sql, leasehold._db.statements
+DIALECTS = {"postgresql": [sql.POSTGRESQL], "mysql": [sql.MYSQL], "both": [sql.POSTGRESQL, sql.MYSQL]}
+
+
+def words(cell):
+    return [] if cell == "-" else cell.split()
+
+
+@pytest.mark.parametrize(("kind", "server", "text"), [row for row in rows("statements", 3) if row[0] != "known"])
+def test_statement(kind, server, text):
+    for dialect in DIALECTS[server]:
+        assert statements.classify(text.replace("⏎", "\n"), dialect).kind.name.lower() == kind, dialect
+
+
+def test_statement__known_words_are_those_of_the_table():
+    known = {word for kind, _, text in rows("statements", 3) if kind == "known" for word in text.split()}
+    assert statements.KNOWN == known
+
+
+@pytest.mark.parametrize(("moment", "facts", "expected"), [row for row in rows("checks", 3) if row[0] != "chunk"])
+def test_check(moment, facts, expected):
+    found = checks.checks_at(checks.Moment[moment.upper()], **{one.replace("-", "_"): True for one in words(facts)})
+    assert [check.name.lower() for check in found] == words(expected)
+
+
+def test_digest__statement_is_that_of_the_table():
+    assert digest.POSTGRESQL.split() == (HERE / "watch.sql").read_text(encoding="utf-8").split()
+
+
+@pytest.mark.parametrize(("values", "text"), [row[1:] for row in rows("digests", 3)])
+def test_digest__of_rows(values, text):
+    assert digest.of_rows(json.loads(values)) == text
+
+
+@pytest.mark.parametrize(("client", "pin", "queries", "earlier", "sent"), [row[1:] for row in rows("digests", 6)])
+def test_digest__of_an_attempt(client, pin, queries, earlier, sent):
+    pin, earlier, queries = pin.strip("-") or None, earlier.strip("-") or None, json.loads(queries)
+
+    def digest_after(earlier):
+        texts = list(map(digest.of_rows, queries))
+        return digest.of_attempt(pin, texts, earlier, lambda: list(map(digest.old_of_rows, queries)))
+
+    # Another client's old form of a watched query is unknown here.
+    assert digest_after(earlier) == (sent if client in ("all", "python") else digest_after(None))
+
+
+class Work:
+    """The events of endings.txt, through SQLAlchemy."""
+
+    def __init__(self, run, engine, monkeypatch):
+        self.run, self.engine, self.monkeypatch = run, engine, monkeypatch
+
+    def do(self, event):
+        name, _, effect = event.rstrip(")").partition("(")
+        if name == "permit":
+            return self.run.permit
+        if name.startswith("own-"):
+            return self.end_it_itself(name.removeprefix("own-"), effect)
+        with contextlib.suppress(OSError, leasehold.BasisChanged, sqlalchemy.exc.DatabaseError):
+            with self.engine.connect() as connection:
+                self.transact(connection, name, effect)
+
+    def transact(self, connection, name, effect):
+        if name == "statement":
+            connection = connection.execution_options(isolation_level="AUTOCOMMIT")
+        if name == "duplicate":
+            self.commit_as_an_earlier_attempt("a")
+            assert not self.run.once(connection, "a")
+        connection.exec_driver_sql("SELECT 1" if name == "read" else "INSERT INTO payout VALUES (1)")
+        savepoint = connection.begin_nested() if name == "undone" else None
+        assert not effect or self.run.once(connection, effect)
+        if savepoint:
+            savepoint.rollback()
+        if name == "refused":
+            connection.exec_driver_sql("INSERT INTO fenced VALUES (1)")
+        if name == "raise":
+            raise OSError
+        if name in ("commit", "undone", "doubt"):
+            connection.connection.dbapi_connection.is_cut_off = name == "doubt"
+            connection.commit()
+
+    def commit_as_an_earlier_attempt(self, effect):
+        permit = leasehold.Permit(self.run.kind, self.run.name, self.run.fence, self.run.claim_id, 1)
+        with contextlib.closing(sqlite3.connect(self.engine.url.database)) as other, other:
+            permit.once(other, effect)
+
+    def end_it_itself(self, state, effect):
+        """The client asks PostgreSQL for that transaction's state, so the test has to answer."""
+        status = {"open": "in progress"}.get(state, state)
+        self.monkeypatch.setattr(unmanaged, "_login_of", lambda _: ("sqlite3", ()))
+        self.monkeypatch.setattr(unmanaged, "_statuses", lambda _, xids: dict.fromkeys(xids, status))
+        self.monkeypatch.setattr(unmanaged.OBSERVERS, "ask", lambda _, question: question(own))
+        own = sqlite3.connect(self.engine.url.database, factory=Connection)
+        own.info = None
+        assert self.run.once(own, effect)
+        {"committed": own.commit, "aborted": own.rollback, "open": own.cursor}[state]()
+
+
+class Cursor(sqlite3.Cursor):
+    def execute(self, statement, *parameters):
+        if "INTO fenced" in statement:
+            error = sqlite3.DatabaseError("revoked")
+            error.sqlstate = "LE101"
+            raise error
+        return super().execute(statement, *parameters)
+
+
+class Connection(sqlite3.Connection):
+    """With the two failures that SQLite does not have: a fenced table's refusal, and a lost answer to a commit."""
+
+    is_cut_off = False
+
+    def cursor(self):
+        return super().cursor(Cursor)
+
+    def commit(self):
+        super().commit()
+        if self.is_cut_off:
+            raise sqlite3.OperationalError("the connection was lost")
+
+
+@pytest.mark.parametrize(("options", "events", "end", "sent"), rows("endings", 4))
+def test_ending(tmp_path, monkeypatch, options, events, end, sent):
+    engine = sqlalchemy.create_engine(
+        f"sqlite:///{tmp_path}/shop.db", connect_args={"factory": Connection}, poolclass=sqlalchemy.NullPool
+    )
+    with engine.begin() as connection:
+        connection.exec_driver_sql("CREATE TABLE payout (rate int)")
+    endings, has_raised = [], False
+    with leasehold.testing.Kit() as kit:
+        apply = kit._coordinator.apply
+
+        def note(kind, verb, name, data, *more):
+            if verb in ("finish", "fail", "release"):
+                endings.append(verb + " rolled_back" * data.get("rolled_back", False))
+            return apply(kind, verb, name, data, *more)
+
+        monkeypatch.setattr(kit._coordinator, "apply", note)
+        try:
+            watch = "SELECT 1" if options == "checked" else None
+            with kit.run(transactional=options == "transactional", watch=watch) as run:
+                for event in words(events):
+                    Work(run, engine, monkeypatch).do(event)
+                {"return": run.check, "throw": lambda: 1 / 0, "fail": lambda: run.fail("no")}.get(
+                    end, lambda: getattr(run, end)()
+                )()
+        except (leasehold.LeaseError, ZeroDivisionError):
+            has_raised = True
+    assert endings == [sent]
+    assert has_raised == (end == "throw" or (end in ("return", "finish") and sent != "finish"))
+
+
+def test_package__has_no_import_circle():
+    root, imports = Path(leasehold.__file__).parent, {}
+    files = {".".join(path.relative_to(root.parent).with_suffix("").parts): path for path in root.rglob("*.py")}
+    for module, path in files.items():
+        imports[module] = set()
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+            if isinstance(node, ast.ImportFrom):
+                base = importlib.util.resolve_name("." * node.level + (node.module or ""), module.rpartition(".")[0])
+                for name in node.names:
+                    targets = f"{base}.{name.name}", f"{base}.{name.name}.__init__", base, f"{base}.__init__"
+                    imports[module].update([target for target in targets if target in files][:1])
+    assert "leasehold._attempt.attempt" in imports["leasehold._run"]
+    graphlib.TopologicalSorter(imports).prepare()
