@@ -30,6 +30,7 @@ WHOLE = [
     Run("floor", ()),
     Run("intake", ()),
     Run("pin", ()),
+    Run("pin", ("FENCED",)),
     Run("relay", ()),
     Run("worker", ()),
 ]
@@ -60,6 +61,9 @@ REMOVED = [
     Run("pin", ("NO_STALE",), "I9"),
     Run("pin", ("NO_DIGEST",), "I7"),
     Run("pin", ("NO_SERVER",), "I7"),
+    Run("pin", ("FENCED", "NO_TRIGGER"), "I9"),
+    Run("pin", ("FENCED", "NO_TRIGGER_LOCK"), "I9"),
+    Run("pin", ("FENCED", "NO_FORGETTING"), "I9"),
     Run("relay", ("NO_TAIL",), "I4"),
     Run("relay", ("NO_WAIT_FOR_ACK",), "I4"),
     Run("relay", ("NO_STOP",), "I4"),

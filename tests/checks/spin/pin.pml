@@ -11,7 +11,11 @@
  *   -DNO_SUPERSEDE        a higher fence leaves the lower pin intact
  *   -DNO_STALE            a lower fence may pin after a higher one
  *   -DNO_DIGEST           close trusts the triggers alone
- *   -DNO_SERVER           a pin is valid on a promoted replica */
+ *   -DNO_SERVER           a pin is valid on a promoted replica
+ *   -DFENCED              adds a writer that no client sees, with holder 0's fence and a fenced table, and a revocation
+ *   -DNO_TRIGGER          that table takes rows without a look at the verdict
+ *   -DNO_TRIGGER_LOCK     its trigger reads the verdict without locking it
+ *   -DNO_FORGETTING       the trigger's memory of a check outlives the transaction */
 #include "rules.pml"
 
 mtype = { none, intact, superseded, ended };
@@ -27,8 +31,10 @@ bool is_edit_open[2];          /* an admitted edit has locked the verdict */
 bool is_changed[2];            /* and has committed */
 bool is_sealed[2], is_stored[2];
 bool is_promoted;
+bool is_written;               /* the writer's open transaction has share-locked verdict 0 */
 
-#define is_free(pin) (!is_verified[pin] && !is_edit_open[pin])
+#define is_shared(pin) (is_verified[pin] || pin == 0 && is_written)
+#define is_free(pin) (!is_shared(pin) && !is_edit_open[pin])
 
 #ifdef NO_SERVER
 #define is_valid (verdict[_pid] == intact && !is_changed[_pid])
@@ -123,7 +129,7 @@ inline meet(pin) {
      :: else
      fi;
 #ifndef NO_LATE_EDIT
-     atomic { !is_verified[pin] -> is_edit_open[pin] = verdict[pin] == intact }
+     atomic { !is_shared(pin) -> is_edit_open[pin] = verdict[pin] == intact }
 #endif
   :: else
   fi
@@ -154,7 +160,7 @@ active proctype cascade() {
 /* The replica has the pins, but not the latest results. Open results end with the primary. */
 active proctype failover() {
   atomic {
-    !is_verified[0] && !is_verified[1] -> is_promoted = true; is_stored[0] = false; is_stored[1] = false;
+    !is_shared(0) && !is_shared(1) -> is_promoted = true; is_stored[0] = false; is_stored[1] = false;
     printf("failover: a lagging replica is promoted\n")
   }
 }
@@ -168,3 +174,44 @@ end:
   :: atomic { verdict[1] == intact && !is_unexpired[1] -> is_unexpired[1] = true; printf("holder 1: extends its pin\n") }
   od
 }
+
+#ifdef FENCED
+/* It gets the fence once the pin is sealed, and writes in any number of statements and transactions. */
+active proctype writer() {
+  byte seen;
+  bool remembers, has_rows;
+
+end_unsealed:
+  atomic { is_sealed[0] -> seen = rate; printf("writer: reads rate %d\n", seen) }
+end:
+  do
+  :: atomic {
+#ifndef NO_TRIGGER
+       remembers || !is_edit_open[0] && verdict[0] == intact && !is_changed[0] && is_unexpired[0] ->
+#endif
+#ifndef NO_TRIGGER_LOCK
+       is_written = is_written || !remembers;
+#endif
+       remembers = true; has_rows = true; printf("writer: inserts a row\n")
+     }
+  :: atomic {
+       has_rows ->
+       if
+       :: printf("writer: commits\n");
+          must("BROKEN I9: a row commits after its pin has ended\n", verdict[0] == intact);
+          must("BROKEN I7: a row commits over a rate that has changed\n", seen == rate)
+       :: printf("writer: rolls back\n")
+       fi;
+#ifndef NO_FORGETTING
+       remembers = false;
+#endif
+       has_rows = false; is_written = false
+     }
+  od
+}
+
+active proctype operator() {
+end:
+  atomic { verdict[0] == intact && is_free(0) -> verdict[0] = ended; printf("operator: revokes pin 0\n") }
+}
+#endif
