@@ -2,6 +2,7 @@
 """leasectl run over the application's own database: watched queries and pins, with psql and mariadb as scripts."""
 
 import contextlib
+import re
 import shlex
 
 import psycopg2
@@ -247,3 +248,59 @@ def test_pin__that_is_refused_leaves_the_run_free(app, guarded):
     other = app.ctl("run", f"{app.label}-all", "--resource", f"{app.type}/*", "--", "echo", "ran").check(TEMPORARY)
     assert app.label in other.err and other.out == ""
     assert (app.go(), app.basis()) == (YES, ["unchanged"])
+
+
+@pytest.fixture
+def fenced(app):
+    """A script's statement that pays into a fenced table."""
+    app.query("ALTER TABLE payout ADD fence bigint")
+    app.ctl("guard", "fence", "payout").check(YES)
+    app.ctl("guard", "check").check(YES)
+    return app.sql("INSERT INTO payout VALUES ('', 70, $LEASEHOLD_FENCE)")
+
+
+def test_fenced_table__takes_rows_of_a_run_without_resources(app, fenced):
+    app.run(fenced).check(YES)
+    assert (app.paid(), app.basis()) == ([70], [None])
+    assert [line["protected"] for line in app.ctl("guard", "ls", "-o", "json").json] == [True]
+    app.ctl("guard", "remove", "--fenced", "payout").check(YES)
+    app.ctl("guard", "check").check(CONFIGURATION)
+
+
+@pytest.mark.parametrize("command", ["cancel", "release"])
+def test_fenced_table__refuses_a_script_that_the_operator_has_stopped(app, fenced, command):
+    app.start(fenced, "--ttl", "10m")
+    ((fence,),) = app.query("SELECT fence FROM lease_guard.pinned")
+    assert "revoked the pin" in app.ctl(command, app.label, *["--fence", fence] * (command == "release"), *WHO).err
+    assert app.go() in (1, LOST) and app.paid() == []
+
+
+def test_run__does_not_finish_after_its_pin_without_rows_was_lost(app, fenced):
+    revoke = app.sql(f"{'SELECT' if 'psql' in app.client else 'CALL'} lease_guard.revoke_pin('{app.label}')")
+    app.run(f"{fenced}; {revoke}", "--ttl", "10m").check(LOST)
+    assert app.basis() == []
+
+
+def test_job_without_resources__runs_while_the_database_is_down(stage, tmp_path):
+    done = Leasectl.of(stage.place, app_database=f"host={tmp_path}")("run", "nightly", "--", "echo", "ran").check(YES)
+    assert done.out == "ran\n" and "without a pin" in done.err
+
+
+def test_password__is_read_from_its_file_again_for_each_connection(app, guarded, tmp_path):
+    is_mysql, user, path = "psql" not in app.client, f"renewed_{app.name}"[:32], tmp_path / "url"
+
+    def set_password(verb, password):
+        app.query(f"{verb} USER {user} {'IDENTIFIED BY' if is_mysql else 'PASSWORD'} '{password}'")
+        path.touch(0o600)
+        path.write_text(re.sub("//.*@", f"//{user}:{password}@", url) + "\n")
+
+    url = app.ctl.environment.pop("LEASE_APP_DATABASE")
+    app.ctl.environment["LEASE_APP_DATABASE_FILE"] = str(path)
+    set_password("CREATE", "first")
+    app.query(f"GRANT ALL ON *.* TO {user}" if is_mysql else f"ALTER USER {user} SUPERUSER")
+    try:
+        app.start("true", *guarded, *app.watch())
+        set_password("ALTER", "second")
+        assert (app.go(), app.basis()) == (YES, ["unchanged"])
+    finally:
+        app.query(f"DROP USER {user}")
