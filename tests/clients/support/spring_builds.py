@@ -13,9 +13,9 @@ CLIENTS = Path(__file__).resolve().parents[1]
 MODULES = ROOT / "clients/java"
 # Without these the payout application starts sooner, and shows that the starter does not need them.
 OPTIONAL = re.compile(
-    "jooq|mybatis|actuator|health|tracing|brave|micrometer-metrics|spring.*kafka|kotlin|test|junit|^h2-"
+    "jooq|mybatis|actuator|health|tracing|brave|micrometer-metrics|spring.*kafka|kotlin|test|junit|^h2-|dbcp|tomcat"
 )
-WEB = re.compile("tomcat|servlet|webmvc|web-server|http-converter")
+WEB = re.compile("tomcat(?!-jdbc|-juli)|servlet|webmvc|web-server|http-converter")
 # What a user changes when moving to Spring Boot 4 and Spring Batch 6.
 BOOT_4 = {
     r"\bLeasedJobListener\b": "LeasedJobListener6",
