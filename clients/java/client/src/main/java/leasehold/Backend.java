@@ -1,16 +1,14 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import java.sql.Connection;
-import java.sql.SQLException;
-import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 
-/** What a client talks to: Kafka and the SQL gate or, in the test kit, a coordinator in this process. */
+/** What a client talks to: Kafka or, in the test kit, a coordinator and a gate in this process. */
 interface Backend {
     /** One holder's way to the coordinator. {@link KafkaChannel} describes the methods that read. */
     interface Channel {
@@ -37,17 +35,13 @@ interface Backend {
 
     Channel connect(String holder);
 
-    Results results(Map<Integer, Results.Position> positions, boolean fromEnd, Duration timeout);
+    /** The argument is its auto.offset.reset. */
+    KafkaConsumer<String, byte[]> consumer(String reset);
 
     /** Throws LeaseException if it cannot be reached. */
     default void probe() {}
 
     default void close() {}
-
-    default Permit.Admission admit(Lease lease, Connection connection, List<String> resources, String effect)
-            throws SQLException {
-        return lease.credentials().require(connection, resources, effect, lease instanceof Run);
-    }
 
     /** If so, the database has no guard or gate, and the methods below matter. */
     default boolean isInProcess() {
@@ -55,7 +49,12 @@ interface Backend {
     }
 
     /** A lease is now renewed. The action takes it from its holder. */
-    default void follow(Lease lease, Runnable lose) {}
+    default void follow(JsonNode grant, Runnable lose) {}
+
+    /** Whether the gate admits each pass. The predicate knows those of the holder's open transactions. */
+    default Boolean[] admit(JsonNode grant, List<Pass> passes, Predicate<Pass> isPending) {
+        throw new UnsupportedOperationException();
+    }
 
     default void committed(Set<Pass> passes) {}
 

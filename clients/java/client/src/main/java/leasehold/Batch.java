@@ -56,7 +56,7 @@ public final class Batch {
 
         private void giveUp(String reason, boolean retry) {
             failure = new Failure(reason, retry);
-            lease.ledger.giveUp(lease.kind() + "/" + name());
+            lease.attempt.ledger.giveUp(lease.kind() + "/" + name());
         }
     }
 
@@ -125,10 +125,10 @@ public final class Batch {
         } catch (Rollback rollback) {
             Link.LOG.warn("{} was interrupted: {}", lease, rollback.getMessage());
             notFailed().forEach(item -> item.giveUp(rollback.toString(), true));
-            lease.ledger.giveUp(Wire.label(lease.grant));
-            lease.ledger.rollBackUnmanaged();
+            lease.attempt.ledger.giveUp(Wire.label(lease.grant));
+            lease.attempt.ledger.unseen.rollBack();
         } catch (RuntimeException error) {
-            if (!lease.ledger.isComplete()) {
+            if (!lease.attempt.ledger.has(Ledger.Fact.COMPLETE)) {
                 throw error;
             }
             Link.LOG.warn("{} threw after its work had committed", lease, error);

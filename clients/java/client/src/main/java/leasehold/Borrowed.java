@@ -2,41 +2,66 @@ package leasehold;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import javax.sql.DataSource;
+import java.sql.Statement;
+import java.util.LinkedHashMap;
+import java.util.Map;
 
-/** A connection from the application's pool for the client's own statements. It goes back with its old settings. */
-final class Borrowed implements AutoCloseable {
-    interface Work<T> {
+/** A connection for the client's own statements. It goes back to its pool with the settings that it came with. */
+public final class Borrowed implements Checks.Verdict {
+    public interface Work<T> {
         T on(Connection connection) throws SQLException;
     }
 
-    final Connection connection;
-    private final boolean wasAutoCommit;
-    private final int isolation;
+    private interface Undo {
+        void run() throws SQLException;
+    }
 
-    Borrowed(DataSource source, boolean autoCommit) throws SQLException {
-        connection = source.getConnection();
+    public final Connection connection;
+    private final Map<String, Undo> undos = new LinkedHashMap<>();
+
+    Borrowed(Connection connection, boolean autoCommit) throws SQLException {
+        this.connection = connection;
         try {
-            if (Ledger.isManaged(connection)) {
-                throw new SQLException("the DataSource returned the connection of the open transaction; "
-                        + "give Leasehold the pool itself instead of a transaction-aware proxy");
-            }
-            wasAutoCommit = connection.getAutoCommit();
-            isolation = connection.getTransactionIsolation();
+            boolean wasAutoCommit = connection.getAutoCommit();
+            int isolation = Dialect.of(connection) == Dialect.POSTGRESQL ? connection.getTransactionIsolation() : 0;
             connection.setAutoCommit(true);
-            if (isolation > Connection.TRANSACTION_READ_COMMITTED && Dialect.of(connection) == Dialect.POSTGRESQL) {
+            if (isolation > Connection.TRANSACTION_READ_COMMITTED) {
+                undos.put("isolation", () -> connection.setTransactionIsolation(isolation));
                 connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
             }
+            undos.put("autocommit", () -> connection.setAutoCommit(wasAutoCommit));
             connection.setAutoCommit(autoCommit);
         } catch (SQLException | RuntimeException error) {
-            connection.close();
+            close();
             throw error;
         }
     }
 
-    static <T> T call(DataSource source, Work<T> work) throws SQLException {
-        try (var borrowed = new Borrowed(source, true)) {
-            return work.on(borrowed.connection);
+    /** A call fails if the server is silent for this long. */
+    public void limitSilence(int limitMs) throws SQLException {
+        int before = connection.getNetworkTimeout();
+        undos.putIfAbsent("silence", () -> connection.setNetworkTimeout(Runnable::run, before));
+        connection.setNetworkTimeout(Runnable::run, limitMs);
+    }
+
+    /** Looks for tables where another session did; see {@link Dialect#schemaOf}. Autocommit must be off. */
+    public void enter(String schema) throws SQLException {
+        String before = Dialect.schemaOf(connection);
+        if (before.equals(schema) || schema.isEmpty()) {
+            return;
+        }
+        switch (Dialect.of(connection)) {
+            case POSTGRESQL -> Dialect.query(connection, "SELECT set_config('search_path', ?, true)", schema);
+            case MYSQL -> {
+                if (!before.isEmpty()) { // MySQL cannot leave a database without entering another
+                    undos.put("schema", () -> use(before));
+                }
+                use(schema);
+            }
+            default -> {
+                undos.put("schema", () -> connection.setSchema(before));
+                connection.setSchema(schema);
+            }
         }
     }
 
@@ -47,12 +72,17 @@ final class Borrowed implements AutoCloseable {
             if (!connection.getAutoCommit()) {
                 connection.rollback();
             }
-            if (isolation > Connection.TRANSACTION_READ_COMMITTED && Dialect.of(connection) == Dialect.POSTGRESQL) {
-                connection.setTransactionIsolation(isolation);
+            for (Undo undo : undos.values()) {
+                undo.run();
             }
-            connection.setAutoCommit(wasAutoCommit);
         } catch (SQLException broken) {
             Link.LOG.debug("returned a broken connection to its pool: {}", broken.getMessage());
+        }
+    }
+
+    private void use(String database) throws SQLException {
+        try (Statement statement = connection.createStatement()) {
+            statement.execute("USE `" + database.replace("`", "``") + "`");
         }
     }
 }

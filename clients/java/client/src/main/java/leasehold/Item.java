@@ -6,7 +6,6 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * An item of a pool. Returning from the handler finishes it, and an exception fails the attempt. The methods here
@@ -16,13 +15,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class Item extends Lease {
     record Verdict(String verb, ObjectNode data) {}
 
-    /** Set by the one thread that either starts the item or gives it back. */
-    final AtomicBoolean isTaken = new AtomicBoolean();
     volatile Verdict verdict;
     private volatile boolean isRecorded;
 
-    Item(Leasehold client, JsonNode grant, long asked, Terms terms) {
-        super(client, grant, asked, terms);
+    Item(Leasehold client, JsonNode grant, long asked, Attempt.Terms terms) {
+        super(client, new Attempt(grant, asked, terms));
     }
 
     @Override
@@ -39,8 +36,8 @@ public final class Item extends Lease {
      * JSON object.
      */
     public void finish(Object result) {
-        ledger.acceptExceptions();
-        verdict = new Verdict("finish", Wire.result(this, result));
+        attempt.ledger.acceptExceptions();
+        verdict = new Verdict("finish", toResult(result));
     }
 
     /** Fails the attempt. Without {@code retry} the item is dead. */
@@ -62,7 +59,7 @@ public final class Item extends Lease {
     private void giveUp(String verb, ObjectNode data) {
         verdict = new Verdict(verb, data);
         if (isRecorded) {
-            ledger.giveUp(null);
+            attempt.ledger.giveUp(null);
             throw new Rollback(name());
         }
     }
@@ -77,19 +74,18 @@ public final class Item extends Lease {
         if (verdict == null && hasDoneAll()) {
             verdict = new Verdict("finish", Wire.object());
         }
-        String objection = is("finish") ? ledger.objection() : null;
+        String objection = is("finish") ? attempt.ledger.objection(false) : null;
         if (objection != null) {
             Link.LOG.warn("{} failed: {}", this, objection);
             verdict = new Verdict("fail", Wire.failure(objection, true));
         }
         if (!is("finish")) {
-            ledger.giveUp(null);
-            ledger.rollBackUnmanaged();
+            attempt.ledger.abandon();
         }
     }
 
     boolean hasDoneAll() {
-        return isHeld() || ledger.isComplete();
+        return isHeld() || attempt.ledger.has(Ledger.Fact.COMPLETE);
     }
 
     boolean is(String verb) {
@@ -98,7 +94,7 @@ public final class Item extends Lease {
 
     /** Whether the lease ran out, and the handler has reported no progress within its timeout. */
     boolean hangs(long now) {
-        return !isHeld() && now - progressed >= terms.timeoutMs();
+        return !isHeld() && attempt.isStalled(now);
     }
 
     private void call(Handler<Item, ?> handler) {
@@ -108,7 +104,7 @@ public final class Item extends Lease {
         } catch (Rollback rollback) {
             Link.LOG.debug("{}", rollback.getMessage());
         } catch (Exception | Error error) {
-            if (ledger.isComplete()) {
+            if (attempt.ledger.has(Ledger.Fact.COMPLETE)) {
                 Link.LOG.warn("{} threw after its work had committed", this, error);
             } else {
                 Link.LOG.warn("{} failed", this, error);

@@ -56,11 +56,6 @@ final class Kafka implements Backend {
     }
 
     @Override
-    public Results results(Map<Integer, Results.Position> positions, boolean fromEnd, Duration timeout) {
-        return new Results(this, positions, fromEnd, timeout);
-    }
-
-    @Override
     public synchronized void probe() {
         try {
             prober = prober != null ? prober : consumer("latest");
@@ -84,7 +79,8 @@ final class Kafka implements Backend {
         return new KafkaProducer<>(all, new StringSerializer(), new ByteArraySerializer());
     }
 
-    KafkaConsumer<String, byte[]> consumer(String reset) {
+    @Override
+    public KafkaConsumer<String, byte[]> consumer(String reset) {
         var all = merge(Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset), CONSUMER);
         return new KafkaConsumer<>(all, new StringDeserializer(), new ByteArrayDeserializer());
     }

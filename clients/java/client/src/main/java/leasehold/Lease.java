@@ -1,52 +1,42 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.Collection;
+import java.util.Collections;
+import java.util.IdentityHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
 
 /** A grant. Pass its fence and claim id to whatever you write to. Thread-safe. */
 public abstract class Lease {
-    record Terms(long ttlMs, long timeoutMs, Consumer<Lease> onLost) {
-        Terms {
-            Wire.checkRange("ttl in milliseconds", ttlMs, 1000, TimeUnit.DAYS.toMillis(1));
-            Wire.checkRange("timeout in milliseconds", timeoutMs, 1, Long.MAX_VALUE);
-        }
-    }
-
     final Leasehold client;
+    final Attempt attempt;
     final JsonNode grant;
-    final Terms terms;
-    final Ledger ledger = new Ledger(this);
-    long renewAt;
-    volatile long deadline;
-    volatile long progressed = Link.now();
-    volatile boolean isOver;
-    volatile boolean isEnding;
-    /** Whether the coordinator ended it before its deadline. */
-    volatile boolean isRevoked;
+    private final Unmanaged unmanaged;
+    /** The open transactions of {@link #transaction}. */
+    private final Map<Connection, Transaction> own = Collections.synchronizedMap(new IdentityHashMap<>(2));
 
-    Lease(Leasehold client, JsonNode grant, long asked, Terms terms) {
+    Lease(Leasehold client, Attempt attempt) {
         this.client = client;
-        this.grant = grant;
-        this.terms = terms;
-        extend(asked);
+        this.attempt = attempt;
+        grant = attempt.grant;
+        unmanaged = new Unmanaged(attempt);
+        attempt.ledger.unseen = unmanaged;
     }
 
     public String kind() {
-        return grant.path("kind").asText();
+        return attempt.kind();
     }
 
     public String name() {
-        return grant.path("lease").asText();
+        return attempt.name();
     }
 
     public String holder() {
@@ -54,11 +44,11 @@ public abstract class Lease {
     }
 
     public long fence() {
-        return grant.path("fence").asLong();
+        return attempt.fence();
     }
 
     public UUID claimId() {
-        return UUID.fromString(grant.path("claim_id").asText());
+        return UUID.fromString(attempt.claimId());
     }
 
     public int attempt() {
@@ -80,28 +70,12 @@ public abstract class Lease {
 
     /** Whether the next effect may begin. Once false, it stays false. */
     public boolean isHeld() {
-        if (Link.now() >= deadline) {
-            isOver = true;
-        }
-        return !isOver;
+        return attempt.isHeld();
     }
 
     /** Reports progress, which restarts the timeout. Throws LeaseLostException unless the lease is held. */
     public void check() {
-        if (!isHeld()) {
-            throw new LeaseLostException(this + " is no longer held", null);
-        }
-        progressed = Link.now();
-    }
-
-    /** Like {@link #check}, before a write. After a refusal the work is incomplete, so it can no longer finish. */
-    void checkWrite() {
-        try {
-            check();
-        } catch (LeaseLostException lost) {
-            ledger.noteRefusal();
-            throw lost;
-        }
+        attempt.check();
     }
 
     /** For another process that writes under this lease. */
@@ -109,11 +83,8 @@ public abstract class Lease {
         return credentials();
     }
 
-    /** Comes before writes that the client will not see. */
-    void announceOutput() {}
-
     Permit credentials() {
-        return new Permit(kind(), name(), fence(), claimId(), generation());
+        return new Permit(kind(), name(), fence(), claimId(), generation(), attempt.checks.verify());
     }
 
     /**
@@ -122,7 +93,20 @@ public abstract class Lease {
      */
     public <E extends Exception> void transaction(Connection connection, Handler<Connection, E> work)
             throws E, SQLException {
-        Transaction.run(this, connection, work);
+        if (findTransaction(connection) != null) {
+            throw new IllegalStateException("the connection is already in a managed transaction, which " + this
+                    + " checks before its commit; use it directly");
+        }
+        attempt.checkWrite();
+        boolean wasAutoCommit = connection.getAutoCommit();
+        connection.setAutoCommit(false);
+        var transaction = new Transaction(this, "JDBC");
+        own.put(connection, transaction);
+        try {
+            transaction.run(connection, wasAutoCommit, work);
+        } finally {
+            own.remove(connection);
+        }
     }
 
     /** The same, on a connection of its own. */
@@ -150,46 +134,54 @@ public abstract class Lease {
 
     @Override
     public String toString() {
-        return Wire.label(grant) + " (fence " + fence() + ")";
+        return attempt.toString();
     }
 
-    /** The last tenth of the TTL is the margin in which a holder stops. */
-    final void extend(long asked) {
-        deadline = Math.max(deadline, asked + terms.ttlMs - terms.ttlMs / 10);
-        renewAt = Math.max(renewAt, asked + terms.ttlMs / 3);
+    /** The managed transaction of the connection or, for null, of the thread. Null if there is none. */
+    Transaction findTransaction(Connection connection) {
+        Transaction known = own.get(connection);
+        return known != null ? known : Frameworks.FINDERS.stream().map(finder -> finder.join(this, connection))
+                .filter(Objects::nonNull).findFirst().orElse(null);
     }
-
-    /** Called once it is lost, under the link's monitor. */
-    void noteLoss() {
-        client.observer.lost(kind());
-    }
-
-    /** Called before a managed transaction's first statement. Throws if it is already known that it cannot commit. */
-    void afterBegin(Supplier<Collection<Connection>> used) {}
-
-    /** Throws unless a managed transaction may commit. */
-    void beforeCommit(Transaction transaction, Collection<Connection> used, boolean mayBeLast) {}
-
-    /** Called at the gate, in a transaction that the application commits itself. */
-    void beforeUnseenCommit(Connection connection) throws SQLException {}
 
     Boolean[] require(Connection connection, List<String> resources, String effect) throws SQLException {
-        checkWrite();
-        Permit permit = credentials();
-        if (!client.backend.isInProcess() && ledger.find(connection) == null && !connection.getAutoCommit()) {
-            beforeUnseenCommit(connection);
+        attempt.checkWrite();
+        Transaction transaction = findTransaction(connection);
+        boolean isInProcess = client.backend.isInProcess();
+        if (!isInProcess && transaction == null && !connection.getAutoCommit()) {
+            attempt.checks.atGate(connection);
         }
-        Permit.Admission admission;
+        List<Pass> passes = resources.stream().map(one -> new Pass(one, Gate.keyOf(credentials(), effect))).toList();
+        Gate.Admission admission;
         try {
-            admission = client.backend.admit(this, connection, resources, effect);
+            admission = isInProcess
+                    ? new Gate.Admission(client.backend.admit(grant, passes, attempt.ledger::isPending), null)
+                    : Gate.require(connection, credentials(), resources, effect, this instanceof Run);
         } catch (LeaseLostException stale) {
-            isOver = true;
-            ledger.noteRefusal();
+            attempt.lose(Attempt.Hold.OVER);
+            attempt.ledger.noteRefusal();
             throw stale;
         }
-        List<Pass> admitted = IntStream.range(0, resources.size()).filter(i -> admission.isNew()[i])
-                .mapToObj(i -> new Pass(resources.get(i), permit.keyOf(effect))).toList();
-        ledger.record(connection, admission.xid(), admitted, admitted.size() < resources.size());
+        List<Pass> admitted = IntStream.range(0, passes.size()).filter(i -> admission.isNew()[i]).mapToObj(passes::get)
+                .toList();
+        if (transaction != null) {
+            transaction.record(connection, admitted, admitted.size() < passes.size());
+        } else {
+            attempt.ledger.note(Ledger.Fact.OUTPUT);
+            client.backend.committed(Set.copyOf(admitted));
+            unmanaged.record(connection, admission.xid(), isInProcess ? List.of() : admitted);
+        }
         return admission.isNew();
+    }
+
+    /** Like Wire.payload. A result that cannot be sent is replaced, because failing would repeat the work. */
+    ObjectNode toResult(Object result) {
+        try {
+            return Wire.payload("result", client.payloads.toTree(result));
+        } catch (RuntimeException | StackOverflowError error) { // as for entities that refer to each other
+            String reason = Wire.reason(error.toString(), Wire.REASON_CHARACTERS);
+            Link.LOG.error("{} finishes without its result: {}", this, reason);
+            return Wire.object().set("result", Wire.object().put("result_error", reason));
+        }
     }
 }

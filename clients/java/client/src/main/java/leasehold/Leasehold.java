@@ -3,10 +3,8 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
@@ -83,7 +81,7 @@ public final class Leasehold implements AutoCloseable {
     }
 
     final List<Worker> workers = new CopyOnWriteArrayList<>();
-    final Map<DataSource, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
+    final Map<Object, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
     final DataSource database;
     final Backend backend;
     final Payloads payloads;
@@ -91,8 +89,7 @@ public final class Leasehold implements AutoCloseable {
     final Tracing tracing;
     final String service;
     final Duration answerTimeout;
-    private final Set<Run> ending = new HashSet<>();
-    private Renewals<Run> runs;
+    private Renewals runs;
     private volatile boolean isClosed;
 
     Leasehold(Builder options, Backend backend) {
@@ -146,11 +143,11 @@ public final class Leasehold implements AutoCloseable {
 
     /** Reads the results of all holders, from the positions or else from the topic's beginning. */
     public Results results(Map<Integer, Results.Position> positions) {
-        return backend.results(positions, false, answerTimeout);
+        return new Results(backend, positions, false, answerTimeout);
     }
 
     public Results resultsFromEnd() {
-        return backend.results(Map.of(), true, answerTimeout);
+        return new Results(backend, Map.of(), true, answerTimeout);
     }
 
     /**
@@ -158,7 +155,7 @@ public final class Leasehold implements AutoCloseable {
      * claims are refused. It sends no command, so an idle client does not notice that no coordinator runs.
      */
     public void checkHealth() {
-        Renewals<Run> connected;
+        Renewals connected;
         synchronized (this) {
             requireOpen();
             connected = runs;
@@ -187,7 +184,7 @@ public final class Leasehold implements AutoCloseable {
 
     Link newLink() {
         requireOpen();
-        return new Link(this);
+        return new Link(backend, service, answerTimeout, tracing);
     }
 
     Link link() {
@@ -200,29 +197,17 @@ public final class Leasehold implements AutoCloseable {
         }
     }
 
-    synchronized void keepOpenFor(Run run) {
-        ending.add(run);
-    }
-
-    synchronized void letGo(Run run) {
-        ending.remove(run);
-        if (isClosed) {
-            disconnect();
-        }
-    }
-
-    private synchronized Renewals<Run> runs() {
+    private synchronized Renewals runs() {
         if (runs == null || isClosed) {
-            runs = new Renewals<>(newLink(), run -> { });
+            runs = new Renewals(newLink(), observer);
         }
         return runs;
     }
 
     private synchronized void disconnect() {
         isClosed = true;
-        if (runs != null && ending.isEmpty()) {
-            runs.link.monitor.run(runs::loseAll);
-            runs.link.close();
+        if (runs != null) {
+            runs.close();
             runs = null;
         }
     }

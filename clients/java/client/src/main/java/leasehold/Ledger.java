@@ -1,119 +1,113 @@
 package leasehold;
 
-import java.sql.Connection;
-import java.sql.SQLException;
-import java.util.Collections;
+import java.util.EnumSet;
 import java.util.HashSet;
-import java.util.IdentityHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.ServiceLoader;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import leasehold.Transaction.Outcome;
 
-/** What became of a lease's transactions, which decides whether it may finish. Thread-safe. */
-final class Ledger {
-    private static final List<Transaction.Finder> FINDERS = ServiceLoader
-            .load(Transaction.Finder.class, Ledger.class.getClassLoader()).stream()
-            .map(ServiceLoader.Provider::get).toList();
+/** What became of an attempt's transactions, which decides whether it may finish. Thread-safe. */
+public final class Ledger {
+    public enum Fact {
+        /** The work writes only in transactions that are noted here. */
+        ALL_SEEN,
+        /** Something may have committed. */
+        OUTPUT,
+        /** A transaction that is noted here committed. */
+        COMMIT,
+        /** One transaction enclosed the whole work, and committed. */
+        COMPLETE,
+        /** A transaction rolled back on an exception, and the work has not said that it handled that. */
+        THROWN,
+        /** The client or a fenced table refused a write. */
+        REFUSAL
+    }
 
-    /** The open transactions of {@link Lease#transaction}. */
-    final Map<Connection, Transaction> own = Collections.synchronizedMap(new IdentityHashMap<>(2));
-    /** Whether the work writes only in transactions that are noted here. */
-    volatile boolean seesAllWrites;
-    private final Lease lease;
-    private final Unmanaged unmanaged;
-    private final Set<Transaction> open = new HashSet<>();
+    /** One open transaction, or a job that has transactions of its own. */
+    public static final class Entry {
+        public final Set<Pass> passes = ConcurrentHashMap.newKeySet();
+        /** The passes that a rollback to a savepoint has taken back. */
+        public final Set<Pass> undone = new HashSet<>();
+        public boolean hasDuplicate;
+        /** The thread that is about to commit it, once it has passed the checks. */
+        public volatile Thread committer;
+        private final String name;
+        private final boolean isJob;
+
+        private Entry(String name, boolean isJob) {
+            this.name = name;
+            this.isJob = isJob;
+        }
+
+        public boolean hasEffects() {
+            return passes.stream().anyMatch(pass -> pass.effect() != null);
+        }
+    }
+
+    /** The gated transactions that the application ends itself. */
+    public interface Unseen {
+        enum State { ABORTED, OPEN, COMMITTED }
+
+        /** Leaves out the passes whose state is unknown. */
+        Map<Pass, State> states();
+
+        /** Keeps a failed attempt's effect keys from being committed later. */
+        void rollBack();
+    }
+
+    public volatile Unseen unseen;
+    private final Set<Fact> facts = EnumSet.noneOf(Fact.class);
+    private final Set<Entry> open = new HashSet<>();
     private final Set<Pass> owed = new LinkedHashSet<>();
     private final Set<String> discarded = new LinkedHashSet<>();
     private final Set<String> failed = new LinkedHashSet<>();
+    /** Resources, and null for all of them. */
     private final Set<String> givenUp = new HashSet<>();
-    private boolean isAllGivenUp;
-    private boolean hasCommit;
-    private boolean hasRollback;
-    private volatile boolean hasOutput;
-    private volatile boolean hasRefusal;
-    private boolean hasThrown;
-    private boolean isComplete;
     private Runnable ending;
 
-    Ledger(Lease lease) {
-        this.lease = lease;
-        unmanaged = new Unmanaged(lease);
+    public synchronized void note(Fact fact) {
+        facts.add(fact);
     }
 
-    /** The managed transaction of the connection or, for null, of the thread. Null if there is none. */
-    Transaction find(Connection connection) {
-        Transaction known = own.get(connection);
-        return known != null ? known : FINDERS.stream().map(finder -> finder.join(lease, connection))
-                .filter(Objects::nonNull).findFirst().orElse(null);
+    public synchronized boolean has(Fact fact) {
+        return facts.contains(fact);
     }
 
-    /** Whether this thread is in a framework's transaction that has the connection, or in any for null. */
-    static boolean isManaged(Connection connection) {
-        return FINDERS.stream().anyMatch(finder -> finder.isOpen(connection));
-    }
-
-    static void noteGrant() {
-        FINDERS.forEach(Transaction.Finder::forgetCachedRows);
-    }
-
-    void record(Connection connection, String xid, List<Pass> admitted, boolean hasDuplicate) throws SQLException {
-        Transaction transaction = find(connection);
-        if (transaction != null) {
-            transaction.record(connection, admitted, hasDuplicate);
-            return;
-        }
-        hasOutput = true;
-        if (lease.client.backend.isInProcess()) {
-            lease.client.backend.committed(Set.copyOf(admitted));
-        } else {
-            unmanaged.record(connection, xid, admitted);
+    /** A write that follows the commit of the whole work is not part of it. */
+    public synchronized void noteRefusal() {
+        if (!has(Fact.COMPLETE)) {
+            note(Fact.REFUSAL);
         }
     }
 
-    synchronized void begin(Transaction transaction) {
-        open.add(transaction);
+    public synchronized Entry begin(String name, boolean isJob) {
+        var entry = new Entry(name, isJob);
+        open.add(entry);
+        return entry;
     }
 
-    void end(Transaction transaction, Outcome outcome) {
-        if (outcome.isCommit()) {
-            lease.client.backend.committed(transaction.passes);
-        }
-        Runnable due = note(transaction, outcome);
-        try {
-            if (due != null) {
-                due.run();
-            }
-        } catch (LeaseException error) {
-            if (outcome.isCommit()) {
-                throw error;
-            }
-            Link.LOG.warn("{}", error.getMessage()); // it must not replace the cause of the rollback
-        }
-    }
-
-    private synchronized Runnable note(Transaction transaction, Outcome outcome) {
-        if (!open.remove(transaction)) {
+    /** Returns the ending that waited for this transaction, or null. Idempotent. */
+    public synchronized Runnable end(Entry entry, Outcome outcome) {
+        if (!open.remove(entry)) {
             return null;
         }
-        hasRollback |= !outcome.isCommit();
-        if (outcome.isCommit()) {
-            hasCommit = true;
-            isComplete |= outcome == Outcome.COMPLETED;
-            failed.remove(transaction.name);
-            owed.removeAll(transaction.passes);
-            owed.addAll(transaction.undone);
-        } else if (!transaction.isRedundant() && (outcome != Outcome.HANDLED || ending != null && open.isEmpty())) {
-            owed.addAll(transaction.passes);
+        boolean isRedundant = entry.hasDuplicate && !entry.hasEffects(); // it found its work already done
+        if (outcome == Outcome.COMMITTED || outcome == Outcome.COMPLETED) {
+            facts.addAll(List.of(Fact.OUTPUT, Fact.COMMIT, outcome == Outcome.COMPLETED ? Fact.COMPLETE : Fact.COMMIT));
+            failed.remove(entry.name);
+            owed.removeAll(entry.passes);
+            owed.addAll(entry.undone);
+        } else if (!isRedundant && (outcome != Outcome.HANDLED || ending != null && open.isEmpty())) {
+            owed.addAll(entry.passes);
             if (outcome == Outcome.THROWN && ending == null) {
-                hasThrown = true;
+                note(Fact.THROWN);
             } else if (outcome == Outcome.FAILED) {
-                failed.add(transaction.name);
-            } else if (!transaction.hasEffects()) { // otherwise a retry can commit the same effects
-                discarded.add(transaction.name);
+                failed.add(entry.name);
+            } else if (!entry.hasEffects()) { // otherwise a retry can commit the same effects
+                discarded.add(entry.name);
             }
         }
         Runnable due = open.isEmpty() ? ending : null;
@@ -122,8 +116,51 @@ final class Ledger {
     }
 
     /** Whether this thread's next commit is that of a managed transaction, which has been checked. */
-    synchronized boolean isCommitting() {
-        return open.stream().anyMatch(transaction -> transaction.committer == Thread.currentThread());
+    public synchronized boolean isCommitting() {
+        return open.stream().anyMatch(entry -> entry.committer == Thread.currentThread());
+    }
+
+    /** An explicit finish says that the work has handled the exceptions so far. */
+    public synchronized void acceptExceptions() {
+        facts.remove(Fact.THROWN);
+    }
+
+    /** From now on no effect on the resource, or on any for null, may commit, and none is required. */
+    public synchronized void giveUp(String resource) {
+        givenUp.add(resource);
+    }
+
+    /** Gives up all effects, also those in the application's own open transactions. */
+    public void abandon() {
+        giveUp(null);
+        unseen.rollBack();
+    }
+
+    /** Whether an open transaction has made the pass. */
+    public synchronized boolean isPending(Pass pass) {
+        return open.stream().anyMatch(entry -> entry.passes.contains(pass));
+    }
+
+    public synchronized boolean isGivenUp(Pass pass) {
+        return pass.effect() != null && (givenUp.contains(null) || givenUp.contains(pass.resource()));
+    }
+
+    /** Why the work cannot count as committed, or null. A pin or watched query cannot vouch for a later commit. */
+    public String objection(boolean isChecked) {
+        Map<Pass, Unseen.State> states = unseen.states();
+        if (isChecked && states.containsValue(Unseen.State.OPEN)) {
+            return "its gated transaction is still open, and its rows cannot be checked after the finish";
+        }
+        synchronized (this) {
+            states.forEach((pass, state) -> {
+                if (state == Unseen.State.ABORTED) {
+                    owed.add(pass);
+                } else {
+                    owed.remove(pass);
+                }
+            });
+            return objection();
+        }
     }
 
     /** Leaves the action to the end of the last open transaction. False if none is open. */
@@ -132,86 +169,36 @@ final class Ledger {
         return ending != null;
     }
 
-    /** Whether one transaction enclosed the whole work, and committed. */
-    synchronized boolean isComplete() {
-        return isComplete;
-    }
-
     /** Whether the checks before a commit come after all of the work. */
     synchronized boolean endsWithCommit() {
-        return isComplete || !open.isEmpty() && open.stream().noneMatch(transaction -> transaction.isJob);
+        return has(Fact.COMPLETE) || !open.isEmpty() && open.stream().noneMatch(entry -> entry.isJob);
     }
 
-    void assumeOutput() {
-        hasOutput = true;
-    }
-
-    void noteRefusal() {
-        hasRefusal = true;
-    }
-
-    /** Whether the work wrote only in transactions, and all of them were seen to roll back. */
     synchronized boolean hasLeftNothing() {
-        return seesAllWrites && hasRollback && !hasCommit && !hasOutput && open.isEmpty();
+        return has(Fact.ALL_SEEN) && !has(Fact.OUTPUT) && open.isEmpty();
     }
 
-    /** An explicit finish says that the work has handled the exceptions so far. */
-    synchronized void acceptExceptions() {
-        hasThrown = false;
-    }
-
-    /** From now on no effect on the resource, or on any for null, may commit, and none is required. */
-    synchronized void giveUp(String resource) {
-        isAllGivenUp |= resource == null;
-        givenUp.add(resource);
-    }
-
-    /** Whether an open transaction has made the pass. */
-    synchronized boolean isPending(Pass pass) {
-        return open.stream().anyMatch(transaction -> transaction.passes.contains(pass));
-    }
-
-    synchronized boolean isGivenUp(Pass pass) {
-        return pass.effect() != null && (isAllGivenUp || givenUp.contains(pass.resource()));
-    }
-
-    /** Keeps a failed attempt's effect keys from being committed later by the application itself. */
-    void rollBackUnmanaged() {
-        unmanaged.rollBack();
-    }
-
-    /** Why the work cannot count as committed, or null. */
-    String objection() {
-        Map<Pass, Boolean> outcomes = unmanaged.outcomes();
-        synchronized (this) {
-            outcomes.forEach((pass, isCommitted) -> {
-                if (!isCommitted) {
-                    owed.add(pass);
-                } else {
-                    owed.remove(pass);
-                }
-            });
-            if (!open.isEmpty()) {
-                return "its transaction is still open (" + open.iterator().next().name + ")";
-            }
-            for (Pass pass : owed) {
-                if (!givenUp.contains(pass.resource())) {
-                    return pass + " did not commit";
-                }
-            }
-            if (hasRefusal && !isComplete) {
-                return "one of its writes was refused, because the lease was lost or its rows had changed";
-            }
-            if (isComplete || !givenUp.isEmpty()) {
-                return null;
-            }
-            if (!failed.isEmpty()) {
-                return failed.iterator().next() + " did not complete";
-            }
-            if (!discarded.isEmpty()) {
-                return "its transaction rolled back (" + discarded.iterator().next() + ")";
-            }
-            return hasThrown && !hasCommit ? "none of its transactions committed" : null;
+    private String objection() {
+        if (!open.isEmpty()) {
+            return "its transaction is still open (" + open.iterator().next().name + ")";
         }
+        for (Pass pass : owed) {
+            if (!givenUp.contains(pass.resource())) {
+                return pass + " did not commit";
+            }
+        }
+        if (has(Fact.REFUSAL)) {
+            return "one of its writes was refused, because the lease was lost or its rows had changed";
+        }
+        if (has(Fact.COMPLETE) || !givenUp.isEmpty()) {
+            return null;
+        }
+        if (!failed.isEmpty()) {
+            return failed.iterator().next() + " did not complete";
+        }
+        if (!discarded.isEmpty()) {
+            return "its transaction rolled back (" + discarded.iterator().next() + ")";
+        }
+        return has(Fact.THROWN) && !has(Fact.COMMIT) ? "none of its transactions committed" : null;
     }
 }

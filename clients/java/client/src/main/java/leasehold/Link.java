@@ -3,6 +3,7 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
@@ -39,6 +40,7 @@ final class Link {
     private static final long ORIGIN = System.nanoTime();
 
     final Monitor monitor = new Monitor();
+    final Backend backend;
     final String holder;
     /** An unsampled trace, by which claims ask for the traces of their items. Null without tracing. */
     final String claimTrace;
@@ -62,13 +64,14 @@ final class Link {
     private volatile Exception kafkaError;
     private volatile boolean isClosed;
 
-    Link(Leasehold client) {
-        holder = client.service + "." + incarnation;
-        prefix = client.backend.topicPrefix();
-        timeoutMs = client.answerTimeout.toMillis();
-        tracing = client.tracing;
+    Link(Backend backend, String service, Duration timeout, Tracing tracing) {
+        this.backend = backend;
+        this.tracing = tracing;
+        holder = service + "." + incarnation;
+        prefix = backend.topicPrefix();
+        timeoutMs = timeout.toMillis();
         claimTrace = tracing == Tracing.NONE ? null : "00-" + incarnation.repeat(2) + "-" + incarnation + "-00";
-        channel = client.backend.connect(holder);
+        channel = backend.connect(holder);
         readerThread.start();
         timerThread.start();
     }

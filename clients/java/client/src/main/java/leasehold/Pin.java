@@ -2,88 +2,92 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import javax.sql.DataSource;
 
-/** The copy of a run's grant in the application's database, which freezes the rows there. */
+/** The copy of a run's grant in the application's database, which freezes rows there and opens its fenced tables. */
 final class Pin {
     private static final int IDS = 10000; // that one call takes
     private static final long RETRY_MS = 500; // after an error
     private static final Set<String> FINAL = Set.of("changed", "superseded", "revoked", "ended", "lost");
+    private static final int SILENCE_MS = 15000; // then the connection is replaced; a call takes milliseconds
+    private static final int LEAST_SILENCE_MS = 2000; // a call may wait a second for a lock
 
     private record Answer(String outcome, String detail) {}
 
-    private final Run run;
-    private final DataSource source;
-    private final Map<String, List<String>> ids;
+    private enum State { NEW, OPEN, CLOSING, CLOSED }
+
+    private final Attempt attempt;
+    private final Guards guards;
+    private final Map<Object, PinKeeper> keepers;
     private final boolean isLarge;
     private volatile PinKeeper keeper;
     private volatile long extendedTo;
-    private volatile boolean isOpen;
-    private volatile boolean isClosing;
-    private volatile boolean isOver;
+    private volatile State state = State.NEW;
     private volatile boolean isAbandoned;
     private long retryAt;
 
-    /** The ids are by type. */
-    Pin(Run run, DataSource source, Map<String, List<String>> ids) {
-        this.run = run;
-        this.source = source;
-        this.ids = ids;
-        isLarge = ids.values().stream().anyMatch(some -> some.contains("*"))
-                || ids.values().stream().mapToInt(List::size).sum() > IDS;
+    Pin(Attempt attempt, Guards guards, Map<Object, PinKeeper> keepers) {
+        this.attempt = attempt;
+        this.guards = guards;
+        this.keepers = keepers;
+        isLarge = guards.pinned().values().stream().anyMatch(some -> some.contains("*"))
+                || guards.pinned().values().stream().mapToInt(List::size).sum() > IDS;
     }
 
-    /** Pins all rows and returns the digest of their values, or throws the refusal. */
+    boolean isEmpty() {
+        return guards.pinned().isEmpty();
+    }
+
+    /** Pins all rows and returns the digest of their values, which is null for an empty pin. Throws the refusal. */
     String take(long patienceMs) {
-        keeper = PinKeeper.keep(run.client.pinKeepers, source, this);
-        extendedTo = run.deadline;
-        insist("intact", patienceMs, () -> call(false, "open_pin", Wire.label(run.grant), run.holder(), timeLeft()));
-        isOpen = true;
+        keeper = PinKeeper.keep(keepers, guards, this);
+        extendedTo = attempt.deadline();
+        String holder = attempt.grant.path("holder").asText();
+        insist("intact", patienceMs, () -> call(SILENCE_MS, "open_pin", Wire.label(attempt.grant), holder, timeLeft()));
+        state = State.OPEN;
         int parts = 0;
-        for (var type : ids.entrySet()) {
+        for (var type : guards.pinned().entrySet()) {
             List<String> all = type.getValue().contains("*") ? List.of("*") : type.getValue();
             for (int at = 0; at < all.size(); at += IDS, parts++) {
                 ArrayNode part = Wire.JSON.createArrayNode();
                 all.subList(at, Math.min(at + IDS, all.size())).forEach(part::add);
                 String json = all.get(0).equals("*") ? null : part.toString();
-                insist("pinned", patienceMs, () -> call(isLarge, "pin_rows", type.getKey(), json));
+                insist("pinned", patienceMs, () -> callOnRows("pin_rows", type.getKey(), json));
             }
         }
         int count = parts;
-        return insist("intact", patienceMs, () -> call(isLarge, "seal_pin", count)).detail;
+        String digest = insist("intact", patienceMs, () -> callOnRows("seal_pin", count)).detail;
+        return isEmpty() ? null : digest;
     }
 
-    /** Thaws the rows. Returns "unchanged", "changed", or null if the database cannot tell. Does not throw. */
+    /** Thaws the rows. Returns the outcome of close_pin, or "unknown". Does not throw. */
     String close() {
-        isClosing = true;
+        boolean isOpen = state != State.NEW;
+        state = State.CLOSING;
         try {
-            if (!isOpen) {
-                return null;
+            String outcome = isOpen ? retryBusy(() -> callOnRows("close_pin")).outcome : "unknown";
+            if (!isOpen || outcome.equals("unchanged") || outcome.equals("changed")) {
+                return isAbandoned ? "unknown" : outcome;
             }
-            Answer answer = retryBusy(() -> call(isLarge, "close_pin"));
-            if (Set.of("unchanged", "changed").contains(answer.outcome)) {
-                return isAbandoned ? null : answer.outcome;
-            }
-            Link.LOG.warn("the pin of {} is {}", run, answer.outcome);
+            Link.LOG.warn("the pin of {} is {}", attempt, outcome);
+            return outcome;
         } catch (LeaseException error) {
             Link.LOG.warn("{}; its rows thaw when the pin expires", error.getMessage());
+            return "unknown";
         } finally {
-            isOver = true;
+            state = State.CLOSED;
         }
-        return null;
     }
 
     /** Closes the pin although the work may go on reading, so that its verdict proves nothing. */
     void abandon() {
         isAbandoned = true;
-        if (!isClosing) {
+        if (state.compareTo(State.CLOSING) < 0) {
             close();
         }
     }
@@ -91,34 +95,36 @@ final class Pin {
     /** The keeper's periodic step. False once the pin needs no more of them. */
     boolean tend() {
         try {
-            if (isOpen && !isClosing && Link.now() >= retryAt) {
+            if (state == State.OPEN && Link.now() >= retryAt) {
                 step();
             }
         } catch (RuntimeException error) {
             Link.LOG.warn("{}", error.getMessage());
             retryAt = Link.now() + RETRY_MS;
         }
-        return !isOver && Link.now() < run.deadline;
+        return state != State.CLOSED && Link.now() < attempt.deadline();
     }
 
     private void step() {
-        long deadline = run.deadline;
-        if (run.isRevoked) { // closing may take long, and the other pins must not wait for it
+        long deadline = attempt.deadline();
+        if (attempt.hold() == Attempt.Hold.REVOKED) { // closing may take long, and the other pins must not wait
             isAbandoned = true;
-            isClosing = true;
+            state = State.CLOSING;
             Link.daemon("leasehold-unpin", this::close).start();
-        } else if (run.isHeld() && deadline > extendedTo) {
-            String outcome = call(false, "extend_pin", timeLeft()).outcome;
+        } else if (attempt.isHeld() && deadline > extendedTo) {
+            // If the connection has gone silent, there must be time to try another before the pin expires.
+            long silenceMs = Math.max(LEAST_SILENCE_MS, Math.min(SILENCE_MS, attempt.terms.ttlMs() / 6));
+            String outcome = call((int) silenceMs, "extend_pin", timeLeft()).outcome;
             if (outcome.equals("intact")) {
                 extendedTo = deadline;
-            } else if (!outcome.equals("busy") && !isClosing) {
-                run.loseToDatabase("its pin is " + outcome);
+            } else if (!outcome.equals("busy") && state == State.OPEN) {
+                attempt.disown("its pin is " + outcome);
             }
         }
     }
 
     private int timeLeft() {
-        return (int) Math.max(1, run.deadline - Link.now());
+        return (int) Math.max(1, attempt.deadline() - Link.now());
     }
 
     private Answer retryBusy(Supplier<Answer> call) {
@@ -134,7 +140,7 @@ final class Pin {
                     throw error;
                 }
             }
-            run.pause();
+            attempt.pause();
         }
     }
 
@@ -142,7 +148,7 @@ final class Pin {
         long until = Link.now() + patienceMs;
         long busyUntil = Link.now() + Math.max(patienceMs, Basis.PATIENCE_MS);
         while (true) {
-            run.check();
+            attempt.check();
             Answer answer = call.get();
             if (answer.outcome.equals(expected)) {
                 return answer;
@@ -152,15 +158,15 @@ final class Pin {
             if (!mayWait) {
                 throw refusal(answer);
             }
-            run.pause();
+            attempt.pause();
         }
     }
 
     private LeaseException refusal(Answer answer) {
         if (FINAL.contains(answer.outcome)) {
-            return new LeaseLostException(run + " is no longer held: its pin is " + answer.outcome, null);
+            return new LeaseLostException(attempt + " is no longer held: its pin is " + answer.outcome, null);
         }
-        ObjectNode result = Wire.object().put("kind", run.kind()).put("lease", run.name());
+        ObjectNode result = Wire.object().put("kind", attempt.kind()).put("lease", attempt.name());
         result.put("outcome", answer.outcome);
         if (answer.outcome.equals("not_guarded")) {
             result.put("outcome", "unknown").put("reason", "not_guarded");
@@ -168,18 +174,19 @@ final class Pin {
         return RefusedException.of(answer.detail == null ? result : result.put("detail", answer.detail));
     }
 
-    private Answer call(boolean isLong, String routine, Object... more) {
-        Object[] arguments = Stream.concat(Stream.of(run.fence(), run.claimId().toString()), Stream.of(more)).toArray();
-        try {
-            Borrowed.Work<Answer> work = connection -> answer(connection, routine, arguments);
-            return isLong ? Borrowed.call(source, work) : keeper.call(work);
-        } catch (SQLException error) {
-            throw new LeaseException(run + ": lease_guard." + routine + " failed: " + error.getMessage(), error);
-        }
+    private Answer callOnRows(String routine, Object... more) {
+        return call(isLarge ? 0 : SILENCE_MS, routine, more);
     }
 
-    private static Answer answer(Connection connection, String routine, Object[] arguments) throws SQLException {
-        List<String> row = Dialect.call(connection, "lease_guard." + routine, arguments).get(0);
-        return new Answer(row.get(0), row.get(1));
+    /** Without a limit on silence it is a long call, which gets a connection of its own. */
+    private Answer call(int silenceMs, String routine, Object... more) {
+        Object[] arguments = Stream.concat(Stream.of(attempt.fence(), attempt.claimId()), Stream.of(more)).toArray();
+        try {
+            List<String> row = keeper.call(silenceMs,
+                    connection -> Dialect.call(connection, "lease_guard." + routine, arguments).get(0));
+            return new Answer(row.get(0), row.get(1));
+        } catch (SQLException error) {
+            throw new LeaseException(attempt + ": lease_guard." + routine + " failed: " + error.getMessage(), error);
+        }
     }
 }

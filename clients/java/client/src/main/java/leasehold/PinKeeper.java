@@ -1,37 +1,38 @@
 package leasehold;
 
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReentrantLock;
-import javax.sql.DataSource;
 
 /**
  * Extends a client's pins in one database, on a thread of its own. While there are any it keeps one connection, so that
- * neither an exhausted pool nor a slow database holds up the other's work.
+ * neither a full pool nor a slow database holds up the other's work.
  */
-final class PinKeeper {
+public final class PinKeeper {
     private static final long TICK_MS = 50;
-    private static final int SILENCE_MS = 15000; // then the connection is replaced; a call takes milliseconds
 
-    private final Map<DataSource, PinKeeper> keepers;
-    private final DataSource source;
+    private final Map<Object, PinKeeper> keepers;
+    private final Object key;
+    private final Guards guards;
     private final Set<Pin> pins = ConcurrentHashMap.newKeySet();
     private final ReentrantLock turn = new ReentrantLock(true);
     private Borrowed reserved;
     private boolean isRetired;
 
-    private PinKeeper(Map<DataSource, PinKeeper> keepers, DataSource source) {
+    private PinKeeper(Map<Object, PinKeeper> keepers, Object key, Guards guards) {
         this.keepers = keepers;
-        this.source = source;
+        this.key = key;
+        this.guards = guards;
     }
 
-    static PinKeeper keep(Map<DataSource, PinKeeper> keepers, DataSource source, Pin pin) {
-        return keepers.compute(source, (key, known) -> {
-            PinKeeper keeper = known != null ? known : new PinKeeper(keepers, source);
+    static PinKeeper keep(Map<Object, PinKeeper> keepers, Guards guards, Pin pin) {
+        return keepers.compute(List.of(guards.database().key(), guards.server()), (key, known) -> {
+            PinKeeper keeper = known != null ? known : new PinKeeper(keepers, key, guards);
             keeper.pins.add(pin);
             if (known == null) {
                 Link.daemon("leasehold-pins", keeper::serve).start();
@@ -40,22 +41,25 @@ final class PinKeeper {
         });
     }
 
-    /** For short calls only, because the other pins wait. */
-    <T> T call(Borrowed.Work<T> work) throws SQLException {
+    /** A call without a limit on silence does not use the kept connection, because the other pins would wait. */
+    <T> T call(int silenceMs, Borrowed.Work<T> work) throws SQLException {
+        if (silenceMs == 0) {
+            try (Borrowed own = guards.database().connect(guards.server())) {
+                return work.on(own.connection);
+            }
+        }
         turn.lock();
         try {
-            if (isRetired) {
-                return Borrowed.call(source, work);
-            }
-            if (reserved == null) {
-                reserved = new Borrowed(source, true);
-                reserved.connection.setNetworkTimeout(Runnable::run, SILENCE_MS);
-            }
+            reserved = reserved != null ? reserved : guards.database().connect(guards.server());
+            reserved.limitSilence(silenceMs);
             return work.on(reserved.connection);
         } catch (SQLException error) {
             giveBack();
             throw error;
         } finally {
+            if (isRetired) {
+                giveBack();
+            }
             turn.unlock();
         }
     }
@@ -64,7 +68,7 @@ final class PinKeeper {
         do {
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(TICK_MS));
             pins.removeIf(pin -> !pin.tend());
-        } while (keepers.compute(source, (key, self) -> pins.isEmpty() ? null : self) != null);
+        } while (keepers.compute(key, (same, self) -> pins.isEmpty() ? null : self) != null);
         turn.lock();
         try {
             isRetired = true;

@@ -8,59 +8,78 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.Consumer;
+import leasehold.Attempt.Hold;
+import leasehold.Attempt.Phase;
 
-/** Renews a link's leases and reports each loss once. Used under the link's monitor. */
-final class Renewals<L extends Lease> {
+/** Renews a link's attempts and reports each loss once. Used under the link's monitor, except to close it. */
+public final class Renewals {
     private record Group(String kind, long ttlMs) {}
 
-    final Link link;
-    private final Set<L> leases = new HashSet<>();
-    private final Consumer<L> onLost;
+    public final Link link;
+    final LeaseObserver observer;
+    /** Each with the action for its loss. */
+    private final Map<Attempt, Runnable> attempts = new HashMap<>();
+    /** The client, until it is closed, and the runs whose endings wait for a transaction. */
+    private final Set<Object> users = new HashSet<>(Set.of(this));
     private long next = Command.NEVER;
 
-    Renewals(Link link, Consumer<L> onLost) {
+    public Renewals(Link link, LeaseObserver observer) {
         this.link = link;
-        this.onLost = onLost;
+        this.observer = observer;
         link.timers.add(this::tick);
-        link.heldRuns = () -> leases.stream().filter(Run.class::isInstance).map(Lease::name).toList();
+        link.heldRuns = () -> attempts.keySet().stream().filter(RunAttempt.class::isInstance).map(Attempt::name)
+                .toList();
     }
 
-    void add(L lease) {
-        leases.add(lease);
-        next = Math.min(next, lease.renewAt);
-        lease.client.backend.follow(lease, () -> link.monitor.run(() -> lose(lease)));
+    public void add(Attempt attempt, Lease lease, Runnable onLoss) {
+        attempts.put(attempt, () -> {
+            link.later(() -> attempt.terms.onLost().accept(lease));
+            onLoss.run();
+        });
+        next = Math.min(next, attempt.renewAt);
+        link.backend.follow(attempt.grant, () -> link.monitor.run(() -> lose(attempt, Hold.OVER)));
     }
 
-    boolean remove(L lease) {
-        lease.isOver = true;
-        return leases.remove(lease);
+    public void remove(Attempt attempt) {
+        attempt.lose(Hold.OVER);
+        attempts.remove(attempt);
     }
 
     /** From now on a refused renewal is no loss, because the ending itself may be the cause. */
-    void beginEnding(L lease) {
-        if (!lease.isHeld()) {
-            lose(lease);
+    public void beginEnding(Attempt attempt) {
+        if (!attempt.isHeld()) {
+            lose(attempt, Hold.OVER);
         }
-        lease.isEnding = true;
+        attempt.enter(Phase.REPORTING);
     }
 
-    void loseAll() {
-        List.copyOf(leases).forEach(this::lose);
+    public void loseAll() {
+        List.copyOf(attempts.keySet()).forEach(attempt -> lose(attempt, Hold.OVER));
     }
 
-    /** The coordinator has ended the lease. */
-    void refuse(L lease) {
-        lease.isRevoked |= lease.isHeld();
-        lose(lease);
+    /** Loses the attempts and closes the link, as soon as no ending waits. */
+    public void close() {
+        letGo(this);
     }
 
-    void lose(L lease) {
-        if (remove(lease) && !lease.isEnding) {
-            Link.LOG.warn("lost {}", lease);
-            lease.noteLoss();
-            link.later(() -> lease.terms.onLost().accept(lease));
-            onLost.accept(lease);
+    void keepOpenFor(Attempt attempt) {
+        link.monitor.run(() -> users.add(attempt));
+    }
+
+    void letGo(Object user) {
+        if (link.monitor.get(() -> users.remove(user) && users.isEmpty())) {
+            link.monitor.run(this::loseAll);
+            link.close();
+        }
+    }
+
+    void lose(Attempt attempt, Hold cause) {
+        attempt.lose(cause);
+        Runnable onLoss = attempts.remove(attempt);
+        if (onLoss != null && !attempt.hasReached(Phase.REPORTING)) {
+            Link.LOG.warn("lost {}", attempt);
+            observer.lost(attempt.kind());
+            onLoss.run();
         }
     }
 
@@ -69,20 +88,20 @@ final class Renewals<L extends Lease> {
             return;
         }
         next = Command.NEVER;
-        Map<Group, List<L>> due = new HashMap<>();
-        for (L lease : List.copyOf(leases)) {
-            long ttl = lease.terms.ttlMs();
-            if (!lease.isHeld()) {
-                lose(lease);
-            } else if (now >= lease.renewAt - ttl / 24) { // slightly early, to share a message
-                lease.renewAt = now + ttl / 6;
-                if (lease.isEnding || now - lease.progressed < lease.terms.timeoutMs()) {
-                    due.computeIfAbsent(new Group(lease.kind(), ttl), group -> new ArrayList<>()).add(lease);
+        Map<Group, List<Attempt>> due = new HashMap<>();
+        for (Attempt attempt : List.copyOf(attempts.keySet())) {
+            long ttl = attempt.terms.ttlMs();
+            if (!attempt.isHeld()) {
+                lose(attempt, Hold.OVER);
+            } else if (now >= attempt.renewAt - ttl / 24) { // slightly early, to share a message
+                attempt.renewAt = now + ttl / 6;
+                if (attempt.hasReached(Phase.REPORTING) || !attempt.isStalled(now)) {
+                    due.computeIfAbsent(new Group(attempt.kind(), ttl), group -> new ArrayList<>()).add(attempt);
                 }
             }
-            next = Math.min(next, Math.min(lease.renewAt, lease.deadline));
+            next = Math.min(next, Math.min(attempt.renewAt, attempt.deadline()));
         }
-        due.forEach((group, all) -> Wire.split(all, Wire.ITEMS, lease -> Wire.item(lease.grant), (part, items) -> {
+        due.forEach((group, all) -> Wire.split(all, Wire.ITEMS, one -> Wire.item(one.grant), (part, items) -> {
             JsonNode data = Wire.object().put("holder", link.holder).put("ttl_ms", group.ttlMs).set("items", items);
             Command command = link.ask(group.kind, "renew", link.holder, data);
             command.expires = now + group.ttlMs;
@@ -90,15 +109,15 @@ final class Renewals<L extends Lease> {
         }));
     }
 
-    private void answered(List<L> part, Command command) {
+    private void answered(List<Attempt> part, Command command) {
         JsonNode answers = command.result.path("items");
-        part.get(0).client.observer.renewed(part.get(0).kind(), Duration.ofMillis(Link.now() - command.firstSent));
+        observer.renewed(part.get(0).kind(), Duration.ofMillis(Link.now() - command.firstSent));
         for (int i = 0; i < answers.size(); i++) {
             String outcome = Wire.outcome(answers.get(i));
             if (outcome.equals("renewed") && part.get(i).isHeld()) {
                 part.get(i).extend(command.firstSent);
             } else if (!outcome.equals("busy")) {
-                refuse(part.get(i));
+                lose(part.get(i), Hold.REVOKED);
             }
         }
     }

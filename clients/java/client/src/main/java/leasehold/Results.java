@@ -34,10 +34,10 @@ public final class Results implements AutoCloseable {
     private final Map<String, Long> fences = new LinkedHashMap<>(16, 0.75f, true);
     private Iterator<ConsumerRecord<String, byte[]>> fetched = Collections.emptyIterator();
 
-    Results(Kafka kafka, Map<Integer, Position> stored, boolean fromEnd, Duration timeout) {
+    Results(Backend backend, Map<Integer, Position> stored, boolean fromEnd, Duration timeout) {
         positions = new HashMap<>(stored);
-        consumer = kafka.consumer("none");
-        String topic = kafka.prefix + "lease.results";
+        consumer = backend.consumer("none");
+        String topic = backend.topicPrefix() + "lease.results";
         try {
             var all = IntStream.range(0, Kafka.countPartitions(consumer, topic, timeout))
                     .mapToObj(partition -> new TopicPartition(topic, partition)).toList();

@@ -4,9 +4,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import java.time.Duration;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
@@ -17,19 +15,16 @@ import javax.sql.DataSource;
 
 /** The options of a run. Nothing is sent before {@link #start} or {@link #execute}. */
 public final class RunBuilder {
-    private static final long BUSY_MS = 2000; // how long a start that does not queue retries a locked row
-    private static final long REPEAT_MAX_MS = 2000;
-    /** Of the TTL: an older grant could be lost before its first renewal is answered. */
-    private static final double STALE = 0.75;
+    /** The source is null for the run's database. */
+    private record Watched(DataSource source, Query query) {}
 
-    final Leasehold client;
-    final Renewals<Run> renewals;
-    private final Link link;
+    private final Leasehold client;
+    private final Renewals renewals;
     private final String kind;
     private final String name;
     private final Set<String> resources = new LinkedHashSet<>();
     private final ObjectNode options = Wire.object();
-    private final List<Watch> watches = new ArrayList<>();
+    private final List<Watched> watches = new ArrayList<>();
     private DataSource database;
     private DataSource replica;
     private Duration ttl = Duration.ofSeconds(30);
@@ -40,10 +35,9 @@ public final class RunBuilder {
     private boolean isTransactional;
     private Consumer<Lease> onLost = lease -> { };
 
-    RunBuilder(Leasehold client, Renewals<Run> renewals, String kind, String name) {
+    RunBuilder(Leasehold client, Renewals renewals, String kind, String name) {
         this.client = client;
         this.renewals = renewals;
-        this.link = renewals.link;
         this.kind = kind;
         this.name = name;
         database = client.database;
@@ -70,13 +64,13 @@ public final class RunBuilder {
 
     /** Refuses commits, and reports a changed basis, once the query's rows in the run's database have changed. */
     public RunBuilder watch(String sql, Object... parameters) {
-        watches.add(new Watch(null, sql, parameters.clone()));
+        watches.add(new Watched(null, new Query(sql, parameters.clone())));
         return this;
     }
 
     /** The same, in any database. */
     public RunBuilder watch(DataSource source, String sql, Object... parameters) {
-        watches.add(new Watch(Objects.requireNonNull(source), sql, parameters.clone()));
+        watches.add(new Watched(Objects.requireNonNull(source), new Query(sql, parameters.clone())));
         return this;
     }
 
@@ -184,7 +178,7 @@ public final class RunBuilder {
         Run run = start();
         var scope = new LeaseScope(run);
         try (scope) {
-            run.ledger.find(null);
+            run.findTransaction(null);
             handler.handle(run);
         } catch (Throwable error) {
             run.complete(error);
@@ -200,8 +194,7 @@ public final class RunBuilder {
     public Run start() {
         try {
             Run run = begin();
-            run.startedAt = Link.now();
-            Ledger.noteGrant();
+            Frameworks.FINDERS.forEach(Transaction.Finder::forgetCachedRows);
             return run;
         } catch (RefusedException | BasisChangedException refusal) {
             String outcome = refusal instanceof RefusedException known ? known.outcome() : "basis_changed";
@@ -211,71 +204,75 @@ public final class RunBuilder {
     }
 
     private Run begin() {
-        Basis.Plan plan = plan();
-        long until = Link.now() + wait.toMillis();
-        var terms = new Lease.Terms(ttl.toMillis(), timeout.toMillis(), onLost);
+        List<Watch> placed = placeWatches();
+        Guards guards = database == null || client.backend.isInProcess() ? null
+                : Guards.find(new Database(database), resources);
+        var terms = new Attempt.Terms(ttl.toMillis(), timeout.toMillis(), onLost);
         List<ArrayNode> parts = new ArrayList<>();
         Wire.split(resources, Wire.VALUES / 2, TextNode::new, (names, part) -> parts.add(part));
-        ObjectNode data = options.deepCopy().put("holder", link.holder).put("ttl_ms", terms.ttlMs());
+        ObjectNode data = options.deepCopy().put("holder", renewals.link.holder).put("ttl_ms", terms.ttlMs());
         Wire.flag(data, "recurring", isRecurring());
         Wire.flag(data, "more", parts.size() > 1);
         if (!parts.isEmpty()) {
             data.set("resources", parts.remove(0));
         }
-        if (plan.guards() != null && !plan.guards().pinned().isEmpty()) {
-            plan.guards().pinned().keySet().forEach(data.putArray("pinned")::add);
+        if (guards != null && !guards.pinned().isEmpty()) {
+            guards.pinned().keySet().forEach(data.putArray("pinned")::add);
         }
+        var start = new Start(renewals.link, kind, name, data, terms.ttlMs(), Link.now() + wait.toMillis());
         Run run;
         do {
-            run = link.monitor.get(() -> obtain(data, terms, plan, until));
+            run = renewals.link.monitor.get(() -> start.obtain(!wait.isZero(), granted -> take(granted, terms)));
         } while (run == null);
+        var attempt = (RunAttempt) run.attempt;
+        var basis = new Basis(attempt, guards, placed, client.pinKeepers);
+        attempt.checks = basis;
         try {
-            cover(run, parts);
-            run.reads.fix(Math.max(0, until - Link.now()), isTransactional);
-            run.check();
+            cover(attempt, parts);
+            attempt.report(basis.fix(Math.max(0, start.until() - Link.now())));
+            attempt.check();
         } catch (RuntimeException error) {
-            run.giveBack();
+            attempt.giveBack();
             throw error;
         }
-        refuseMixing(run);
+        refuseMixing(attempt);
         if (!run.unguarded().isEmpty()) {
             Link.LOG.warn("{}: no guard blocks edits of {}", run, String.join(", ", run.unguarded()));
         }
+        attempt.beginWork();
         return run;
     }
 
-    boolean isTransactional() {
-        return isTransactional;
+    private Run take(Command granted, Attempt.Terms terms) {
+        Set<String> types = resources.stream().map(resource -> resource.split("/", 2)[0]).collect(Collectors.toSet());
+        var attempt = new RunAttempt(renewals, granted, terms, types, isRecurring());
+        if (isTransactional) {
+            attempt.ledger.note(Ledger.Fact.ALL_SEEN);
+        }
+        var run = new Run(client, attempt, options.has("afresh"));
+        renewals.add(attempt, run, () -> attempt.observeEnd("lost"));
+        return run;
     }
 
-    boolean isAfresh() {
-        return options.has("afresh");
-    }
-
-    Set<String> types() {
-        return resources.stream().map(resource -> resource.split("/", 2)[0]).collect(Collectors.toSet());
-    }
-
-    private Basis.Plan plan() {
-        List<Watch> placed = watches.stream().map(watch -> watch.source() != null ? watch
-                : new Watch(database, watch.sql(), watch.parameters())).toList();
-        if (placed.stream().anyMatch(watch -> watch.source() == null)) {
+    private List<Watch> placeWatches() {
+        if (database == null && watches.stream().anyMatch(watch -> watch.source == null)) {
             throw new IllegalStateException("watch(sql) needs a database: set database(dataSource) on the run or the "
                     + "client, or leasehold.database in Spring");
         }
-        if (replica != null && placed.stream().noneMatch(watch -> watch.source() == database)) {
+        if (replica != null && watches.stream().allMatch(watch -> watch.source != null && watch.source != database)) {
             throw new IllegalStateException("a replica is checked through watched queries, and the run has none on "
                     + "its database");
         }
-        if (hasWatches() && Ledger.isManaged(null) && !client.backend.isInTestTransaction()) {
+        if (hasWatches() && Frameworks.manage(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("start a run that watches a query before its transaction, which could "
                     + "otherwise read older rows than the watch does");
         }
-        Guards guards = client.backend.isInProcess() ? null : Guards.find(database, resources);
-        return new Basis.Plan(guards, placed, database, replica);
+        return watches.stream().map(watch -> watch.source == null || watch.source == database
+                ? new Watch(watch.query, database, replica, watch.source == null)
+                : new Watch(watch.query, watch.source, null, false)).toList();
     }
 
-    private void cover(Run run, List<ArrayNode> parts) {
+    private void cover(RunAttempt run, List<ArrayNode> parts) {
         for (ArrayNode part : parts) {
             run.check();
             run.call("cover", Wire.object().set("resources", part), "covered");
@@ -286,7 +283,7 @@ public final class RunBuilder {
     }
 
     /** It fails rather than releases the run, so that operators see the half-done work. */
-    private void refuseMixing(Run run) {
+    private void refuseMixing(RunAttempt run) {
         if (run.wouldMix() && !allowsMixing) {
             run.failUnused("its rows changed after an earlier attempt that may have committed; discard that output, "
                     + "then start it afresh");
@@ -294,68 +291,8 @@ public final class RunBuilder {
                     + "work, and its rows have changed since. Discard that output, and redo it in an attempt with "
                     + "afresh that uses gate instead of once", null);
         }
-        if ("changed".equals(run.basis())) {
+        if ("changed".equals(run.basis)) {
             Link.LOG.warn("{}: its rows changed after an earlier attempt, so its finish will report that", run);
         }
-    }
-
-    /** Null if the grant came late and was given back, because there is time to queue again. */
-    private Run obtain(ObjectNode data, Lease.Terms terms, Basis.Plan plan, long until) {
-        Deque<Command> starts = new ArrayDeque<>();
-        long interval = Math.min(terms.ttlMs() / 6, REPEAT_MAX_MS);
-        try {
-            Command winner = queue(starts, data, interval, until);
-            link.require(winner, () -> winner.grant != null, () -> isQueued(starts, until));
-            link.await(() -> winner.is("granted"), interval); // only the result has `unguarded`
-            long now = Link.now();
-            if (now - winner.firstSent > STALE * terms.ttlMs() && now < until) {
-                Link.LOG.warn("{}/{}: its grant came too late to use, so it queues again", kind, name);
-                return null;
-            }
-            var run = new Run(this, winner, terms, plan);
-            winner.grant = null;
-            renewals.add(run);
-            return run;
-        } finally {
-            Command last = starts.peekLast();
-            if (!wait.isZero() && last != null && (last.result == null || last.is("waiting"))) {
-                link.tell(kind, "leave", name, Wire.object());
-            }
-            starts.forEach(link::forget);
-        }
-    }
-
-    /** A queued start is repeated, because the deadline counts from the start that the grant names. */
-    private Command queue(Deque<Command> starts, ObjectNode data, long interval, long until) {
-        while (granted(starts) == null) {
-            if (starts.size() > 1) {
-                link.forget(starts.removeFirst());
-            }
-            long left = until - Link.now();
-            Command start = link.ask(kind, "start", name, data.put("wait_ms", left > 0 ? 3 * interval : 0));
-            starts.add(start);
-            link.require(start, () -> start.result != null, () -> isQueued(starts, until));
-            if (left > 0 && (start.is("waiting") || start.is("held") || start.is("busy"))) {
-                link.await(() -> granted(starts) != null, Math.min(interval, left));
-            } else if (start.is("busy") && !isLimit(start) && left > -BUSY_MS) {
-                link.await(() -> false, Link.RETRY_MS);
-            } else if (granted(starts) == null) {
-                throw RefusedException.of(start.result);
-            }
-        }
-        return granted(starts);
-    }
-
-    private static boolean isQueued(Deque<Command> starts, long until) {
-        return starts.size() > 1 && Link.now() < until;
-    }
-
-    /** An operator's limit on the kind, which does not pass in a moment as a row lock does. */
-    private static boolean isLimit(Command start) {
-        return Set.of("paused", "max_held").contains(start.result.path("reason").asText());
-    }
-
-    private static Command granted(Deque<Command> starts) {
-        return starts.stream().filter(start -> start.grant != null || start.is("granted")).findFirst().orElse(null);
     }
 }

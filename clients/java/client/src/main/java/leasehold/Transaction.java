@@ -1,16 +1,16 @@
 package leasehold;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
-import javax.sql.DataSource;
 
 /**
  * For framework integrations: one open transaction of a lease's work. The lease does not finish before it has ended.
@@ -40,52 +40,51 @@ public final class Transaction {
         /** It failed, and only a later commit under the same name makes up for that. */
         FAILED,
         /** It rolled back, but it had written nothing, or the framework retries it, skips it or reports the failure. */
-        HANDLED;
-
-        boolean isCommit() {
-            return this == COMMITTED || this == COMPLETED;
-        }
+        HANDLED
     }
 
-    final String name;
-    final boolean isJob;
-    final Set<Pass> passes = new HashSet<>();
-    final Set<Pass> undone = new HashSet<>();
-    boolean mayWriteLate;
-    /** The thread that is about to commit it, once it has passed the checks. */
-    volatile Thread committer;
     private final Lease lease;
-    private final Map<Connection, List<Pass>> connections = new IdentityHashMap<>();
-    private boolean hasDuplicate;
-    private Borrowed verdict;
+    private final Attempt attempt;
+    private final Ledger.Entry entry;
+    private final Map<Connection, List<Pass>> gated = new IdentityHashMap<>();
+    private boolean mayWriteLate;
+    private Checks.Verdict verdict = Checks.Verdict.NONE;
     private LeaseException refusal;
 
     public Transaction(Lease lease, String name) {
         this(lease, name, false);
-        lease.ledger.begin(this);
     }
 
     private Transaction(Lease lease, String name, boolean isJob) {
         this.lease = lease;
-        this.name = name;
-        this.isJob = isJob;
+        attempt = lease.attempt;
+        entry = attempt.ledger.begin(name, isJob);
     }
 
     /** Stands for work that has transactions of its own, and that the lease must wait for. */
     public static Transaction ofJob(Lease lease, String name) {
-        var job = new Transaction(lease, name, true);
-        lease.ledger.begin(job);
-        return job;
+        return new Transaction(lease, name, true);
     }
 
-    /** For the checks alone: the lease neither waits for it nor learns its outcome. */
-    static Transaction uncounted(Lease lease) {
-        return new Transaction(lease, "JDBC", false);
+    /** Like {@link Lease#permit}, for a process that may never write. The attempt does not count as having output. */
+    public static Permit permitOf(Lease lease) {
+        return lease.credentials();
+    }
+
+    /** Stands for another process's lease, so that work in this one is verified in the database's guard. */
+    public static Lease leaseOf(Leasehold client, Permit permit) {
+        JsonNode grant = Wire.object().put("kind", permit.kind()).put("lease", permit.name())
+                .put("fence", permit.fence()).put("claim_id", permit.claimId().toString())
+                .put("generation", permit.generation());
+        long never = Long.MAX_VALUE / 2; // only the database knows when it expires
+        var attempt = new Attempt(grant, never, new Attempt.Terms(1000, never, lost -> { }));
+        attempt.checks = new Basis(attempt, client.database == null ? null : new Database(client.database));
+        return new Lease(client, attempt) { };
     }
 
     /** Whether the lease has reported its ending, so that later transactions are not its work. */
     public static boolean isTooLate(Lease lease) {
-        return lease.isEnding;
+        return lease.attempt.hasReached(Attempt.Phase.REPORTING);
     }
 
     /** Whether the client is the test kit's, and the thread's transaction is the test's own, which does not count. */
@@ -99,17 +98,17 @@ public final class Transaction {
 
     /** Says that a rollback may not mean that nothing was written, so that the attempt counts for the basis. */
     public void assumeOutput() {
-        lease.ledger.assumeOutput();
+        attempt.ledger.note(Ledger.Fact.OUTPUT);
     }
 
     /** Says, before they happen, that writes may commit unseen. Throws LeaseLostException if that comes too late. */
     public void announceOutput() {
-        lease.announceOutput();
+        attempt.announceUnseen();
     }
 
     /** Says that it encloses the whole work, so that the attempt leaves nothing if it rolls back. */
     public void assumeWholeWork() {
-        lease.ledger.seesAllWrites = true;
+        attempt.ledger.note(Ledger.Fact.ALL_SEEN);
     }
 
     /** Says that the framework may still write after {@link #beforeCommit}, as JPA does unless it was flushed. */
@@ -118,18 +117,18 @@ public final class Transaction {
     }
 
     public boolean hasPassedGate() {
-        return !passes.isEmpty();
+        return !entry.passes.isEmpty();
     }
 
     /** Whether {@code once} has recorded an effect in it. */
     public boolean hasEffects() {
-        return passes.stream().anyMatch(pass -> pass.effect() != null);
+        return entry.hasEffects();
     }
 
     /** Call it before the first statement. It does not throw; {@link #beforeCommit} does in its place. */
     public void afterBegin(Supplier<Collection<Connection>> used) {
         try {
-            lease.afterBegin(used);
+            attempt.afterBegin(used);
         } catch (LeaseException error) {
             refusal = error;
         }
@@ -137,112 +136,102 @@ public final class Transaction {
 
     /**
      * Call it last before the commit, with the transaction's connections. If it throws, roll back. For one chunk of
-     * many, pinned rows are not read again; the finish does that.
+     * many, pinned rows are not compared if that takes too long; the finish does it.
      */
-    public void beforeCommit(Collection<Connection> used, boolean isChunk) {
+    public void beforeCommit(Collection<Connection> connections, boolean isChunk) {
         if (refusal != null) {
             throw refusal;
         }
+        List<Connection> used = connections.stream().filter(one -> !Dialect.isUnopened(one)).toList();
+        Set<Moment.Fact> facts;
         try {
-            for (Connection connection : used) {
-                requireIntact(connection);
-            }
-            undone.clear();
-            for (var gated : connections.entrySet()) {
-                if (!lease.client.backend.isInProcess()) {
-                    undone.addAll(Pass.missing(gated.getKey(), gated.getValue()));
-                }
+            facts = factsOf(used, connections.isEmpty() || mayWriteLate);
+            entry.undone.clear();
+            for (var passes : gated.entrySet()) {
+                entry.undone.addAll(Gate.missing(passes.getKey(), passes.getValue()));
             }
         } catch (SQLException error) {
             throw new NotCommittedException(lease + ": its transaction cannot commit: " + error.getMessage(), error);
         }
-        if (passes.stream().anyMatch(pass -> !undone.contains(pass) && lease.ledger.isGivenUp(pass))) {
+        if (entry.passes.stream().anyMatch(pass -> !entry.undone.contains(pass) && attempt.ledger.isGivenUp(pass))) {
             throw lease instanceof Item ? new Rollback(lease.name())
                     : new NotCommittedException(lease + " was given up after once(), so it rolls back", null);
         }
-        check(used, isChunk);
-        committer = Thread.currentThread();
-    }
-
-    void check(Collection<Connection> used, boolean isChunk) {
-        lease.checkWrite();
-        lease.beforeCommit(this, used, !isChunk);
-        lease.checkWrite();
+        verdict.close();
+        verdict = attempt.beforeCommit(isChunk ? Moment.CHUNK : Moment.TRANSACTION, used, facts);
+        if (facts.contains(Moment.Fact.WROTE) && attempt.ledger.has(Ledger.Fact.REFUSAL)) {
+            throw new NotCommittedException(lease + " cannot commit: one of its writes was refused", null);
+        }
+        entry.committer = Thread.currentThread();
     }
 
     /** Sends a run's ending if that waited for this transaction, and may then throw after a commit. Idempotent. */
     public void end(Outcome outcome) {
-        returnConnection();
-        lease.ledger.end(this, outcome);
-    }
-
-    void returnConnection() {
-        if (verdict != null) {
-            verdict.close();
-            verdict = null;
+        verdict.close();
+        verdict = Checks.Verdict.NONE;
+        boolean isCommit = outcome == Outcome.COMMITTED || outcome == Outcome.COMPLETED;
+        if (isCommit) {
+            lease.client.backend.committed(entry.passes);
         }
-    }
-
-    /** A connection whose locks last until this transaction has ended. */
-    Connection borrow(DataSource source) throws SQLException {
-        verdict = verdict != null ? verdict : new Borrowed(source, false);
-        return verdict.connection;
-    }
-
-    void record(Connection connection, List<Pass> admitted, boolean hasSeenDuplicate) {
-        passes.addAll(admitted);
-        connections.computeIfAbsent(connection, key -> new ArrayList<>()).addAll(admitted);
-        hasDuplicate |= hasSeenDuplicate;
-    }
-
-    /** Whether it found its work already done, so that a rollback loses nothing. */
-    boolean isRedundant() {
-        return hasDuplicate && !hasEffects();
-    }
-
-    /** Runs the work in a transaction of its own. */
-    static <E extends Exception> void run(Lease lease, Connection connection, Handler<Connection, E> work)
-            throws E, SQLException {
-        if (lease.ledger.find(connection) != null) {
-            throw new IllegalStateException("the connection is already in a managed transaction, which " + lease
-                    + " checks before its commit; use it directly");
-        }
-        lease.checkWrite();
-        boolean wasAutoCommit = connection.getAutoCommit();
-        connection.setAutoCommit(false);
-        var transaction = new Transaction(lease, "JDBC");
-        lease.ledger.own.put(connection, transaction);
         try {
-            lease.afterBegin(() -> List.of(connection));
+            Optional.ofNullable(attempt.ledger.end(entry, outcome)).ifPresent(Runnable::run);
+        } catch (LeaseException error) {
+            if (isCommit) {
+                throw error;
+            }
+            Link.LOG.warn("{}", error.getMessage()); // it must not replace the cause of the rollback
+        }
+    }
+
+    void record(Connection connection, List<Pass> admitted, boolean hasDuplicate) {
+        entry.passes.addAll(admitted);
+        entry.hasDuplicate |= hasDuplicate;
+        if (!lease.client.backend.isInProcess()) {
+            gated.computeIfAbsent(connection, key -> new ArrayList<>()).addAll(admitted);
+        }
+    }
+
+    /** Runs the work, and commits or rolls back. */
+    <E extends Exception> void run(Connection connection, boolean wasAutoCommit, Handler<Connection, E> work)
+            throws E, SQLException {
+        try {
+            attempt.afterBegin(() -> List.of(connection));
             work.handle(connection);
-            transaction.beforeCommit(List.of(connection), false);
+            beforeCommit(List.of(connection), false);
             connection.commit();
         } catch (Throwable error) {
+            attempt.noteError(error);
+            boolean isEmpty = entry.committer == null && !hasPassedGate() && Dialect.hasOnlyRead(connection);
+            // Only the server's own refusal of a commit, for a constraint or a conflict, proves that it rolled back.
+            if (entry.committer != null && !(error instanceof SQLException sql
+                    && String.valueOf(sql.getSQLState()).matches("(23|40(?!003)|LE).*"))) {
+                assumeOutput();
+            }
             try {
                 connection.rollback();
                 connection.setAutoCommit(wasAutoCommit);
             } catch (SQLException second) {
                 error.addSuppressed(second);
-                transaction.assumeOutput(); // the connection may have broken during the commit
+                assumeOutput();
             }
-            transaction.end(Outcome.THROWN);
+            end(isEmpty ? Outcome.HANDLED : Outcome.THROWN);
             throw error;
-        } finally {
-            lease.ledger.own.remove(connection);
         }
         try {
             connection.setAutoCommit(wasAutoCommit);
         } finally {
-            transaction.end(Outcome.COMMITTED);
+            end(Outcome.COMMITTED);
         }
     }
 
-    /** After a failed statement, PostgreSQL turns a commit into a rollback, and its driver reports success. */
-    private static void requireIntact(Connection connection) throws SQLException {
-        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
-            try (var probe = connection.createStatement()) {
-                probe.execute("SELECT 1");
-            }
+    /** Only PostgreSQL's driver is known to enforce a transaction's being read-only. */
+    private static Set<Moment.Fact> factsOf(List<Connection> used, boolean mayWriteUnseen) throws SQLException {
+        boolean wrote = mayWriteUnseen;
+        boolean isReadOnly = true;
+        for (Connection connection : used) {
+            wrote |= Dialect.mayHaveWritten(connection);
+            isReadOnly &= connection.isReadOnly() && Dialect.of(connection) == Dialect.POSTGRESQL;
         }
+        return wrote ? Set.of(Moment.Fact.WROTE) : isReadOnly ? Set.of(Moment.Fact.READ_ONLY) : Set.of();
     }
 }

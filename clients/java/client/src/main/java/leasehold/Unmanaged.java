@@ -1,7 +1,6 @@
 package leasehold;
 
 import java.sql.Connection;
-import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -10,12 +9,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 
 /**
  * Gated transactions that the application ends itself. While the connection is open, PostgreSQL tells their outcome. On
  * MySQL the effect keys do, and a savepoint shows whether the transaction is still the same.
  */
-final class Unmanaged {
+public final class Unmanaged implements Ledger.Unseen {
     private static final Set<String> WARNED_KINDS = ConcurrentHashMap.newKeySet();
     private static final String MYSQL = ""; // in place of a transaction's id
 
@@ -29,20 +29,20 @@ final class Unmanaged {
         }
     }
 
-    private final Lease lease;
+    private final Attempt attempt;
     private final Map<Connection, Use> uses = new IdentityHashMap<>(2);
     private boolean hasClosed;
 
-    Unmanaged(Lease lease) {
-        this.lease = lease;
+    public Unmanaged(Attempt attempt) {
+        this.attempt = attempt;
     }
 
-    synchronized void record(Connection connection, String id, List<Pass> admitted) throws SQLException {
+    public synchronized void record(Connection connection, String id, List<Pass> admitted) throws SQLException {
         if (admitted.isEmpty()) {
             return;
         }
-        if (id == null && admitted.get(0).effect() != null) {
-            Dialect.query(connection, "SAVEPOINT leasehold_" + lease.fence());
+        if (id == null) {
+            Dialect.query(connection, "SAVEPOINT leasehold_" + attempt.fence());
         }
         String xid = id == null ? MYSQL : id;
         hasClosed |= uses.keySet().removeIf(Unmanaged::isClosed);
@@ -51,44 +51,47 @@ final class Unmanaged {
         use.lastXid = xid;
     }
 
-    /** Whether each pass committed. Those whose outcome is unknown are left out, with a warning. */
-    synchronized Map<Pass, Boolean> outcomes() {
-        Map<Pass, Boolean> outcomes = new HashMap<>();
+    /** Warns of the passes whose state is unknown. */
+    @Override
+    public synchronized Map<Pass, State> states() {
+        Map<Pass, State> states = new HashMap<>();
         if (hasClosed) {
             warn("the connection is closed");
         }
         uses.forEach((connection, use) -> {
             try {
-                ask(connection, use).forEach((pass, is) -> outcomes.merge(pass, is, Boolean::logicalOr));
+                ask(connection, use).forEach((pass, state) -> states.merge(pass, state,
+                        (one, other) -> one.compareTo(other) > 0 ? one : other));
             } catch (SQLException error) {
                 warn(error.getMessage());
             }
         });
-        uses.clear();
-        return outcomes;
+        return states;
     }
 
     /** Rolls back the transactions that are still open and hold an effect key. */
-    synchronized void rollBack() {
+    @Override
+    public synchronized void rollBack() {
         uses.forEach((connection, use) -> {
             try {
                 if (use.last().stream().anyMatch(pass -> pass.effect() != null) && isOpen(connection, use.lastXid)) {
-                    Link.LOG.warn("{} was given up after once(), so its transaction is rolled back", lease);
+                    Link.LOG.warn("{} was given up after once(), so its transaction is rolled back", attempt);
                     connection.rollback();
                 }
             } catch (SQLException error) {
-                Link.LOG.warn("could not roll back the transaction of {}: {}", lease, error.getMessage());
+                Link.LOG.warn("could not roll back the transaction of {}: {}", attempt, error.getMessage());
             }
         });
     }
 
     private boolean isOpen(Connection connection, String xid) throws SQLException {
         if (!xid.equals(MYSQL)) {
-            return "OPEN".equals(stateOf(connection))
-                    && "in progress".equals(statuses(connection, Set.of(xid)).get(xid));
+            return "OPEN".equals(Dialect.stateOf(connection))
+                    && statuses(connection, Set.of(xid)).get(xid) == State.OPEN;
         }
         try {
-            Dialect.query(connection, "RELEASE SAVEPOINT leasehold_" + lease.fence());
+            Dialect.query(connection, "RELEASE SAVEPOINT leasehold_" + attempt.fence());
+            Dialect.query(connection, "SAVEPOINT leasehold_" + attempt.fence());
             return true;
         } catch (SQLException ended) {
             return false;
@@ -103,59 +106,45 @@ final class Unmanaged {
         }
     }
 
-    private Map<Pass, Boolean> ask(Connection connection, Use use) throws SQLException {
-        Map<Pass, Boolean> outcomes = new HashMap<>();
-        String state = stateOf(connection);
+    private Map<Pass, State> ask(Connection connection, Use use) throws SQLException {
+        Map<Pass, State> states = new HashMap<>();
+        String state = Dialect.stateOf(connection);
         if (use.lastXid.equals(MYSQL) && !isClosed(connection)) {
-            List<Pass> missing = Pass.missing(connection, List.copyOf(use.xids.keySet()));
-            use.xids.keySet().forEach(pass -> outcomes.put(pass, !missing.contains(pass)));
+            State known = isOpen(connection, MYSQL) ? State.OPEN : State.COMMITTED;
+            use.xids.keySet().forEach(pass -> states.put(pass, known));
+            Gate.missing(connection, use.xids.keySet()).forEach(pass -> states.put(pass, State.ABORTED));
             if (use.xids.keySet().stream().anyMatch(pass -> pass.effect() == null)) {
                 warn("MySQL does not tell without once()");
             }
         } else if (state == null) {
             warn("the connection is closed, or is not from the PostgreSQL driver");
         } else if (state.equals("FAILED")) {
-            use.last().forEach(pass -> outcomes.put(pass, false));
+            use.last().forEach(pass -> states.put(pass, State.ABORTED));
         } else {
-            Map<String, String> statuses = statuses(connection, new HashSet<>(use.xids.values()));
-            use.xids.forEach((pass, xid) -> outcomes.put(pass, !"aborted".equals(statuses.get(xid))));
-            Pass.missing(connection, List.copyOf(use.xids.keySet())).forEach(pass -> outcomes.put(pass, false));
-            if (statuses.containsValue("in progress")) {
+            Map<String, State> statuses = statuses(connection, new HashSet<>(use.xids.values()));
+            use.xids.forEach((pass, xid) -> states.put(pass, statuses.get(xid)));
+            Gate.missing(connection, use.xids.keySet()).forEach(pass -> states.put(pass, State.ABORTED));
+            if (states.containsValue(State.OPEN) && !attempt.checks.exist()) {
                 warn("it is still open");
             }
             if (state.equals("IDLE") && !connection.getAutoCommit()) {
                 connection.rollback(); // these queries began a transaction
             }
         }
-        return outcomes;
+        return states;
     }
 
-    private static Map<String, String> statuses(Connection connection, Set<String> xids) throws SQLException {
-        Map<String, String> statuses = new HashMap<>();
-        try (var query = connection.prepareStatement("SELECT x, pg_xact_status(x::xid8) FROM unnest(?::text[]) x")) {
-            query.setArray(1, connection.createArrayOf("text", xids.toArray()));
-            for (ResultSet rows = query.executeQuery(); rows.next();) {
-                statuses.put(rows.getString(1), rows.getString(2));
-            }
-        }
-        return statuses;
-    }
-
-    /** IDLE, OPEN or FAILED, which JDBC has no call for. Null if the connection is closed or from another driver. */
-    static String stateOf(Connection connection) {
-        try {
-            Class<?> driver = Class.forName("org.postgresql.core.BaseConnection");
-            return connection.isClosed() ? null
-                    : driver.getMethod("getTransactionState").invoke(connection.unwrap(driver)).toString();
-        } catch (ReflectiveOperationException | SQLException unknown) {
-            return null;
-        }
+    private static Map<String, State> statuses(Connection connection, Set<String> xids) throws SQLException {
+        return Dialect.query(connection, "SELECT x, pg_xact_status(x::xid8) FROM unnest(?::text[]) x",
+                connection.createArrayOf("text", xids.toArray())).stream().collect(Collectors.toMap(row -> row.get(0),
+                row -> "aborted".equals(row.get(1)) ? State.ABORTED
+                        : "in progress".equals(row.get(1)) ? State.OPEN : State.COMMITTED));
     }
 
     private void warn(String cause) {
-        if (WARNED_KINDS.add(lease.kind())) {
+        if (WARNED_KINDS.add(attempt.kind())) {
             Link.LOG.warn("{} finishes, but cannot tell whether its gated transaction committed: {}. Write inside "
-                    + "transaction(connection, work). This is logged once for each kind.", lease, cause);
+                    + "transaction(connection, work). This is logged once for each kind.", attempt, cause);
         }
     }
 }

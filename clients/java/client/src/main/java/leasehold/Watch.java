@@ -1,98 +1,97 @@
 package leasehold;
 
-import java.math.BigInteger;
-import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.sql.Connection;
-import java.sql.PreparedStatement;
-import java.sql.ResultSet;
-import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
-import java.sql.Types;
-import java.time.OffsetDateTime;
-import java.util.Objects;
-import java.util.Set;
+import java.sql.Savepoint;
+import java.util.regex.Pattern;
 import javax.sql.DataSource;
 
-/** A query whose rows must stay the same during a run. The source is null for the run's database. */
-record Watch(DataSource source, String sql, Object[] parameters) {
-    private static final int FETCH_ROWS = 1000;
-    private static final Set<Integer> BINARY = Set.of(Types.BINARY, Types.VARBINARY, Types.LONGVARBINARY, Types.BLOB);
+/** A watched query of one attempt, in one database. Each reading looks where the first one did. Thread-safe. */
+public final class Watch {
+    // A missing table, column, function, schema or privilege.
+    private static final Pattern NOT_THERE = Pattern.compile("42...|3[DF]000");
 
-    private interface Column {
-        byte[] read(ResultSet row, int column) throws SQLException;
+    private final Query query;
+    private final Database database;
+    /** Null unless the work reads a replica. */
+    private final Watch replica;
+    /** Whether it is meant for the run's own database, wherever the work finds that. */
+    private final boolean followsWork;
+    private volatile Dialect dialect;
+    private volatile String address;
+    private volatile String schema;
+    private volatile String first;
+
+    public Watch(Query query, DataSource source, DataSource replica, boolean followsWork) {
+        this.query = query;
+        this.followsWork = followsWork;
+        this.replica = replica == null ? null : new Watch(query, replica, null, false);
+        database = new Database(source);
     }
 
-    static MessageDigest sha256() {
+    /** Takes the text that later ones must equal. Null while the replica gives another. */
+    String take() {
+        first = read(query::read);
+        return replica == null || first.equals(replica.read(query::read)) ? first : null;
+    }
+
+    String readOld() {
+        return read(query::readOld);
+    }
+
+    boolean isUnchanged() {
+        return first.equals(read(query::read)) && (replica == null || first.equals(replica.read(query::read)));
+    }
+
+    /**
+     * The work may have changed its session's schema, or been routed to another database, where the same names mean
+     * other tables. Then the query must give the same rows there too, unless it has no meaning there.
+     */
+    boolean isSameFor(Connection work) throws SQLException {
+        if (Dialect.of(work) != dialect
+                || (Dialect.addressOf(work).equals(address) ? Dialect.schemaOf(work).equals(schema) : !followsWork)) {
+            return true;
+        }
+        Savepoint before = dialect == Dialect.POSTGRESQL && !work.getAutoCommit() ? work.setSavepoint() : null;
         try {
-            return MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException impossible) {
-            throw new IllegalStateException(impossible);
+            return first.equals(query.read(work));
+        } catch (SQLException error) {
+            if (!isMeaningless(error)) {
+                throw error;
+            }
+            return true;
+        } finally {
+            if (before != null) {
+                work.rollback(before);
+                work.releaseSavepoint(before);
+            }
         }
     }
 
-    /** The count and the sum of the rows' hashes, which is the same in any order. Read in a new transaction. */
-    String digest(DataSource from) {
-        try (var borrowed = new Borrowed(from, false); var query = borrowed.connection.prepareStatement(sql)) {
-            stream(borrowed.connection, query);
-            Dialect.bind(query, parameters);
-            return digest(query.executeQuery());
-        } catch (SQLException error) {
-            throw new LeaseException("cannot read the watched query " + this + ": " + error.getMessage(), error);
-        }
+    static boolean isMeaningless(Throwable error) {
+        return error instanceof SQLException sql && NOT_THERE.matcher(String.valueOf(sql.getSQLState())).matches();
     }
 
     @Override
     public String toString() {
-        return '"' + Wire.reason(sql, 100) + '"';
+        return "the watched query " + query;
     }
 
-    private static String digest(ResultSet rows) throws SQLException {
-        var columns = new Column[rows.getMetaData().getColumnCount()];
-        for (int i = 0; i < columns.length; i++) {
-            columns[i] = reader(rows.getMetaData(), i + 1);
-        }
-        MessageDigest hash = sha256();
-        BigInteger sum = BigInteger.ZERO;
-        long count = 0;
-        for (; rows.next(); count++) {
-            for (int i = 0; i < columns.length; i++) {
-                byte[] value = columns[i].read(rows, i + 1);
-                hash.update(ByteBuffer.allocate(Integer.BYTES).putInt(value == null ? -1 : value.length).flip());
-                hash.update(value == null ? new byte[0] : value);
+    /** In a new transaction. */
+    private String read(Borrowed.Work<String> reading) {
+        try (Borrowed borrowed = address == null ? database.borrowLikeWork() : database.borrow(false)) {
+            if (address == null) {
+                dialect = Dialect.of(borrowed.connection);
+                schema = Dialect.schemaOf(borrowed.connection);
+                address = Dialect.addressOf(borrowed.connection);
+            } else if (address.equals(Dialect.addressOf(borrowed.connection))) {
+                borrowed.enter(schema);
+            } else {
+                throw new SQLException("its DataSource now leads to another database than at the start", "3D000");
             }
-            sum = sum.add(new BigInteger(1, hash.digest()));
-        }
-        return count + ":" + sum.mod(BigInteger.ONE.shiftLeft(256)).toString(16);
-    }
-
-    private static Column reader(ResultSetMetaData columns, int at) throws SQLException {
-        if (BINARY.contains(columns.getColumnType(at))) {
-            return ResultSet::getBytes;
-        }
-        if ("timestamptz".equals(columns.getColumnTypeName(at))) { // its text is in the host's time zone
-            return (row, column) -> Wire.utf8(Objects.toString(row.getObject(column, OffsetDateTime.class), ""));
-        }
-        return (row, column) -> {
-            String text = row.getString(column);
-            return text == null ? null : Wire.utf8(text);
-        };
-    }
-
-    /** Drivers otherwise load all rows at once. */
-    private static void stream(Connection connection, PreparedStatement query) throws SQLException {
-        String driver = connection.getMetaData().getDriverName();
-        query.setFetchSize(driver.startsWith("MySQL Connector") ? Integer.MIN_VALUE : FETCH_ROWS);
-        if (!driver.startsWith("PostgreSQL")) {
-            return;
-        }
-        try { // from its fifth use, a statement would return binary values, whose text differs
-            Class<?> type = Class.forName("org.postgresql.PGStatement", false,
-                    connection.unwrap(Connection.class).getClass().getClassLoader());
-            type.getMethod("setPrepareThreshold", int.class).invoke(query.unwrap(type), 0);
-        } catch (ReflectiveOperationException error) {
-            throw new SQLException("cannot configure the PostgreSQL driver: " + error, error);
+            return reading.on(borrowed.connection);
+        } catch (SQLException error) {
+            throw new LeaseException("cannot read " + this + ": " + error.getMessage(), error);
         }
     }
 }

@@ -119,17 +119,6 @@ final class Wire {
         return object().set(name, tree);
     }
 
-    /** Like {@code payload}. A result that cannot be sent is replaced, because failing would repeat the work. */
-    static ObjectNode result(Lease lease, Object result) {
-        try {
-            return payload("result", lease.client.payloads.toTree(result));
-        } catch (RuntimeException | StackOverflowError error) { // as for entities that refer to each other
-            String reason = reason(error.toString(), REASON_CHARACTERS);
-            Link.LOG.error("{} finishes without its result: {}", lease, reason);
-            return object().set("result", object().put("result_error", reason));
-        }
-    }
-
     private static void checkValues(JsonNode value) {
         if (value.isTextual()) {
             checkText(value.textValue());

@@ -23,12 +23,12 @@ public final class Worker implements AutoCloseable {
     private final Link link;
     private final String kind;
     private final Handler<Item, ?> handler;
-    private final Lease.Terms terms;
+    private final Attempt.Terms terms;
     private final BiConsumer<Item, String> onSettled;
     private final int concurrency;
     private final int credit;
     private final Demand demand;
-    private final Renewals<Item> renewals;
+    private final Renewals renewals;
     private final ThreadPoolExecutor threads;
     private final Set<Item> inHand = new HashSet<>();
     private final Set<Item> running = ConcurrentHashMap.newKeySet();
@@ -48,7 +48,7 @@ public final class Worker implements AutoCloseable {
         credit = options.concurrency + options.prefetch;
         link = client.newLink();
         demand = new Demand(link, kind, terms.ttlMs(), bundles);
-        renewals = new Renewals<>(link, this::giveBack);
+        renewals = new Renewals(link, client.observer);
         threads = new ThreadPoolExecutor(concurrency, concurrency, 0, TimeUnit.SECONDS,
                 new LinkedBlockingQueue<>(), work -> Link.daemon("leasehold-" + options.kind, work));
         client.workers.add(this);
@@ -118,7 +118,8 @@ public final class Worker implements AutoCloseable {
             link.monitor.run(() -> {
                 tick(Link.now());
                 renewals.loseAll();
-                List.copyOf(inHand).forEach(item -> settle(item, item.isEnding ? "unanswered" : "lost"));
+                List.copyOf(inHand).forEach(item ->
+                        settle(item, item.attempt.hasReached(Attempt.Phase.REPORTING) ? "unanswered" : "lost"));
             });
             threads.shutdownNow();
             link.close();
@@ -144,21 +145,22 @@ public final class Worker implements AutoCloseable {
         if (isDraining || !item.isHeld()) {
             giveBack(item);
         } else {
-            renewals.add(item);
+            renewals.add(item.attempt, item, () -> giveBack(item));
             threads.execute(() -> work(item));
         }
     }
 
+    /** Does nothing if a thread has begun the item. */
     private void giveBack(Item item) {
-        if (!item.isTaken.getAndSet(true)) {
+        if (item.attempt.enter(Attempt.Phase.WORKING)) {
             item.release();
             done.add(item);
         }
     }
 
     private void work(Item item) {
-        if (!item.isTaken.getAndSet(true)) {
-            item.progressed = Link.now();
+        if (item.attempt.enter(Attempt.Phase.WORKING)) {
+            item.attempt.noteProgress();
             running.add(item);
             item.handle(handler);
             running.remove(item);
@@ -176,7 +178,7 @@ public final class Worker implements AutoCloseable {
             if (!item.isHeld() && item.is("fail")) { // it would use the attempt that an expiry in an outage refunds
                 item.verdict = null;
             }
-            renewals.beginEnding(item);
+            renewals.beginEnding(item.attempt);
         }
         report(items, now);
         replaceHungThreads(now);
@@ -244,7 +246,7 @@ public final class Worker implements AutoCloseable {
     private void settle(Item item, String outcome) {
         if (inHand.remove(item)) {
             hung.remove(item);
-            renewals.remove(item);
+            renewals.remove(item.attempt);
             outcomes.merge(outcome, 1L, Long::sum);
             client.observer.itemSettled(kind, outcome);
             activeAt = Link.now();

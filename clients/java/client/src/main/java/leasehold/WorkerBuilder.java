@@ -10,7 +10,7 @@ public final class WorkerBuilder {
     final String kind;
     int concurrency = 4;
     int prefetch;
-    Lease.Terms terms = new Lease.Terms(30000, 600000, lease -> { });
+    Attempt.Terms terms = new Attempt.Terms(30000, 600000, lease -> { });
     BiConsumer<Item, String> onSettled = (item, outcome) -> { };
 
     WorkerBuilder(Leasehold client, String kind) {
@@ -32,19 +32,19 @@ public final class WorkerBuilder {
 
     /** How long a lease outlives a crashed worker. The default is 30 seconds. */
     public WorkerBuilder ttl(Duration ttl) {
-        terms = new Lease.Terms(ttl.toMillis(), terms.timeoutMs(), terms.onLost());
+        terms = new Attempt.Terms(ttl.toMillis(), terms.timeoutMs(), terms.onLost());
         return this;
     }
 
     /** How long a lease is renewed without a {@link Lease#check}. The default is 10 minutes. */
     public WorkerBuilder timeout(Duration timeout) {
-        terms = new Lease.Terms(terms.ttlMs(), timeout.toMillis(), terms.onLost());
+        terms = new Attempt.Terms(terms.ttlMs(), timeout.toMillis(), terms.onLost());
         return this;
     }
 
     /** Called once per lost lease, on the worker's own thread. It must return quickly and not close the worker. */
     public WorkerBuilder onLost(Consumer<Lease> onLost) {
-        terms = new Lease.Terms(terms.ttlMs(), terms.timeoutMs(), onLost);
+        terms = new Attempt.Terms(terms.ttlMs(), terms.timeoutMs(), onLost);
         return this;
     }
 

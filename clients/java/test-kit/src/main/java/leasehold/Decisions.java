@@ -125,6 +125,9 @@ final class Decisions {
                 row.earlier.hasCommits(), row.earlier.digest());
         ObjectNode grant = grant(row, data.get("holder").asText(), data.get("ttl_ms").asLong());
         grant.putObject("command").put("id", command.id);
+        if (row.earlier.digest() != null) {
+            grant.put("earlier_digest", row.earlier.digest());
+        }
         grants.accept(row.earlier.exists() ? row.withBasis(grant) : grant);
         return row.answer("granted");
     }

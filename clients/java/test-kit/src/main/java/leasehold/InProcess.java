@@ -4,8 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.sql.Connection;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -17,7 +15,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 
 /** Takes the place of Kafka, the coordinator and the SQL gate. Its monitor is taken after a link's, never before. */
 final class InProcess implements Backend {
@@ -74,20 +74,19 @@ final class InProcess implements Backend {
     }
 
     @Override
-    public Results results(Map<Integer, Results.Position> positions, boolean fromEnd, Duration timeout) {
+    public KafkaConsumer<String, byte[]> consumer(String reset) {
         throw new UnsupportedOperationException("the test kit has no topics; use TestLeasehold.result");
     }
 
     @Override
-    public synchronized Permit.Admission admit(Lease lease, Connection unused, List<String> resources, String effect) {
-        if (resources.stream().anyMatch(resource -> gated.getOrDefault(resource, 0L) > lease.fence())) {
-            throw new LeaseLostException(lease + " is stale at the gate", null);
+    public synchronized Boolean[] admit(JsonNode grant, List<Pass> passes, Predicate<Pass> isPending) {
+        long fence = grant.path("fence").asLong();
+        if (passes.stream().anyMatch(pass -> gated.getOrDefault(pass.resource(), 0L) > fence)) {
+            throw new LeaseLostException(Wire.label(grant) + " (fence " + fence + ") is stale at the gate", null);
         }
-        resources.forEach(resource -> gated.put(resource, lease.fence()));
-        String key = lease.credentials().keyOf(effect);
-        return new Permit.Admission(resources.stream().map(resource -> new Pass(resource, key))
-                .map(pass -> key == null || !effects.contains(pass) && !lease.ledger.isPending(pass))
-                .toArray(Boolean[]::new), null);
+        passes.forEach(pass -> gated.put(pass.resource(), fence));
+        return passes.stream().map(pass -> pass.effect() == null || !effects.contains(pass) && !isPending.test(pass))
+                .toArray(Boolean[]::new);
     }
 
     @Override
@@ -96,8 +95,8 @@ final class InProcess implements Backend {
     }
 
     @Override
-    public void follow(Lease lease, Runnable lose) {
-        losses.put(Wire.label(lease.grant), lose);
+    public void follow(JsonNode grant, Runnable lose) {
+        losses.put(Wire.label(grant), lose);
     }
 
     @Override

@@ -71,10 +71,10 @@ public final class TestLeasehold implements AutoCloseable {
                 throw new IllegalStateException(kind + "/" + name + " is " + row.state);
             }
             row.payload = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
-            var terms = new Lease.Terms(DAY_MS, DAY_MS, lease -> { });
+            var terms = new Attempt.Terms(DAY_MS, DAY_MS, lease -> { });
             item = new Item(client, backend.decisions.grant(row, client.service, DAY_MS), Link.now(), terms);
         }
-        backend.follow(item, () -> item.isOver = true);
+        backend.follow(item.grant, () -> item.attempt.lose(Attempt.Hold.OVER));
         return item;
     }
 
@@ -86,7 +86,7 @@ public final class TestLeasehold implements AutoCloseable {
                 backend.decisions.decide(item.kind(), item.verdict.verb(), item.name(), item.toJson(), null);
             }
         }
-        item.isOver = true;
+        item.attempt.lose(Attempt.Hold.OVER);
         return state(item.kind(), item.name());
     }
 

@@ -28,7 +28,7 @@ import org.springframework.util.ClassUtils;
 final class CheckedDataSources implements BeanPostProcessor, PriorityOrdered {
     /** Their writes are not the work's: ids are drawn even if it rolls back, and a job must record its failure. */
     private static final List<String> BOOKKEEPING = List.of(
-            "org.hibernate.id.", "org.springframework.jdbc.support.incrementer.",
+            "org.hibernate.id.enhanced.", "org.springframework.jdbc.support.incrementer.",
             "org.springframework.batch.core.repository.");
 
     private final Set<String> checked = ConcurrentHashMap.newKeySet();
@@ -71,8 +71,10 @@ final class CheckedDataSources implements BeanPostProcessor, PriorityOrdered {
                 Modifier.isFinal(method.getModifiers()) && method.getDeclaringClass() != Object.class);
     }
 
+    /** A connection that is opened for bookkeeping may go on to do the work. */
     private static Object connect(MethodInvocation call) throws Throwable {
-        return CheckedConnection.open(() -> (Connection) call.proceed(), CheckedDataSources::leases);
+        return SpringTransactions.leases().isEmpty() ? call.proceed()
+                : CheckedConnection.wrap(() -> (Connection) call.proceed(), CheckedDataSources::leases);
     }
 
     private static List<Lease> leases() {

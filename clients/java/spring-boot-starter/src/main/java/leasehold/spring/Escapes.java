@@ -2,6 +2,7 @@ package leasehold.spring;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import leasehold.Dialect;
 import leasehold.Transaction;
 import org.springframework.transaction.support.TransactionSynchronization;
 
@@ -23,7 +24,7 @@ record Escapes(Transaction transaction) implements TransactionSynchronization {
     public void beforeCompletion() {
         try {
             for (Connection connection : SpringTransactions.connections()) {
-                if (connection.getAutoCommit()) {
+                if (!Dialect.isUnopened(connection) && connection.getAutoCommit()) {
                     transaction.assumeOutput();
                 }
             }

@@ -1,11 +1,10 @@
 package leasehold.spring;
 
 import java.sql.Connection;
-import java.sql.ResultSet;
-import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
+import leasehold.Dialect;
 import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.Transaction;
@@ -121,21 +120,10 @@ final class Participant implements TransactionSynchronization {
     private static boolean hasWrittenNothing() {
         try {
             List<Connection> connections = SpringTransactions.connections();
-            for (Connection connection : connections) {
-                if (!connection.getMetaData().getDatabaseProductName().equals("PostgreSQL") || hasId(connection)) {
-                    return false;
-                }
-            }
-            return !connections.isEmpty() && !FreshStart.hasUnsavedChanges();
-        } catch (SQLException | RuntimeException unknown) {
+            return !connections.isEmpty() && connections.stream().allMatch(Dialect::hasOnlyRead)
+                    && !FreshStart.hasUnsavedChanges();
+        } catch (RuntimeException unknown) {
             return false;
-        }
-    }
-
-    private static boolean hasId(Connection connection) throws SQLException {
-        try (var query = connection.createStatement()) {
-            ResultSet row = query.executeQuery("SELECT txid_current_if_assigned()");
-            return row.next() && row.getObject(1) != null;
         }
     }
 }

@@ -5,6 +5,7 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
+import leasehold.Dialect;
 import leasehold.Lease;
 import leasehold.LeaseScope;
 import leasehold.Transaction;
@@ -107,12 +108,14 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
         }
 
         static boolean isBound(Connection connection) {
-            return connections().stream().anyMatch(bound -> bound == connection || core(bound) == core(connection));
+            return connections().stream().anyMatch(bound -> bound == connection
+                    || !Dialect.isUnopened(connection) && core(connection) == core(bound));
         }
 
         private static Connection core(Connection connection) {
             try {
-                return DataSourceUtils.getTargetConnection(connection).unwrap(Connection.class);
+                return Dialect.isUnopened(connection) ? connection
+                        : DataSourceUtils.getTargetConnection(connection).unwrap(Connection.class);
             } catch (SQLException closed) {
                 return connection;
             }
