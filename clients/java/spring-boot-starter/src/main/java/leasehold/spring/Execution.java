@@ -3,6 +3,7 @@ package leasehold.spring;
 import java.lang.reflect.InvocationTargetException;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.batch.core.BatchStatus;
@@ -33,18 +34,25 @@ record Execution(Object job) {
     /** Null if this thread is not in a step. */
     static Execution ofStep() {
         Object step = step();
-        return step == null ? null : of(call(step, "getJobExecution"));
+        return step == null ? null : ofStep(step);
     }
 
-    /** The execution whose first step a call of the job repository records, or null. */
-    static Execution ofFirstStep(MethodInvocation recording) {
+    /** The execution whose new step a call of the job repository records, or null. */
+    static Execution ofNewStep(MethodInvocation recording) {
         return switch (recording.getMethod().getName()) {
-            case "add" -> Stream.of(of(call(recording.getArguments()[0], "getJobExecution")))
-                    .filter(one -> one.steps() == 1).findFirst().orElse(null);
+            case "add" -> ofStep(recording.getArguments()[0]);
             case "createStepExecution" -> Stream.of(recording.getArguments()).map(Execution::of)
-                    .filter(one -> one != null && one.steps() == 0).findFirst().orElse(null);
+                    .filter(Objects::nonNull).findFirst().orElse(null);
             default -> null;
         };
+    }
+
+    static Execution ofStep(Object step) {
+        return of(call(step, "getJobExecution"));
+    }
+
+    static boolean isRunningStep(Object step) {
+        return call(step, "getStatus") == BatchStatus.STARTED;
     }
 
     /** A fault-tolerant step would otherwise take a refused commit for a passing error, and drop the chunk. */
@@ -96,12 +104,12 @@ record Execution(Object job) {
         call(job, "setExitStatus", ExitStatus.FAILED.addExitDescription(error));
     }
 
-    /** A number in its execution context, or null. */
-    Number get(String key) {
-        return (Number) call(call(job, "getExecutionContext"), "get", key);
+    /** A value of its execution context, or null. */
+    <T> T get(String key, Class<T> type) {
+        return type.cast(call(call(job, "getExecutionContext"), "get", key));
     }
 
-    void put(String key, long value) {
+    void put(String key, Object value) {
         call(call(job, "getExecutionContext"), "put", key, value);
     }
 

@@ -36,7 +36,7 @@ final class JobRuns {
             throw refusal(execution, objection);
         }
         execution.put(Jobs.GENERATION, run.generation());
-        execution.put(Jobs.ATTEMPT, run.attempt());
+        execution.put(Jobs.ATTEMPT, (long) run.attempt());
         runs.put(execution.id(), run);
         // Spring Batch skips afterJob once another listener's has thrown.
         Jobs.add(execution, run, () -> end(execution));
@@ -64,11 +64,12 @@ final class JobRuns {
         if ("changed".equals(run.basis())) {
             return "its resources have changed since its earlier steps";
         }
-        if (run.basis() == null || !isWatched && !run.unguarded().isEmpty() || execution.get(Jobs.ATTEMPT) == null) {
+        Number attempt = execution.get(Jobs.ATTEMPT, Number.class);
+        if (run.basis() == null || !isWatched && !run.unguarded().isEmpty() || attempt == null) {
             return "its resources may have changed since its earlier steps";
         }
-        boolean isNext = run.generation() == execution.get(Jobs.GENERATION).longValue()
-                && run.attempt() <= execution.get(Jobs.ATTEMPT).longValue() + 1;
+        boolean isNext = run.generation() == execution.get(Jobs.GENERATION, Number.class).longValue()
+                && run.attempt() <= attempt.longValue() + 1;
         return isNext ? null : "another attempt has held the lease since its earlier steps";
     }
 

@@ -1,12 +1,17 @@
 package leasehold.spring;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.IOException;
 import java.util.Collections;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.Lease;
 import leasehold.LeaseException;
+import leasehold.Leasehold;
+import leasehold.Permit;
 import leasehold.Transaction;
 import leasehold.Transaction.Outcome;
 import org.aopalliance.intercept.MethodInterceptor;
@@ -17,17 +22,25 @@ import org.springframework.aop.support.NameMatchMethodPointcutAdvisor;
 import org.springframework.aop.support.RootClassFilter;
 import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.beans.factory.ObjectProvider;
 
 /**
  * The leases of running Spring Batch jobs. A job that leased work launches counts as one of its transactions, on
  * whatever thread it runs. The job repository tells when a job begins and ends, as a listener may be skipped.
+ * Another process that runs one of its steps, such as a remote partition, finds the permits in the job's context.
  */
 final class Jobs {
     /** Keys of a job's execution context, which name the grant that its steps ran under. */
     static final String GENERATION = "leasehold.generation";
     static final String ATTEMPT = "leasehold.attempt";
+    /** Followed by the execution's id, because a restart inherits the context. */
+    private static final String PERMITS = "leasehold.permits.";
+    private static final ObjectMapper JSON = new ObjectMapper();
 
     private record Holder(Lease lease, Runnable onEnd) {}
+
+    /** Marks the holders that stand for another process's lease, and last for one step. */
+    private static final Runnable REMOTE = () -> { };
 
     // By identity, because the ids of two repositories may be equal.
     private static final Map<Object, List<Holder>> HOLDERS = Collections.synchronizedMap(new IdentityHashMap<>());
@@ -36,8 +49,8 @@ final class Jobs {
 
     /** Advises the job repositories. */
     static final class PostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
-        PostProcessor() {
-            var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) Jobs::watch);
+        PostProcessor(ObjectProvider<Leasehold> client) {
+            var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) call -> watch(call, client));
             watch.setMappedNames("createJobExecution", "add", "createStepExecution", "update");
             watch.setClassFilter(new RootClassFilter(JobRepository.class));
             advisor = watch;
@@ -77,15 +90,16 @@ final class Jobs {
         }
     }
 
-    private static Object watch(MethodInvocation call) throws Throwable {
+    private static Object watch(MethodInvocation call, ObjectProvider<Leasehold> client) throws Throwable {
         Execution updated = Execution.of(call.getArguments()[0]);
         if (updated != null && !updated.isRunning()) {
             end(updated);
+        } else if (updated == null && call.getMethod().getName().equals("update")) {
+            followStep(call.getArguments()[0], client);
         }
-        // Spring Batch would save the job's context only after the first step, which a crash may prevent.
-        Execution begun = Execution.ofFirstStep(call);
-        if (begun != null && begun.get(ATTEMPT) != null) {
-            begun.saveContext(((ProxyMethodInvocation) call).getProxy());
+        Execution begun = Execution.ofNewStep(call);
+        if (begun != null) {
+            share(begun, ((ProxyMethodInvocation) call).getProxy());
         }
         Object result = call.proceed();
         Execution created = Execution.of(result);
@@ -93,6 +107,30 @@ final class Jobs {
             SpringTransactions.leases().forEach(lease -> launch(created, lease));
         }
         return result;
+    }
+
+    /** Spring Batch would save the job's context only after the first step, too late for a crash or a partition. */
+    private static void share(Execution execution, Object repository) throws IOException {
+        List<Holder> holders = HOLDERS.get(execution.job());
+        if (holders != null && execution.get(PERMITS + execution.id(), String.class) == null) {
+            execution.put(PERMITS + execution.id(), JSON.writeValueAsString(
+                    holders.stream().map(one -> Transaction.permitOf(one.lease)).filter(Permit::hasPin).toList()));
+            execution.saveContext(repository);
+        }
+    }
+
+    /** A step whose job was loaded from the repository is under the leases of the process that launched that. */
+    private static void followStep(Object step, ObjectProvider<Leasehold> client) throws IOException {
+        Execution execution = Execution.ofStep(step);
+        List<Holder> holders = HOLDERS.get(execution.job());
+        if (holders == null && Execution.isRunningStep(step)) {
+            String permits = Objects.toString(execution.get(PERMITS + execution.id(), String.class), "[]");
+            for (Permit permit : JSON.readValue(permits, Permit[].class)) {
+                add(execution, Transaction.leaseOf(client.getObject(), permit), REMOTE);
+            }
+        } else if (holders != null && holders.get(0).onEnd == REMOTE && !Execution.isRunningStep(step)) {
+            end(execution);
+        }
     }
 
     private static void launch(Execution execution, Lease lease) {

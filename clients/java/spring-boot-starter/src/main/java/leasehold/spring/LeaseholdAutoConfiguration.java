@@ -111,8 +111,8 @@ public class LeaseholdAutoConfiguration {
     @ConditionalOnClass(name = "org.springframework.batch.core.repository.JobRepository")
     static class Batch {
         @Bean
-        static Jobs.PostProcessor leaseholdJobRepositories() {
-            return new Jobs.PostProcessor();
+        static Jobs.PostProcessor leaseholdJobRepositories(ObjectProvider<Leasehold> client) {
+            return new Jobs.PostProcessor(client);
         }
     }
 
