@@ -1,12 +1,13 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import leasehold.internal.link.Wire;
 
 /** Guarded or watched rows changed: the run finished all the same, or its commit or a later attempt was refused. */
 public final class BasisChangedException extends LeaseException {
     private final JsonNode result;
 
-    BasisChangedException(JsonNode result) {
+    public BasisChangedException(JsonNode result) {
         super(Wire.label(result) + " finished, but its rows " + switch (result.path("basis").asText()) {
             case "changed" -> "changed";
             case "unknown" -> "may have changed: its database could not tell";
@@ -15,7 +16,7 @@ public final class BasisChangedException extends LeaseException {
         this.result = result;
     }
 
-    BasisChangedException(String message, Throwable cause) {
+    public BasisChangedException(String message, Throwable cause) {
         super(message, cause);
         result = Wire.object();
     }

@@ -14,6 +14,10 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
+import leasehold.internal.attempt.Ledger;
+import leasehold.internal.attempt.Rollback;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /** A bundle, or a single item. Returning finishes the items that were not failed; an exception fails all. */
 public final class Batch {

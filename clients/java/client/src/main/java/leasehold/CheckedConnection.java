@@ -3,6 +3,7 @@ package leasehold;
 import java.sql.Connection;
 import java.util.List;
 import java.util.function.Supplier;
+import leasehold.internal.jdbc.Interceptor;
 
 /**
  * For framework integrations: a proxy of a connection that checks the leases and their rows before a write commits.

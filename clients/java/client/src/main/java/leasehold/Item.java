@@ -6,6 +6,11 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Ledger;
+import leasehold.internal.attempt.Rollback;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /**
  * An item of a pool. Returning from the handler finishes it, and an exception fails the attempt. The methods here

@@ -13,6 +13,14 @@ import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import javax.sql.DataSource;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Ledger;
+import leasehold.internal.jdbc.Frameworks;
+import leasehold.internal.jdbc.Gate;
+import leasehold.internal.jdbc.Unmanaged;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Pass;
+import leasehold.internal.link.Wire;
 
 /** A grant. Pass its fence and claim id to whatever you write to. Thread-safe. */
 public abstract class Lease {

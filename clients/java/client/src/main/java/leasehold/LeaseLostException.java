@@ -2,7 +2,7 @@ package leasehold;
 
 /** The lease expired or was taken over. Stop writing. */
 public final class LeaseLostException extends LeaseException {
-    LeaseLostException(String message, Throwable cause) {
+    public LeaseLostException(String message, Throwable cause) {
         super(message, cause);
     }
 }

@@ -8,6 +8,14 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
+import leasehold.internal.attempt.Renewals;
+import leasehold.internal.basis.PinKeeper;
+import leasehold.internal.link.Backend;
+import leasehold.internal.link.Command;
+import leasehold.internal.link.Kafka;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Payloads;
+import leasehold.internal.link.Wire;
 
 /** A thread-safe connection to Leasehold, opened on first use. */
 public final class Leasehold implements AutoCloseable {

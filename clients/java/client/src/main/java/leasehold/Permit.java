@@ -6,6 +6,8 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Objects;
 import java.util.UUID;
+import leasehold.internal.basis.Verifier;
+import leasehold.internal.jdbc.Gate;
 
 /**
  * What another process needs to write through the gate for a lease. It holds no secret and needs no client. The holder

@@ -13,6 +13,8 @@ import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
 public final class Pool {

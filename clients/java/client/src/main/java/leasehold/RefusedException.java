@@ -3,6 +3,7 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import leasehold.internal.link.Wire;
 
 /** The coordinator refused a command and changed nothing. */
 public class RefusedException extends LeaseException {
@@ -27,7 +28,7 @@ public class RefusedException extends LeaseException {
         return result;
     }
 
-    static LeaseException of(JsonNode result) {
+    public static LeaseException of(JsonNode result) {
         return switch (Wire.outcome(result)) {
             case "stale", "lapsed" -> new LeaseLostException(describe(result), null);
             case "held", "busy" -> new HeldException(result);

@@ -6,6 +6,11 @@ import java.sql.SQLException;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Ledger;
+import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /**
  * A run in progress. Call {@link #finish} last in its try block: closing a run that has not ended fails it. If one of

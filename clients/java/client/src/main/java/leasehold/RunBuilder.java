@@ -12,6 +12,20 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Ledger;
+import leasehold.internal.attempt.Renewals;
+import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.basis.Basis;
+import leasehold.internal.basis.Guards;
+import leasehold.internal.basis.Query;
+import leasehold.internal.basis.Watch;
+import leasehold.internal.jdbc.Database;
+import leasehold.internal.jdbc.Frameworks;
+import leasehold.internal.link.Command;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Start;
+import leasehold.internal.link.Wire;
 
 /** The options of a run. Nothing is sent before {@link #start} or {@link #execute}. */
 public final class RunBuilder {

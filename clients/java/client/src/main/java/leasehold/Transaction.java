@@ -11,6 +11,18 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Checks;
+import leasehold.internal.attempt.Ledger;
+import leasehold.internal.attempt.Moment;
+import leasehold.internal.attempt.Rollback;
+import leasehold.internal.basis.Basis;
+import leasehold.internal.jdbc.Database;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Gate;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Pass;
+import leasehold.internal.link.Wire;
 
 /**
  * For framework integrations: one open transaction of a lease's work. The lease does not finish before it has ended.

@@ -2,7 +2,7 @@ package leasehold;
 
 /** No result arrived in time. The command may still take effect. */
 public final class UnansweredException extends LeaseException {
-    UnansweredException(String message) {
+    public UnansweredException(String message) {
         super(message);
     }
 }

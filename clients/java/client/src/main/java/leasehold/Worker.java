@@ -14,6 +14,12 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Renewals;
+import leasehold.internal.link.Command;
+import leasehold.internal.link.Demand;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
 public final class Worker implements AutoCloseable {

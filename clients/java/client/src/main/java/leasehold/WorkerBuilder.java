@@ -3,6 +3,8 @@ package leasehold;
 import java.time.Duration;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.link.Wire;
 
 /** The options of a worker. Nothing is claimed before {@link #start} or {@link #startBatches}. */
 public final class WorkerBuilder {

@@ -9,6 +9,9 @@ import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
 import leasehold.LeaseRow.Basis;
+import leasehold.internal.link.Command;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /**
  * The coordinator's rules, in memory. Every kind exists and has any step, every resource is guarded, and a failed item

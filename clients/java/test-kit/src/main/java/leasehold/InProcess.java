@@ -17,6 +17,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import leasehold.internal.link.Backend;
+import leasehold.internal.link.Command;
+import leasehold.internal.link.Pass;
+import leasehold.internal.link.Wire;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 
 /** Takes the place of Kafka, the coordinator and the SQL gate. Its monitor is taken after a link's, never before. */

@@ -6,6 +6,8 @@ import java.time.Instant;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.UUID;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /** A run or an item, as the in-process coordinator keeps it. */
 final class LeaseRow {

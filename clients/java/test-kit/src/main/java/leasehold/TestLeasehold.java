@@ -9,6 +9,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
 
 /** A coordinator in this process, for an application's tests. Its clients are the real ones. Thread-safe. */
 public final class TestLeasehold implements AutoCloseable {

@@ -2,8 +2,8 @@ package leasehold.spring;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import leasehold.Dialect;
 import leasehold.Transaction;
+import leasehold.internal.jdbc.Dialect;
 import org.springframework.transaction.support.TransactionSynchronization;
 
 /** Notices work that leaves the transaction of a {@link Leased} method, so that its rollback does not undo all. */

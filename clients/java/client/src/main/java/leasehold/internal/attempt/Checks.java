@@ -1,0 +1,51 @@
+package leasehold.internal.attempt;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Collection;
+import java.util.Set;
+
+/** What an attempt asks of its pin and watched queries. By default it has neither. */
+public interface Checks {
+    /** Keeps the rows frozen until it is closed. */
+    interface Verdict extends AutoCloseable {
+        Verdict NONE = () -> { };
+
+        @Override
+        void close();
+    }
+
+    /** Whether it has a pin or a watched query. */
+    default boolean exist() {
+        return false;
+    }
+
+    /** Whether only the holder can tell if the basis changed. */
+    default boolean haveDigest() {
+        return false;
+    }
+
+    /** Whether lease_guard.verify knows the attempt. */
+    default boolean verify() {
+        return false;
+    }
+
+    default void afterBegin(Connection connection) throws SQLException {}
+
+    /** Throws unless the work on these connections may commit. */
+    default Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Moment.Fact> facts)
+            throws SQLException {
+        return Verdict.NONE;
+    }
+
+    /** For a transaction whose commit the client will not see. */
+    default void atGate(Connection connection) throws SQLException {}
+
+    /** Closes the pin. Returns the basis for the finish, or null. Throws LeaseLostException if it must not finish. */
+    default String conclude(Set<Moment.Fact> facts) {
+        return null;
+    }
+
+    /** Closes the pin without a verdict. */
+    default void abandon() {}
+}

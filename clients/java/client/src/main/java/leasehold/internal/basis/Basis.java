@@ -1,0 +1,224 @@
+package leasehold.internal.basis;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.atomic.AtomicLong;
+import leasehold.BasisChangedException;
+import leasehold.LeaseException;
+import leasehold.LeaseLostException;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Checks;
+import leasehold.internal.attempt.Moment;
+import leasehold.internal.attempt.Moment.Check;
+import leasehold.internal.attempt.Moment.Fact;
+import leasehold.internal.jdbc.Borrowed;
+import leasehold.internal.jdbc.Database;
+import leasehold.internal.link.Link;
+
+/** What a run reads: fixes it after the grant, and keeps results from committing once it has changed. Thread-safe. */
+public final class Basis implements Checks {
+    /** The least time for which a locked row or a lagging replica is waited for. */
+    static final long PATIENCE_MS = 5000;
+    private static final long COMPARING_MS = 5000; // and a tenth of the attempt's time
+    private static final Set<String> DISOWNED = Set.of("lost", "revoked", "superseded");
+
+    private final Attempt attempt;
+    /** Null if the database does not know the attempt. */
+    private final Verifier verifier;
+    private final Pin pin;
+    private final List<Watch> watches;
+    private final long since = Link.now();
+    private final AtomicLong comparedMs = new AtomicLong();
+    private volatile String change;
+
+    /** The guards may be null. The keepers are the client's. */
+    public Basis(Attempt attempt, Guards guards, List<Watch> watches, Map<Object, PinKeeper> keepers) {
+        this(attempt, guards == null ? null : new Verifier(attempt, guards.database(), guards),
+                guards != null && guards.needsPin() ? new Pin(attempt, guards, keepers) : null, watches);
+    }
+
+    /** For a process that does part of another's attempt. The database may be null. */
+    public Basis(Attempt attempt, Database database) {
+        this(attempt, new Verifier(attempt, database, null), null, List.of());
+    }
+
+    private Basis(Attempt attempt, Verifier verifier, Pin pin, List<Watch> watches) {
+        this.attempt = attempt;
+        this.verifier = verifier;
+        this.pin = pin;
+        this.watches = watches;
+    }
+
+    /** Pins, and reads the watched queries. Returns the digest of both, or null if there is nothing to compare. */
+    public String fix(long waitMs) {
+        String pinned = pin == null ? null : pin.take(waitMs);
+        if (!haveDigest()) {
+            return null;
+        }
+        long until = Link.now() + Math.max(waitMs, PATIENCE_MS);
+        List<String> watched = watches.stream().map(watch -> takeOnceReplicated(watch, until)).toList();
+        return Digests.of(pinned, watched, attempt.grant.path("earlier_digest").textValue(), () -> {
+            List<String> old = watches.stream().map(Watch::readOld).toList();
+            return watches.stream().allMatch(Watch::isUnchanged) ? old : List.of(); // else it is of other rows
+        });
+    }
+
+    @Override
+    public boolean exist() {
+        return pin != null || !watches.isEmpty();
+    }
+
+    @Override
+    public boolean haveDigest() {
+        return pin != null && !pin.isEmpty() || !watches.isEmpty();
+    }
+
+    @Override
+    public boolean verify() {
+        return verifier != null;
+    }
+
+    @Override
+    public void afterBegin(Connection connection) throws SQLException {
+        if (verifier != null && verifier.hasSnapshot(connection)
+                && Moment.BEGIN.checks(Set.of(Fact.SNAPSHOT)).contains(Check.VERIFY)) {
+            refuseFor(verifier.verifyFirst(connection));
+        }
+    }
+
+    @Override
+    public Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Fact> known) throws SQLException {
+        Set<Fact> facts = new HashSet<>(known);
+        if (comparedMs.get() > COMPARING_MS + (Link.now() - since) / 10) {
+            facts.add(Fact.COSTLY);
+        }
+        List<Check> checks = moment.checks(facts);
+        for (Connection connection : checks.isEmpty() ? List.<Connection>of() : used) {
+            afterBegin(connection); // in case its beginning was not seen, and before the announcement renews
+        }
+        if (checks.contains(Check.WATCH)) {
+            requireSameRows(used);
+        }
+        if (facts.contains(Fact.WROTE)) {
+            attempt.announce();
+        }
+        if (verifier == null || checks.isEmpty()) {
+            return Verdict.NONE;
+        }
+        Connection own = facts.contains(Fact.COMMITS_ITSELF) ? null : verifier.chooseFrom(used);
+        Borrowed other = own == null ? verifier.borrow() : null;
+        long began = Link.now();
+        try {
+            refuseFor(verifier.verify(own != null ? own : other.connection, checks.contains(Check.COMPARE)));
+            comparedMs.addAndGet(checks.contains(Check.COMPARE) ? Link.now() - began : 0);
+            return own != null ? Verdict.NONE : other;
+        } catch (SQLException | RuntimeException error) {
+            if (other != null) {
+                other.close();
+            }
+            throw error;
+        }
+    }
+
+    @Override
+    public void atGate(Connection connection) throws SQLException {
+        afterBegin(connection);
+        attempt.announce();
+        if (verifier != null && verifier.chooseFrom(List.of(connection)) != null) {
+            refuseFor(verifier.verify(connection, false));
+        }
+    }
+
+    @Override
+    public String conclude(Set<Fact> facts) {
+        boolean isKnown = !Moment.FINISH.checks(facts).contains(Check.WATCH) || compareAtLast();
+        String verdict = pin == null ? "unchanged" : pin.close();
+        if (pin != null && pin.isEmpty()) {
+            refuseFor(DISOWNED.contains(verdict) ? verdict : null);
+        } else if (pin != null) {
+            isKnown &= verdict.equals("unchanged") && !verifier.hasFailedOver; // it may be the former server's
+        }
+        return change != null || verdict.equals("changed") ? "changed" : haveDigest() && isKnown ? "unchanged" : null;
+    }
+
+    @Override
+    public void abandon() {
+        if (pin != null) {
+            pin.abandon();
+        }
+    }
+
+    private String takeOnceReplicated(Watch watch, long until) {
+        for (String text = watch.take(); true; text = watch.take()) {
+            if (text != null) {
+                return text;
+            }
+            if (Link.now() >= until) {
+                throw new BasisChangedException(attempt + " did not begin: the replica lags behind the primary in "
+                        + watch + "; try again, or wait longer with waitUpTo", null);
+            }
+            attempt.check();
+            attempt.pause();
+        }
+    }
+
+    private void compare() {
+        for (Watch watch : watches) {
+            if (change == null && !watch.isUnchanged()) {
+                change = "the rows of " + watch + " changed";
+            }
+        }
+    }
+
+    /** False if it cannot tell. The work is done, so it is worth waiting a TTL for a connection. */
+    private boolean compareAtLast() {
+        long until = Link.now() + attempt.terms.ttlMs();
+        while (true) {
+            try {
+                compare();
+                return true;
+            } catch (LeaseException error) {
+                if (Watch.isMeaningless(error.getCause()) || Link.now() >= until || !attempt.isHeld()) {
+                    Link.LOG.warn("{}: {}", attempt, error.getMessage());
+                    return false;
+                }
+                attempt.pause();
+            }
+        }
+    }
+
+    private void requireSameRows(Collection<Connection> used) throws SQLException {
+        compare();
+        for (Watch watch : watches) {
+            for (Connection connection : used) {
+                if (change == null && !watch.isSameFor(connection)) {
+                    change = watch + " gives other rows in the work's schema or database than where it was first "
+                            + "read; choose the tenant before the start, or name the query's schema or DataSource";
+                }
+            }
+        }
+        if (change != null) {
+            attempt.ledger.noteRefusal();
+            throw new BasisChangedException(attempt + " cannot commit: " + change, null);
+        }
+    }
+
+    /** Throws unless the database's cause is null. */
+    private void refuseFor(String cause) {
+        if (cause == null) {
+            return;
+        }
+        attempt.ledger.noteRefusal();
+        if (cause.equals("changed")) {
+            change = "its guarded rows changed";
+            throw new BasisChangedException(attempt + " cannot commit: " + change, null);
+        }
+        attempt.disown("the database says " + cause);
+        throw new LeaseLostException(attempt + " is no longer held: the database says " + cause, null);
+    }
+}

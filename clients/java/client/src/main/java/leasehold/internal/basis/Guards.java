@@ -1,0 +1,92 @@
+package leasehold.internal.basis;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import leasehold.LeaseException;
+import leasehold.internal.jdbc.Borrowed;
+import leasehold.internal.jdbc.Database;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.link.Link;
+
+/**
+ * What the application's database guards of a run.
+ *
+ * @param pinned the ids by type that the holder must pin, because the coordinator does not see their tables
+ * @param needsPin also true without such ids, if the database has fenced tables
+ * @param server tells the connections to this database from others
+ * @param address how it is reached, which after a failover leads to another server
+ */
+public record Guards(Database database, Map<String, List<String>> pinned, boolean needsPin, Dialect dialect,
+        Object server, String address) {
+    private static final Set<String> NO_SUCH_TABLE = Set.of("42P01", "3F000", "42S02");
+    private static final int MYSQL_NO_SUCH_DATABASE = 1049;
+    private static final int MYSQL_DENIED = 1142; // also for a missing view, if the login has privileges on single ones
+
+    /** Null if none of the resources is guarded there, and no table is fenced. */
+    public static Guards find(Database database, Collection<String> resources) {
+        try (Borrowed borrowed = database.borrow(true)) {
+            return find(database, borrowed.connection, resources);
+        } catch (SQLException | RuntimeException error) {
+            String message = "cannot read lease_guard in the application's database: " + error.getMessage();
+            if (!resources.isEmpty()) {
+                throw new LeaseException(message, error);
+            }
+            Link.LOG.warn("{}; fenced tables there will refuse this run's rows", message);
+            return null;
+        }
+    }
+
+    /** Whether the connection's database has a guard, whichever runs it knows. */
+    static boolean existIn(Connection connection) throws SQLException {
+        return switch (Dialect.of(connection)) {
+            case POSTGRESQL -> Dialect.value(connection, "SELECT to_regnamespace('lease_guard')") != null;
+            case MYSQL -> Dialect.value(connection,
+                    "SELECT 1 FROM information_schema.schemata WHERE schema_name = 'lease_guard'") != null;
+            case OTHER -> false;
+        };
+    }
+
+    private static Guards find(Database database, Connection connection, Collection<String> resources)
+            throws SQLException {
+        Dialect dialect = Dialect.of(connection);
+        if (dialect == Dialect.OTHER || resources.isEmpty() && !existIn(connection)) {
+            return null;
+        }
+        Map<String, Boolean> needsPin = resources.isEmpty() ? Map.of() : read(connection, "type", "types");
+        Map<String, List<String>> pinned = new TreeMap<>();
+        boolean isGuarded = false;
+        for (String resource : resources) {
+            String[] parts = resource.split("/", 2);
+            isGuarded |= needsPin.containsKey(parts[0]);
+            if (parts.length == 2 && needsPin.getOrDefault(parts[0], false)) {
+                pinned.computeIfAbsent(parts[0], type -> new ArrayList<>()).add(parts[1]);
+            }
+        }
+        boolean hasPin = !pinned.isEmpty() || read(connection, "table_name", "fenced_tables").containsValue(true);
+        return !isGuarded && !hasPin ? null : new Guards(database, pinned, hasPin, dialect,
+                Dialect.identify(connection), Dialect.addressOf(connection));
+    }
+
+    /** Whether each row of the view needs a pin. A database without a guard, or with an older one, lacks the view. */
+    private static Map<String, Boolean> read(Connection connection, String key, String view) throws SQLException {
+        try {
+            return Dialect.query(connection, "SELECT " + key + ", CASE WHEN needs_pin THEN 'y' END FROM lease_guard."
+                    + view).stream().collect(Collectors.toMap(row -> row.get(0), row -> row.get(1) != null,
+                    Boolean::logicalOr));
+        } catch (SQLException error) {
+            if (NO_SUCH_TABLE.contains(String.valueOf(error.getSQLState()))
+                    || error.getErrorCode() == MYSQL_NO_SUCH_DATABASE
+                    || error.getErrorCode() == MYSQL_DENIED && view.equals("fenced_tables")) {
+                return Map.of();
+            }
+            throw error;
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package leasehold.internal.basis;
+
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.concurrent.locks.ReentrantLock;
+import leasehold.internal.jdbc.Borrowed;
+import leasehold.internal.link.Link;
+
+/**
+ * Extends a client's pins in one database, on a thread of its own. While there are any it keeps one connection, so that
+ * neither a full pool nor a slow database holds up the other's work.
+ */
+public final class PinKeeper {
+    private static final long TICK_MS = 50;
+
+    private final Map<Object, PinKeeper> keepers;
+    private final Object key;
+    private final Guards guards;
+    private final Set<Pin> pins = ConcurrentHashMap.newKeySet();
+    private final ReentrantLock turn = new ReentrantLock(true);
+    private Borrowed reserved;
+    private boolean isRetired;
+
+    private PinKeeper(Map<Object, PinKeeper> keepers, Object key, Guards guards) {
+        this.keepers = keepers;
+        this.key = key;
+        this.guards = guards;
+    }
+
+    static PinKeeper keep(Map<Object, PinKeeper> keepers, Guards guards, Pin pin) {
+        return keepers.compute(List.of(guards.database().key(), guards.server()), (key, known) -> {
+            PinKeeper keeper = known != null ? known : new PinKeeper(keepers, key, guards);
+            keeper.pins.add(pin);
+            if (known == null) {
+                Link.daemon("leasehold-pins", keeper::serve).start();
+            }
+            return keeper;
+        });
+    }
+
+    /** A call without a limit on silence does not use the kept connection, because the other pins would wait. */
+    <T> T call(int silenceMs, Borrowed.Work<T> work) throws SQLException {
+        if (silenceMs == 0) {
+            try (Borrowed own = guards.database().connect(guards.server())) {
+                return work.on(own.connection);
+            }
+        }
+        turn.lock();
+        try {
+            reserved = reserved != null ? reserved : guards.database().connect(guards.server());
+            reserved.limitSilence(silenceMs);
+            return work.on(reserved.connection);
+        } catch (SQLException error) {
+            giveBack();
+            throw error;
+        } finally {
+            if (isRetired) {
+                giveBack();
+            }
+            turn.unlock();
+        }
+    }
+
+    private void serve() {
+        do {
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(TICK_MS));
+            pins.removeIf(pin -> !pin.tend());
+        } while (keepers.compute(key, (same, self) -> pins.isEmpty() ? null : self) != null);
+        turn.lock();
+        try {
+            isRetired = true;
+            giveBack();
+        } finally {
+            turn.unlock();
+        }
+    }
+
+    private void giveBack() {
+        if (reserved != null) {
+            reserved.close();
+            reserved = null;
+        }
+    }
+}

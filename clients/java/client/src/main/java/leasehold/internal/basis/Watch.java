@@ -1,0 +1,101 @@
+package leasehold.internal.basis;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Savepoint;
+import java.util.regex.Pattern;
+import javax.sql.DataSource;
+import leasehold.LeaseException;
+import leasehold.internal.jdbc.Borrowed;
+import leasehold.internal.jdbc.Database;
+import leasehold.internal.jdbc.Dialect;
+
+/** A watched query of one attempt, in one database. Each reading looks where the first one did. Thread-safe. */
+public final class Watch {
+    // A missing table, column, function, schema or privilege.
+    private static final Pattern NOT_THERE = Pattern.compile("42...|3[DF]000");
+
+    private final Query query;
+    private final Database database;
+    /** Null unless the work reads a replica. */
+    private final Watch replica;
+    /** Whether it is meant for the run's own database, wherever the work finds that. */
+    private final boolean followsWork;
+    private volatile Dialect dialect;
+    private volatile String address;
+    private volatile String schema;
+    private volatile String first;
+
+    public Watch(Query query, DataSource source, DataSource replica, boolean followsWork) {
+        this.query = query;
+        this.followsWork = followsWork;
+        this.replica = replica == null ? null : new Watch(query, replica, null, false);
+        database = new Database(source);
+    }
+
+    /** Takes the text that later ones must equal. Null while the replica gives another. */
+    String take() {
+        first = read(query::read);
+        return replica == null || first.equals(replica.read(query::read)) ? first : null;
+    }
+
+    String readOld() {
+        return read(query::readOld);
+    }
+
+    boolean isUnchanged() {
+        return first.equals(read(query::read)) && (replica == null || first.equals(replica.read(query::read)));
+    }
+
+    /**
+     * The work may have changed its session's schema, or been routed to another database, where the same names mean
+     * other tables. Then the query must give the same rows there too, unless it has no meaning there.
+     */
+    boolean isSameFor(Connection work) throws SQLException {
+        if (Dialect.of(work) != dialect
+                || (Dialect.addressOf(work).equals(address) ? Dialect.schemaOf(work).equals(schema) : !followsWork)) {
+            return true;
+        }
+        Savepoint before = dialect == Dialect.POSTGRESQL && !work.getAutoCommit() ? work.setSavepoint() : null;
+        try {
+            return first.equals(query.read(work));
+        } catch (SQLException error) {
+            if (!isMeaningless(error)) {
+                throw error;
+            }
+            return true;
+        } finally {
+            if (before != null) {
+                work.rollback(before);
+                work.releaseSavepoint(before);
+            }
+        }
+    }
+
+    static boolean isMeaningless(Throwable error) {
+        return error instanceof SQLException sql && NOT_THERE.matcher(String.valueOf(sql.getSQLState())).matches();
+    }
+
+    @Override
+    public String toString() {
+        return "the watched query " + query;
+    }
+
+    /** In a new transaction. */
+    private String read(Borrowed.Work<String> reading) {
+        try (Borrowed borrowed = address == null ? database.borrowLikeWork() : database.borrow(false)) {
+            if (address == null) {
+                dialect = Dialect.of(borrowed.connection);
+                schema = Dialect.schemaOf(borrowed.connection);
+                address = Dialect.addressOf(borrowed.connection);
+            } else if (address.equals(Dialect.addressOf(borrowed.connection))) {
+                borrowed.enter(schema);
+            } else {
+                throw new SQLException("its DataSource now leads to another database than at the start", "3D000");
+            }
+            return reading.on(borrowed.connection);
+        } catch (SQLException error) {
+            throw new LeaseException("cannot read " + this + ": " + error.getMessage(), error);
+        }
+    }
+}

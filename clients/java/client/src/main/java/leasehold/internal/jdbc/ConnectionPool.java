@@ -1,0 +1,129 @@
+package leasehold.internal.jdbc;
+
+import java.lang.reflect.Method;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import leasehold.internal.link.Link;
+
+/**
+ * The pool behind a DataSource, which can say whether it is full and open a connection that it does not count. The
+ * pools are optional libraries, so their methods are called by name.
+ */
+record ConnectionPool(DataSource source, Kind kind) {
+    enum Kind {
+        HIKARI("com.zaxxer.hikari.HikariDataSource"),
+        TOMCAT("org.apache.tomcat.jdbc.pool.DataSource"),
+        DBCP("org.apache.commons.dbcp2.BasicDataSource"),
+        UNPOOLED("org.springframework.jdbc.datasource.AbstractDriverBasedDataSource");
+
+        /** Null if the application lacks it. */
+        private final Class<?> type;
+
+        Kind(String name) {
+            Class<?> found;
+            try {
+                found = Class.forName(name, false, ConnectionPool.class.getClassLoader());
+            } catch (ClassNotFoundException | LinkageError absent) {
+                found = null;
+            }
+            type = found;
+        }
+    }
+
+    /** The pool that the source, with its proxies and routing, leads to on this thread. Null if it is not known. */
+    static ConnectionPool behind(DataSource source) {
+        for (Kind kind : Kind.values()) {
+            try {
+                if (kind.type != null && kind.type.isInstance(source)) {
+                    return new ConnectionPool(source, kind);
+                }
+                if (kind.type != null && source.isWrapperFor(kind.type)
+                        && source.unwrap(kind.type) instanceof DataSource pool) {
+                    return new ConnectionPool(pool, kind);
+                }
+            } catch (SQLException | RuntimeException hidden) {
+                Link.LOG.debug("cannot look behind a DataSource: {}", hidden.toString());
+            }
+        }
+        return null;
+    }
+
+    /** Whether a caller would have to wait. */
+    boolean isFull() throws SQLException {
+        return switch (kind) {
+            case HIKARI -> get("getHikariPoolMXBean") != null && (int) get("getMaximumPoolSize")
+                    <= (int) call(get("getHikariPoolMXBean"), "getActiveConnections");
+            case TOMCAT -> (int) get("getActive") >= (int) get("getMaxActive");
+            case DBCP -> (int) get("getMaxTotal") >= 0 && (int) get("getNumActive") >= (int) get("getMaxTotal");
+            case UNPOOLED -> false;
+        };
+    }
+
+    /** A new connection with the pool's driver settings, login, schema and first statements. */
+    Connection connect() throws SQLException {
+        return switch (kind) {
+            case HIKARI -> {
+                var driver = (DataSource) call(get("getHikariPoolMXBean"), "getUnwrappedDataSource");
+                String user = (String) get("getUsername");
+                yield prepare(user == null ? driver.getConnection()
+                        : driver.getConnection(user, (String) get("getPassword")),
+                        get("getCatalog"), get("getSchema"), Stream.ofNullable(get("getConnectionInitSql")).toList());
+            }
+            case TOMCAT -> {
+                Object pooled = tomcatConnection();
+                call(pooled, "connect");
+                yield prepare((Connection) call(pooled, "getConnection"), null, null,
+                        Stream.ofNullable(get("getInitSQL")).toList());
+            }
+            case DBCP -> prepare((Connection) call(get("createConnectionFactory"), "createConnection"),
+                    get("getDefaultCatalog"), get("getDefaultSchema"), (List<?>) get("getConnectionInitSqls"));
+            case UNPOOLED -> source.getConnection();
+        };
+    }
+
+    private Object tomcatConnection() throws SQLException {
+        try {
+            return Class.forName("org.apache.tomcat.jdbc.pool.PooledConnection").getConstructors()[0]
+                    .newInstance(get("getPoolProperties"), get("getPool"));
+        } catch (ReflectiveOperationException error) {
+            throw new SQLException("cannot use Tomcat's pool: " + error, error);
+        }
+    }
+
+    private static Connection prepare(Connection connection, Object catalog, Object schema, List<?> statements)
+            throws SQLException {
+        try (Statement statement = connection.createStatement()) {
+            connection.setAutoCommit(true);
+            if (catalog != null) {
+                connection.setCatalog((String) catalog);
+            }
+            if (schema != null) {
+                connection.setSchema((String) schema);
+            }
+            for (Object sql : statements) {
+                statement.execute((String) sql);
+            }
+            return connection;
+        } catch (SQLException | RuntimeException error) {
+            connection.close();
+            throw error;
+        }
+    }
+
+    private Object get(String name) throws SQLException {
+        return call(source, name);
+    }
+
+    private static Object call(Object target, String name) throws SQLException {
+        Method method = Stream.<Class<?>>iterate(target.getClass(), Objects::nonNull, Class::getSuperclass)
+                .flatMap(type -> Stream.of(type.getDeclaredMethods()))
+                .filter(one -> one.getName().equals(name) && one.getParameterCount() == 0 && one.trySetAccessible())
+                .findFirst().orElseThrow(() -> new SQLException(target.getClass() + " has no method " + name));
+        return Interceptor.invoke(target, method, null);
+    }
+}

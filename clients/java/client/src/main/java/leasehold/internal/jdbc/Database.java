@@ -1,0 +1,73 @@
+package leasehold.internal.jdbc;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import javax.sql.DataSource;
+import leasehold.internal.link.Link;
+
+/**
+ * One of the application's databases: where its DataSource led on the thread that started the run, whatever the routing
+ * of later threads. The work may hold every connection of the pool, so the client does not wait for one if it can open
+ * its own.
+ */
+public final class Database {
+    private final DataSource source;
+    /** Null if it is not known. Then all connections come from the source. */
+    private final ConnectionPool pool;
+
+    public Database(DataSource source) {
+        this.source = source;
+        pool = ConnectionPool.behind(source);
+    }
+
+    /** Equal for those that lead to the same pool. */
+    public Object key() {
+        return pool != null ? pool.source() : source;
+    }
+
+    /** For a short use. It is the pool's unless that is full. */
+    public Borrowed borrow(boolean autoCommit) throws SQLException {
+        return Interceptor.exempt(() -> new Borrowed(isFull() ? own(null) : pooled(), autoCommit));
+    }
+
+    /** Has the session that the work will get, which a wrapper around the pool may set up. */
+    public Borrowed borrowLikeWork() throws SQLException {
+        return key() == source ? borrow(false) : Interceptor.exempt(() -> new Borrowed(pooled(), false));
+    }
+
+    /** For a long use, in autocommit mode. It is not the pool's, unless only those lead to the server. */
+    public Borrowed connect(Object server) throws SQLException {
+        return Interceptor.exempt(() -> new Borrowed(own(server), true));
+    }
+
+    private boolean isFull() throws SQLException {
+        return pool != null && pool.isFull();
+    }
+
+    private Connection own(Object server) throws SQLException {
+        Connection connection = null;
+        try {
+            connection = pool == null ? null : pool.connect();
+            if (connection != null && (server == null || server.equals(Dialect.identify(connection)))) {
+                return connection;
+            }
+        } catch (SQLException | RuntimeException error) {
+            Link.LOG.warn("cannot open a connection beside the pool, and will wait for the pool: {}", error.toString());
+        }
+        if (connection != null) {
+            connection.close();
+        }
+        return pooled();
+    }
+
+    private Connection pooled() throws SQLException {
+        boolean isRerouted = pool != null && !pool.equals(ConnectionPool.behind(source));
+        Connection connection = (isRerouted ? pool.source() : source).getConnection();
+        if (Frameworks.manage(connection)) {
+            connection.close();
+            throw new SQLException("the DataSource returned the connection of the open transaction; "
+                    + "give Leasehold the pool itself instead of a transaction-aware proxy");
+        }
+        return connection;
+    }
+}

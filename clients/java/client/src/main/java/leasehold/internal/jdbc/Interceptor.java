@@ -1,0 +1,136 @@
+package leasehold.internal.jdbc;
+
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.util.List;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import leasehold.CheckedConnection.Call;
+import leasehold.internal.attempt.Attempt;
+
+/** The proxies of a connection and its statements, which hand each statement and commit to {@link Commits}. */
+public final class Interceptor {
+    /** Whether the thread is running the client's own statements, or is below a checked connection. */
+    private static final ThreadLocal<Boolean> IS_EXEMPT = ThreadLocal.withInitial(() -> false);
+    private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
+        @Override
+        protected Class<?>[] computeValue(Class<?> type) {
+            return Stream.<Class<?>>iterate(type, one -> one != null, Class::getSuperclass)
+                    .flatMap(Interceptor::publicInterfaces).distinct().toArray(Class<?>[]::new);
+        }
+    };
+
+    private final Connection target;
+    private final Connection proxy;
+    private final Commits commits;
+
+    private Interceptor(Connection target, Supplier<List<Attempt>> attempts) {
+        this.target = target;
+        commits = new Commits(target, attempts);
+        proxy = (Connection) proxy(target, this::onConnection);
+    }
+
+    public static <E extends Throwable> Connection open(Call<Connection, E> opener, Supplier<List<Attempt>> attempts)
+            throws E {
+        return IS_EXEMPT.get() ? opener.run() : new Interceptor(exempt(opener), attempts).proxy;
+    }
+
+    public static <T, E extends Throwable> T exempt(Call<T, E> call) throws E {
+        boolean wasExempt = IS_EXEMPT.get();
+        IS_EXEMPT.set(true);
+        try {
+            return call.run();
+        } finally {
+            IS_EXEMPT.set(wasExempt);
+        }
+    }
+
+    private Object onConnection(Object self, Method method, Object[] arguments) throws Throwable {
+        Call<Object, SQLException> call = () -> invoke(target, method, arguments);
+        String name = method.getName();
+        if (name.equals("commit") || name.equals("setAutoCommit") && (Boolean) arguments[0]) {
+            return IS_EXEMPT.get() ? commits.end(call) : exempt(() -> commits.commit(call));
+        }
+        if (name.equals("rollback") && arguments == null) {
+            return exempt(() -> commits.end(call));
+        }
+        Object result = exempt(call);
+        if (result instanceof Statement statement) {
+            boolean isPrepared = name.startsWith("prepare");
+            StatementType type = !isPrepared ? null : IS_EXEMPT.get() ? StatementType.OTHER : typeOf(arguments[0]);
+            return proxy(statement, new CheckedStatement(statement, type));
+        }
+        return result;
+    }
+
+    private StatementType typeOf(Object sql) throws SQLException {
+        return StatementType.of((String) sql, commits.dialect());
+    }
+
+    private final class CheckedStatement implements InvocationHandler {
+        private final Statement statement;
+        /** Of the prepared text, or the strongest of a batch's. Null before either. */
+        private StatementType type;
+
+        CheckedStatement(Statement statement, StatementType type) {
+            this.statement = statement;
+            this.type = type;
+        }
+
+        @Override
+        public Object invoke(Object self, Method method, Object[] arguments) throws SQLException {
+            Call<Object, SQLException> call = () -> Interceptor.invoke(statement, method, arguments);
+            String name = method.getName();
+            if (name.equals("getConnection")) {
+                return proxy;
+            }
+            if (name.equals("addBatch") && arguments != null) {
+                StatementType added = typeOf(arguments[0]);
+                type = type == null || added.compareTo(type) > 0 ? added : type;
+            }
+            if (!name.startsWith("execute") || IS_EXEMPT.get()) {
+                return call.run();
+            }
+            StatementType executed = arguments != null && arguments[0] instanceof String sql ? typeOf(sql) : type;
+            return executed == null ? call.run() : exempt(() -> commits.execute(statement, executed, call));
+        }
+    }
+
+    /** It has the target's public interfaces, so that a cast to the driver's own still works. */
+    private static Object proxy(Object target, InvocationHandler handler) {
+        InvocationHandler byIdentity = (self, method, arguments) -> switch (method.getName()) {
+            case "equals" -> self == arguments[0];
+            case "hashCode" -> System.identityHashCode(self);
+            default -> handler.invoke(self, method, arguments);
+        };
+        Class<?> type = target.getClass();
+        return Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), byIdentity);
+    }
+
+    private static Stream<Class<?>> publicInterfaces(Class<?> type) {
+        return Stream.of(type.getInterfaces()).flatMap(one -> Modifier.isPublic(one.getModifiers())
+                ? Stream.of(one) : publicInterfaces(one));
+    }
+
+    public static Object invoke(Object target, Method method, Object[] arguments) throws SQLException {
+        try {
+            return method.invoke(target, arguments);
+        } catch (InvocationTargetException thrown) {
+            if (thrown.getCause() instanceof RuntimeException error) {
+                throw error;
+            }
+            if (thrown.getCause() instanceof Error error) {
+                throw error;
+            }
+            throw thrown.getCause() instanceof SQLException error ? error : new SQLException(thrown.getCause());
+        } catch (IllegalAccessException impossible) {
+            throw new IllegalStateException(impossible);
+        }
+    }
+}

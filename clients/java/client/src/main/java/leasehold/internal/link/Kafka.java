@@ -1,0 +1,109 @@
+package leasehold.internal.link;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import leasehold.LeaseException;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.AuthenticationException;
+import org.apache.kafka.common.errors.AuthorizationException;
+import org.apache.kafka.common.errors.InvalidTopicException;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+/** Creates Kafka clients from the user's properties and those that the protocol fixes. */
+public final class Kafka implements Backend {
+    private static final Duration PROBE = Duration.ofSeconds(3);
+    // Command ids already make retries safe, and an idempotent producer can fail permanently after an outage.
+    // A send never blocks: until the topic's metadata has arrived it fails, and is repeated.
+    private static final Map<String, Object> PRODUCER = Map.of("acks", "all", "enable.idempotence", false,
+            "max.in.flight.requests.per.connection", 1, "max.block.ms", 0, "partitioner.ignore.keys", false);
+    private static final Map<String, Object> CONSUMER =
+            Map.of("enable.auto.commit", false, "allow.auto.create.topics", false);
+    // A frozen broker closes no connection. These lead to its successor while a renewal still has time.
+    private static final Map<String, Object> FAILOVER = Map.of("request.timeout.ms", 5000, "metadata.max.age.ms", 1000);
+    private static final Set<String> RESERVED =
+            Set.of("auto.offset.reset", "group.id", "partitioner.class", "transactional.id");
+
+    final String prefix;
+    private final Map<String, Object> properties;
+    private KafkaConsumer<String, byte[]> prober;
+
+    public Kafka(Map<String, Object> properties, String prefix) {
+        for (String key : properties.keySet()) {
+            if (PRODUCER.containsKey(key) || CONSUMER.containsKey(key) || RESERVED.contains(key)) {
+                throw new IllegalArgumentException("the protocol fixes the Kafka property " + key);
+            }
+        }
+        this.properties = Map.copyOf(properties);
+        this.prefix = prefix;
+    }
+
+    @Override
+    public String topicPrefix() {
+        return prefix;
+    }
+
+    @Override
+    public Channel connect(String holder) {
+        return new KafkaChannel(this, holder);
+    }
+
+    @Override
+    public synchronized void probe() {
+        try {
+            prober = prober != null ? prober : consumer("latest");
+            countPartitions(prober, prefix + "lease.results", PROBE);
+            prober.endOffsets(List.of(new TopicPartition(prefix + "lease.results", 0)), PROBE);
+        } catch (KafkaException error) {
+            throw new LeaseException("Kafka is unavailable: " + error.getMessage(), error);
+        }
+    }
+
+    @Override
+    public synchronized void close() {
+        if (prober != null) {
+            prober.close();
+            prober = null;
+        }
+    }
+
+    KafkaProducer<String, byte[]> producer() {
+        var all = merge(Map.of("linger.ms", 0), PRODUCER);
+        return new KafkaProducer<>(all, new StringSerializer(), new ByteArraySerializer());
+    }
+
+    @Override
+    public KafkaConsumer<String, byte[]> consumer(String reset) {
+        var all = merge(Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset), CONSUMER);
+        return new KafkaConsumer<>(all, new StringDeserializer(), new ByteArrayDeserializer());
+    }
+
+    /** Throws LeaseException if an operator must act, and KafkaException if trying again may help. */
+    public static int countPartitions(KafkaConsumer<?, ?> consumer, String topic, Duration timeout) {
+        try {
+            int count = consumer.partitionsFor(topic, timeout).size();
+            if (count == 0) {
+                throw new LeaseException("cannot use topic " + topic + ": not found; check the kind and topic prefix");
+            }
+            return count;
+        } catch (AuthenticationException | AuthorizationException | InvalidTopicException error) {
+            throw new LeaseException("cannot use topic " + topic + ": " + error.getMessage(), error);
+        }
+    }
+
+    private Map<String, Object> merge(Map<String, Object> defaults, Map<String, Object> fixed) {
+        var all = new HashMap<>(defaults);
+        all.putAll(FAILOVER);
+        all.putAll(properties);
+        all.putAll(fixed);
+        return all;
+    }
+}
