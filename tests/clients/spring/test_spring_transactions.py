@@ -208,6 +208,12 @@ def test_watch__rolls_back_over_an_edit_and_the_retry_pays_the_new_rate(place, a
     assert (app.rates(name), result_of(place, name, "finished")["basis"]) == ([10], "unchanged")
 
 
+def test_watch__of_a_method_that_only_read_is_read_again_at_the_finish(place, app, name):
+    with app.waiting(name, "watching(read wait)") as answer:
+        app.set_rate(name, 10)
+    assert (answer["error"], result_of(place, name, "finished")["basis"]) == ("BasisChanged", "changed")
+
+
 @pytest.mark.parametrize("first", ["own(pay throw)", "leased(tx(pay throw))", "run(helper(pay throw))"])
 def test_basis__leaves_out_attempts_that_rolled_back(app, name, first):
     app.call(name, first, transactional=True)

@@ -301,7 +301,7 @@ class AutocommitTest {
 
     @Test
     void runsThatHoldAllConnectionsOfThePoolCanWrite() throws Exception {
-        int runs = POOL - 1; // the client keeps one for its pins
+        int runs = POOL;
         var together = new CyclicBarrier(runs);
         var threads = Executors.newFixedThreadPool(runs);
         List<Callable<Object>> calls = Stream.generate(AutocommitTest::contract).limit(runs)
@@ -346,7 +346,7 @@ class AutocommitTest {
             revokeAndEdit(name);
             assertThrows(LeaseException.class, () -> jdbc.update(PAY, name));
             assertFalse(CurrentRun.get().isHeld());
-            jdbc.execute("SELECT pg_advisory_unlock_all()");
+            jdbc.execute("SELECT pg_advisory_unlock(1)");
             jdbc.execute("SET application_name = 'a; b'");
             throw new IllegalStateException(jdbc.queryForObject("SELECT min(name) FROM contract", String.class));
         })));

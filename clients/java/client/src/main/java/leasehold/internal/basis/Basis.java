@@ -35,6 +35,7 @@ public final class Basis implements Checks {
     private final long since = Link.now();
     private final AtomicLong comparedMs = new AtomicLong();
     private volatile String change;
+    private volatile List<Check> lastChecks = List.of();
 
     /** The guards may be null. The keepers are the client's. */
     public Basis(Attempt attempt, Guards guards, List<Watch> watches, Map<Object, PinKeeper> keepers) {
@@ -101,7 +102,9 @@ public final class Basis implements Checks {
         for (Connection connection : checks.isEmpty() ? List.<Connection>of() : used) {
             afterBegin(connection); // in case its beginning was not seen, and before the announcement renews
         }
+        lastChecks = checks;
         if (checks.contains(Check.WATCH)) {
+            compare();
             requireSameRows(used);
         }
         if (facts.contains(Fact.WROTE)) {
@@ -128,6 +131,7 @@ public final class Basis implements Checks {
     @Override
     public void atGate(Connection connection) throws SQLException {
         afterBegin(connection);
+        requireSameRows(List.of(connection));
         attempt.announce();
         if (verifier != null && verifier.chooseFrom(List.of(connection)) != null) {
             refuseFor(verifier.verify(connection, false));
@@ -136,7 +140,9 @@ public final class Basis implements Checks {
 
     @Override
     public String conclude(Set<Fact> facts) {
-        boolean isKnown = !Moment.FINISH.checks(facts).contains(Check.WATCH) || compareAtLast();
+        // A commit that wrote nothing has not read the watched queries, so it cannot stand in for the finish.
+        boolean rereads = Moment.FINISH.checks(facts).contains(Check.WATCH) || !lastChecks.contains(Check.WATCH);
+        boolean isKnown = !rereads || compareAtLast();
         String verdict = pin == null ? "unchanged" : pin.close();
         if (pin != null && pin.isEmpty()) {
             refuseFor(DISOWNED.contains(verdict) ? verdict : null);
@@ -193,7 +199,6 @@ public final class Basis implements Checks {
     }
 
     private void requireSameRows(Collection<Connection> used) throws SQLException {
-        compare();
         for (Watch watch : watches) {
             for (Connection connection : used) {
                 if (change == null && !watch.isSameFor(connection)) {

@@ -93,7 +93,7 @@ public record Query(String sql, Object[] parameters) {
             ClassLoader loader = connection.unwrap(Connection.class).getClass().getClassLoader();
             if (driver.equals("MySQL") && !isOld) {
                 Class<?> type = Class.forName("com.mysql.cj.jdbc.JdbcConnection", false, loader);
-                return (PreparedStatement) Interceptor.invoke(connection.unwrap(type),
+                return (PreparedStatement) Interceptor.forward(connection.unwrap(type),
                         type.getMethod("clientPrepareStatement", String.class), new Object[] {sql});
             }
             String hint = driver.equals("MariaDB") && !isOld ? "/*client prepare*/" : "";

@@ -66,8 +66,9 @@ public final class Verifier {
 
     boolean hasSnapshot(Connection connection) throws SQLException {
         return (guards == null || guards.dialect() == Dialect.POSTGRESQL) && !Dialect.isUnopened(connection)
-                && Dialect.of(connection) == Dialect.POSTGRESQL && !connection.getAutoCommit()
-                && connection.getTransactionIsolation() > Connection.TRANSACTION_READ_COMMITTED;
+                && !connection.getAutoCommit()
+                && connection.getTransactionIsolation() > Connection.TRANSACTION_READ_COMMITTED
+                && Dialect.of(connection) == Dialect.POSTGRESQL;
     }
 
     /** Like {@code verify}. It begins a transaction again that has done nothing yet, if a renewal came in between. */

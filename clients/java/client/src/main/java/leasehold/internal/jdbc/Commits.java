@@ -44,6 +44,10 @@ final class Commits {
         return dialect;
     }
 
+    boolean hasOnlyRead() {
+        return progress == Progress.READ;
+    }
+
     Object execute(Statement statement, StatementType type, Call<Object, SQLException> call) throws SQLException {
         boolean isAlone = connection.getAutoCommit();
         if (type == StatementType.READ && (isAlone || progress.compareTo(Progress.READ) >= 0)) {

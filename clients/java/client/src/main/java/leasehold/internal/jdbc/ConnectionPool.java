@@ -4,6 +4,7 @@ import java.lang.reflect.Method;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -15,11 +16,13 @@ import leasehold.internal.link.Link;
  * pools are optional libraries, so their methods are called by name.
  */
 record ConnectionPool(DataSource source, Kind kind) {
+    private static final int WRAPPERS = 16; // more would be a circle
+
     enum Kind {
         HIKARI("com.zaxxer.hikari.HikariDataSource"),
         TOMCAT("org.apache.tomcat.jdbc.pool.DataSource"),
         DBCP("org.apache.commons.dbcp2.BasicDataSource"),
-        UNPOOLED("org.springframework.jdbc.datasource.AbstractDriverBasedDataSource");
+        UNKNOWN("");
 
         /** Null if the application lacks it. */
         private final Class<?> type;
@@ -35,22 +38,27 @@ record ConnectionPool(DataSource source, Kind kind) {
         }
     }
 
-    /** The pool that the source, with its proxies and routing, leads to on this thread. Null if it is not known. */
-    static ConnectionPool behind(DataSource source) {
-        for (Kind kind : Kind.values()) {
-            try {
-                if (kind.type != null && kind.type.isInstance(source)) {
-                    return new ConnectionPool(source, kind);
+    /** The pool that the source, with its proxies and routing, leads to on this thread. */
+    static ConnectionPool behind(DataSource outermost) {
+        DataSource source = outermost;
+        try {
+            for (int depth = 0; depth < WRAPPERS; depth++) {
+                Method inner = find(source, "getTargetDataSource", "determineTargetDataSource");
+                if (inner == null || !(Interceptor.forward(source, inner, null) instanceof DataSource next)) {
+                    break;
                 }
-                if (kind.type != null && source.isWrapperFor(kind.type)
-                        && source.unwrap(kind.type) instanceof DataSource pool) {
-                    return new ConnectionPool(pool, kind);
-                }
-            } catch (SQLException | RuntimeException hidden) {
-                Link.LOG.debug("cannot look behind a DataSource: {}", hidden.toString());
+                source = next;
             }
+            for (Kind kind : Kind.values()) {
+                if (kind.type != null && (kind.type.isInstance(source) || source.isWrapperFor(kind.type))) {
+                    return new ConnectionPool(kind.type.isInstance(source) ? source
+                            : (DataSource) source.unwrap(kind.type), kind);
+                }
+            }
+        } catch (SQLException | RuntimeException hidden) {
+            Link.LOG.debug("cannot look behind a DataSource: {}", hidden.toString());
         }
-        return null;
+        return new ConnectionPool(source, Kind.UNKNOWN);
     }
 
     /** Whether a caller would have to wait. */
@@ -60,11 +68,11 @@ record ConnectionPool(DataSource source, Kind kind) {
                     <= (int) call(get("getHikariPoolMXBean"), "getActiveConnections");
             case TOMCAT -> (int) get("getActive") >= (int) get("getMaxActive");
             case DBCP -> (int) get("getMaxTotal") >= 0 && (int) get("getNumActive") >= (int) get("getMaxTotal");
-            case UNPOOLED -> false;
+            case UNKNOWN -> false;
         };
     }
 
-    /** A new connection with the pool's driver settings, login, schema and first statements. */
+    /** A new connection with the pool's driver settings, login, schema and first statements. Null if unknown. */
     Connection connect() throws SQLException {
         return switch (kind) {
             case HIKARI -> {
@@ -82,7 +90,7 @@ record ConnectionPool(DataSource source, Kind kind) {
             }
             case DBCP -> prepare((Connection) call(get("createConnectionFactory"), "createConnection"),
                     get("getDefaultCatalog"), get("getDefaultSchema"), (List<?>) get("getConnectionInitSqls"));
-            case UNPOOLED -> source.getConnection();
+            case UNKNOWN -> null;
         };
     }
 
@@ -120,10 +128,17 @@ record ConnectionPool(DataSource source, Kind kind) {
     }
 
     private static Object call(Object target, String name) throws SQLException {
-        Method method = Stream.<Class<?>>iterate(target.getClass(), Objects::nonNull, Class::getSuperclass)
-                .flatMap(type -> Stream.of(type.getDeclaredMethods()))
-                .filter(one -> one.getName().equals(name) && one.getParameterCount() == 0 && one.trySetAccessible())
-                .findFirst().orElseThrow(() -> new SQLException(target.getClass() + " has no method " + name));
-        return Interceptor.invoke(target, method, null);
+        Method method = find(target, name);
+        if (method == null) {
+            throw new SQLException(target.getClass() + " has no method " + name);
+        }
+        return Interceptor.forward(target, method, null);
+    }
+
+    private static Method find(Object target, String... names) {
+        return Stream.<Class<?>>iterate(target.getClass(), Objects::nonNull, Class::getSuperclass)
+                .flatMap(type -> Stream.of(type.getDeclaredMethods())).filter(one -> one.getParameterCount() == 0
+                        && Arrays.asList(names).contains(one.getName()) && one.trySetAccessible())
+                .findFirst().orElse(null);
     }
 }

@@ -12,7 +12,6 @@ import leasehold.internal.link.Link;
  */
 public final class Database {
     private final DataSource source;
-    /** Null if it is not known. Then all connections come from the source. */
     private final ConnectionPool pool;
 
     public Database(DataSource source) {
@@ -22,12 +21,12 @@ public final class Database {
 
     /** Equal for those that lead to the same pool. */
     public Object key() {
-        return pool != null ? pool.source() : source;
+        return pool.source();
     }
 
     /** For a short use. It is the pool's unless that is full. */
     public Borrowed borrow(boolean autoCommit) throws SQLException {
-        return Interceptor.exempt(() -> new Borrowed(isFull() ? own(null) : pooled(), autoCommit));
+        return Interceptor.exempt(() -> new Borrowed(pool.isFull() ? own(null) : pooled(), autoCommit));
     }
 
     /** Has the session that the work will get, which a wrapper around the pool may set up. */
@@ -40,14 +39,10 @@ public final class Database {
         return Interceptor.exempt(() -> new Borrowed(own(server), true));
     }
 
-    private boolean isFull() throws SQLException {
-        return pool != null && pool.isFull();
-    }
-
     private Connection own(Object server) throws SQLException {
         Connection connection = null;
         try {
-            connection = pool == null ? null : pool.connect();
+            connection = pool.connect();
             if (connection != null && (server == null || server.equals(Dialect.identify(connection)))) {
                 return connection;
             }
@@ -61,7 +56,7 @@ public final class Database {
     }
 
     private Connection pooled() throws SQLException {
-        boolean isRerouted = pool != null && !pool.equals(ConnectionPool.behind(source));
+        boolean isRerouted = !pool.equals(ConnectionPool.behind(source));
         Connection connection = (isRerouted ? pool.source() : source).getConnection();
         if (Frameworks.manage(connection)) {
             connection.close();

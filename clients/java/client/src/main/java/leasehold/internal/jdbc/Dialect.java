@@ -85,10 +85,11 @@ public enum Dialect {
                 ? value(connection, "SELECT txid_current_if_assigned()") != null : !connection.isReadOnly());
     }
 
-    /** False where that is unknown: on another database than PostgreSQL, or after a failed statement. */
+    /** False where that is unknown: after a failed statement on PostgreSQL, or elsewhere if none was seen. */
     public static boolean hasOnlyRead(Connection connection) {
         try {
-            return isUnopened(connection) || of(connection) == POSTGRESQL && !mayHaveWritten(connection);
+            return isUnopened(connection) || (of(connection) == POSTGRESQL ? !mayHaveWritten(connection)
+                    : Interceptor.hasOnlyRead(connection));
         } catch (SQLException unknown) {
             return false;
         }

@@ -15,7 +15,7 @@ import leasehold.CheckedConnection.Call;
 import leasehold.internal.attempt.Attempt;
 
 /** The proxies of a connection and its statements, which hand each statement and commit to {@link Commits}. */
-public final class Interceptor {
+public final class Interceptor implements InvocationHandler {
     /** Whether the thread is running the client's own statements, or is below a checked connection. */
     private static final ThreadLocal<Boolean> IS_EXEMPT = ThreadLocal.withInitial(() -> false);
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
@@ -33,7 +33,7 @@ public final class Interceptor {
     private Interceptor(Connection target, Supplier<List<Attempt>> attempts) {
         this.target = target;
         commits = new Commits(target, attempts);
-        proxy = (Connection) proxy(target, this::onConnection);
+        proxy = (Connection) proxy(target, this);
     }
 
     public static <E extends Throwable> Connection open(Call<Connection, E> opener, Supplier<List<Attempt>> attempts)
@@ -51,8 +51,16 @@ public final class Interceptor {
         }
     }
 
-    private Object onConnection(Object self, Method method, Object[] arguments) throws Throwable {
-        Call<Object, SQLException> call = () -> invoke(target, method, arguments);
+    /** Whether the connection is intercepted, and its transaction has had no statement but reads. */
+    static boolean hasOnlyRead(Connection connection) {
+        return Proxy.isProxyClass(connection.getClass())
+                && Proxy.getInvocationHandler(connection) instanceof ByIdentity outer
+                && outer.handler instanceof Interceptor own && own.commits.hasOnlyRead();
+    }
+
+    @Override
+    public Object invoke(Object self, Method method, Object[] arguments) throws Throwable {
+        Call<Object, SQLException> call = () -> forward(target, method, arguments);
         String name = method.getName();
         if (name.equals("commit") || name.equals("setAutoCommit") && (Boolean) arguments[0]) {
             return IS_EXEMPT.get() ? commits.end(call) : exempt(() -> commits.commit(call));
@@ -85,7 +93,7 @@ public final class Interceptor {
 
         @Override
         public Object invoke(Object self, Method method, Object[] arguments) throws SQLException {
-            Call<Object, SQLException> call = () -> Interceptor.invoke(statement, method, arguments);
+            Call<Object, SQLException> call = () -> Interceptor.forward(statement, method, arguments);
             String name = method.getName();
             if (name.equals("getConnection")) {
                 return proxy;
@@ -102,15 +110,22 @@ public final class Interceptor {
         }
     }
 
+    /** A proxy equals only itself. */
+    private record ByIdentity(InvocationHandler handler) implements InvocationHandler {
+        @Override
+        public Object invoke(Object self, Method method, Object[] arguments) throws Throwable {
+            return switch (method.getName()) {
+                case "equals" -> self == arguments[0];
+                case "hashCode" -> System.identityHashCode(self);
+                default -> handler.invoke(self, method, arguments);
+            };
+        }
+    }
+
     /** It has the target's public interfaces, so that a cast to the driver's own still works. */
     private static Object proxy(Object target, InvocationHandler handler) {
-        InvocationHandler byIdentity = (self, method, arguments) -> switch (method.getName()) {
-            case "equals" -> self == arguments[0];
-            case "hashCode" -> System.identityHashCode(self);
-            default -> handler.invoke(self, method, arguments);
-        };
         Class<?> type = target.getClass();
-        return Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), byIdentity);
+        return Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), new ByIdentity(handler));
     }
 
     private static Stream<Class<?>> publicInterfaces(Class<?> type) {
@@ -118,7 +133,7 @@ public final class Interceptor {
                 ? Stream.of(one) : publicInterfaces(one));
     }
 
-    public static Object invoke(Object target, Method method, Object[] arguments) throws SQLException {
+    public static Object forward(Object target, Method method, Object[] arguments) throws SQLException {
         try {
             return method.invoke(target, arguments);
         } catch (InvocationTargetException thrown) {
