@@ -1,0 +1,75 @@
+# ctest: LABEL client-rules TIMEOUT 600 TAKES 10
+"""The Java client follows every row of this folder's tables. It needs no server."""
+
+import json
+
+import pytest
+from rule_tables import HERE, rows
+
+from java_client import JAVA
+from kafka import JVM_QUICK
+from processes import run
+from spring_builds import compile_java, join, kit, libraries, starter
+
+STATEMENTS = [
+    (kind, one, text)
+    for kind, server, text in rows("statements", 3)
+    for one in (("postgresql", "mysql") if server == "both" else (server,))
+    if kind != "known"
+]
+DIGESTS = [row[2:] for row in rows("digests", 6) if row[1] in ("all", "java")]
+ENDINGS = [(way, *row) for row in rows("endings", 4) for way in ("spring", "helper")]
+QUESTIONS = [
+    ("known",),
+    ("watch",),
+    *(("statement", server, text.replace("⏎", "\n")) for _, server, text in STATEMENTS),
+    *(("checks", *row[:-1]) for row in rows("checks", 3)),
+    *(("rows", row[1]) for row in rows("digests", 3)),
+    *(("digest", *row[:-1]) for row in DIGESTS),
+    *(("ending", *row[:-1]) for row in ENDINGS),
+]
+
+
+@pytest.fixture(scope="module")
+def answers(tmp_path_factory):
+    asked, answered = (tmp_path_factory.mktemp("rules") / name for name in ("asked.json", "answered.json"))
+    asked.write_text(json.dumps(QUESTIONS))
+    classpath = starter() + kit() + libraries(3)
+    classpath.insert(0, compile_java("rules", [HERE / "RulesProbe.java"], classpath))
+    run([*JAVA, *JVM_QUICK, "-cp", join(classpath), "leasehold.RulesProbe", asked, answered])
+    return dict(zip(QUESTIONS, json.loads(answered.read_text(encoding="utf-8")), strict=True))
+
+
+def test_statements__known_words_are_the_tables(answers):
+    known = {word for kind, _, words in rows("statements", 3) if kind == "known" for word in words.split()}
+    assert set(answers["known",]) == known
+
+
+@pytest.mark.parametrize(("kind", "server", "text"), STATEMENTS)
+def test_statements(answers, kind, server, text):
+    assert answers["statement", server, text.replace("⏎", "\n")].lower() == kind
+
+
+@pytest.mark.parametrize(("moment", "facts", "checks"), rows("checks", 3))
+def test_checks(answers, moment, facts, checks):
+    assert (" ".join(answers["checks", moment, facts]).lower() or "-") == checks
+
+
+@pytest.mark.parametrize(("way", "options", "events", "end", "sent"), ENDINGS)
+def test_endings(answers, way, options, events, end, sent):
+    raises = end in ("return", "finish") and sent.startswith("fail")
+    assert answers["ending", way, options, events, end] == [sent, raises]
+
+
+def test_digests__postgresql_gets_the_shared_statement(answers):
+    assert answers["watch",].split() == (HERE / "watch.sql").read_text(encoding="utf-8").split()
+
+
+@pytest.mark.parametrize(("values", "text"), [row[1:] for row in rows("digests", 3)])
+def test_digests__of_rows(answers, values, text):
+    assert answers["rows", values] == text
+
+
+@pytest.mark.parametrize(("pin", "watched", "earlier", "sent"), DIGESTS)
+def test_digests__that_is_sent(answers, pin, watched, earlier, sent):
+    assert answers["digest", pin, watched, earlier] == sent
