@@ -192,7 +192,7 @@ final class Call implements Runnable {
         }
     }
 
-    private Object step(String word, String argument) throws Exception {
+    Object step(String word, String argument) throws Exception {
         switch (word) {
             case "pay" -> pay(argument.isEmpty() ? 0 : Integer.parseInt(argument));
             case "pay_elsewhere" -> new JdbcTemplate(OTHER).queryForList("SELECT pay(?)", name);

@@ -3,17 +3,20 @@ package payouts;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.LocalDateTime;
 import java.util.List;
+import java.util.Map;
 import leasehold.spring.LeasedJobListener;
 import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.JobExecution;
 import org.springframework.batch.core.JobExecutionListener;
 import org.springframework.batch.core.JobParametersBuilder;
 import org.springframework.batch.core.Step;
+import org.springframework.batch.core.StepExecution;
 import org.springframework.batch.core.explore.JobExplorer;
 import org.springframework.batch.core.job.builder.JobBuilder;
 import org.springframework.batch.core.launch.support.TaskExecutorJobLauncher;
 import org.springframework.batch.core.repository.JobRepository;
 import org.springframework.batch.core.step.builder.StepBuilder;
+import org.springframework.batch.item.ExecutionContext;
 import org.springframework.batch.item.support.AbstractItemCountingItemStreamItemReader;
 import org.springframework.core.task.SimpleAsyncTaskExecutor;
 import org.springframework.core.task.SyncTaskExecutor;
@@ -22,6 +25,7 @@ import org.springframework.transaction.PlatformTransactionManager;
 /**
  * The step job:FEATURE.FEATURE(chunk(...) chunk(...)), which launches a Spring Batch job of one step. The features:
  * listener (the job is a run), notifier (another listener throws), skip, threads, async, and other (another instance).
+ * With manager, the step makes one partition and waits; another process then runs that with the feature worker.
  * spring_builds.py migrates it to Spring Batch 6.
  */
 record Jobs(Call call, List<String> features) {
@@ -76,11 +80,37 @@ record Jobs(Call call, List<String> features) {
             JobExecution crashed = repository.getLastJobExecution("payout", parameters);
             markFailed(repository, crashed);
         }
-        JobExecution execution = launcher.run(job.start(step(repository, listener, chunks)).build(), parameters);
+        if (features.contains("worker")) {
+            return work(repository.getLastJobExecution("payout", parameters), step(repository, listener, chunks));
+        }
+        Step step = features.contains("manager") ? manager(repository) : step(repository, listener, chunks);
+        JobExecution execution = launcher.run(job.start(step).build(), parameters);
         JobExecution stored = call.beans.getBean(JobExplorer.class).getJobExecution(execution.getId());
         call.answer.put("job", stored.getStatus().name());
         call.answer.put("failures", execution.getAllFailureExceptions().toString());
         return execution;
+    }
+
+    private Step manager(JobRepository repository) {
+        return new StepBuilder("manage", repository).partitioner("pay", size -> Map.of("0", new ExecutionContext()))
+                .partitionHandler((splitter, manager) -> {
+                    var partitions = splitter.split(manager, 1);
+                    call.step("wait", "");
+                    return partitions.stream().map(this::load).toList();
+                }).build();
+    }
+
+    /** As Spring Batch's handler of remote partitions does. */
+    private JobExecution work(JobExecution job, Step step) throws Exception {
+        StepExecution partition = load(job.getStepExecutions().stream()
+                .filter(one -> one.getStepName().equals("pay:0")).findFirst().orElseThrow());
+        step.execute(partition);
+        call.answer.put("job", partition.getStatus().name());
+        return job;
+    }
+
+    private StepExecution load(StepExecution step) {
+        return call.beans.getBean(JobExplorer.class).getStepExecution(step.getJobExecutionId(), step.getId());
     }
 
     private static void markFailed(JobRepository repository, JobExecution execution) {

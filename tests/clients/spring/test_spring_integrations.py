@@ -1,16 +1,12 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 150
 """Runs the JUnit tests in junit/ and in the guides, on Spring Boot 3 and 4."""
 
-import re
-
 import pytest
 
 from applications import SCHEMA
-from java_client import JAVA, ROOT, jdbc_url
-from kafka import JVM_QUICK
+from java_client import ROOT, jdbc_url
 from maven import snippets
-from processes import run
-from spring_builds import CLIENTS, compile_java, join, kit, kotlin_beans, libraries, starter
+from spring_builds import CLIENTS, kit, kotlin_beans, libraries, run_junit, starter
 
 SPRING = "beans.factory.annotation boot.test.context jdbc.core jdbc.datasource scheduling.annotation stereotype"
 IMPORTS = ["java.sql", "java.util", "javax.sql", "leasehold", "leasehold.spring", "org.junit.jupiter.api"]
@@ -27,12 +23,7 @@ def junit(boot, folder, classes, environment):
     (folder / "schema.sql").write_text('CREATE TABLE bill ("month" text, id int)')
     (folder / "application.properties").write_text(PROPERTIES)
     sources = [*sorted(CLIENTS.glob("spring/junit/*.java")), folder / "Guides.java"]
-    classpath = starter() + kit() + libraries(boot)
-    classpath = [compile_java("junit", sources, classpath), folder, *classpath, kotlin_beans()[0]]
-    said = run([*JAVA, *JVM_QUICK, "-cp", join(classpath), "shop.Launch", *classes], env=environment)
-    failures = re.findall(r"(?m)^junit FAILED.*(?:\n(?!junit ).*){0,12}|^Caused by.*", said)
-    assert "junit FAILED" not in said, "\n".join(failures)
-    return said.count("junit SUCCESSFUL")
+    return run_junit(sources, starter() + kit() + libraries(boot), classes, environment, [folder, kotlin_beans()[0]])
 
 
 def test_kit(boot, tmp_path):

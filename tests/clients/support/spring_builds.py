@@ -23,7 +23,8 @@ BOOT_4 = {
     r"core\.JobExecution;": "core.job.JobExecution;",
     r"core\.JobExecutionListener": "core.listener.JobExecutionListener",
     r"core\.JobParameters": "core.job.parameters.JobParameters",
-    r"core\.Step;": "core.step.Step;",
+    r"core\.(Step|StepExecution);": r"core.step.\1;",
+    r"step\.getJobExecutionId\(\), ": "",
     r"batch\.item": "batch.infrastructure.item",
     r"import .*JobExplorer;": "import org.springframework.batch.core.configuration.support.MapJobRegistry;",
     "JobExplorer": "JobRepository",
@@ -91,6 +92,16 @@ def kotlin_beans():
     compiler += ["-no-stdlib", "-no-reflect", "-jvm-target", "17", "-cp", f"{payouts_classpath(3)}:{join(runtime)}"]
     name = f"payouts-{folder.name}-{hashlib.sha256(source.read_bytes()).hexdigest()[:12]}"
     return [cached(name, lambda target: run([*compiler, "-d", target, source])), *runtime]
+
+
+def run_junit(sources, classpath, classes, environment, resources=()):
+    """Runs the classes of the package `shop`, and returns how many tests passed. Raises if any failed."""
+    sources = list(dict.fromkeys([*sources, CLIENTS / "spring/junit/Launch.java"]))
+    classpath = [compile_java("junit", sources, classpath), *classpath, *resources]
+    said = run([*JAVA, *JVM_QUICK, "-cp", join(classpath), "shop.Launch", *classes], env=environment)
+    failures = re.findall(r"(?m)^junit FAILED.*(?:\n(?!junit ).*){0,12}|^Caused by.*", said)
+    assert "junit FAILED" not in said, "\n".join(failures)
+    return said.count("junit SUCCESSFUL")
 
 
 def mysql_jdbc_url(database, driver=None):

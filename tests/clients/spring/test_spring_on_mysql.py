@@ -1,0 +1,15 @@
+# ctest: LABEL mysql,slow TIMEOUT 1800 TAKES 70
+"""test_spring_connections.py and the text of watched values, on MySQL itself."""
+
+import pytest
+from test_spring_connections import check
+from test_spring_digests import check_text
+
+
+def test_connections(place, request, mysql_server):
+    check(place, mysql_server, 4, request)
+
+
+@pytest.mark.parametrize("driver", ["mysql", "mariadb"])
+def test_watched_values__are_the_servers_text(mysql_server, driver):
+    check_text(mysql_server, driver)
