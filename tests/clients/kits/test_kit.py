@@ -90,6 +90,14 @@ def test_enqueue__follows_the_transaction_and_work_sees_the_tests_rows(kit, stac
     assert (stack.paid(), kit.state("payout", "no")) == (1, None)
 
 
+def test_inside__a_statement_does_not_commit_the_tests_transaction(kit, shop, contract):
+    with stack_of(shop, "sqlalchemy") as stack, stack.database.connect() as connection:
+        kit.inside(connection)
+        with kit.run(watch="SELECT 1"):
+            connection.exec_driver_sql(pay(contract))
+    assert shop.paid(contract) == []
+
+
 def test_basis__blocks_a_later_attempt_only_after_a_possible_commit(kit):
     for name, commits in [("may", True), ("june", True), ("july", False)]:
         run = kit.run("settlement", name, ["contract/1"], transactional=name != "may")

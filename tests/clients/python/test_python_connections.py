@@ -129,6 +129,12 @@ def test_tenant__of_a_translate_map_is_watched_or_refused(client, shop, tenant, 
     assert tenant.paid() == []
 
 
+def test_watch__may_quote_any_text(client, shop, name):
+    quoted = '"😀"' if shop.dialect == "mysql" else f'1 AS "{"a" * 64}"'
+    with stack_of(shop, "driver") as stack:
+        client.run("settlement", name, database=stack.database, watch=f"SELECT {quoted} FROM contract").finish()
+
+
 def at_once(client, shop, name, stack, work):
     """Three runs with a pin and a watch, all of which are in their work together."""
     contracts, barrier = [shop.contract() for _ in range(3)], threading.Barrier(3, timeout=60)

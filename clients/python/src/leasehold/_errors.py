@@ -1,5 +1,7 @@
 """The exceptions of this package."""
 
+from typing import Any
+
 from ._wire import Json, parse_time
 
 
@@ -66,6 +68,10 @@ class BasisChanged(LeaseError):
         self.result = result
         self.changes: list[Json] = result.get("changes", [])
         self.has_finished = cause is None
+
+    @classmethod
+    def of(cls, run: Any, cause: str) -> "BasisChanged":
+        return cls({"kind": run.kind, "lease": run.name, "basis": "changed"}, cause)
 
     def __str__(self) -> str:
         name = f"{self.result['kind']}/{self.result['lease']}"

@@ -76,7 +76,8 @@ def start(
 
 def _refuse_mixture(run: Run) -> None:
     if run._would_mix:
-        raise run._attempt.changed(
+        raise BasisChanged.of(
+            run,
             "an earlier attempt may have committed work, and its guarded rows or watched queries have changed since. "
             "Discard that work, and redo it in a run with afresh=True that uses gate instead of once",
         )

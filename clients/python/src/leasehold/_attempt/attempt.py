@@ -10,7 +10,7 @@ from typing import Any
 
 from .. import _async
 from .._db import gate, sql
-from .._errors import BasisChanged, LeaseError, LeaseLost, NotCommitted
+from .._errors import LeaseError, LeaseLost, NotCommitted
 from .._link.link import clock, credentials
 from .._wire import Json
 from .checks import Basis, Check, Hold, Moment, Route, checks_at
@@ -103,9 +103,6 @@ class Attempt:
         if not self.held:
             self.ledger.facts.add(Fact.REFUSED)
         self.check()
-
-    def changed(self, cause: str) -> BasisChanged:
-        return BasisChanged({"kind": self.kind, "lease": self.name, "basis": "changed"}, cause)
 
     def hand_out(self) -> None:
         """Writes may now commit unseen, as in another process."""

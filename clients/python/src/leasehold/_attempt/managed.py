@@ -130,11 +130,12 @@ def _in_autocommit(route: Route, statement: Statement) -> contextlib.AbstractCon
         return contextlib.nullcontext()
     if dialect != sql.POSTGRESQL:  # on MySQL a BEGIN would end LOCK TABLES, and a COMMIT would drop unread results
         return _writing(route, _hold_beside(statement))
-    if status == sql.OPEN and sql.is_autocommit(route.driver):  # after the work's own BEGIN
+    is_in_test = not (sql.is_autocommit(route.driver) or sql.has_left_transaction(route.driver))
+    if status == sql.OPEN and not is_in_test:  # after the work's own BEGIN
         return _writing(route, Hold.HERE, Moment.TRANSACTION)
     if not any(attempt.basis.has_checks for attempt in current()):
         return _writing(route, Hold.HERE)
-    if status != sql.IDLE or may_commit(statement, route.driver):
+    if is_in_test or status != sql.IDLE or may_commit(statement, route.driver):
         return _writing(route, _hold_beside(statement))
     return _writing(route, Hold.HERE) if statement.runs_alone else _in_own_transaction(route, statement)
 

@@ -8,7 +8,7 @@ from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, Hold, Moment, Route
 from .._db import sql
 from .._db.database import Database, Source
-from .._errors import LeaseError
+from .._errors import BasisChanged, LeaseError
 from .._link.kafka import log
 from .._link.link import clock
 from . import digest
@@ -61,7 +61,7 @@ class RunBasis(Basis):
         pinned = self._pin.take(attempt, resources, until) if self._pin else None
         for watcher in self._watchers:
             if not watcher.take(max(until, clock() + LAG_S)):
-                raise attempt.changed(f"its replica lags behind the primary, so it did not begin: {watcher}")
+                raise BasisChanged.of(attempt, f"its replica lags behind the primary, so it did not begin: {watcher}")
         texts = [watcher.text for watcher in self._watchers]
         return digest.of_attempt(pinned, texts, earlier, lambda: [one.old_form() for one in self._watchers])
 
@@ -91,7 +91,7 @@ class RunBasis(Basis):
             found = found._replace(sees_commits=True)
         for watcher in self._watchers if Check.WATCH in checks else ():
             if not watcher.allows_commit(route, found, hold is Hold.HERE or is_postgresql):
-                raise self._attempt.changed(f"the result of a watched query has changed: {watcher}")
+                raise BasisChanged.of(self._attempt, f"the result of a watched query has changed: {watcher}")
         pin, compare = self._pin, Check.COMPARE in checks
         with contextlib.ExitStack() as held:
             is_due = compare or Check.VERIFY in checks

@@ -13,7 +13,7 @@ from typing import Any
 from .._attempt.attempt import Attempt
 from .._db import sql
 from .._db.database import Database, begin
-from .._errors import LeaseError, LeaseLost, refusal
+from .._errors import BasisChanged, LeaseError, LeaseLost, refusal
 from .._link.kafka import log
 from .._link.link import clock
 from .._wire import fields
@@ -143,7 +143,7 @@ class Pin:
 
     def error_of(self, cause: str) -> LeaseError:
         if cause.startswith("changed"):
-            return self._attempt.changed("its guarded rows have changed")
+            return BasisChanged.of(self._attempt, "its guarded rows have changed")
         hint = f"; {OLD_SNAPSHOT}" if cause.startswith("lost") else ""
         return LeaseLost(f"{self._attempt} no longer holds its rows: {cause}{hint}")
 

@@ -1,5 +1,6 @@
 """Watched queries: an order-independent digest of their rows, which is compared with the first."""
 
+import re
 import sys
 import time
 from collections.abc import Callable
@@ -18,10 +19,12 @@ T = TypeVar("T")
 
 LAG_RETRY_S = 0.2
 _GONE = (1054, 1146, 1356)  # MySQL's unknown column, missing table and broken view
+_NAME = re.compile("[\x01-\uffff]{1,64}")  # MySQL refuses to compare a table's name with any other text
 _TABLES = {
     sql.POSTGRESQL: """SELECT relname::text AS name, nspname::text AS schema
                          FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
-                        WHERE relname IN ({}) AND pg_table_is_visible(pg_class.oid)""",
+                        WHERE relname = ANY (ARRAY[{}]::text[]::name[])
+                          AND pg_table_is_visible(pg_class.oid)""",
     sql.MYSQL: """SELECT table_name, table_schema FROM information_schema.tables
                    WHERE table_name IN ({}) AND table_schema = DATABASE()""",
 }
@@ -119,7 +122,9 @@ class Watcher:
     def check_names(self, names: set[tuple[str | None, str]]) -> None:
         """Raises if the work reads a watched table in another schema."""
         for schema, name in names:
-            watched = {one or self._tables.get(name) for one, other in self._names if other == name} - {None}
+            watched = {one or self._tables.get(name) for one, other in self._names if other.lower() == name.lower()} - {
+                None
+            }
             if watched and schema not in watched:
                 raise LeaseError(
                     f"the run reads {schema}.{name}, but watches {watched.pop()}.{name}: "
@@ -133,7 +138,7 @@ class Watcher:
         return route.home is None or bool(homes & {route.home, None})
 
     def _tables_in(self, driver: Any) -> dict[str, str]:
-        names = [name for schema, name in self._names if schema is None]
+        names = [name for schema, name in self._names if schema is None and _NAME.fullmatch(name)]
         if not names or not (dialect := sql.dialect(driver)):
             return {}
         found = sql.rows(driver, _TABLES[dialect].format(", ".join(["%s"] * len(names))), names)

@@ -7,6 +7,7 @@ from typing import Any
 from .._attempt.checks import Check
 from .._basis.basis import RunBasis
 from .._db.database import Source, check_source
+from .._errors import BasisChanged
 
 
 class LocalBasis(RunBasis):
@@ -19,7 +20,7 @@ class LocalBasis(RunBasis):
 
     def checking(self, checks: Container[Check], *_: Any) -> AbstractContextManager[bool]:  # type: ignore[override]
         if self.has_checks and self.is_changed and Check.WATCH in checks:
-            raise self._attempt.changed("the test has changed its basis")
+            raise BasisChanged.of(self._attempt, "the test has changed its basis")
         return nullcontext(False)
 
     def verdict(self, checks: Container[Check]) -> str | None:
