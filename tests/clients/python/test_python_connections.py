@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 20
+# ctest: LABEL clients,slow TIMEOUT 900 TAKES 50
 """The Python client reads what the run reads, and leaves the application's connections and pools as they were."""
 
 import contextlib
@@ -24,12 +24,12 @@ from waiting import eventually
 
 RATES = "SELECT id, rate FROM contract"
 RELEASE = "dfea9a8"  # 0.3.0
-SERVERS = ["postgresql", pytest.param("mariadb", marks=pytest.mark.slow)]
+SERVERS = ["postgresql", "mariadb"]
 psycopg_pool = importlib.import_module("psycopg_pool")
 
 
 def on(server):
-    return pytest.mark.parametrize("shop", [one for one in SERVERS if server in str(one)], indirect=True)
+    return pytest.mark.parametrize("shop", [server], indirect=True)
 
 
 @pytest.fixture(scope="module", params=SERVERS)
@@ -297,7 +297,6 @@ def released(place, shop, program):
     return subprocess.run(command, env=environment, stdout=subprocess.PIPE, check=True, timeout=120).stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_edited", [False, True])
 def test_released_client__its_failed_run_continues_on_the_same_basis(place, client, shop, contract, name, is_edited):
     arguments = "settlement", name, [f"contract/{contract}"]
@@ -310,7 +309,6 @@ def test_released_client__its_failed_run_continues_on_the_same_basis(place, clie
             client.run(*arguments, database=stack.database, watch=watch).finish()
 
 
-@pytest.mark.slow
 def test_released_client__its_pickles_pass_the_gate(place, shop, contract, name):
     program = f"""client = leasehold.Client(database=connect)
 run = client.run("settlement", {name!r}, ["contract/{contract}"], ttl=600)

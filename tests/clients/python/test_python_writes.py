@@ -1,13 +1,16 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 15
 """Whichever way a framework sends a write, it commits while the run is live, and not after a revocation."""
 
+import asyncio
 import contextlib
 import importlib
 import io
 
 import pytest
 
+from applications import python
 from frameworks import client_of, leasehold, sqlalchemy, stack_of, url_of
+from processes import run as run_program
 from services import state_of
 from shops import edit, shop_on
 
@@ -127,6 +130,46 @@ def test_copy__in_sqlalchemy(shop, contract, pays_only_while_live, method, endin
     level = "AUTOCOMMIT" if ending == "autocommit" else "READ COMMITTED"
     engine = sqlalchemy.create_engine(url, isolation_level=level, poolclass=sqlalchemy.NullPool)
     pays_only_while_live(engine, write)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_debug", [False, True])
+@pytest.mark.parametrize("method", ["copy_from", "copy_expert"])
+def test_copy__in_django_over_psycopg2(place, shop, contract, name, method, is_debug):
+    arguments = "rows, 'payout', columns=['contract_id', 'rate']" if method == "copy_from" else f"{COPY!r}, rows"
+    with stack_of(shop, "django") as django:
+        program = f"""import io, sys, django.conf, leasehold
+sys.modules["psycopg"] = None  # Django would prefer it
+django.conf.settings.configure(DATABASES={{"default": {django.connection.settings_dict!r}}}, DEBUG={is_debug})
+from django.db import connection
+try:
+    with leasehold.Client().run("settlement", {name!r}, ["contract/{contract}"], database="default"):
+        for _ in range(2):
+            rows = io.StringIO("{contract}\\t70\\n")
+            connection.cursor().{method}({arguments})
+            connection.connection.cursor().execute("SELECT lease_guard.revoke_pin('settlement/{name}')")
+except leasehold.LeaseLost as error:
+    print(error)"""
+    assert "revoked" in run_program([*python(), "-c", program], env=place.environment(), limit=120)
+    assert shop.paid(contract) == [70]
+
+
+@pytest.mark.parametrize("form", ["autocommit", "after a commit by text"])
+@pytest.mark.parametrize("driver", ["asyncpg", "psycopg"])
+def test_asyncio__is_checked_outside_a_transaction(client, shop, contract, name, driver, form):
+    async def settle():
+        level = "AUTOCOMMIT" if form == "autocommit" else "READ COMMITTED"
+        url, resources = url_of(shop, f"postgresql+{driver}"), [f"contract/{contract}"]
+        engine = sqlalchemy.ext.asyncio.create_async_engine(url, isolation_level=level, poolclass=sqlalchemy.NullPool)
+        async with client.arun("settlement", name, resources, database=engine), engine.connect() as connection:
+            for _ in range(2):
+                await connection.exec_driver_sql(INSERT.format(contract))
+                await connection.exec_driver_sql("COMMIT")
+                shop.revoke(f"settlement/{name}")
+
+    with pytest.raises(leasehold.LeaseLost, match="revoked"):
+        asyncio.run(settle())
+    assert shop.paid(contract) == [70]
 
 
 def test_psycopg2__after_a_commit_by_text_each_statement_is_checked(shop, contract, pays_only_while_live):
