@@ -41,7 +41,7 @@ def attempt(lane, digest=None, committing=None, **fields):
 def test_later_attempt__is_compared_with_the_first(lane, ending, digest, basis):
     ENDINGS[ending](lane, attempt(lane, "aa", committing=True))
     grant = attempt(lane)
-    assert last(lane) == {"earlier_commits": True}
+    assert last(lane) == {"earlier_commits": True, "earlier_digest": "aa"}
     assert said(lane, grant.says("renew", read_digest=digest)) == {"basis": basis, "earlier_commits": True}
     assert said(lane, grant.says("finish", basis="unchanged")) == {"basis": basis}
 

@@ -80,10 +80,10 @@ static bool find_column(struct fence *fence) {
     return true;
 }
 
-/* A check costs twenty times as much as a row in bulk, and its locks last until the commit. So a row skips it if the
- * statement's previous row had the same fence. A statement is known by the microsecond of its start. A session can
- * freeze that clock, so the previous row must also be less than 50 microseconds old, in which no transaction can end
- * and another begin. An AFTER trigger sees the value that other triggers have set. */
+/* A check costs twenty times as much as a row in bulk, and its locks last until the commit. So further rows of the
+ * statement skip it. A statement is known by the microsecond of its start. A session can freeze that clock, so a check
+ * is remembered for only 2 ms of real time, and not at all at a whole second. An AFTER trigger sees the value that
+ * other triggers have set. */
 static void add_trigger(const struct fence *fence, const char *event, struct buf *script) {
     const char *database = fence->session.database.text, *schema = fence->table.schema.text;
     struct buf name = BUF_INIT, column = BUF_INIT;
@@ -96,17 +96,16 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
     mysql_append_name(database, schema, name.data, script);
     buf_appendf(script, " AFTER %s ON ", event);
     mysql_append_name(database, schema, fence->table.name.text, script);
-    buf_append_text(script, " FOR EACH ROW\nBEGIN IF NOT @lease_guard_restoring <=> 1");
+    buf_append_text(script, " FOR EACH ROW\nBEGIN IF ");
     if (strcmp(event, "update") == 0)
-        buf_appendf(script, " AND NOT OLD.%s <=> NEW.%s", column.data, column.data);
+        buf_appendf(script, "NOT OLD.%s <=> NEW.%s AND ", column.data, column.data);
     buf_appendf(script,
-                " THEN\n"
-                "  IF (@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
-                "      AND SYSDATE(6) - @lease_guard_row_at BETWEEN 0.000001 AND 0.00005) IS NOT TRUE THEN\n"
-                "    CALL lease_guard.admit_fence(NEW.%s);\n"
-                "    SET @lease_guard_fence = NEW.%s, @lease_guard_began = @@timestamp;\n"
-                "  END IF;\n"
-                "  SET @lease_guard_row_at = SYSDATE(6) + 0;\n"
+                "(@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
+                "    AND SYSDATE(6) < CAST(@lease_guard_until AS DATETIME(6))) IS NOT TRUE\n"
+                "    AND NOT @lease_guard_restoring <=> 1 THEN\n"
+                "  CALL lease_guard.admit_fence(NEW.%s);\n"
+                "  SET @lease_guard_fence = NEW.%s, @lease_guard_began = NULLIF(@@timestamp, FLOOR(@@timestamp)),\n"
+                "      @lease_guard_until = SYSDATE(6) + INTERVAL 2000 MICROSECOND;\n"
                 "END IF; END",
                 column.data, column.data, column.data);
     mysql_script_end_statement(script);

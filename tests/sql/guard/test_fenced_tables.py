@@ -31,6 +31,7 @@ WRITES = [
     "INSERT INTO parted VALUES (1, 'new', {})",
     "INSERT INTO parted_sent VALUES (1, 'sent', {})",
 ]
+ANY_LEVEL = [LEVELS[0], *(pytest.param(level, marks=pytest.mark.slow) for level in LEVELS[1:])]
 COUNT = "SELECT (SELECT count(*) FROM payout) + count(*) FROM parted"
 
 
@@ -142,7 +143,7 @@ def test_updates__pass_unless_they_change_the_fence(host):
         assert cause(writer, f"DELETE FROM {table}") is None
 
 
-@pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.parametrize("level", ANY_LEVEL)
 @pytest.mark.parametrize("has_rows", [False, True])
 def test_open_write__keeps_successors_and_edits_out_until_it_ends(host, level, has_rows):
     writer, editor, fence = host.connect(), host.connect(), host.start(has_rows)
@@ -155,7 +156,7 @@ def test_open_write__keeps_successors_and_edits_out_until_it_ends(host, level, h
     assert host.start(has_rows)
 
 
-@pytest.mark.parametrize("level", LEVELS)
+@pytest.mark.parametrize("level", ANY_LEVEL)
 def test_write__is_refused_from_a_snapshot_that_still_shows_the_run(host, level):
     writer, fence = host.connect(), host.start()
     begin(writer, level)

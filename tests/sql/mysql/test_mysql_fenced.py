@@ -113,11 +113,19 @@ def test_busy_revocation__stops_later_transactions(shop):
 def test_check__is_not_remembered_beyond_its_locks(shop, clock):
     writer, pin = shop.session(), empty_pin(shop)
     writer(f"SET timestamp = {clock}, autocommit = 0")
-    for statement in (WRITES[3], "ROLLBACK", INSERT):
+    for statement in (WRITES[3], "ROLLBACK", *["DO SLEEP(0.01)"] * ("(6)" in clock), INSERT):
         writer(statement.format(pin.fence))
     assert shop.pin(run=pin.run).open() == "busy"
     writer("COMMIT")
+    writer("DO SLEEP(0.01)")  # under a frozen clock, a check counts for 2 ms
     assert revoke(shop, pin) == "revoked" and cause(writer, INSERT, pin.fence) == "revoked"
+
+
+def test_statement__is_not_checked_for_each_row(shop):
+    """A check that is repeated after 2 ms on a busy machine still covers several rows."""
+    pin, calls = empty_pin(shop), "SHOW SESSION STATUS LIKE 'Com_call_procedure'"
+    shop.sql("INSERT INTO paid (fence) VALUES " + ", ".join([f"({pin.fence})"] * 2000))
+    assert 0 < int(shop.sql(calls)[0][1]) < 1000
 
 
 def test_old_rows__can_be_copied_and_restored(shop, any_mysql_server):
