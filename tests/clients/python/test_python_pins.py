@@ -12,10 +12,10 @@ from datetime import UTC, datetime
 import pytest
 
 from frameworks import client_of, leasehold, stack_of
+from python.test_python_asyncio import STACKS, Stack
 from races import pin_outcomes
 from services import result_of, state_of
 from shops import edit, pay, run_on, shop_on
-from test_python_asyncio import STACKS, Stack
 from waiting import eventually
 
 SHORT_S = 6
