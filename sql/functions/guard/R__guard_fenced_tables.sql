@@ -45,7 +45,7 @@ GRANT EXECUTE ON FUNCTION lease_guard.admit_fence, lease_guard.note_update TO PU
 
 -- From the catalog, so it follows renames. Clients pin if it has a row with needs_pin.
 CREATE OR REPLACE VIEW lease_guard.fenced_tables AS
-  SELECT t.tgrelid::regclass::text AS table_name, a.attname::text AS column_name,
+  SELECT t.tgrelid::regclass::text AS table_name, a.attname::text COLLATE "default" AS column_name,
          EXISTS (SELECT FROM pg_proc p WHERE p.proname = 'open_pin' AND p.pronamespace = 'lease_guard'::regnamespace) AS needs_pin
     FROM pg_trigger t
     JOIN pg_depend d ON d.classid = 'pg_trigger'::regclass AND d.objid = t.oid AND d.refobjid = t.tgrelid
@@ -69,9 +69,9 @@ CREATE OR REPLACE VIEW lease.fenced_table_damage AS
                     WHERE 2 > (SELECT count(*) FROM pg_trigger t WHERE t.tgrelid = p AND t.tgenabled IN ('O', 'A')
                                   AND t.tgname IN ('lease_fence_insert', 'lease_fence_update')))
   )
-  SELECT d.table_name, d.code, d.finding,
+  SELECT d.table_name COLLATE "default", d.code, d.finding,
          CASE d.code WHEN 'fence_table_dropped' THEN format('SELECT lease.unfence_table(%L)', d.table_name)
-                     ELSE format('SELECT lease.fence_table(%L, %L)', d.table_name, d.column_name) END AS remedy
+                     ELSE format('SELECT lease.fence_table(%L, %L)', d.table_name, d.column_name) END COLLATE "default" AS remedy
     FROM damage d;
 
 -- Locks a table in short tries, so that the application's statements do not queue behind the wait.
