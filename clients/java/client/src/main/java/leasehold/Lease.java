@@ -159,7 +159,8 @@ public abstract class Lease {
         if (!isInProcess && transaction == null && !connection.getAutoCommit()) {
             attempt.checks.atGate(connection);
         }
-        List<Pass> passes = resources.stream().map(one -> new Pass(one, Gate.keyOf(credentials(), effect))).toList();
+        String key = Gate.keyOf(credentials(), effect);
+        List<Pass> passes = resources.stream().map(resource -> new Pass(resource, key)).toList();
         Gate.Admission admission;
         try {
             admission = isInProcess

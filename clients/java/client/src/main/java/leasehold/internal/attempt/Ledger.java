@@ -97,7 +97,10 @@ public final class Ledger {
         }
         boolean isRedundant = entry.hasDuplicate && !entry.hasEffects(); // it found its work already done
         if (outcome == Outcome.COMMITTED || outcome == Outcome.COMPLETED) {
-            facts.addAll(List.of(Fact.OUTPUT, Fact.COMMIT, outcome == Outcome.COMPLETED ? Fact.COMPLETE : Fact.COMMIT));
+            facts.addAll(List.of(Fact.OUTPUT, Fact.COMMIT));
+            if (outcome == Outcome.COMPLETED) {
+                note(Fact.COMPLETE);
+            }
             failed.remove(entry.name);
             owed.removeAll(entry.passes);
             owed.addAll(entry.undone);

@@ -2,7 +2,6 @@ package leasehold.internal.basis;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.sql.Savepoint;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import leasehold.LeaseException;
@@ -56,7 +55,11 @@ public final class Watch {
                 || (Dialect.addressOf(work).equals(address) ? Dialect.schemaOf(work).equals(schema) : !followsWork)) {
             return true;
         }
-        Savepoint before = dialect == Dialect.POSTGRESQL && !work.getAutoCommit() ? work.setSavepoint() : null;
+        boolean mayAbort = dialect == Dialect.POSTGRESQL
+                && (!work.getAutoCommit() || "OPEN".equals(Dialect.stateOf(work)));
+        if (mayAbort) {
+            Dialect.query(work, "SAVEPOINT leasehold_watch");
+        }
         try {
             return first.equals(query.read(work));
         } catch (SQLException error) {
@@ -65,9 +68,8 @@ public final class Watch {
             }
             return true;
         } finally {
-            if (before != null) {
-                work.rollback(before);
-                work.releaseSavepoint(before);
+            if (mayAbort) {
+                Dialect.query(work, "ROLLBACK TO leasehold_watch; RELEASE leasehold_watch");
             }
         }
     }

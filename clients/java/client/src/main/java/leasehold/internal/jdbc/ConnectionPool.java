@@ -61,11 +61,14 @@ record ConnectionPool(DataSource source, Kind kind) {
         return new ConnectionPool(source, Kind.UNKNOWN);
     }
 
-    /** Whether a caller would have to wait. */
+    /** Whether a caller might have to wait for a connection to come back. */
     boolean isFull() throws SQLException {
         return switch (kind) {
-            case HIKARI -> get("getHikariPoolMXBean") != null && (int) get("getMaximumPoolSize")
-                    <= (int) call(get("getHikariPoolMXBean"), "getActiveConnections");
+            case HIKARI -> { // while it grows, those who wait may take every connection that it has room for
+                Object pool = get("getHikariPoolMXBean");
+                yield pool != null && ((int) call(pool, "getThreadsAwaitingConnection") > 0
+                        || (int) call(pool, "getActiveConnections") >= (int) get("getMaximumPoolSize"));
+            }
             case TOMCAT -> (int) get("getActive") >= (int) get("getMaxActive");
             case DBCP -> (int) get("getMaxTotal") >= 0 && (int) get("getNumActive") >= (int) get("getMaxTotal");
             case UNKNOWN -> false;
