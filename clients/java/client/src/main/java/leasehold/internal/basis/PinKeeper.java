@@ -25,6 +25,7 @@ public final class PinKeeper {
     private final ReentrantLock turn = new ReentrantLock(true);
     private Borrowed reserved;
     private boolean isRetired;
+    private Thread exercise;
 
     private PinKeeper(Map<Object, PinKeeper> keepers, Object key, Guards guards) {
         this.keepers = keepers;
@@ -56,6 +57,9 @@ public final class PinKeeper {
             reserved.limitSilence(silenceMs);
             return work.on(reserved.connection);
         } catch (SQLException error) {
+            if (reserved != null && String.valueOf(error.getSQLState()).startsWith("08")) {
+                exercisePool();
+            }
             giveBack();
             throw error;
         } finally {
@@ -77,6 +81,14 @@ public final class PinKeeper {
             giveBack();
         } finally {
             turn.unlock();
+        }
+    }
+
+    /** What broke this connection has probably broken the pool's, on which the work would spend its whole timeout. */
+    private void exercisePool() {
+        if (exercise == null || !exercise.isAlive()) {
+            exercise = Link.daemon("leasehold-pool", guards.database()::exercisePool);
+            exercise.start();
         }
     }
 

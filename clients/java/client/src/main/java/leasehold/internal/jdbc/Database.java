@@ -39,6 +39,15 @@ public final class Database {
         return Interceptor.exempt(() -> new Borrowed(own(server), true));
     }
 
+    /** Takes a connection and returns it, which makes a pool test its idle ones and replace those that are dead. */
+    public void exercisePool() {
+        try {
+            pool.source().getConnection().close();
+        } catch (SQLException | RuntimeException error) {
+            Link.LOG.debug("the pool has no connection: {}", error.getMessage());
+        }
+    }
+
     private Connection own(Object server) throws SQLException {
         Connection connection = null;
         try {
