@@ -4,11 +4,11 @@
 import json
 
 import pytest
-from rule_tables import HERE, rows
 
 from java_client import JAVA
 from kafka import JVM_QUICK
 from processes import run
+from rule_tables import HERE, rows
 from spring_builds import compile_java, join, kit, libraries, starter
 
 STATEMENTS = [

@@ -2,6 +2,7 @@
 """test_spring_connections.py and the text of watched values, on MySQL itself."""
 
 import pytest
+
 from test_spring_connections import check
 from test_spring_digests import check_text
 

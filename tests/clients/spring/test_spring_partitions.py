@@ -12,6 +12,8 @@ def jvms(request, place):
     options = {"boot": request.param, "properties": {"leasehold.database": "dataSource"}}
     with Application(place, "jpa", **options) as manager, Application(place, "jpa", **options) as worker:
         yield manager, worker
+    for (table,) in place.database.query("SELECT tablename FROM pg_tables WHERE tablename ~ '^batch_(job|step)'"):
+        place.database.query(f"DROP TABLE {table} CASCADE")  # the next version has other tables
 
 
 @pytest.mark.parametrize("launch", ["job:listener.manager(chunk)", "leased(job:manager(chunk))"])
