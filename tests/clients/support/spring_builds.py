@@ -51,17 +51,17 @@ def compile_java(name, sources, classpath):
     return cached(f"{name}-{content}", lambda target: run([*javac, "-d", target, *sources]))
 
 
-def starter():
+def starter(modules=MODULES):
     """The class path entries of the client and the starter."""
     folders = ["client/src/main", "spring-boot-starter/src/main"]
-    sources = sorted(source for folder in folders for source in (MODULES / folder).rglob("*.java"))
+    sources = sorted(source for folder in folders for source in (modules / folder).rglob("*.java"))
     both = libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("*.jar"))
-    return [compile_java("starter", sources, both), MODULES / "spring-boot-starter/src/main/resources"]
+    return [compile_java("starter", sources, both), modules / "spring-boot-starter/src/main/resources"]
 
 
-def kit():
-    folder = MODULES / "test-kit/src/main"
-    classpath = starter() + libraries(3)
+def kit(modules=MODULES):
+    folder = modules / "test-kit/src/main"
+    classpath = starter(modules) + libraries(3)
     return [compile_java("kit", sorted(folder.rglob("*.java")), classpath), folder / "resources"]
 
 

@@ -1,16 +1,19 @@
 # ctest: LABEL compat TIMEOUT 300
-"""The current Java and Python clients offer everything that those of 0.2.0 did."""
+"""The current Java and Python clients offer everything that the released ones did."""
 
 import json
 import sys
 from pathlib import Path
 
+import pytest
+
 import release
 from client_probes import java_library, java_probe
 from processes import run
 from signatures import java_members
+from spring_builds import kit, starter
 
-RELEASED = release.SECOND
+each_release = pytest.mark.parametrize("released", [release.SECOND, release.THIRD], ids=["0.2.0", "0.3.0"])
 
 
 def python_api(tree):
@@ -26,18 +29,29 @@ def accepts_the_same_calls(old, new):
     return is_kept and all(default is not None or kind.startswith("VAR_") for _, kind, default in added)
 
 
-def test_python_client_keeps_its_names_and_parameters():
-    old, new = python_api(release.source(RELEASED)), python_api(release.ROOT)
+@each_release
+def test_python_client_keeps_its_names_and_parameters(released):
+    old, new = python_api(release.source(released)), python_api(release.ROOT)
     assert "Client.run" in old
     assert old.keys() - new.keys() == set()
     assert {name: new[name] for name in old if not accepts_the_same_calls(old[name], new[name])} == {}
 
 
-def test_java_client_keeps_its_public_members():
-    old = java_members(java_library(release.source(RELEASED)))
+@each_release
+def test_java_client_keeps_its_public_members(released):
+    old = java_members(java_library(release.source(released)))
     assert ("leasehold.RunBuilder", "public leasehold.Run start()") in old
     assert old - java_members(java_library(release.ROOT)) == set()
 
 
-def test_released_java_program_compiles_against_the_current_client():
-    assert (java_probe(release.source(RELEASED), release.ROOT) / "ClientProbe.class").exists()
+@pytest.mark.slow
+def test_starter_and_test_kit_keep_their_public_members():
+    released = release.source(release.THIRD) / "clients/java"
+    old, new = (java_members(starter(*modules)[0]) | java_members(kit(*modules)[0]) for modules in ((released,), ()))
+    assert ("leasehold.TestLeasehold", "public void reset()") in old
+    assert old - new == set()
+
+
+@each_release
+def test_released_java_program_compiles_against_the_current_client(released):
+    assert (java_probe(release.source(released), release.ROOT) / "ClientProbe.class").exists()
