@@ -151,13 +151,15 @@ bool app_db_query(struct app_db *db, const char *sql, const char *const *paramet
     return is_ok;
 }
 
-static bool read_cursor(struct db *db, const char *sql, const struct app_reader *reader, struct error *error) {
+static bool read_cursor(struct db *db, const char *sql, bool is_in_utc, const struct app_reader *reader,
+                        struct error *error) {
     struct buf declaration = BUF_INIT;
     size_t rows = 0;
     buf_appendf(&declaration, "DECLARE lease_stream NO SCROLL CURSOR FOR %s", sql);
-    bool is_ok = db_begin(db, error) &&
-                 db_execute(db, "SET TRANSACTION READ ONLY; SET LOCAL search_path TO DEFAULT", error) &&
-                 query_postgresql(db, buf_text(&declaration), NULL, &rows, error);
+    bool is_ok =
+        db_begin(db, error) && db_execute(db, "SET TRANSACTION READ ONLY; SET LOCAL search_path TO DEFAULT", error) &&
+        (is_in_utc || db_execute(db, "SET LOCAL TimeZone TO DEFAULT; SET LOCAL IntervalStyle TO DEFAULT", error)) &&
+        query_postgresql(db, buf_text(&declaration), NULL, &rows, error);
     buf_release(&declaration);
     do
         is_ok = is_ok && query_postgresql(db, "FETCH 1000 FROM lease_stream", reader, &rows, error);
@@ -165,10 +167,11 @@ static bool read_cursor(struct db *db, const char *sql, const struct app_reader 
     return is_ok;
 }
 
-bool app_db_stream(struct app_db *db, const char *sql, const struct app_reader *reader, struct error *error) {
+bool app_db_stream(struct app_db *db, const char *sql, bool is_in_utc, const struct app_reader *reader,
+                   struct error *error) {
     struct error later; /* a failed rollback breaks the connection, which the next call reports */
     if (db->postgresql != NULL) {
-        bool is_ok = read_cursor(db->postgresql, sql, reader, error) || fail_postgresql(error);
+        bool is_ok = read_cursor(db->postgresql, sql, is_in_utc, reader, error) || fail_postgresql(error);
         (void)db_rollback(db->postgresql, &later);
         return is_ok;
     }

@@ -52,8 +52,9 @@ bool app_db_query(struct app_db *db, const char *sql, const char *const *paramet
                   const struct app_reader *reader, struct error *error) MUST_USE;
 
 /* Runs a user's query in a read-only transaction of its own, in bounded memory. Names are resolved as in the login's
- * other sessions. */
-bool app_db_stream(struct app_db *db, const char *sql, const struct app_reader *reader, struct error *error) MUST_USE;
+ * other sessions, and so are times, unless `is_in_utc` asks PostgreSQL for UTC and ISO 8601. */
+bool app_db_stream(struct app_db *db, const char *sql, bool is_in_utc, const struct app_reader *reader,
+                   struct error *error) MUST_USE;
 
 struct app_answer {
     char outcome[32];

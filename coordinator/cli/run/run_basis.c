@@ -126,12 +126,12 @@ static bool watch_query(struct app_db *db, const char *query, bool is_released, 
     struct digest_sum sum = {.is_released = is_released};
     struct buf sql = BUF_INIT;
     if (is_released || app_db_dialect(db) == APP_MYSQL) {
-        bool is_ok = app_db_stream(db, query, &(struct app_reader){digest_sum_add, &sum}, error);
+        bool is_ok = app_db_stream(db, query, is_released, &(struct app_reader){digest_sum_add, &sum}, error);
         digest_sum_append(&sum, digests);
         return is_ok;
     }
     digest_append_statement(query, &sql);
-    bool is_ok = app_db_stream(db, buf_text(&sql), &(struct app_reader){digest_take_answer, digests}, error);
+    bool is_ok = app_db_stream(db, buf_text(&sql), false, &(struct app_reader){digest_take_answer, digests}, error);
     buf_release(&sql);
     return is_ok;
 }

@@ -304,3 +304,12 @@ def test_password__is_read_from_its_file_again_for_each_connection(app, guarded,
         assert (app.go(), app.basis()) == (YES, ["unchanged"])
     finally:
         app.query(f"DROP USER {user}")
+
+
+@pytest.mark.parametrize("app", ["postgresql"], indirect=True)
+def test_watch__reads_times_in_the_zone_of_the_login(app):
+    app.query(f"ALTER DATABASE {app.name} SET timezone = 'Asia/Seoul'")
+    app.query("CREATE TABLE sale AS SELECT timestamptz '2026-06-01 01:00+09' AS at, 5 AS amount")
+    watch = app.watch("SELECT amount FROM sale WHERE at >= '2026-06-01'")
+    app.run(app.sql("UPDATE sale SET amount = 6"), *watch).check(DATA)
+    assert app.basis() == ["changed"]
