@@ -169,12 +169,15 @@ class Run(Lease):
         await _async.in_thread(self.release)
 
     def _begin(self, digest: str | None, types: set[str]) -> None:
-        """Comes before the work. Unless that is transactional, it may commit unseen at any moment."""
+        """Comes before the work. Unless that is transactional, it may commit unseen at any moment.
+
+        The renewal follows the pin, so it is refused after a cancel that found no pin to revoke.
+        """
         attempt, compared = self._attempt, self.basis
         if attempt.basis.has_content or types - self.unguarded:
             attempt.announce = self._announce
         is_committing = attempt.announce is not None and Fact.TRANSACTIONAL not in attempt.ledger.facts
-        if data := fields(digest=digest, committing=is_committing or None):
+        if (data := fields(digest=digest, committing=is_committing or None)) or attempt.basis.has_pin:
             self._call("renew", data | {"ttl_ms": millis(attempt.terms.ttl)}, "renewed")
             self.basis = self.basis if digest else compared  # a first attempt has nothing to be "unchanged" from
 

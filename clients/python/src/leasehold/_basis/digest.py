@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
 from .._db import sql
+from .._db.statements import as_subquery
 
 VERSION = "02"
 FETCH_ROWS = 1000
@@ -52,7 +53,7 @@ def of_query(driver: Any, query: str | None, parameters: Any) -> str:
     if query is None:
         return "0" if sql.dialect(driver) == sql.POSTGRESQL else of_rows(())
     if sql.dialect(driver) == sql.POSTGRESQL:
-        return str(sql.text_of(sql.rows(driver, POSTGRESQL.replace("{query}", query), parameters)[0][0]))
+        return str(sql.text_of(sql.rows(driver, POSTGRESQL.replace("{query}", as_subquery(query)), parameters)[0][0]))
     with _unconverted(driver):
         return of_rows(_stream(driver, query, parameters))
 
@@ -65,7 +66,7 @@ def old_of_query(driver: Any, query: str | None, parameters: Any) -> bytes:
     """The form of release 0.3.0, which depends on the driver's conversions."""
     if query is not None and sql.dialect(driver) != sql.POSTGRESQL:
         return old_of_rows(_stream(driver, query, parameters))
-    sums = query and sql.rows(driver, _OLD_POSTGRESQL.replace("{query}", query), parameters)
+    sums = query and sql.rows(driver, _OLD_POSTGRESQL.replace("{query}", as_subquery(query)), parameters)
     return hashlib.sha256(repr(sums).encode()).digest()
 
 

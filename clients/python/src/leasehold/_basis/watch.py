@@ -155,9 +155,9 @@ class Watcher:
     def _compile(self, source: Source) -> tuple[str | None, Any]:
         """None stands for a query that Django knows to be empty."""
         if isinstance(self._query, str):
-            return self._query.rstrip("; \t\r\n"), self._parameters
+            return self._query, self._parameters
         if hasattr(self._query, "raw_query"):
-            return self._query.raw_query.rstrip("; \t\r\n"), self._query.params
+            return self._query.raw_query, self._query.params
         if hasattr(self._query, "query"):
             alias = source if isinstance(source, str) else self._query.db
             try:

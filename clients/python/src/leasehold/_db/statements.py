@@ -85,14 +85,14 @@ _MAY_COMMIT = r"""SELECT %s::text ~* 'commit|rollback' OR EXISTS (
        AND (lanname NOT IN ('sql', 'plpgsql') OR prosrc ~* '\m(commit|rollback|call)\M'))"""
 
 
-def _tokens(text: str, dialect: str | None) -> Iterator[tuple[str | None, str]]:
+def _tokens(text: str, dialect: str | None) -> Iterator[re.Match[str]]:
     pattern, at = _MYSQL_TOKEN if dialect == sql.MYSQL else _STANDARD_TOKEN, 0
     while token := pattern.search(text, at):
         at, depth = token.end(), int(token.lastgroup == "nested")
         while depth and (mark := _COMMENT_MARK.search(text, at)):
             at, depth = mark.end(), depth + (1 if mark[0] == "/*" else -1)
         if token.lastgroup not in ("skip", "nested"):
-            yield token.lastgroup, token[0]
+            yield token
 
 
 def _kind(code: str, dialect: str | None) -> Kind:
@@ -112,7 +112,7 @@ def classify(text: str, dialect: str | None) -> Statement:
     if _PLAIN_WRITE.fullmatch(text):
         return Statement(Kind.WRITE)
     masks: dict[str | None, str] = {"text": "0", "name": "_"}
-    whole = "".join(f"{masks.get(group, token.lower())} " for group, token in _tokens(text, dialect))
+    whole = "".join(f"{masks.get(token.lastgroup, token[0].lower())} " for token in _tokens(text, dialect))
     codes = re.sub(r"\bbegin atomic .*\bend ", "", whole).split("; ")  # a function's body does not run now
     kind = max(_kind(code, dialect) for code in codes)
     runs_alone, moves = (any(map(pattern.match, codes)) for pattern in (_ALONE, _MOVES))
@@ -140,11 +140,19 @@ def may_commit(statement: Statement, driver: Any) -> bool:
     return statement.kind is Kind.COMMIT
 
 
+def as_subquery(text: str) -> str:
+    """For PostgreSQL: without the semicolons at its end, and the comments after them."""
+    tokens = list(_tokens(text, sql.POSTGRESQL))
+    while tokens and tokens[-1][0] == ";":
+        text = text[: tokens.pop().start()]
+    return text
+
+
 def names(text: str, dialect: str | None) -> set[tuple[str | None, str]]:
     """The names that may be tables, each with the name that qualifies it."""
     fold = str if dialect == sql.MYSQL else str.lower
-    tokens = ((group, token) for group, token in _tokens(text, dialect) if group != "text")
-    parts = [token[1:-1] if group == "name" else fold(token) for group, token in tokens]
+    tokens = (token for token in _tokens(text, dialect) if token.lastgroup != "text")
+    parts = [token[0][1:-1] if token.lastgroup == "name" else fold(token[0]) for token in tokens]
     around = zip(["", "", *parts], ["", *parts], parts, [*parts[1:], ""], strict=False)
     return {
         (schema if dot == "." else None, name)
