@@ -80,9 +80,10 @@ def test_basis__a_change_raises(place, albums, services, name):
 @pytest.mark.parametrize("error", [None, "BasisChanged"])
 def test_basis__survives_a_lost_result(place, albums, services, mirror, name, error):
     mirror.lose_first(lambda record: record.outcome == "finished")
-    service = services.run(transactional=1)
-    service.ask(f"start {name} 0 album/1")
-    service.ask("release 0")
+    crashed, service = services.run(transactional=1), services.run(transactional=1)
+    fence = crashed.ask(f"start {name} 0 album/1")["fence"]
+    crashed.kill()
+    place.ctl("release", f"settlement/{name}", "--fence", fence, "--actor", "test", "--reason", "it has crashed")
     if error:
         place.database.query("UPDATE album SET rate = rate + 1")
     service.ask(f"start {name} 0 album/1")
