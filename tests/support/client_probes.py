@@ -22,7 +22,7 @@ def dependencies() -> str:
     return ":".join([*found, "/usr/share/java/postgresql.jar"])
 
 
-def _compile(sources: list[Path], classpath: str) -> Path:
+def compile_java(sources: list[Path], classpath: str) -> Path:
     digest = hashlib.sha256(classpath.encode() + b"".join(map(Path.read_bytes, sources))).hexdigest()[:12]
     javac = ["javac", f"-J{JVM_QUICK[0]}", "-encoding", "UTF-8", "-cp", classpath]
     return cached(f"java-classes-{digest}", lambda target: run([*javac, "-d", target, *sources]))
@@ -34,12 +34,12 @@ def probe_of(tree: Path, name: str) -> Path:
 
 
 def java_library(tree: Path) -> Path:
-    return _compile(sorted((tree / "clients/java/client/src/main/java").rglob("*.java")), dependencies())
+    return compile_java(sorted((tree / "clients/java/client/src/main/java").rglob("*.java")), dependencies())
 
 
 def java_probe(tree: Path, library: Path) -> Path:
     """The probe of `tree`, compiled against the client of `library`."""
-    return _compile([probe_of(tree, "ClientProbe.java")], f"{java_library(library)}:{dependencies()}")
+    return compile_java([probe_of(tree, "ClientProbe.java")], f"{java_library(library)}:{dependencies()}")
 
 
 class ClientProbes(Probes):

@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 
 COMMIT = "ea3b62276e1be43343d3094ed7dac3b120d252da"  # 0.1.0
 SECOND = "38dafd19750b8f24be6420ee6f1dd891b421d7ec"  # 0.2.0
-LATEST = SECOND
+THIRD = "dfea9a8fb7bd55ac5c6b162de8c1690d4b0b71b1"  # 0.3.0
+LATEST = THIRD
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")
 
@@ -88,6 +89,7 @@ if __name__ == "__main__":
     try:
         build()
         build(SECOND)
+        build(THIRD)
     except RuntimeError as error:
         if not (isinstance(error, Missing) and may_skip()):  # otherwise the tests say so themselves
             raise SystemExit(f"dev: {error}") from error

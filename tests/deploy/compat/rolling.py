@@ -1,4 +1,4 @@
-"""Two coordinators of release 0.2.0, and the documented rolling upgrade to the current version."""
+"""Two coordinators of release 0.2.0 or later, and the documented rolling upgrade to the current version."""
 
 import contextlib
 from collections.abc import Callable, Iterator
@@ -11,10 +11,10 @@ from place import Place
 class Rolling:
     """`old` and `new` are one place with either version's programs. Every timeout has its default."""
 
-    def __init__(self, place: Place) -> None:
-        self.new, self.old = place, release.view_of(place, release.SECOND)
+    def __init__(self, place: Place, commit: str) -> None:
+        self.new, self.old = place, release.view_of(place, commit)
         self.database = place.database
-        self.released = release.source(release.SECOND)
+        self.released = release.source(commit)
         self.old.prepare()
         self.load_gate(self.released)
         self.coordinators = [self.old.coordinator(session_timeout_ms=None).start(wait=False) for _ in range(2)]
@@ -41,6 +41,6 @@ class Rolling:
 
 
 @contextlib.contextmanager
-def released_deployment(place: Place) -> Iterator[Rolling]:
+def released_deployment(place: Place, commit: str = release.SECOND) -> Iterator[Rolling]:
     with contextlib.closing(place):
-        yield Rolling(place)
+        yield Rolling(place, commit)

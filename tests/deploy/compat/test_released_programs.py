@@ -1,5 +1,5 @@
 # ctest: LABEL compat,slow TIMEOUT 900 TAKES 60
-"""Programs of 0.2.0 against the current coordinator, with their own client libraries and with the current ones."""
+"""Programs of 0.2.0 and 0.3.0 against the current coordinator, with their own client libraries and the current ones."""
 
 import secrets
 
@@ -13,9 +13,9 @@ from rolling import released_deployment
 from waiting import eventually
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="module", params=[release.SECOND, release.THIRD], ids=["0.2.0", "0.3.0"])
 def site(request, postgres, kafka, build):
-    with released_deployment(Place(postgres, kafka, build, folder_of(request, build))) as site:
+    with released_deployment(Place(postgres, kafka, build, folder_of(request, build)), request.param) as site:
         site.old.ctl("kind", "add", "sweep", "--mode", "pool", "--bundle", 20)
         site.upgrade()
         site.load_gate(release.ROOT)

@@ -1,5 +1,5 @@
 # ctest: LABEL compat TIMEOUT 900 TAKES 45
-"""A rolling upgrade from 0.2.0, while programs built on its clients hold leases with the default TTL.
+"""A rolling upgrade from 0.2.0 or 0.3.0, while programs built on its clients hold leases with the default TTL.
 
 The tests share one upgraded deployment. The audit comes last so that it covers what the others did.
 """
@@ -93,10 +93,16 @@ def migrate_a_copy(site):
         copy.drop()
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(
+    scope="module", params=[pytest.param(release.SECOND, marks=pytest.mark.slow), release.THIRD], ids=["0.2.0", "0.3.0"]
+)
 def site(request, postgres, kafka, build):
-    folder = folder_of(request, build)
-    with released_deployment(Place(postgres, kafka, build, folder)) as site, contextlib.ExitStack() as cleanup:
+    folder = folder_of(request, build) / request.param[:7]
+    folder.mkdir()
+    with (
+        released_deployment(Place(postgres, kafka, build, folder), request.param) as site,
+        contextlib.ExitStack() as cleanup,
+    ):
         site.database.query(GUARDED)
         site.probes = {
             language: ClientProbes(site.old, language, folder / language, site.released, site.released)

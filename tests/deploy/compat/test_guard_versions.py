@@ -1,0 +1,55 @@
+# ctest: LABEL compat TIMEOUT 900
+"""SQL for an application's database that differs from the latest release's must have a higher version.
+
+`leasectl guard add` loads only what is newer than the installed version, so any other change would never arrive.
+"""
+
+import re
+from pathlib import Path
+
+import pytest
+
+import release
+
+SCRIPT = "coordinator/cli/guard/mysql_script.c"
+POSTGRESQL_VERSION = r"\.version\(\) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT (\d+)'"
+
+
+def statements(path):
+    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
+    return "\n".join(line for line in lines if line.strip() and not line.lstrip().startswith("--"))
+
+
+def version_in(path, pattern):
+    return int(re.search(pattern, statements(path))[1])
+
+
+def mysql_version(tree, name):
+    path = tree / ("sql/mysql/gate.sql" if name == "gate" else "sql/mysql/guard/setup.sql")
+    return version_in(path, rf"INTO lease_{name}\.version VALUES \((\d+)\)")
+
+
+@pytest.mark.parametrize("name", ["guard", "gate"])
+def test_postgresql__changes_only_with_its_version(build, name):
+    trees = (
+        [release.build(release.LATEST), Path(build)]
+        if name == "guard"
+        else [release.source(release.LATEST), release.ROOT]
+    )
+    old, new = (tree / ("sql/guard.sql" if name == "guard" else "sql/gate/gate.sql") for tree in trees)
+    assert statements(old) == statements(new) or version_in(old, POSTGRESQL_VERSION) < version_in(
+        new, POSTGRESQL_VERSION
+    )
+
+
+def test_mysql__changes_only_with_its_version_and_an_upgrade_loads_the_change():
+    old, new = release.source(release.LATEST), release.ROOT
+    listed = dict(re.findall(r'\{"([\w/.]+)", \d+, (\d+)\}', (new / SCRIPT).read_text(encoding="utf-8")))
+    assert set(listed) == {"gate.sql", *(f"guard/{path.name}" for path in (new / "sql/mysql/guard").iterdir())}
+    for path, changed in listed.items():
+        if statements(old / "sql/mysql" / path) == statements(new / "sql/mysql" / path):
+            continue
+        if path == "gate.sql":
+            assert mysql_version(old, "gate") < mysql_version(new, "gate")
+        else:
+            assert mysql_version(old, "guard") < int(changed) <= mysql_version(new, "guard"), path
