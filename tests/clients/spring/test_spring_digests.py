@@ -72,7 +72,7 @@ def test_watched_values__are_the_servers_text(mariadb_server, driver):
 
 def test_stored_digest__of_the_last_release_compares(place):
     def attempt(tree, name):
-        java = [*JAVA, *JVM_QUICK, "-cp", classpath(PROBES / "AttemptProbe.java", root=tree), "AttemptProbe"]
+        java = [*JAVA, *JVM_QUICK, "-cp", classpath(root=tree), PROBES / "AttemptProbe.java"]
         said = run([*java, jdbc_url(place.database.conninfo), name, "SELECT * FROM fx;"], env=place.environment())
         return re.search(r"attempt (\w+)", said)[1]
 

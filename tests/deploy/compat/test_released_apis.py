@@ -21,6 +21,11 @@ def python_api(tree):
     return json.loads(run([sys.executable, "-B", script], env={"PYTHONPATH": f"{tree}/clients/python/src"}))
 
 
+def reachable(members):
+    """Without the types that are nested in one that is not public."""
+    return {(owner, member) for owner, member in members if (owner.split("$")[0], "exists") in members}
+
+
 def accepts_the_same_calls(old, new):
     """Parameters are (name, kind, default). New ones must be optional, and must not move a positional one."""
     positional = [one for one in old if one[1] != "KEYWORD_ONLY"]
@@ -41,7 +46,7 @@ def test_python_client_keeps_its_names_and_parameters(released):
 def test_java_client_keeps_its_public_members(released):
     old = java_members(java_library(release.source(released)))
     assert ("leasehold.RunBuilder", "public leasehold.Run start()") in old
-    assert old - java_members(java_library(release.ROOT)) == set()
+    assert reachable(old) - java_members(java_library(release.ROOT)) == set()
 
 
 @pytest.mark.slow
@@ -49,7 +54,7 @@ def test_starter_and_test_kit_keep_their_public_members():
     released = release.source(release.THIRD) / "clients/java"
     old, new = (java_members(starter(*modules)[0]) | java_members(kit(*modules)[0]) for modules in ((released,), ()))
     assert ("leasehold.TestLeasehold", "public void reset()") in old
-    assert old - new == set()
+    assert reachable(old) - new == set()
 
 
 @each_release
