@@ -46,7 +46,8 @@ public final class RunAttempt extends Attempt {
 
     /**
      * Lets the coordinator compare the digest, which may be null, with earlier attempts. Work that is not transactional
-     * may commit unseen at any moment, so it is announced now.
+     * may commit unseen at any moment, so it is announced now. The renewal follows the pin, so it is refused after a
+     * cancel that found no pin to revoke.
      */
     public void report(String digest) {
         ObjectNode report = Wire.object();
@@ -54,7 +55,7 @@ public final class RunAttempt extends Attempt {
         if (digest != null) {
             report.put("digest", digest);
         }
-        if (!report.isEmpty()) {
+        if (!report.isEmpty() || checks.exist()) {
             renew(report);
         }
     }
