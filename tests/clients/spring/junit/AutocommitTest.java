@@ -346,7 +346,7 @@ class AutocommitTest {
             revokeAndEdit(name);
             assertThrows(LeaseException.class, () -> jdbc.update(PAY, name));
             assertFalse(CurrentRun.get().isHeld());
-            jdbc.execute("SELECT pg_advisory_unlock(1)");
+            jdbc.execute("SELECT pg_advisory_unlock_all()");
             jdbc.execute("SET application_name = 'a; b'");
             throw new IllegalStateException(jdbc.queryForObject("SELECT min(name) FROM contract", String.class));
         })));

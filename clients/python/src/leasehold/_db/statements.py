@@ -20,7 +20,7 @@ KNOWN = frozenset(
     convert_tz current_timestamp date date_format date_trunc day extract month now to_char year
     connection_id current_database current_schema current_setting database found_rows get_lock last_insert_id
     nextval pg_advisory_lock pg_advisory_unlock pg_backend_pid pg_sleep pg_try_advisory_lock release_lock
-    row_count set_config sleep uuid version""".split()
+    pg_advisory_unlock_all row_count set_config sleep uuid version""".split()
 )
 
 
