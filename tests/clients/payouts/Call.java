@@ -196,6 +196,8 @@ final class Call implements Runnable {
         switch (word) {
             case "pay" -> pay(argument.isEmpty() ? 0 : Integer.parseInt(argument));
             case "pay_elsewhere" -> new JdbcTemplate(OTHER).queryForList("SELECT pay(?)", name);
+            case "pay_fenced" -> new JdbcTemplate(OTHER).update("CALL pay_fenced(?, ?, ?)", name,
+                    Integer.parseInt(argument), lease.fence());
             case "read" -> jdbc().execute("SELECT 1");
             case "gate" -> lease.gate(connection());
             case "clear" -> jdbc().update("DELETE FROM payout WHERE name = ?", name);

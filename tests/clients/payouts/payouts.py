@@ -211,6 +211,9 @@ class Call:
             case "pay_by_driver":
                 with psycopg.connect(DATABASE, autocommit=True) as connection:
                     connection.execute(PAY, [0, self.name])
+            case "pay_fenced":
+                with psycopg.connect(DATABASE, autocommit=True) as connection:
+                    connection.execute("CALL pay_fenced(%s, %s, %s)", [self.name, int(argument), self.lease.fence])
             case "read":
                 self.db.execute("SELECT 1")
             case "gate":

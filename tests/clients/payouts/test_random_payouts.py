@@ -1,4 +1,4 @@
-# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 130
+# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 360
 """Payouts under random cancels, expiries, exceptions, rollbacks and kills. Replay with LEASE_TEST_SEED.
 
 In each round, every unfinished payout makes one attempt, with a fault at a random step. The last round has no faults.
@@ -28,6 +28,14 @@ SHAPES = {
 }
 SHAPES["jpa"] += [CHUNKED, CHUNKED.replace("run(", "leased(")]
 SHAPES["django"] += [CHUNKED, CHUNKED]
+BARE = "run(- pay_fenced:1 - pay_fenced:2 - pay_fenced:3 -)"
+FENCE = """
+ALTER TABLE payout ADD fence bigint;
+SELECT lease.fence_table('payout');
+CREATE PROCEDURE pay_fenced(p_name text, p_part int, p_fence bigint) LANGUAGE sql AS $$
+  INSERT INTO payout (name, part, rate, fence) SELECT name, p_part, rate, p_fence FROM contract c
+   WHERE name = p_name AND NOT EXISTS (SELECT FROM payout p WHERE p.name = c.name AND p.part = p_part) $$"""
+UNFENCE = "SELECT lease.unfence_table('payout'); DROP PROCEDURE pay_fenced; ALTER TABLE payout DROP fence"
 
 
 def with_fault(shape, chance, framework):
@@ -53,7 +61,7 @@ def check(place, app, names):
     return set(finished)
 
 
-def play_round(place, app, shapes, chance, doomed):
+def play_round(place, app, shapes, chance, doomed, is_transactional):
     calls = {}
     for name, shape in shapes.items():
         if state_of(place, name) in (None, "free"):
@@ -61,7 +69,7 @@ def play_round(place, app, shapes, chance, doomed):
             print(name, script)
             if "doom" in script and app.framework == "jpa":  # Spring cannot tell that a failed commit left nothing
                 doomed.add(name)
-            calls[name] = app.begin(name, script, afresh=shape == REDONE, transactional=True)
+            calls[name] = app.begin(name, script, afresh=shape == REDONE, transactional=is_transactional)
 
     def is_over(number):
         return app.process.find("answer", number=number) or app.process.find("hangs", number=number)
@@ -76,22 +84,28 @@ def play_round(place, app, shapes, chance, doomed):
             place.ctl("retry", f"settlement/{name}", "--actor", "test", "--reason", "test")
 
 
+@pytest.mark.parametrize("options", ["transactional", "default", "fenced"])
 @pytest.mark.parametrize("framework", SHAPES)
-def test_every_finished_payout_is_there_once_at_one_rate(place, framework):
+def test_every_finished_payout_is_there_once_at_one_rate(place, request, framework, options):
     seed = int(os.environ.get("LEASE_TEST_SEED", random.randrange(2**32)))
     print("LEASE_TEST_SEED", seed)
     chance, doomed = random.Random(seed), set()
-    shapes = {f"{framework}-{at}": SHAPES[framework][at % len(SHAPES[framework])] for at in range(PAYOUTS)}
+    forms, is_transactional = [BARE] if options == "fenced" else SHAPES[framework], options == "transactional"
+    shapes = {f"{framework}-{options}-{at}": forms[at % len(forms)] for at in range(PAYOUTS)}
     with Application(place, framework) as app:
+        if options == "fenced":
+            app.query(FENCE)
+            request.addfinalizer(lambda: app.query(UNFENCE))
         for number in range(ROUNDS + 1):
-            play_round(place, app, shapes, chance if number < ROUNDS else None, doomed)
+            play_round(place, app, shapes, chance if number < ROUNDS else None, doomed, is_transactional)
             place.wait_idle()
             finished = check(place, app, shapes)
             for name in shapes:
                 if chance.random() < (0.6 if "once:2" in shapes[name] else 0.3):
                     app.set_rate(name, chance.randrange(100))
-    for name in shapes.keys() - finished:  # it may stop only if it has committed at a rate that was then edited
+    assert finished
+    for name in shapes.keys() - finished:  # it may stop only if it may have committed at a rate that was then edited
         assert shapes[name] != REDONE and len(set(app.rates(name))) <= 1, name
-        assert app.rates(name) or shapes[name] == RESUMED or name in doomed, (
+        assert app.rates(name) or shapes[name] == RESUMED or name in doomed or not is_transactional, (
             f"{name} reached no commit, but was refused"
         )

@@ -7,6 +7,7 @@ A script is a sequence of steps, and some steps enclose others: "run(tx(once pay
     try(...)              swallows an exception
     once  once:KEY        skips the rest of its block if the effect is a duplicate
     gate  clear  pay      `pay` inserts a payout at the contract's current rate; `pay:N` numbers it
+    pay_fenced:N          calls the procedure of that name with the fence, on a connection that the client does not see
     throw                 an exception
     bad_sql               a statement that fails, with its exception caught
     doom                  a row that breaks a deferred constraint, so that the commit fails
