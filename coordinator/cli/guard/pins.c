@@ -133,5 +133,5 @@ enum cli_exit pins_end_revoking(struct pins_revoker *revoker, enum cli_exit code
     if (revoker->error.kind == ERROR_NONE)
         return code;
     enum cli_exit failure = app_db_fail(revoker->cli, &revoker->error);
-    return code == CLI_YES ? failure : code;
+    return code == CLI_YES || code == CLI_NO ? failure : code;
 }

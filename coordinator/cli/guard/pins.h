@@ -39,7 +39,7 @@ struct pins_revoker {
  * this one; 0: any. A holder's open transaction is waited for up to --wait. */
 void pins_revoke(struct pins_revoker *revoker, const char *kind, const char *name, int64_t fence);
 
-/* Returns `code`, the coordinator's verdict, unless that is CLI_YES and a pin could not be revoked. */
+/* Returns `code`, the coordinator's verdict, unless that is CLI_YES or CLI_NO and a pin could not be revoked. */
 enum cli_exit pins_end_revoking(struct pins_revoker *revoker, enum cli_exit code);
 
 #endif

@@ -10,6 +10,8 @@ SET LOCAL ROLE lease_owner;
 -- Raises LE101 as lease_guard.verify does, and takes the same lock. Returns whether the commit must verify again.
 CREATE OR REPLACE FUNCTION lease_guard.admit_fence(p_fence bigint) RETURNS boolean
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_claim_id text;
 BEGIN
   IF current_setting('lease.restoring', true) = 'on'
      OR current_setting('lease.moving', true) = concat(p_fence, ' ', extract(epoch FROM statement_timestamp())) THEN
@@ -18,7 +20,12 @@ BEGIN
     RAISE EXCEPTION 'lost: a row of a fenced table has no fence' USING ERRCODE = 'LE101',
       HINT = 'Write the fence of the run into the table''s fence column.';
   END IF;
-  PERFORM lease_guard.verify(p_fence, (SELECT l.claim_id::text FROM lease.guard_run l WHERE l.fence = p_fence), false);
+  SELECT l.claim_id INTO v_claim_id FROM lease.guard_run l WHERE l.fence = p_fence;
+  IF NOT FOUND THEN
+    RAISE EXCEPTION 'lost: fence %, its run has ended, or the client does not name this database', p_fence
+      USING ERRCODE = 'LE101';
+  END IF;
+  PERFORM lease_guard.verify(p_fence, v_claim_id, false);
   PERFORM set_config('lease.fences', coalesce(nullif(current_setting('lease.fences', true), ''), ',') || p_fence || ',', true);
   RETURN true;
 END

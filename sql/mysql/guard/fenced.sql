@@ -29,6 +29,8 @@ BEGIN
   CALL read_verdict(p_fence, v_claim_id, v_state, v_detail, v_digest);
   IF p_fence IS NULL THEN
     SET v_detail = 'a row of a fenced table has no fence';
+  ELSEIF v_claim_id IS NULL THEN
+    SET v_detail = 'its run has ended, or the client does not name this database';
   ELSEIF v_state = 'intact' AND v_digest IS NULL THEN
     SET v_state = 'incomplete', v_detail = 'the pin was not sealed when this transaction began';
   ELSEIF v_state = 'intact' THEN

@@ -275,6 +275,25 @@ def test_fenced_table__refuses_a_script_that_the_operator_has_stopped(app, fence
     assert app.go() in (1, LOST) and app.paid() == []
 
 
+def test_cancel__is_temporary_for_as_long_as_a_transaction_may_commit(app, fenced):
+    app.start(fenced, "--ttl", "10m")
+    ((fence,),) = app.query("SELECT fence FROM lease_guard.pinned")
+    cancel = ("cancel", app.label, "--wait", "3", *WHO)
+    with contextlib.closing(app.connect()) as writer:
+        writer.cursor().execute("BEGIN")
+        writer.cursor().execute(f"INSERT INTO payout VALUES ('', 70, {fence})")
+        for _ in range(2):
+            assert "may still commit" in app.ctl(*cancel).check(TEMPORARY).err
+        writer.cursor().execute("ROLLBACK")
+    assert "may still commit" not in app.ctl(*cancel).check(NO).err
+    assert app.go() in (1, LOST) and app.paid() == []
+
+
+def test_fenced_table__names_the_cause_when_the_run_has_no_pin(app, fenced):
+    with pytest.raises(Exception, match="lost: .* does not name this database"):
+        app.query("INSERT INTO payout VALUES ('', 70, 7)")
+
+
 def test_run__does_not_finish_after_its_pin_without_rows_was_lost(app, fenced):
     revoke = app.sql(f"{'SELECT' if 'psql' in app.client else 'CALL'} lease_guard.revoke_pin('{app.label}')")
     app.run(f"{fenced}; {revoke}", "--ttl", "10m").check(LOST)
