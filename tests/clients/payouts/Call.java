@@ -38,6 +38,7 @@ import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 import org.springframework.orm.jpa.EntityManagerFactoryUtils;
+import org.springframework.transaction.TransactionSystemException;
 import org.springframework.transaction.interceptor.TransactionAspectSupport;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -181,6 +182,13 @@ final class Call implements Runnable {
                 own.commit();
             }
             case "before_commit", "after_commit" -> later(word, work);
+            case "wrapping" -> {
+                try {
+                    work.call();
+                } catch (RuntimeException error) {
+                    throw new TransactionSystemException("wrapped", error);
+                }
+            }
             case "try" -> {
                 try {
                     work.call();

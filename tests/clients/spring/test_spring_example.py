@@ -139,7 +139,7 @@ def test_fault__thaws_the_contracts_and_the_next_attempt_pays_at_one_rate(place,
             if fault == "pause":
                 os.kill(app.child.pid, signal.SIGCONT)
     if fault == "pause":
-        assert settled.result()[0] == 409
+        assert settled.result()[0] == 409, app.child.log_tail(200)
     else:
         app.child.kill()
         app.start()

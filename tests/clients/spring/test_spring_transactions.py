@@ -117,6 +117,12 @@ def test_job(app, name, script):
     assert (status, *outcome) == JOBS[script]
 
 
+@pytest.mark.parametrize("script", ["job:listener(%s)", "leased(job(%s))"])
+def test_job__reports_a_refusal_that_a_framework_has_wrapped(app, name, script):
+    failures = app.call(name, script % "chunk(wrapping(separate(pay cancel)))")["failures"]
+    assert failures.startswith("[leasehold.LeaseLostException") and "wrapped" not in failures
+
+
 @pytest.mark.parametrize(("last", "state"), [("pay", "finished"), ("throw", "free")])
 def test_job__on_another_thread_keeps_the_lease_until_it_ends(place, app, name, last, state):
     with place.database.connect() as blocker:

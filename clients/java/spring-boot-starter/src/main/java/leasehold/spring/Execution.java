@@ -4,7 +4,9 @@ import java.lang.reflect.InvocationTargetException;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import leasehold.LeaseException;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.ExitStatus;
@@ -20,6 +22,8 @@ import org.springframework.util.ReflectionUtils;
 record Execution(Object job) {
     static final String IN_BATCH_5 = "org.springframework.batch.core.JobExecution";
     static final String IN_BATCH_6 = "org.springframework.batch.core.job.JobExecution";
+    private static final Pattern WRAPPER =
+            Pattern.compile("(org\\.springframework|org\\.hibernate|jakarta\\.persistence)\\.");
 
     /** Null for any other object. */
     static Execution of(Object object) {
@@ -96,6 +100,22 @@ record Execution(Object job) {
             return null;
         }
         return failures.isEmpty() ? new IllegalStateException("the job is " + status()) : (Throwable) failures.get(0);
+    }
+
+    /** Frameworks wrap a refusal or not, according to where it meets a step. Callers should see one type. */
+    @SuppressWarnings("unchecked")
+    void unwrapRefusals() {
+        for (Object step : (Collection<?>) call(job, "getStepExecutions")) {
+            ((List<Throwable>) call(step, "getFailureExceptions")).replaceAll(Execution::unwrap);
+        }
+    }
+
+    private static Throwable unwrap(Throwable failure) {
+        Throwable cause = failure;
+        while (cause != null && WRAPPER.matcher(cause.getClass().getName()).lookingAt()) {
+            cause = cause.getCause();
+        }
+        return cause instanceof LeaseException ? cause : failure;
     }
 
     void fail(Throwable error) {

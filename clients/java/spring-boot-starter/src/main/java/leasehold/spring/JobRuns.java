@@ -55,6 +55,7 @@ final class JobRuns {
     void end(Execution execution) {
         Run run = runs.remove(execution.id());
         if (run != null) {
+            execution.unwrapRefusals(); // for the listeners that come next
             Jobs.failOnError(execution, () -> run.complete(execution.failure()));
         }
     }

@@ -66,7 +66,11 @@ final class Jobs {
     /** Idempotent. The innermost lease ends first, because its ending may fail the job. */
     static void end(Execution execution) {
         List<Holder> holders = HOLDERS.remove(execution.job());
-        for (int i = holders == null ? 0 : holders.size(); i > 0; i--) {
+        if (holders == null) {
+            return;
+        }
+        execution.unwrapRefusals();
+        for (int i = holders.size(); i > 0; i--) {
             holders.get(i - 1).onEnd.run();
         }
     }
