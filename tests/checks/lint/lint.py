@@ -46,7 +46,14 @@ def new_files(repository: Path, since: str) -> list[str]:
 
     added = git("diff", "--name-only", "--break-rewrites=100%/100%", "--find-renames", "-l0", "--diff-filter=A", since)
     untracked = git("ls-files", "--others", "--exclude-standard")
-    return sorted(name for name in {*added, *untracked} if (repository / name).is_file())
+    # Commit by commit too: a file that was edited much, and later moved, no longer resembles its first version.
+    old = set(git("ls-tree", "-r", "--name-only", since))
+    moves = git("log", "--reverse", "--format=", "--name-status", "-M", "-l0", "--diff-filter=R", f"{since}..")
+    for source, target in zip(moves[1::3], moves[2::3], strict=True):
+        if source in old:
+            old.remove(source)
+            old.add(target)
+    return sorted(name for name in {*added, *untracked} - old if (repository / name).is_file())
 
 
 def language_of(path: Path) -> str | None:

@@ -16,7 +16,8 @@ ROOT = Path(__file__).resolve().parents[3]
 SCRIPTS = [ROOT / "sql" / name / f"{name}.sql" for name in ("gate", "fileserver", "royalty")]
 STANDALONE = ROOT / "sql/standalone"
 GUARDED = (
-    "CREATE TABLE checked (id int PRIMARY KEY, rate int); SELECT lease.guard_table('checked', 'checked', '{rate}')"
+    "CREATE TABLE checked (id int PRIMARY KEY, rate int); SELECT lease.guard_table('checked', 'checked', '{rate}');"
+    "CREATE TABLE fenced (fence bigint); SELECT lease.fence_table('fenced')"
 )
 DEFINES_PLPGSQL = re.compile(r"\bLANGUAGE\s+'?plpgsql\b", re.IGNORECASE)
 

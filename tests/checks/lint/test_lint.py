@@ -59,3 +59,9 @@ def test_edited_and_moved_files_are_not_new(tmp_path):
     git("mv", "moved", "elsewhere")
     git("add", "added")
     assert lint.new_files(tmp_path, "HEAD") == ["added", "untracked"]
+
+    (tmp_path / "elsewhere").write_text("rewritten\n" * 20)
+    git("add", "edited")
+    git("commit", "--no-gpg-sign", "--message=move")
+    git("commit", "--no-gpg-sign", "--all", "--message=rewrite")
+    assert lint.new_files(tmp_path, "HEAD~2") == ["added", "untracked"]

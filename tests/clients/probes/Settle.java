@@ -8,7 +8,8 @@ import leasehold.Leasehold;
 /** The Java counterpart of settle.py. */
 public final class Settle {
     public static void main(String[] words) throws Exception {
-        var source = (DataSource) Proxy.newProxyInstance(Settle.class.getClassLoader(), new Class<?>[] {DataSource.class},
+        var source = (DataSource) Proxy.newProxyInstance(Settle.class.getClassLoader(),
+                new Class<?>[] {DataSource.class},
                 (self, method, arguments) -> switch (method.getName()) {
                     case "hashCode" -> 0;
                     case "equals" -> self == arguments[0];

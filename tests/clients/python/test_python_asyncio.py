@@ -187,7 +187,8 @@ def test_worker__whose_loop_was_closed_uses_no_attempt(place, client, name):
     with asyncio.run(begin()) as worker:
         client.request("delivery", name)
         worker.serve()
-    assert (dict(worker.outcomes), state_of(place, name)) == ({"released": 1}, "ready")
+    # A release can overtake the end of the claim, which then gets the item again.
+    assert (set(worker.outcomes), state_of(place, name)) == ({"released"}, "ready")
 
 
 @awaited

@@ -1,5 +1,5 @@
 # ctest: LABEL client-rules TIMEOUT 120
-"""leasectl run follows digests.txt and watch.sql. It sees no statement or transaction, so the other tables do not apply."""
+"""leasectl run follows digests.txt and watch.sql. The other tables are about statements, which it does not see."""
 
 import json
 import subprocess
