@@ -76,6 +76,32 @@ def test_run__rolls_back_after_a_fault_and_its_retry_pays_once(kit, stack, contr
     assert (stack.paid(), kit.state("settlement", "june")) == (1, "finished")
 
 
+@pytest.fixture(scope="module")
+def fenced(shop, build):
+    shop.query("CREATE TABLE receipt (contract_id int, fence bigint)")
+    if shop.url:
+        run_program([f"{build}/coordinator/cli/leasectl", "guard", "fence", "receipt", "--app-database", shop.url])
+    return shop.url
+
+
+def test_fenced_table__takes_a_runs_rows_but_none_without_a_fence(fenced, kit, stack, contract):
+    def write(name, fence=None):
+        with kit.run("settlement", name) as run, stack.transaction(run):
+            stack.execute(f"INSERT INTO receipt VALUES ({contract}, {fence or run.fence})")
+
+    for fence in ("NULL", "0") if fenced else ():
+        with pytest.raises(Exception, match="has no fence|fence 0"):
+            write(fence, fence)
+    write("june")
+    assert len(stack.execute(f"SELECT 1 FROM receipt WHERE contract_id = {contract}")) == 1
+
+
+def test_fenced_table__takes_a_statement_that_commits_by_itself(fenced, kit, shop, contract):
+    with stack_of(shop, "django") as stack, kit.run() as run:
+        stack.execute(f"INSERT INTO receipt VALUES ({contract}, {run.fence})")
+    assert shop.query(f"SELECT fence FROM receipt WHERE contract_id = {contract}") == [(run.fence,)]
+
+
 def test_enqueue__follows_the_transaction_and_work_sees_the_tests_rows(kit, stack, contract):
     def handle(item):
         with stack.transaction(item):

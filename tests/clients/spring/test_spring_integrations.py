@@ -6,7 +6,8 @@ import pytest
 from applications import SCHEMA
 from java_client import ROOT, jdbc_url
 from maven import snippets
-from spring_builds import CLIENTS, kit, kotlin_beans, libraries, run_junit, starter
+from processes import run
+from spring_builds import CLIENTS, kit, kotlin_beans, libraries, mysql_jdbc_url, run_junit, starter
 
 SPRING = "beans.factory.annotation boot.test.context jdbc.core jdbc.datasource scheduling.annotation stereotype"
 IMPORTS = ["java.sql", "java.util", "javax.sql", "leasehold", "leasehold.spring", "org.junit.jupiter.api"]
@@ -29,6 +30,17 @@ def junit(boot, folder, classes, environment):
 def test_kit(boot, tmp_path):
     passed = junit(boot, tmp_path, ["KitTest", "BillingTest", "MailTest"], {})
     assert passed == (CLIENTS / "spring/junit/KitTest.java").read_text().count("@Test\n") + 4
+
+
+def test_kit__writes_to_a_fenced_table(boot, request, build, tmp_path):
+    database = request.getfixturevalue("postgres" if boot == 3 else "mariadb_server").create_database()
+    request.addfinalizer(database.drop)
+    database.query("CREATE TABLE payout (fence bigint)")
+    address, url = (
+        (database.uri(), jdbc_url(database.conninfo)) if boot == 3 else (database.url(), mysql_jdbc_url(database))
+    )
+    run([f"{build}/coordinator/cli/leasectl", "guard", "fence", "payout", "--app-database", address])
+    assert junit(boot, tmp_path, ["FencedKitTest"], {"SPRING_DATASOURCE_URL": url}) == 5
 
 
 def test_integrations(boot, small_place, tmp_path):

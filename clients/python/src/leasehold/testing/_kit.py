@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from unittest import mock
 
 from .. import _async, _client, _enqueue
-from .._attempt import managed
+from .._attempt import block, managed
 from .._attempt.attempt import Attempt, Terms
 from .._attempt.renewals import Renewals
 from .._batch import Batch
@@ -23,6 +23,7 @@ from .._item import Item
 from .._link.link import clock, credentials
 from .._run import Run, Runs
 from .._wire import Json, check_name, check_payload, fields, millis
+from . import _fences
 from ._basis import LocalBasis
 from ._coordinator import Coordinator, Record
 from ._effects import Effects
@@ -76,7 +77,8 @@ class Kit:
             _client: {"RunBasis": LocalBasis},
             gate: {"require": effects.require, "recorded": effects.recorded},
             _enqueue: {"_store": self._enqueue},
-            managed: {"test_connections": []},
+            managed: {"test_connections": [], "executing": _fences.executing},
+            block: {"transaction": _fences.transaction},
         }
         for owner, attributes in replacements.items():
             self._patches.enter_context(mock.patch.multiple(owner, **attributes))

@@ -37,6 +37,7 @@ public abstract class Lease {
         grant = attempt.grant;
         unmanaged = new Unmanaged(attempt);
         attempt.ledger.unseen = unmanaged;
+        attempt.beforeWrite = client.backend::beforeWrite;
     }
 
     public String kind() {
@@ -159,6 +160,7 @@ public abstract class Lease {
         if (!isInProcess && transaction == null && !connection.getAutoCommit()) {
             attempt.checks.atGate(connection);
         }
+        attempt.beforeWrite.handle(connection);
         String key = Gate.keyOf(credentials(), effect);
         List<Pass> passes = resources.stream().map(resource -> new Pass(resource, key)).toList();
         Gate.Admission admission;

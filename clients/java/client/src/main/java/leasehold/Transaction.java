@@ -208,6 +208,7 @@ public final class Transaction {
             throws E, SQLException {
         try {
             attempt.afterBegin(() -> List.of(connection));
+            attempt.beforeWrite.handle(connection);
             work.handle(connection);
             beforeCommit(List.of(connection), false);
             connection.commit();

@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -17,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
@@ -101,6 +104,17 @@ final class InProcess implements Backend {
     @Override
     public void follow(JsonNode grant, Runnable lose) {
         losses.put(Wire.label(grant), lose);
+    }
+
+    /** Nothing is pinned, so it marks the session. PostgreSQL takes the mark back with a rollback. */
+    @Override
+    public void beforeWrite(Connection connection) throws SQLException {
+        Dialect dialect = Dialect.isUnopened(connection) ? Dialect.OTHER : Dialect.of(connection);
+        if (dialect == Dialect.MYSQL) {
+            Dialect.query(connection, "SET @lease_guard_test_kit = 1");
+        } else if (dialect == Dialect.POSTGRESQL && !"FAILED".equals(Dialect.stateOf(connection))) {
+            Dialect.query(connection, "SET lease.test_kit = on");
+        }
     }
 
     @Override

@@ -2,6 +2,8 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -168,6 +170,11 @@ public final class TestLeasehold implements AutoCloseable {
     public void reset() {
         backend.forget();
         List.copyOf(backend.losses.keySet()).forEach(this::tellHolder);
+    }
+
+    /** Makes fenced tables take this kit's fences on a connection that the client never sees. */
+    public void admitFences(Connection connection) throws SQLException {
+        backend.beforeWrite(connection);
     }
 
     public void use(Transactions transactions) {

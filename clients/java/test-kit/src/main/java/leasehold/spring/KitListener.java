@@ -1,5 +1,7 @@
 package leasehold.spring;
 
+import java.sql.Connection;
+import java.sql.SQLException;
 import leasehold.TestLeasehold;
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestContextAnnotationUtils;
@@ -12,15 +14,19 @@ final class KitListener extends AbstractTestExecutionListener implements TestLea
     private static final ThreadLocal<String> TEST_TRANSACTION = new ThreadLocal<>();
 
     @Override
-    public void beforeTestMethod(TestContext test) {
+    public void beforeTestMethod(TestContext test) throws SQLException {
         TEST_TRANSACTION.set(TransactionSynchronizationManager.getCurrentTransactionName());
+        if (hasKit(test)) {
+            for (Connection connection : SpringTransactions.connections()) { // they were opened before any run
+                test.getApplicationContext().getBean(TestLeasehold.class).admitFences(connection);
+            }
+        }
     }
 
     @Override
     public void afterTestMethod(TestContext test) {
         TEST_TRANSACTION.remove();
-        if (TestContextAnnotationUtils.hasAnnotation(test.getTestClass(), InProcessLeasehold.class)
-                && test.hasApplicationContext()) {
+        if (hasKit(test)) {
             test.getApplicationContext().getBean(TestLeasehold.class).reset();
         }
     }
@@ -43,5 +49,10 @@ final class KitListener extends AbstractTestExecutionListener implements TestLea
                 action.run();
             }
         });
+    }
+
+    private static boolean hasKit(TestContext test) {
+        return TestContextAnnotationUtils.hasAnnotation(test.getTestClass(), InProcessLeasehold.class)
+                && test.hasApplicationContext();
     }
 }

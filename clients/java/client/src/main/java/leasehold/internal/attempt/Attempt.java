@@ -12,6 +12,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
+import leasehold.Handler;
 import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
@@ -60,6 +61,8 @@ public class Attempt {
     public final Terms terms;
     public final Ledger ledger = new Ledger();
     public volatile Checks checks = new Checks() { };
+    /** Gets each connection on which the work may write. */
+    public volatile Handler<Connection, SQLException> beforeWrite = connection -> { };
     /** Guarded by the link's monitor. */
     long renewAt;
     private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.PREPARING);

@@ -58,8 +58,12 @@ final class Commits {
             progress = progress == Progress.IDLE && !isAlone ? Progress.FOREIGN : progress;
             return call.run();
         }
+        Call<Object, SQLException> own = type == StatementType.READ ? call : () -> {
+            current.get(0).beforeWrite.handle(connection);
+            return call.run();
+        };
         try {
-            return isAlone ? executeAlone(current, statement, type, call) : executeInTransaction(current, type, call);
+            return isAlone ? executeAlone(current, statement, type, own) : executeInTransaction(current, type, own);
         } catch (SQLException error) {
             current.forEach(attempt -> attempt.noteError(error));
             throw error;

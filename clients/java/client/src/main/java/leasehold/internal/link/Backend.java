@@ -1,6 +1,8 @@
 package leasehold.internal.link;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -55,6 +57,9 @@ public interface Backend {
     default Boolean[] admit(JsonNode grant, List<Pass> passes, Predicate<Pass> isPending) {
         throw new UnsupportedOperationException();
     }
+
+    /** Leased work may write on this connection. */
+    default void beforeWrite(Connection connection) throws SQLException {}
 
     default void committed(Set<Pass> passes) {}
 
