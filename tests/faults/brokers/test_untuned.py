@@ -53,16 +53,18 @@ class Site:
         victim = controller if is_controller else others[0]
         self.victims[victim] += 1
         group = self.cluster.place_of_group(self.place.prefix + "lease-coordinator")
-        replicas = sorted((1, 2, 3), key=lambda node: (node == victim) != has_group)
-        self.cluster.reassign({group: replicas})
-
-        def has_moved():
-            self.cluster.elect_preferred([group])
-            return self.cluster.leaders(group[0])[group] == replicas[0]
-
-        eventually(has_moved, 60, "the group has moved", every=0.2)
+        self.move([group], sorted((1, 2, 3), key=lambda node: (node == victim) != has_group))
         assert victim in self.cluster.leaders(self.place.prefix + "lease.renewals").values()
         return self.cluster.node(victim)
+
+    def move(self, partitions, replicas):
+        self.cluster.reassign(dict.fromkeys(partitions, replicas))
+
+        def has_moved():
+            self.cluster.elect_preferred(partitions)
+            return all(self.cluster.leaders(one[0])[one] == replicas[0] for one in partitions)
+
+        eventually(has_moved, 60, "the partitions have moved", every=0.2)
 
     def relay_leader(self):
         owner = self.database.value("SELECT owner FROM lease.relay_status")
@@ -146,6 +148,14 @@ def work_through(site, folder, fault, ttl_s=TTL_S):
 def test_lost__broker(site, folder, role, fault):
     broker = site.choose_broker(is_controller="controller" in role, has_group="group" in role)
     work_through(site, folder, getattr(broker, fault))
+
+
+def test_lost__the_only_broker_that_clients_read_from(site, folder):
+    """They have no other connection on which to learn of the new leaders."""
+    victim = site.cluster.controller()
+    outputs = [site.cluster.leaders(site.place.prefix + topic) for topic in ("lease.results", "lease.grants")]
+    site.move([*outputs[0], *outputs[1]], sorted((1, 2, 3), key=lambda node: node != victim))
+    work_through(site, folder, site.cluster.node(victim).freeze)
 
 
 @pytest.mark.parametrize("fault", ["kill", "freeze"])

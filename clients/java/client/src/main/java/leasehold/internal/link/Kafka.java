@@ -28,7 +28,10 @@ public final class Kafka implements Backend {
     private static final Map<String, Object> CONSUMER =
             Map.of("enable.auto.commit", false, "allow.auto.create.topics", false);
     // A frozen broker closes no connection. These lead to its successor while a renewal still has time.
-    private static final Map<String, Object> FAILOVER = Map.of("request.timeout.ms", 5000, "metadata.max.age.ms", 1000);
+    // While a client connects to one broker, it asks no other for metadata. So after a timeout the question must be due
+    // before the next connection to the frozen broker is.
+    private static final Map<String, Object> FAILOVER = Map.of("request.timeout.ms", 5000, "metadata.max.age.ms", 1000,
+            "retry.backoff.max.ms", 100, "reconnect.backoff.ms", 250, "reconnect.backoff.max.ms", 1000);
     private static final Set<String> RESERVED =
             Set.of("auto.offset.reset", "group.id", "partitioner.class", "transactional.id");
 
