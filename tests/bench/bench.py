@@ -20,6 +20,7 @@ from place import Place
 from postgres import GivenPostgres
 from history import history
 from pool import peak_rss_mb, workers
+from fence_costs import fence_costs
 from guard import guard
 from line import line
 from mysql_costs import mysql_costs
@@ -54,6 +55,10 @@ ROWS = [
     ("bulk_guard_vs_none", 5, "lower", "the same for 1,000 rows in one statement"),
     ("mysql_guard_vs_none", 1.4, "lower", "a single-row edit with its commit, guarded against unguarded: the worse of MySQL and MariaDB"),
     ("mysql_bulk_guard_vs_none", 10, "lower", "the same for 10,000 rows in one statement, without the commit"),
+    ("fence_vs_none", None, "lower", "an insert of one row with its commit, into a fenced table against a plain one"),
+    ("bulk_fence_vs_none", None, "lower", "the same for 1,000 rows in one statement"),
+    ("mysql_fence_vs_none", None, "lower", "an insert of one row with its commit, fenced against plain: the worse of MySQL and MariaDB"),
+    ("mysql_bulk_fence_vs_none", None, "lower", "the same for 1,000 rows in one statement"),
     ("popular_reference_vs_rare", 3, "lower", "an edit of a reference with 20,000 referrers against one with a single referrer, with no run live"),
     ("add_guard_blocks_ms", 250, "lower", "the longest wait of an edit while a guard is added to 10^6 rows"),
     ("standalone_vs_built_in", 1.1, "lower", "a single-row edit under the standalone guard against one in the coordinator's database"),
@@ -262,8 +267,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs}
-BY_NAME = ("guard", "mysql", "workers", "ctl", "runs")      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs}
+BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs")      # run only when asked for
 
 
 def show(found):
