@@ -44,8 +44,9 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
     static const char *const bad_name_codes[] = {"42P01", "3F000", "42601", "42602", "0A000"};
     bool is_own = cli->options.app_database != NULL;
     bool adds = cli->command == &command_guard_add || cli->command == &command_guard_fence;
+    bool removes_type = cli->command == &command_guard_remove && !arguments_has(&cli->arguments, "fenced");
     if (has_code(error, "LE020") || has_code(error, "query_file"))
-        return cli_fail(cli, CLI_DATA, NULL, "%s", error->message);
+        return cli_fail(cli, CLI_DATA, removes_type ? GUARD_REMOVE_HINT : NULL, "%s", error->message);
     if (has_code(error, "LE021"))
         return cli_fail(cli, CLI_NO, NULL, "%s", error->message);
     if (has_code(error, "42501") && !is_own)

@@ -5,6 +5,7 @@
 #include "coordinator/cli/cli.h"
 
 #define GUARD_FENCE_COLUMN "fence"
+#define GUARD_REMOVE_HINT "to stop checking the fences of a table, add --fenced"
 #define GUARD_FENCED_NOTE "the table is fenced: its rows now need the fence of a live run"
 #define GUARD_UNFENCED_NOTE "the table's fences are no longer checked"
 

@@ -113,12 +113,10 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
     buf_release(&column);
 }
 
-/* The table is listed first, so that runs pin by the time that it refuses rows. Former triggers go last. */
+/* Former triggers go last, so that the table is never open. */
 static bool add_fence(struct fence *fence) {
     struct buf steps = BUF_INIT;
-    mysql_script_add(&steps, "CALL lease_guard.find_server_fault(@lease_guard_cause)");
-    mysql_script_add(&steps, "CALL lease_guard.refuse(@lease_guard_cause)");
-    buf_append_text(&steps, "REPLACE INTO lease_guard.fenced_table VALUES (");
+    buf_append_text(&steps, "CALL lease_guard.add_fenced_table(");
     append_table(fence, &steps);
     buf_append_text(&steps, ", ");
     mysql_append_quoted(fence->column, '\'', &steps);
@@ -161,7 +159,7 @@ enum cli_exit mysql_fence_remove(struct cli *cli) {
         is_ok =
             error_set(&fence.session.error, ERROR_REJECT, "LE020", "%s is not a fenced table", fence.table.name.text);
     name_triggers(&fence);
-    buf_append_text(&steps, "DELETE FROM lease_guard.fenced_table WHERE (table_schema, table_name) = (");
+    buf_append_text(&steps, "CALL lease_guard.forget_fenced_table(");
     append_table(&fence, &steps);
     mysql_script_add(&steps, ")");
     is_ok = is_ok && mysql_session_deliver(&fence.session, "unfence", fence.checksum, &steps);

@@ -1,6 +1,7 @@
 /* The guard commands on MySQL and MariaDB; see mysql_guard.h. */
 #include "coordinator/cli/guard/mysql_guard.h"
 
+#include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql_script.h"
 #include "coordinator/cli/guard/mysql_session.h"
 
@@ -115,7 +116,7 @@ enum cli_exit mysql_guard_remove(struct cli *cli) {
         (!session.has_tables ||
          mysql_session_query_number(&session, "SELECT COUNT(*) FROM lease_guard.guard WHERE type = $1", type, &guards));
     if (is_ok && guards == 0 && drops.size == 0)
-        is_ok = error_set(&session.error, ERROR_REJECT, "LE020", "no guard has the type %s", type);
+        is_ok = error_set(&session.error, ERROR_REJECT, "LE020", "no guard has the type %s; " GUARD_REMOVE_HINT, type);
     if (is_ok) {
         mysql_script_add(&steps, "CALL lease_guard.suspend_guard('%s')", type);
         buf_append(&steps, buf_text(&drops), drops.size);

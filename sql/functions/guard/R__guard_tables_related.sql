@@ -43,10 +43,12 @@ CREATE OR REPLACE VIEW lease.open_links AS
                                  o.type, o.relation, o.role) END) AS remedy
     FROM open o;
 
+-- A fenced child is the runs' output, which a guard would keep them from writing.
 CREATE OR REPLACE VIEW lease.link_advice (type, table_name, code, finding, remedy) AS
   SELECT DISTINCT o.type, o.relation::text, 'related_not_guarded', o.finding, o.remedy FROM lease.open_links o
    WHERE NOT EXISTS (SELECT FROM lease.guard_ignored i
-                      WHERE i.type = o.type AND i.relation = o.relation AND i.link IN ('', o.link));
+                      WHERE i.type = o.type AND i.relation = o.relation AND i.link IN ('', o.link))
+     AND NOT (o.role = 'child' AND o.relation IN (SELECT f.relation FROM lease.fenced_table f));
 
 CREATE OR REPLACE VIEW lease.side_guard_damage AS
   SELECT g.type, coalesce(d.relation::text, d.declared_name) AS table_name, d.code, d.stops_starts,

@@ -12,12 +12,16 @@ CREATE OR REPLACE VIEW lease.guard_protection AS
       FROM lease.guarded g LEFT JOIN lease.guard_member m USING (type)
       LEFT JOIN lease.guard_member p ON p.type = m.type AND p.no = m.parent_no
      CROSS JOIN LATERAL coalesce(m.relation, g.relation) t (relation)
+  ), damage AS (
+    SELECT d.type, d.table_name, d.finding FROM lease.side_guard_damage d WHERE d.stops_starts AND d.was_built
+    UNION ALL
+    SELECT NULL, d.table_name, d.finding FROM lease.fenced_table_damage d
   ), line (type, no, table_name, is_protected, detail) AS (
     SELECT m.type, m.no, m.relation::text, true,
            concat(CASE m.role WHEN 'child' THEN 'INSERT, ' END, 'DELETE, UPDATE of ',
                   coalesce(array_to_string(m.columns, ', ') || ' and keys', 'any column'),
                   CASE WHEN m.no > 0 THEN ' (' || m.link || ')' END, CASE WHEN NOT m.has_side_rows THEN ' (fence column)' END)
-      FROM member m
+      FROM member m WHERE NOT EXISTS (SELECT FROM damage d WHERE d.type = m.type AND d.table_name = m.relation::text)
     UNION ALL
     SELECT m.type, m.no, m.relation::text, false, 'UPDATE of ' || string_agg(a.attname, ', ' ORDER BY a.attnum)
       FROM member m JOIN pg_attribute a ON a.attrelid = m.relation AND a.attnum > 0 AND NOT a.attisdropped
@@ -27,12 +31,13 @@ CREATE OR REPLACE VIEW lease.guard_protection AS
     UNION ALL
     SELECT a.type, NULL, a.table_name, false, a.finding FROM lease.guard_advice a
     UNION ALL
-    SELECT d.type, NULL, d.table_name, false, d.finding FROM lease.side_guard_damage d WHERE d.stops_starts AND d.was_built
+    SELECT d.type, NULL, d.table_name, false, d.finding FROM damage d
     UNION ALL
     SELECT NULL, NULL, f.table_name, true, format('INSERT, UPDATE of %s, except under a live run (fenced table)', f.column_name)
       FROM lease_guard.fenced_tables f
-    UNION ALL
-    SELECT NULL, NULL, d.table_name, false, d.finding FROM lease.fenced_table_damage d
+     WHERE NOT EXISTS (SELECT FROM damage d, pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+                        WHERE d.type IS NULL AND d.table_name = format('%I.%I', n.nspname, c.relname)
+                          AND f.table_name = c.oid::regclass::text)
   )
   SELECT type, table_name, is_protected, detail FROM line ORDER BY type, NOT is_protected, no, table_name, detail;
 

@@ -13,6 +13,23 @@ CREATE OR REPLACE VIEW lease_guard.fenced_tables AS
 SELECT CONCAT(table_schema, '.', table_name) AS table_name, column_name, true AS needs_pin
   FROM lease_guard.fenced_table //
 
+-- Comes before the triggers, so that runs pin by the time that the table refuses rows. Raises LE020 on an unsafe server.
+DROP PROCEDURE IF EXISTS lease_guard.add_fenced_table //
+CREATE PROCEDURE lease_guard.add_fenced_table(p_schema varchar(64), p_table varchar(64), p_column varchar(64),
+                                              p_triggers varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_cause text;
+
+  CALL find_server_fault(v_cause);
+  CALL refuse(v_cause);
+  REPLACE INTO fenced_table VALUES (p_schema, p_table, p_column, p_triggers);
+END //
+
+-- Follows the removal of the triggers.
+DROP PROCEDURE IF EXISTS lease_guard.forget_fenced_table //
+CREATE PROCEDURE lease_guard.forget_fenced_table(p_schema varchar(64), p_table varchar(64)) SQL SECURITY INVOKER
+  DELETE FROM fenced_table WHERE table_schema = p_schema AND table_name = p_table //
+
 -- verify for a trigger, which may neither set a savepoint nor roll back. It raises the same errors and takes the same
 -- locks. The expiry is judged by the real time, because a statement's clock stands still and a session can set it.
 DROP PROCEDURE IF EXISTS lease_guard.admit_fence //
@@ -47,7 +64,10 @@ this: BEGIN
     SELECT t.until INTO v_until FROM term t FORCE INDEX (PRIMARY)
      WHERE t.fence = p_fence AND t.until > v_now LIMIT 1 LOCK IN SHARE MODE;
     IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
-      SET v_state = 'expired', v_detail = 'the pin was not extended in time';
+      -- An ending that this transaction has held up is newer than its snapshot, and is why the renewals stopped.
+      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+      SELECT COALESCE(latest.ending, 'expired'), IF(latest.ending IS NULL, 'the pin was not extended in time', NULL)
+        INTO v_state, v_detail FROM pin latest WHERE latest.fence = p_fence LOCK IN SHARE MODE;
     ELSEIF v_state = 'intact' THEN
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
       SELECT MAX(e.detail) INTO v_detail

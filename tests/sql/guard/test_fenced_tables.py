@@ -231,6 +231,21 @@ def test_damage__is_found_and_its_remedy_removes_it(host):
         assert (found, lane.query(findings)) == (code, []), statement
 
 
+def test_listing__has_one_line_for_a_table_whose_triggers_are_disabled(host):
+    host.lane.query("ALTER TABLE payout DISABLE TRIGGER USER; ALTER TABLE album_contract DISABLE TRIGGER USER")
+    listed = host.lane.query("SELECT split_part(table_name, '.', -1), is_protected FROM lease.guard_protection")
+    assert [line for line in listed if line[0] in ("payout", "parted")] == [("parted", True), ("payout", False)]
+    assert {is_protected for table, is_protected in listed if table == "album_contract"} == {False}
+
+
+def test_foreign_key__of_a_fenced_table_is_no_finding(host):
+    lane, findings = host.lane, "SELECT code FROM lease.guard_findings WHERE table_name = 'receipt'"
+    lane.query("CREATE TABLE receipt (contract_id bigint REFERENCES album_contract, fence bigint)")
+    assert lane.query(findings) == [("related_not_guarded",)]
+    lane.query("SELECT lease.fence_table('receipt')")
+    assert lane.query(findings) == []
+
+
 def test_fencing__can_be_repeated_and_removed_and_refuses_with_the_cause(host):
     lane, triggers = host.lane, "SELECT array_agg(oid ORDER BY oid) FROM pg_trigger WHERE tgname LIKE 'lease_fence%'"
     before = lane.value(triggers)

@@ -8,6 +8,7 @@ from leasectl import DATA, NO, YES
 from mysql import MysqlDatabase
 from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
 from mysql_guard import LEVELS, SCHEMA, Shop, load, run_client
+from waiting import eventually
 
 TABLE = "CREATE TABLE paid (id int AUTO_INCREMENT PRIMARY KEY, state text, fence bigint)"
 PROCEDURE = "CREATE PROCEDURE pay(f bigint) BEGIN INSERT INTO paid (fence) VALUES (f); COMMIT; END"
@@ -109,6 +110,13 @@ def test_busy_revocation__stops_later_transactions(shop):
     assert revoke(shop, pin) == "busy" and cause(shop.sql, INSERT, pin.fence) == "revoked"
 
 
+def test_busy_revocation__is_the_cause_for_the_transaction_that_outlasts_the_pin(shop):
+    writer, pin = shop.session(), empty_pin(shop, ttl_ms=3000)
+    writer.begin()(INSERT.format(pin.fence))
+    assert revoke(shop, pin) == "busy"
+    assert eventually(lambda: cause(writer, INSERT, pin.fence), 60, "the writer is refused") == "revoked"
+
+
 @pytest.mark.parametrize("clock", ["DEFAULT", "UNIX_TIMESTAMP()", "UNIX_TIMESTAMP(NOW(6))"])
 def test_check__is_not_remembered_beyond_its_locks(shop, clock):
     writer, pin = shop.session(), empty_pin(shop)
@@ -157,6 +165,7 @@ def test_commands__list_check_repair_and_remove(shop):
         load(shop.database, ctl("guard", "fence", "paid", "--column", column, "--print-sql").check(YES).out)
         assert shop.findings() == [] and cause(shop.sql, "INSERT INTO paid () VALUES ()") == "lost", damage
     assert len(shop.sql("SHOW TRIGGERS LIKE 'paid'")) == 2
+    assert "add --fenced" in ctl("guard", "remove", "paid").check(DATA).err
     ctl("guard", "remove", "--fenced", "paid").check(YES)
     assert listed() == [] and cause(shop.sql, "INSERT INTO paid () VALUES ()") is None
     assert "not a fenced table" in ctl("guard", "remove", "--fenced", "paid").check(DATA).err

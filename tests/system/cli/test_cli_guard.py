@@ -21,7 +21,7 @@ MISTAKES = [
     ((*ADD, "--reference", "unrelated"), "65.*no unguarded foreign key"),
     ((*ADD, "--columns", "Rate"), "65.*has no column"),
     ((*ADD, "--version-column", "memo"), "65.*invalid version column"),
-    (("guard", "remove", "deal"), "65.*no table is guarded as deal"),
+    (("guard", "remove", "deal"), r"65.*no table is guarded as deal[\s\S]*add --fenced"),
 ]
 
 
