@@ -174,6 +174,10 @@ struct command {
     const char *basis;      /* finish */
     int64_t min_hold_ms;    /* start */
     int64_t expect_every_ms; /* start */
+    const char *job;        /* start: the subject is one of its periods */
+    int scheduled;          /* start: 0 or 1; -1 if absent */
+    const char *progress;   /* renew, fail */
+    const char *code;       /* fail: as it came; SQL ignores an unknown one */
     const char **resources;
     size_t resource_count;
     const char **tables;

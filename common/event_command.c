@@ -96,6 +96,8 @@ void command_say_nothing(struct command *command) {
     command->more = command->require_guarded = command->retry = command->again = command->bundles = -1;
     command->recurring = command->afresh = command->rolled_back = command->committing = -1;
     command->read_digest = command->basis = NULL;
+    command->job = command->progress = command->code = NULL;
+    command->scheduled = -1;
     command->resources = NULL;
     command->resource_count = 0;
     command->tables = NULL;

@@ -119,6 +119,10 @@ static bool read_step(struct reading *reading, const struct member *member, cons
     return read_checked(reading, member, value, event_text_step, EVENT_RULE_STEP);
 }
 
+static bool read_job(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, event_text_job, EVENT_RULE_JOB);
+}
+
 static bool read_digest(struct reading *reading, const struct member *member, const json_t *value) {
     return read_checked(reading, member, value, event_text_digest, EVENT_RULE_DIGEST);
 }
@@ -166,6 +170,19 @@ static bool read_failure(struct reading *reading, const struct member *member, c
     if (!event_take_text(value, &text) && json_text_find_member(reading->text.data, reading->text.size, member->name, &found))
         text = (struct slice){found.value, found.value_size};
     *(const char **)destination(reading, member) = copy_clean_reason(reading->decoder->command, text);
+    return true;
+}
+
+/* Cleans and cuts the text instead of refusing it, because a refused renewal would cost the lease. */
+static bool read_progress(struct reading *reading, const struct member *member, const json_t *value) {
+    enum { PROGRESS_MAX = 200 }; /* characters: it is shown in a table */
+    struct slice text;
+    if (!event_take_text(value, &text))
+        return REFUSE(reading, member, EVENT_WRONG_TYPE, "must be a JSON string, of which %d characters are kept", PROGRESS_MAX);
+    struct buf clean = BUF_INIT;
+    event_text_clean_line(&clean, text, PROGRESS_MAX);
+    *(const char **)destination(reading, member) = command_copy(reading->decoder->command, buf_text(&clean), clean.size);
+    buf_release(&clean);
     return true;
 }
 
@@ -325,6 +342,7 @@ static bool read_items(struct reading *reading, const struct member *member, con
 #define DELAY {"delay_ms", read_integer, false, AT(delay_ms), 0, LEASE_DELAY_MS_MAX}
 #define AGAIN {"again", read_boolean, false, AT(again), 0, 0}
 #define ROLLED_BACK {"rolled_back", read_boolean, false, AT(rolled_back), 0, 0}
+#define PROGRESS {"progress", read_progress, false, AT(progress), 0, 0}
 #define OBJECT(name) {name, read_object, false, AT(payload), 0, 0}
 
 static const struct member start_members[] = {
@@ -342,6 +360,8 @@ static const struct member start_members[] = {
     {"recurring", read_boolean, false, AT(recurring), 0, 0},
     {"afresh", read_boolean, false, AT(afresh), 0, 0},
     {"pinned", read_pinned, false, AT(pinned), 1, LEASE_TABLES_MAX},
+    {"job", read_job, false, AT(job), 0, 0},
+    {"scheduled", read_boolean, false, AT(scheduled), 0, 0},
 };
 static const struct member cover_members[] = {
     GRANT, {"resources", read_resources, true, AT(resources), 1, LEASE_RESOURCES_MAX},
@@ -358,12 +378,13 @@ static const struct member claim_members[] = {
 };
 static const struct member renew_members[] = {
     GRANT, TTL, {"digest", read_digest, false, AT(read_digest), 0, 0}, {"committing", read_boolean, false, AT(committing), 0, 0},
+    PROGRESS,
 };
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
 static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}};
 static const struct member fail_members[] = {
     GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
-    ROLLED_BACK,
+    ROLLED_BACK, PROGRESS, {"code", read_failure, false, AT(code), 0, 0},
 };
 static const struct member release_members[] = {GRANT, ROLLED_BACK};
 /* Who and why are only looked at: they travel with the rest in the payload. */
@@ -393,6 +414,9 @@ static bool finish_start(struct reading *reading) {
         command->more = 0;
     if (command->table_count > 0 && command->more == 0)
         return EVENT_REFUSE(reading->decoder, EVENT_MISSING, "more", "a start with tables needs more: true");
+    size_t size = command->job != NULL ? strlen(command->job) : 0;
+    if (size > 0 && (strncmp(command->subject, command->job, size) != 0 || command->subject[size] != '/'))
+        return EVENT_REFUSE(reading->decoder, EVENT_KEY_MISMATCH, "job", "the subject must begin with the job's name and a slash");
     return true;
 }
 

@@ -49,6 +49,11 @@ enum event_reason event_text_resource(struct slice text) {
     return is_whole_type ? EVENT_NOT_ALLOWED_CHARACTERS : EVENT_REASON_NONE;
 }
 
+enum event_reason event_text_job(struct slice text) {
+    enum event_reason reason = event_text_id(text);
+    return reason == EVENT_REASON_NONE && memchr(text.data, '/', text.size) != NULL ? EVENT_NOT_ALLOWED_CHARACTERS : reason;
+}
+
 enum event_reason event_text_table(struct slice text) {
     enum event_reason reason = event_text_id(text);
     if (reason != EVENT_REASON_NONE)
@@ -89,7 +94,11 @@ enum event_reason event_text_reason(struct slice text) {
 void event_text_clean_reason(struct buf *reason, struct slice text) {
     if (text.size == 0)
         buf_append_text(reason, "no reason given");
-    for (size_t at = 0, characters = 0; at < text.size && characters < LEASE_REASON_MAX; characters++) {
+    event_text_clean_line(reason, text, LEASE_REASON_MAX);
+}
+
+void event_text_clean_line(struct buf *reason, struct slice text, size_t characters_max) {
+    for (size_t at = 0, characters = 0; at < text.size && characters < characters_max; characters++) {
         size_t length = utf8_sequence((const unsigned char *)text.data + at, text.size - at);
         char byte = text.data[at];
         if (printable_size(text, at) > 0)

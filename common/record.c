@@ -412,6 +412,7 @@ bool record_encode_grant(struct record *record, const struct journal_row *row, i
     member_of_basis(json, row, "basis");
     member_of_basis(json, row, "earlier_commits");
     member_of_basis(json, row, "earlier_digest");
+    member_of_basis(json, row, "unfinished_predecessor");
     member_payload(json, row, "payload");
     close_object(json);
     end_record(record);

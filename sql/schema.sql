@@ -269,6 +269,16 @@ CREATE TABLE lease.import_progress (
   CONSTRAINT import_progress_pkey PRIMARY KEY (source, kind)
 );
 
+-- Jobs of which some period must finish regularly. A row outlasts the periods.
+CREATE TABLE lease.job (
+  kind text COLLATE "C" NOT NULL,
+  job text COLLATE "C" NOT NULL,
+  expect_every_ms bigint NOT NULL,
+  expected_since timestamp with time zone NOT NULL,
+  succeeded_at timestamp with time zone,
+  CONSTRAINT job_pkey PRIMARY KEY (job, kind)
+);
+
 -- Every decision, in order: outbox and history in one. Appended, never updated; old partitions are dropped whole.
 CREATE TABLE lease.journal (
   number bigint NOT NULL,
@@ -413,7 +423,7 @@ CREATE INDEX lease_case ON lease.lease USING btree (since) WHERE state = 'held':
 CREATE INDEX lease_dead ON lease.lease USING btree (ended_at) WHERE state = 'dead'::text;
 CREATE INDEX lease_ended ON lease.lease USING btree (kind, ended_at) WHERE ended_at IS NOT NULL;
 CREATE INDEX lease_free ON lease.lease USING btree (kind, freed_at) WHERE state = 'free'::text;
-CREATE INDEX lease_job ON lease.lease USING btree (kind) WHERE (health).failed_at IS NOT NULL OR (health).expect_every_ms IS NOT NULL;
+CREATE INDEX lease_job ON lease.lease USING btree (kind) WHERE (health).failed_at IS NOT NULL OR (health).expect_every_ms IS NOT NULL OR (health).unfinished_since IS NOT NULL OR (health).job IS NOT NULL;
 CREATE INDEX lease_over_rows ON lease.lease USING btree (fence) WHERE (guarded OR covering IS NOT NULL) AND (state = 'held'::text OR state = 'free'::text AND claim_id IS NOT NULL AND NOT overtaken);
 CREATE INDEX lease_ready ON lease.lease USING btree (kind, ready_at, lease) WHERE state = 'ready'::text;
 CREATE INDEX lease_to_check ON lease.lease USING btree (check_at) WHERE check_at IS NOT NULL;
@@ -461,6 +471,7 @@ CREATE TABLE lease.lost_record (
   is_result boolean NOT NULL,
   digest text,
   committing boolean,
+  code text,
   CONSTRAINT lost_record_pkey PRIMARY KEY (number, lease)
 );
 
@@ -570,6 +581,18 @@ CREATE TABLE lease.recovered (
   evidence_generation integer,
   evidence lease.evidence,   -- of the lost attempts of evidence_generation
   CONSTRAINT recovered_pkey PRIMARY KEY (lease, kind)
+);
+
+-- The last refusal of each scheduled run that has not been granted since.
+CREATE TABLE lease.refused_start (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  job text COLLATE "C",
+  since timestamp with time zone NOT NULL,
+  refused_at timestamp with time zone NOT NULL,
+  cause text NOT NULL,
+  blocked_by text,
+  CONSTRAINT refused_start_pkey PRIMARY KEY (lease, kind)
 );
 
 CREATE TABLE lease.relay (
@@ -713,6 +736,8 @@ CREATE TABLE lease.waiter (
   pinned text[],
   expect_every_ms bigint,
   waits_for_room boolean NOT NULL DEFAULT false,   -- its last try met the max_held of its kind
+  job text,
+  scheduled boolean,
   CONSTRAINT one_place_each UNIQUE (ticket),
   CONSTRAINT one_place_for_a_holder PRIMARY KEY (kind, lease, holder)
 );
@@ -776,7 +801,14 @@ CREATE TYPE lease.health AS (
   failures integer,
   failed_at timestamp with time zone,
   expect_every_ms bigint,
-  expected_since timestamp with time zone
+  expected_since timestamp with time zone,
+  job text,
+  has_pin boolean,
+  progress text,
+  code text,
+  commit_fence bigint,
+  commit_generation integer,
+  unfinished_since timestamp with time zone
 );
 
 CREATE TYPE lease.input AS (
@@ -844,7 +876,11 @@ CREATE TYPE lease.input AS (
   read_digest text,
   committing boolean,
   basis text,
-  expect_every_ms bigint
+  expect_every_ms bigint,
+  job text,
+  scheduled boolean,
+  progress text,
+  code text
 );
 
 CREATE TYPE lease.named_link AS (

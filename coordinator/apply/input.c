@@ -94,6 +94,10 @@ static void put_data(struct buf *json, const struct command *command) {
     put_boolean(json, "again", command->again);
     put_number(json, "min_hold_ms", command->min_hold_ms);
     put_number(json, "expect_every_ms", command->expect_every_ms);
+    json_text_put_string(json, "job", command->job);
+    put_boolean(json, "scheduled", command->scheduled);
+    json_text_put_string(json, "progress", command->progress);
+    json_text_put_string(json, "code", command->code);
     put_boolean(json, "recurring", command->recurring);
     put_boolean(json, "afresh", command->afresh);
     put_boolean(json, "rolled_back", command->rolled_back);

@@ -66,6 +66,7 @@ BEGIN
      SET refresh = greatest(x.refresh, c.refresh), open_until = greatest(x.open_until, p_at + c.wait_ms * interval '1 ms'), asked_at = p_at,
          ttl_ms = c.ttl_ms, payload = c.payload, again = c.again, min_hold_ms = c.min_hold_ms, require_guarded = c.require_guarded,
          recurring = c.recurring, afresh = c.afresh, pinned = c.pinned, expect_every_ms = c.expect_every_ms,
+         job = c.job, scheduled = c.scheduled,
          waits_for_room = t.reason IS NOT DISTINCT FROM 'max_held',
          source = c.source, message_id = c.message_id, traceparent = c.traceparent, blocked_by = t.blocked_by, behind = t.behind
    WHERE x.ticket = w.ticket RETURNING x.open_until INTO w.open_until;

@@ -1,13 +1,24 @@
 SET LOCAL ROLE lease_owner;
 
--- The condition is that of the index lease_job.
+-- The first condition is that of the index lease_job. A job's own row has its name as `lease`, and no state.
 CREATE OR REPLACE VIEW lease.jobs AS
-  SELECT l.kind, l.lease, l.state, (l.health).succeeded_at, coalesce((l.health).failures, 0) AS failures, (l.health).failed_at,
-         (l.health).expect_every_ms, d.due_at, coalesce(d.due_at < statement_timestamp(), false) AS is_overdue
-    FROM lease.lease l,
-         LATERAL (SELECT greatest((l.health).succeeded_at, (l.health).expected_since) + (l.health).expect_every_ms * interval '1 ms') d (due_at)
-   WHERE (l.health).failed_at IS NOT NULL OR (l.health).expect_every_ms IS NOT NULL;
-COMMENT ON VIEW lease.jobs IS 'Runs that have failed since their last success, or must succeed regularly.';
+  SELECT q.kind, q.lease, q.state, q.succeeded_at, coalesce(q.failures, 0) AS failures, q.failed_at, q.expect_every_ms, d.due_at,
+         coalesce(d.due_at < statement_timestamp(), false) AS is_overdue, q.job COLLATE "C", q.progress, q.code, q.unfinished_since
+    FROM (SELECT l.kind, l.lease, l.state, h.succeeded_at, h.failures, h.failed_at, h.expect_every_ms, h.expected_since,
+                 h.job COLLATE "C", h.progress, h.code, h.unfinished_since
+            FROM lease.lease l, LATERAL (SELECT (l.health).*) h
+           WHERE (h.failed_at IS NOT NULL OR h.expect_every_ms IS NOT NULL OR h.unfinished_since IS NOT NULL OR h.job IS NOT NULL)
+             AND (h.job IS NULL OR l.state <> 'finished')
+          UNION ALL
+          SELECT j.kind, j.job, NULL, j.succeeded_at, NULL, NULL, j.expect_every_ms, j.expected_since, j.job, NULL, NULL, NULL
+            FROM lease.job j) q,
+         LATERAL (SELECT greatest(q.succeeded_at, q.expected_since) + q.expect_every_ms * interval '1 ms') d (due_at);
+COMMENT ON VIEW lease.jobs IS
+  'Runs that have failed or committed since their last success, unfinished periods, and what must succeed regularly.';
+
+CREATE OR REPLACE VIEW lease.refused_starts AS
+  SELECT r.kind, r.lease, r.job, r.since, r.refused_at, r.cause, r.blocked_by FROM lease.refused_start r;
+COMMENT ON VIEW lease.refused_starts IS 'Scheduled runs whose start was refused, until they are granted or dismissed.';
 
 CREATE OR REPLACE VIEW lease.errors AS
   SELECT j.number, j.at, j.kind, j.subject AS lease,
@@ -29,5 +40,5 @@ COMMENT ON VIEW lease.workers IS 'The workers of pools: items held, further leas
 CREATE OR REPLACE VIEW lease.reruns AS SELECT kind, lease, ready_at FROM lease.pending_rerun;
 COMMENT ON VIEW lease.reruns IS 'Items that will run once more after they end.';
 
-GRANT SELECT ON lease.jobs, lease.errors, lease.workers, lease.reruns TO lease_coordinator, lease_reader;
+GRANT SELECT ON lease.jobs, lease.refused_starts, lease.errors, lease.workers, lease.reruns TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -67,7 +67,7 @@ def test_own_commits__are_not_earlier_ones(lane):
 def test_work_that_is_not_continued__does_not_count(lane, fail, restart):
     lane.decide(attempt(lane, "aa", committing=True, **PINNED).fails(**fail))
     grant = attempt(lane, **restart)
-    assert last(lane) == {}
+    assert last(lane).keys() <= {"unfinished_predecessor"}
     assert said(lane, grant.says("renew", read_digest="bb")) == {"basis": "unchanged"}
 
 

@@ -32,6 +32,7 @@ const struct cli_command command_stuck = {
         "  replication_slot      an inactive slot, which retains dead rows and write-ahead log\n"
         "  case                  unfenced work, or a run that began over 1 min ago, expired and was not restarted\n"
         "  overdue               a recurring run that has not succeeded as often as it is expected to\n"
+        "  refused               a scheduled run whose start was refused, until it is granted or dismissed\n"
         "  failed                a run that has failed since its last success, unless it was dismissed\n"
         "  waiting               a start that has been queued for 5 min\n"
         "  parked_edit           an edit that expires within 15 min unless the blocking lease ends\n"

@@ -81,6 +81,11 @@ SELECT q.problem,
             'leasectl timeline ' || lease.shell_word(kind || '/' || lease), 'leasectl jobs'
        FROM lease.jobs WHERE is_overdue ORDER BY due_at LIMIT 6)
     UNION ALL
+    (SELECT 8.5, 'refused', kind || '/' || lease, since, 'its scheduled start was refused: ' || cause,
+            coalesce('leasectl show ' || lease.shell_word(blocked_by), 'leasectl timeline ' || lease.shell_word(kind || '/' || lease)),
+            'SELECT * FROM lease.refused_starts'
+       FROM lease.refused_starts ORDER BY since LIMIT 6)
+    UNION ALL
     (SELECT 8.6, 'failed', kind || '/' || lease, failed_at,
             CASE WHEN would_mix THEN 'its rows changed after an attempt that may have committed: discard that output and its keys in lease_gate.effect,'
                                      ' clear the basis with this empty attempt, and run it again'
@@ -90,8 +95,7 @@ SELECT q.problem,
             format(CASE WHEN would_mix THEN 'leasectl run %s --once --afresh -- false' ELSE 'leasectl timeline %s' END,
                    lease.shell_word(kind || '/' || lease)), 'leasectl jobs'
        FROM (SELECT * FROM lease.jobs WHERE failures > 0 ORDER BY failed_at DESC LIMIT 6) AS j
-       -- Every client gives this reason when it refuses a later attempt.
-       LEFT JOIN LATERAL (SELECT e.error AS last_error, e.error LIKE '%discard that output, then start it afresh' AS would_mix
+       LEFT JOIN LATERAL (SELECT e.error AS last_error, j.code = 'basis_changed' AS would_mix
                             FROM lease.errors AS e WHERE e.lease = j.lease AND e.kind = j.kind ORDER BY e.number DESC LIMIT 1) AS e ON true)
     UNION ALL
     (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', CASE WHEN waits_for_room THEN 'its kind is at --max-held' END, 'another session has locked a row')),

@@ -78,9 +78,9 @@ BEGIN
       WHEN v_usual = 'advanced'  THEN lease.decide_advance(l, c)
       WHEN v_usual = 'covered'   THEN lease.decide_cover(l, c, p_batch, leases, v_fences)
       WHEN v_usual = 'granted'   THEN lease.decide_begin(l, c)
-      WHEN v_usual = 'cancelled' THEN lease.decide_cancel(l, c, v_at)
+      WHEN v_usual = 'cancelled' THEN lease.decide_cancel(l, c, k, v_at)
       WHEN v_usual = 'retried'   THEN lease.decide_retry(l, c, k, v_at)
-      WHEN v_usual IN ('dismissed', 'retired') THEN lease.decide_dismiss(l, c, k, v_usual, v_at)
+      WHEN c.command IN ('dismiss', 'retire') THEN lease.decide_dismiss(l, c, k, v_usual, v_at)
       ELSE lease.refuse(l, c, v_usual, v_at)
     END;
     leases[v_slot] := d.lease;

@@ -61,6 +61,10 @@ BEGIN
   v_next.lease := l.lease;
   v_next.fence := l.fence;
   v_next.health := l.health;
+  IF (l.health).progress IS NOT NULL OR (l.health).code IS NOT NULL THEN
+    v_next.health.progress := NULL;
+    v_next.health.code := NULL;
+  END IF;
   v_next.generation := greatest(c.generation,
     1 + coalesce(l.generation, (SELECT p.generation FROM lease.purged_generation p WHERE p.kind = l.kind), 1));
   RETURN v_next;

@@ -1,13 +1,14 @@
 SET LOCAL ROLE lease_owner;
 
 -- Ends a lease without success. The fence floor of the lease rises above its holder.
-CREATE OR REPLACE FUNCTION lease.decide_cancel(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.decision
-LANGUAGE plpgsql AS $$
+DROP FUNCTION IF EXISTS lease.decide_cancel(lease.lease, lease.input, timestamptz);
+CREATE OR REPLACE FUNCTION lease.decide_cancel(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
+RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   d lease.decision := lease.end_grant(lease.in_state(l, 'cancelled', p_at), 'cancelled');
 BEGIN
-  IF (l.health).failed_at IS NOT NULL THEN
-    d.lease.health := lease.health_after(l.health, 'cancelled', p_at);
+  IF k.mode = 'run' THEN
+    d.lease.health := lease.note_end(d.lease, p_at);
   END IF;
   d.result.payload := lease.operator_of(c);
   RETURN d;

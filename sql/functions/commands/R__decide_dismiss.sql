@@ -1,21 +1,30 @@
 SET LOCAL ROLE lease_owner;
 
--- Stops reporting a failure: 'dismissed'. 'retired' also stops expecting the run. The lease keeps its state, so the result has no
--- fence floor, and a restore does not take it for the lease's end.
+-- Stops reporting a failure, unfinished work or a refused start: 'dismissed'. 'retired' also stops expecting the run or its
+-- job. Those reports can concern a name that is absent or has ended, so they override the usual refusal. The lease keeps
+-- its state, so the result has no fence floor, and a restore does not take it for the lease's end.
 CREATE OR REPLACE FUNCTION lease.decide_dismiss(l lease.lease, c lease.input, k lease.kind, p_outcome text, p_at timestamptz)
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
-  r lease.result := lease.unapplied(l, c, p_outcome);
+  has_report boolean := lease.forget_refusal(l);
+  r lease.result;
 BEGIN
+  IF c.command = 'retire' THEN
+    has_report := lease.retire_job(l) OR has_report;
+  END IF;
+  IF p_outcome NOT IN ('dismissed', 'retired') AND NOT has_report AND (l.health).unfinished_since IS NULL THEN
+    RETURN lease.refuse(l, c, p_outcome, p_at);
+  END IF;
   IF l.state IN ('dead', 'failed') THEN
     l.dismissed_at := coalesce(l.dismissed_at, p_at);
   END IF;
-  IF k.mode = 'run' THEN
+  IF k.mode = 'run' AND l.state <> 'absent' THEN
     l.health := lease.health_after(l.health, 'dismissed', p_at);
+    IF c.command = 'retire' THEN
+      l.health := lease.health_expecting(l.health, NULL, p_at);
+    END IF;
   END IF;
-  IF p_outcome = 'retired' THEN
-    l.health := lease.health_expecting(l.health, NULL, p_at);
-  END IF;
+  r := lease.unapplied(l, c, CASE c.command WHEN 'retire' THEN 'retired' ELSE 'dismissed' END);
   r.holder := NULL;   -- of the command, which is its actor
   r.payload := lease.operator_of(c);
   RETURN (l, r);

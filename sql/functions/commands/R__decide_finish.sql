@@ -17,7 +17,7 @@ BEGIN
   END IF;
   l := lease.in_state(l, 'finished', p_at);
   IF k.mode = 'run' THEN
-    l.health := lease.health_after(l.health, 'finished', p_at);
+    l.health := lease.note_end(l, p_at);
   END IF;
   r := lease.applied(l, 'finished', p_changes_lease => true, p_payload => c.payload);
   IF l.covered > 0 OR c.basis IS NOT NULL OR NOT l.evidence IS NULL THEN

@@ -20,7 +20,7 @@ BEGIN
       l := lease.in_state(l, 'finished', p_at);
       l.covering := NULL;
       IF k.mode = 'run' THEN
-        l.health := lease.health_after(l.health, 'finished', p_at);
+        l.health := lease.note_end(l, p_at);
       END IF;
       d := (l, lease.applied(l, 'finished', p_changes_lease => true));
       d.result.basis := lease.final_basis(l, NULL);

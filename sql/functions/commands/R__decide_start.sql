@@ -5,8 +5,11 @@ CREATE OR REPLACE FUNCTION lease.decide_start(l lease.lease, c lease.input, k le
   p_leases lease.lease[], p_fences bigint[])
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
+  is_too_soon constant boolean := ((l.ended_at IS NOT NULL OR l.claim_id IS NOT NULL)   -- ended, or expired
+                                   AND l.since + c.min_hold_ms * interval '1 ms' > p_batch.at) IS TRUE;
   t lease.taking;
   d lease.decision;
+  r lease.result;
 BEGIN
   IF p_usual <> 'final' AND (c.more OR c.resources <> '{}') THEN
     t := lease.check_coverage(c, c.require_guarded OR k.require_guarded, c.pinned, p_batch);
@@ -22,8 +25,7 @@ BEGIN
   IF t.refusal IS NULL AND k.is_paused THEN
     t.refusal := 'busy';
     t.reason := 'paused';
-  ELSIF t.refusal IS NULL AND (l.ended_at IS NOT NULL OR l.claim_id IS NOT NULL)   -- ended, or expired
-        AND l.since + c.min_hold_ms * interval '1 ms' > p_batch.at THEN
+  ELSIF t.refusal IS NULL AND is_too_soon THEN
     t.refusal := 'held';
     t.reason := 'min_hold';
     t.blocker := lease.held_by(l, NULL, p_batch.at)
@@ -39,13 +41,21 @@ BEGIN
   END IF;
 
   IF t.refusal IN ('held', 'busy') THEN
-    RETURN (l, lease.queue_start(l, c, t, p_batch));
+    r := lease.queue_start(l, c, t, p_batch);
   ELSIF p_batch.has_queue OR c.wait_ms > 0 THEN
     PERFORM lease.leave_line(c.kind, c.subject, c.holder);
   END IF;
   IF t.refusal IS NOT NULL THEN
-    RETURN (l, lease.not_taken(l, c, t));
+    IF t.refusal NOT IN ('held', 'busy') THEN
+      r := lease.not_taken(l, c, t);
+    END IF;
+    IF (c.scheduled OR c.job IS NOT NULL) AND r.outcome <> 'waiting'
+       AND p_usual = 'granted' AND k.is_paused IS NOT TRUE AND NOT is_too_soon THEN
+      PERFORM lease.note_refusal(c, r, p_batch.at);
+    END IF;
+    RETURN (l, r);
   END IF;
+  PERFORM lease.forget_refusal(l);
   d := lease.grant_run(l, c, k, t, p_batch.at, p_batch.has_recovered);
   IF p_batch.has_queue THEN
     PERFORM lease.wait_for_grant(d.lease);
@@ -79,8 +89,14 @@ BEGIN
   IF lease.ends_predecessor(l, c) AND l.claim_id IS NOT NULL THEN   -- a failure that was reported has counted already
     l.health := lease.health_after(l.health, 'failed', p_at);
   END IF;
-  IF c.expect_every_ms IS NOT NULL THEN
-    l.health := lease.health_expecting(l.health, c.expect_every_ms, p_at);
+  IF c.expect_every_ms IS NOT NULL OR c.job IS NOT NULL THEN
+    l.health := lease.note_schedule(l, c, p_at);
+  END IF;
+  IF c.pinned IS NOT NULL THEN
+    l.health.has_pin := true;
+  END IF;
+  IF p_has_recovered THEN
+    l.health := lease.with_lost_commits(l, p_at);
   END IF;
   IF lease.continues_generation(l, c) THEN
     v_unguarded_before := l.unguarded_types;

@@ -30,10 +30,10 @@ BEGIN
   INSERT INTO lease.lost_record
   SELECT r.number, r.kind, coalesce(item, r.lease), coalesce(r.generation, 1), n.state, CASE WHEN item IS NULL THEN r.fence END,
          r.min_fence, r.holder, CASE WHEN item IS NULL THEN r.claim_id END, r.since, r.attempt, r.step, n.command,
-         lease.message_key(r.command ->> 'source', r.command ->> 'id'), r.outcome IS NOT NULL, r.digest, r.committing
+         lease.message_key(r.command ->> 'source', r.command ->> 'id'), r.outcome IS NOT NULL, r.digest, r.committing, r.code
     FROM json_to_recordset(p_records) r (number bigint, outcome text, kind text, lease text, generation int, state text,
            fence bigint, min_fence bigint, holder text, claim_id uuid, since timestamptz, attempt int, step text, command json, result json,
-           digest text, committing boolean)
+           digest text, committing boolean, code text)
    CROSS JOIN LATERAL (
          SELECT CASE WHEN r.min_fence IS NOT NULL THEN nullif(r.state, 'absent') END AS state,
                 split_part(r.command ->> 'type', '.', 2) AS command,
@@ -156,8 +156,18 @@ BEGIN
   SELECT v_last + row_number() OVER (ORDER BY e.number), p_at, 'restated', 'recovered', e.kind, e.lease, e.generation, e.state, e.fence,
          coalesce(e.min_fence, lease.last_fence() + 1), e.holder, e.claim_id, e.since, e.attempt, e.step, true, false
     FROM ending e;
+  UPDATE lease.lease l SET health = lease.without_work(l.health)   -- also if a later generation has ended otherwise
+   WHERE NOT l.health IS NULL AND (l.lease, l.kind) IN (SELECT r.lease, r.kind FROM lease.lost_record r WHERE r.state = 'finished');
   UPDATE lease.lease l SET health = lease.health_after(l.health, e.state, coalesce(e.since, p_at))
     FROM lease.lost_endings e JOIN lease.kind k USING (kind) WHERE k.mode = 'run' AND l.lease = e.lease AND l.kind = e.kind;
+  UPDATE lease.lease l SET health = lease.with_lost_commits(l, p_at)
+   WHERE (l.lease, l.kind) IN (SELECT r.lease, r.kind FROM lease.lost_record r WHERE r.committing);
+  UPDATE lease.lease l SET health = lease.health_with_code(l.health, q.code, p_at)
+    FROM (SELECT DISTINCT ON (r.lease, r.kind) r.* FROM lease.lost_record r WHERE r.code IS NOT NULL OR r.committing
+           ORDER BY r.lease, r.kind, r.number DESC) q
+   WHERE l.lease = q.lease AND l.kind = q.kind AND coalesce(l.generation, 1) = q.generation AND l.state <> 'finished';
+  PERFORM lease.forget_refusal(l), lease.note_success(l)
+     FROM lease.lost_endings e JOIN lease.kind k USING (kind) JOIN lease.lease l USING (lease, kind) WHERE k.mode = 'run';
   FOR pending IN SELECT p.* FROM lease.pending_rerun p JOIN lease.lost_endings e USING (lease, kind) LOOP
     v_events := lease.begin_rerun(pending, p_at);
     PERFORM lease.append_events(lease.next_numbers(1, p_at), p_at, v_events) WHERE v_events IS NOT NULL;

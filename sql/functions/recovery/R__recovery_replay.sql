@@ -31,7 +31,7 @@ END
 $$;
 
 -- 'final'. A request still supplies the payload that the topics lack, for an operator's retry, and a start or retire says
--- whether the run is expected.
+-- whether the run is expected, and of which job it is a period.
 CREATE OR REPLACE FUNCTION lease.decide_superseded(l lease.lease, c lease.input) RETURNS lease.decision
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -44,8 +44,16 @@ BEGIN
   IF FOUND THEN
     l.payload := c.payload::json;
   END IF;
-  IF c.expect_every_ms IS NOT NULL OR c.command = 'retire' THEN
-    l.health := lease.health_expecting(l.health, c.expect_every_ms, coalesce(l.since, l.ended_at));
+  IF c.command = 'retire' THEN
+    PERFORM lease.retire_job(l);
+    l.health := lease.health_expecting(l.health, NULL, NULL);
+  ELSIF c.command = 'start' AND l.state <> 'absent' THEN
+    IF l.state = 'cancelled' AND c.job IS NOT NULL AND (l.health).job IS NULL THEN
+      l.health.unfinished_since := coalesce((l.health).unfinished_since, l.ended_at);
+    END IF;
+    l.health := lease.note_schedule(l, c, coalesce(l.since, l.ended_at));
+    l.health.has_pin := (l.health).has_pin OR c.pinned IS NOT NULL;
+    PERFORM lease.note_success(l);
   END IF;
   IF c.ticket IS NOT NULL THEN
     PERFORM lease.leave_line(c.kind, c.subject, c.holder);
@@ -64,6 +72,18 @@ BEGIN
   END IF;
   RETURN (SELECT x.evidence FROM lease.recovered x
            WHERE x.lease = l.lease AND x.kind = l.kind AND x.evidence_generation = coalesce(l.generation, 1));
+END
+$$;
+
+-- The run's health with the commits of lost attempts, unless their generation has finished or lies behind it.
+CREATE OR REPLACE FUNCTION lease.with_lost_commits(l lease.lease, p_at timestamptz) RETURNS lease.health
+LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN coalesce((
+    SELECT lease.health_with_code(lease.health_committing(l.health, NULL, x.evidence_generation, p_at), (l.health).code, p_at)
+      FROM lease.recovered x
+     WHERE x.lease = l.lease AND x.kind = l.kind AND (x.evidence).earlier_commits AND (l.health).commit_generation IS NULL
+       AND x.evidence_generation >= coalesce(l.generation, 1) + (l.state = 'finished')::int), l.health);
 END
 $$;
 

@@ -40,6 +40,9 @@ BEGIN
   IF l.attempt = 1 THEN
     l.unguarded_types := NULL;
   END IF;
+  IF (l.health).commit_fence = l.fence THEN
+    l.health := lease.without_work(l.health);
+  END IF;
   l.evidence := lease.earlier_evidence(l.evidence);
   RETURN l;
 END
@@ -86,11 +89,16 @@ $$;
 -- answer in the form of digest that an earlier release has stored.
 CREATE OR REPLACE FUNCTION lease.granted_basis(l lease.lease) RETURNS jsonb
 LANGUAGE plpgsql AS $$
+DECLARE
+  v_basis jsonb := CASE WHEN l.guarded OR NOT l.evidence IS NULL THEN lease.basis_so_far(l) END;
 BEGIN
-  RETURN lease.with_unguarded(
-    CASE WHEN cardinality((l.evidence).earlier_digests) = 1
-           THEN coalesce(lease.basis_so_far(l), '{}') || jsonb_build_object('earlier_digest', (l.evidence).earlier_digests[1])
-         WHEN l.guarded OR NOT l.evidence IS NULL THEN lease.basis_so_far(l) END, l.unguarded_types);
+  IF cardinality((l.evidence).earlier_digests) = 1 THEN
+    v_basis := coalesce(v_basis, '{}') || jsonb_build_object('earlier_digest', (l.evidence).earlier_digests[1]);
+  END IF;
+  IF (l.health).commit_generation < l.generation THEN
+    v_basis := coalesce(v_basis, '{}') || '{"unfinished_predecessor": true}';
+  END IF;
+  RETURN lease.with_unguarded(v_basis, l.unguarded_types);
 END
 $$;
 

@@ -390,6 +390,10 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_boolean(json, "bundles", command->bundles);
         write_number(json, "min_hold_ms", command->min_hold_ms);
         write_number(json, "expect_every_ms", command->expect_every_ms);
+        write_text(json, "job", command->job);
+        write_boolean(json, "scheduled", command->scheduled);
+        write_text(json, "progress", command->progress);
+        write_text(json, "code", command->code);
         write_number(json, "wait_ms", command->wait_ms);
         write_number(json, "refresh", command->refresh);
     }

@@ -174,6 +174,10 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "again", number_or_null(command->again));
     json_object_set_new(object, "min_hold_ms", number_or_null(command->min_hold_ms));
     json_object_set_new(object, "expect_every_ms", number_or_null(command->expect_every_ms));
+    json_object_set_new(object, "job", text_or_null(command->job));
+    json_object_set_new(object, "scheduled", number_or_null(command->scheduled));
+    json_object_set_new(object, "progress", text_or_null(command->progress));
+    json_object_set_new(object, "code", text_or_null(command->code));
     json_object_set_new(object, "recurring", number_or_null(command->recurring));
     json_object_set_new(object, "afresh", number_or_null(command->afresh));
     json_object_set_new(object, "rolled_back", number_or_null(command->rolled_back));

@@ -122,6 +122,12 @@ def _is_long(name):
     return isinstance(name, str) and len(name.encode("utf-8", "surrogatepass")) > 1200
 
 
+def _is_other_job(case):
+    data = case.event.get("data")
+    job = data.get("job") if isinstance(data, dict) else None
+    return isinstance(job, str) and not case.event["subject"].startswith(job + "/")
+
+
 def _has_long_name(case):
     lists = [names for names in map(case.data.get, ("resources", "tables", "pinned")) if isinstance(names, list)]
     fields = [part.get(name) for part in (case.data, *case.items) for name in ("holder", "lease", "actor", "editor", "follows", "edit")]
@@ -168,6 +174,7 @@ DIFFERENCES = [
      ("request", {}, lambda text: text.replace(b"message-1", "정".encode() * 401))),
     ("malformed", lambda case: case.key != case.event["subject"], "key and subject are compared; a schema sees no key",
      ("renew", examples.GRANT, lambda text: text.replace(b"settlement/2026-06", b"settlement/2026-07", 1))),
+    ("malformed", _is_other_job, "job and subject are compared", ("start", {"holder": "a", "job": "other"}, None)),
     ("malformed", _has_long_name, "a name in the data is bounded in bytes, too", ("leave", {"holder": "정" * 401}, None)),
     ("malformed", _is_other_charset, "a charset other than UTF-8; the pattern ends at the first semicolon",
      ("renew", examples.GRANT, lambda text: text[:-1] + b', "datacontenttype": "application/json; charset=utf-16"}')),

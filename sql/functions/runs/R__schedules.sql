@@ -1,0 +1,90 @@
+SET LOCAL ROLE lease_owner;
+
+-- What is kept about runs that a timer starts, outside their leases: a job's expectation, which outlasts its periods,
+-- and the refusal of a start, whose lease may not exist. Both tables are locked after the leases.
+
+-- The run's health after a start that was granted at p_at. The expectation of a period belongs to its job.
+CREATE OR REPLACE FUNCTION lease.note_schedule(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.health
+LANGUAGE plpgsql AS $$
+DECLARE
+  h lease.health := l.health;
+BEGIN
+  h.job := coalesce(c.job, h.job);
+  IF h.job IS NULL THEN
+    RETURN CASE WHEN c.expect_every_ms IS NULL THEN h ELSE lease.health_expecting(h, c.expect_every_ms, p_at) END;
+  END IF;
+  IF c.expect_every_ms IS NOT NULL THEN
+    INSERT INTO lease.job AS j (kind, job, expect_every_ms, expected_since) VALUES (l.kind, h.job, c.expect_every_ms, p_at)
+    ON CONFLICT (job, kind) DO UPDATE SET expect_every_ms = EXCLUDED.expect_every_ms
+     WHERE j.expect_every_ms <> EXCLUDED.expect_every_ms;
+  END IF;
+  RETURN lease.health_expecting(h, NULL, p_at);
+END
+$$;
+
+-- Ends the expectation of the job that has this name, or of which this is a period. False if there is none.
+CREATE OR REPLACE FUNCTION lease.retire_job(l lease.lease) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM lease.job j WHERE j.kind = l.kind AND j.job = coalesce((l.health).job, l.lease);
+  RETURN FOUND;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.forget_refusal(l lease.lease) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+  DELETE FROM lease.refused_start r WHERE r.lease = l.lease AND r.kind = l.kind;
+  RETURN FOUND;
+END
+$$;
+
+-- Counts the run's last success, if it has one, for its job.
+CREATE OR REPLACE FUNCTION lease.note_success(l lease.lease) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF (l.health).job IS NOT NULL THEN
+    UPDATE lease.job j SET succeeded_at = greatest(j.succeeded_at, (l.health).succeeded_at)
+     WHERE j.job = (l.health).job AND j.kind = l.kind;
+  END IF;
+END
+$$;
+
+-- The health of a run that has just ended as 'finished' or 'cancelled'.
+CREATE OR REPLACE FUNCTION lease.note_end(l lease.lease, p_at timestamptz) RETURNS lease.health
+LANGUAGE plpgsql AS $$
+BEGIN
+  l.health := lease.health_after(l.health, l.state, p_at);
+  PERFORM lease.forget_refusal(l), lease.note_success(l);
+  RETURN l.health;
+END
+$$;
+
+-- Records why a scheduled start was refused and not queued. Behind a queued start of the same name, that one's blocker counts.
+CREATE OR REPLACE FUNCTION lease.note_refusal(c lease.input, r lease.result, p_at timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_resource constant text := r.blocker ->> 'resource';
+  v_other text := (r.blocker ->> 'kind') || '/' || (r.blocker ->> 'lease');
+  v_cause text;
+BEGIN
+  IF v_other = c.kind || '/' || c.subject THEN
+    v_other := (SELECT coalesce(w.held_by, nullif(w.behind, v_other)) FROM lease.line w
+                 WHERE w.kind = c.kind AND w.lease = c.subject ORDER BY w.place LIMIT 1);
+  END IF;
+  v_cause := CASE
+    WHEN r.basis ? 'detail' THEN r.basis ->> 'detail'
+    WHEN r.outcome = 'unknown' THEN concat('a row is missing', ': ' || v_resource)
+    WHEN r.reason = 'max_held' THEN 'its kind is at --max-held'
+    WHEN r.reason = 'in_line' AND r.outcome = 'busy' THEN format('a parked edit of %s comes first', v_resource)
+    WHEN r.reason = 'in_line' THEN concat('an earlier start is queued', ' for ' || v_resource, ', so it waits for ' || v_other)
+    WHEN v_other IS NOT NULL THEN format('%s is using %s', v_other, coalesce(v_resource, 'its rows'))
+    ELSE format('an open transaction is using %s', coalesce(v_resource, 'its rows')) END;
+  INSERT INTO lease.refused_start AS x (kind, lease, job, since, refused_at, cause, blocked_by)
+  VALUES (c.kind, c.subject, c.job, p_at, p_at, v_cause, v_other)
+  ON CONFLICT (lease, kind) DO UPDATE SET
+    job = coalesce(EXCLUDED.job, x.job), refused_at = p_at, cause = EXCLUDED.cause, blocked_by = EXCLUDED.blocked_by;
+END
+$$;
+
+RESET ROLE;
