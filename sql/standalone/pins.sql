@@ -164,26 +164,14 @@ EXCEPTION
 END
 $$;
 
--- The number and a sum of hashes of a member's rows that belong to these resources. NULL: to any.
+-- That of a member's rows that belong to these resources. NULL: to any.
 CREATE OR REPLACE FUNCTION lease.digest_of_member(m lease.guard_member, p_ids text[]) RETURNS text
 LANGUAGE plpgsql SET datestyle = 'ISO, YMD' SET timezone = 'UTC' SET intervalstyle = postgres SET extra_float_digits = 1
 SET bytea_output = hex SET lc_monetary = 'C' SET row_security = off AS $$
 DECLARE
-  step lease.guard_member := m;
-  v_tables text[] := CASE WHEN p_ids IS NOT NULL THEN ARRAY['unnest($1) i'] END;
-  v_conditions text[] := CASE WHEN p_ids IS NOT NULL THEN ARRAY[lease.text_of_lookup(lease.member(m.type, 0))] END;
   v_digest text;
 BEGIN
-  WHILE step.no > 0 LOOP
-    v_conditions := v_conditions || lease.text_of_link(step);
-    step := lease.member(m.type, step.parent_no);
-    v_tables := v_tables || format('%s r%s', step.relation, step.no);
-  END LOOP;
-  EXECUTE format($sql$
-    SELECT concat(count(*), ' ', sum(('x' || encode(sha256(convert_to(concat(ROW(%s)), 'UTF8')), 'hex'))::bit(64)::bigint))
-      FROM %s r%s %s$sql$, lease.text_of_list('r' || m.no, lease.watched_columns(m)), m.relation, m.no,
-    'WHERE EXISTS (SELECT FROM ' || array_to_string(v_tables, ', ') || ' WHERE ' || array_to_string(v_conditions, ' AND ') || ')')
-    INTO v_digest USING p_ids;
+  EXECUTE lease.text_of_digest(m, p_ids IS NULL) INTO v_digest USING p_ids;
   RETURN v_digest;
 END
 $$;

@@ -249,4 +249,24 @@ END$body$,
 END
 $$;
 
+-- The query for the number and a sum of hashes of a member's rows: of those that belong to the ids in $1, or of all.
+CREATE OR REPLACE FUNCTION lease.text_of_digest(m lease.guard_member, p_is_whole boolean) RETURNS text
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  step lease.guard_member := m;
+  v_tables text[] := CASE WHEN NOT p_is_whole THEN ARRAY['unnest($1) i'] END;
+  v_conditions text[] := CASE WHEN NOT p_is_whole THEN ARRAY[lease.text_of_lookup(lease.member(m.type, 0))] END;
+BEGIN
+  WHILE step.no > 0 LOOP
+    v_conditions := v_conditions || lease.text_of_link(step);
+    step := lease.member(m.type, step.parent_no);
+    v_tables := v_tables || format('%s r%s', step.relation, step.no);
+  END LOOP;
+  RETURN format($sql$
+    SELECT concat(count(*), ' ', sum(('x' || encode(sha256(convert_to(concat(ROW(%s)), 'UTF8')), 'hex'))::bit(64)::bigint))
+      FROM %s r%s %s$sql$, lease.text_of_list('r' || m.no, lease.watched_columns(m)), m.relation, m.no,
+    'WHERE EXISTS (SELECT FROM ' || array_to_string(v_tables, ', ') || ' WHERE ' || array_to_string(v_conditions, ' AND ') || ')');
+END
+$$;
+
 RESET ROLE;
