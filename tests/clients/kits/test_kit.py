@@ -13,6 +13,7 @@ from applications import python
 from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
 from maven import snippets
 from processes import run as run_program
+from royalties import execute
 from shops import pay, shop_on
 
 NAMES, COMMANDS = 4, 250
@@ -216,3 +217,30 @@ def test_random_commands__are_answered_as_by_the_coordinator(place):
     with leasehold.testing.Kit() as kit:
         for number, (expected, found) in enumerate(zip(real, play(kit.client, seed), strict=True)):
             assert found == expected, real[:number]
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_job__crashes_after_a_chunk_and_then_continues_or_starts_over(kit, shop, stack, contract, is_edited):
+    def work(chunk):
+        positions.append(chunk.position)
+        if chunk.position == 3:
+            return leasehold.DONE
+        execute(chunk, pay(contract))
+        return chunk.position + 1
+
+    def discard(chunk):
+        execute(chunk, f"DELETE FROM payout WHERE contract_id = {contract}")
+
+    def settle():
+        return kit.client.settle("royalties", "june", work, reads="contract/*", discard=discard, database=database)
+
+    positions = []
+    database = (lambda: stack.connection) if stack.connection in leasehold._attempt.managed.test_connections else None
+    database = database or stack.database
+    kit.crash_after("settlement", "royalties/june", 2)
+    with pytest.raises(leasehold.LeaseLost, match="crashed"):
+        settle()
+    if is_edited:
+        kit.change_basis("settlement", "royalties/june")
+    assert [settle(), settle()] == [leasehold.Outcome.FINISHED, leasehold.Outcome.ALREADY_FINISHED]
+    assert (stack.paid(), positions) == (3, [0, 1, 0, 1, 2, 3] if is_edited else [0, 1, 2, 3])

@@ -19,6 +19,9 @@ WEB = re.compile("tomcat(?!-jdbc|-juli)|servlet|webmvc|web-server|http-converter
 # What a user changes when moving to Spring Boot 4 and Spring Batch 6.
 BOOT_4 = {
     r"\bLeasedJobListener\b": "LeasedJobListener6",
+    r"\bLeasedWriter\b": "LeasedWriter6",
+    r"autoconfigure\.batch\.BatchDataSource": "batch.jdbc.autoconfigure.BatchDataSource",
+    r"autoconfigure\.batch\.": "batch.autoconfigure.",
     r"autoconfigure\.orm\.jpa": "hibernate.autoconfigure",
     r"core\.JobExecution;": "core.job.JobExecution;",
     r"core\.JobExecutionListener": "core.listener.JobExecutionListener",
@@ -32,7 +35,7 @@ BOOT_4 = {
     r"launcher\.afterP": "launcher.setJobRegistry(new MapJobRegistry()); launcher.afterP",
     r"markFailed\(repository, crashed": "launcher.recover(crashed",
     r"launcher\.run": "launcher.start",
-    r">chunk\(1, ": ">chunk(1).transactionManager(",
+    r">chunk\((\w+), ": r">chunk(\1).transactionManager(",
 }
 
 

@@ -6,6 +6,8 @@ from ._client import Client
 from ._enqueue import aenqueue, enqueue
 from ._errors import BasisChanged, Final, Held, LeaseError, LeaseLost, NotCommitted, Refused, Unanswered
 from ._item import Item
+from ._job.call import Outcome
+from ._job.chunks import DONE, Chunk, Part
 from ._lease import Lease
 from ._permit import Permit
 from ._results import Position, Result, Results
@@ -14,8 +16,10 @@ from ._run import Run
 from ._worker import Worker
 
 __all__ = [
+    "DONE",
     "BasisChanged",
     "Batch",
+    "Chunk",
     "Client",
     "Entry",
     "Final",
@@ -25,6 +29,8 @@ __all__ = [
     "LeaseError",
     "LeaseLost",
     "NotCommitted",
+    "Outcome",
+    "Part",
     "Permit",
     "Position",
     "Refused",

@@ -8,7 +8,7 @@ import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from . import _async
+from . import _async, _frameworks
 from ._attempt.attempt import Terms
 from ._attempt.unmanaged import OBSERVERS
 from ._basis.basis import RunBasis
@@ -17,11 +17,14 @@ from ._db.database import Source
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
+from ._job import call
+from ._job.chunks import Part, Work, position_text
+from ._job.period import Plan
 from ._link.kafka import Kafka, log
 from ._link.link import Link
 from ._results import Results
 from ._run import Run, Runs
-from ._start import start
+from ._start import start as start_run
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
 from ._worker import Worker, WorkerOptions
 
@@ -89,6 +92,7 @@ class Client:
         transactional: bool = False,
         min_hold: float | None = None,
         expect_every: float | None = None,
+        scheduled: bool = False,
         require_guarded: bool = False,
         database: Source = None,
         watch: Any = None,
@@ -103,16 +107,18 @@ class Client:
         `transactional` declares that it writes only in transactions that the client sees, so that an attempt that
         committed none has left nothing.
         The run is reported as overdue if `expect_every` seconds pass without a finish.
+        `scheduled` says that no person sees a refusal, so that `leasectl stuck` lists it.
         `database` has the guarded rows: a Django alias, a SQLAlchemy engine or a function that opens a connection.
+        Without one, Django's default database is used if it has a guard of one of the resources. False prevents that.
         `watch` is a query, a Watch or a list of them, whose results must not change.
         The lease is renewed until the run ends or `timeout` seconds pass without a `check`.
         """
         data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded or None)
         data |= fields(min_hold_ms=millis(min_hold), recurring=(again and not resume) or None, afresh=afresh or None)
-        data |= fields(expect_every_ms=millis(expect_every))
+        data |= fields(expect_every_ms=millis(expect_every), scheduled=scheduled or None)
         terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database
         basis_of = functools.partial(RunBasis, source, watch)
-        return start(self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional)
+        return start_run(self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional)
 
     @contextlib.asynccontextmanager
     async def arun(self, kind: str, name: str, resources: Iterable[str] = (), **options: Any) -> AsyncIterator[Run]:
@@ -126,6 +132,49 @@ class Client:
             raise
         async with started[0] as run:
             yield run
+
+    def settle(
+        self,
+        name: str,
+        period: str,
+        work: Work | Mapping[str, Work],
+        *,
+        reads: str | Iterable[str],
+        watch: Any = None,
+        discard: Work | None = None,
+        start: Any = 0,
+        parts: int | Mapping[str, int] = 1,
+        dispatch: Callable[[list[Part]], object] | None = None,
+        database: Source = None,
+        expect_every: float | None = None,
+        kind: str = "settlement",
+        wait: float = 60,
+        ttl: float = 30,
+        timeout: float = 3600,
+    ) -> call.Outcome:
+        """Does a job's work for a period exactly once, however often and on however many hosts it is called.
+
+        `work` gets a Chunk, writes in its transaction, and returns the position for the next call or DONE. The first
+        position is `start`. A dict of such functions is a sequence of steps. `reads` are the guarded resources.
+        If those or `watch` have changed after a failed attempt, `discard` deletes the period's output first.
+        A step's `parts` run on threads, unless `dispatch` has other processes run them and waits for that.
+        """
+        if "/" in check_name(name, 100):
+            raise ValueError(f"invalid name {name!r}: a job's name has no slash")
+        source = database or self._database or _frameworks.default_database()
+        if not source:
+            raise ValueError("a job needs the database of its output: pass database= to the client or the job")
+        plan = Plan.of(check_name(period, 100), work, parts, position_text(start), discard, dispatch)
+        label, resources = f"{name}/{period}", [reads] if isinstance(reads, str) else list(reads)
+        data = fields(job=name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
+        basis_of, terms = functools.partial(RunBasis, source, watch), Terms(ttl, timeout, None)
+
+        def begin(more: Json, gives_up: Callable[[Json], bool]) -> Run:
+            return start_run(
+                self._connect(), kind, label, resources, data | more, wait, terms, basis_of, True, gives_up
+            )
+
+        return call.call(kind, label, plan, source, lambda: self.holder, begin)
 
     def worker(
         self,

@@ -73,6 +73,8 @@ class Run(Lease):
         self._attempt.ledger.unmanaged.must_have_ended = basis.has_checks
         self._is_recurring, self._has_resources = "recurring" in start, "resources" in start
         self._has_earlier_commits = bool(grant.get("earlier_commits"))
+        self._warns_of_once = bool(grant.get("unfinished_predecessor"))
+        self._has_digest = False
         self._verdict: Json | None = None
         self._own_effects: set[str] | None = set() if "afresh" in start else None
         self._undo: list[Callable[[], None]] = []
@@ -123,6 +125,13 @@ class Run(Lease):
 
         With `afresh`, it raises rather than skip an earlier attempt's effect, whose output may have been discarded.
         """
+        if self._warns_of_once:
+            self._warns_of_once = False
+            log.warning(
+                "%s is a new generation, so once does not skip what its unfinished predecessor committed. "
+                "To continue such work, use Client.settle, or resume=True",
+                self,
+            )
         is_new = super().once(connection, effect)
         if self._own_effects is not None:
             if not is_new and effect not in self._own_effects:
@@ -173,7 +182,7 @@ class Run(Lease):
 
         The renewal follows the pin, so it is refused after a cancel that found no pin to revoke.
         """
-        attempt, compared = self._attempt, self.basis
+        attempt, compared, self._has_digest = self._attempt, self.basis, digest is not None
         if attempt.basis.has_content or types - self.unguarded:
             attempt.announce = self._announce
         is_committing = attempt.announce is not None and Fact.TRANSACTIONAL not in attempt.ledger.facts
@@ -214,11 +223,7 @@ class Run(Lease):
                 self._abort(refusal)
                 raise
             data.update(self._verdict)
-            try:
-                answer = self._end("finish", data, "finished")
-            except Unanswered:  # a late finish still keeps the work from being repeated
-                self._renewals.link.tell(self.kind, "finish", self.name, attempt.credentials | data)
-                raise
+            answer = self._send_finish(data)
             has_basis = self._has_resources or attempt.basis.has_content
             is_lost = has_basis and "original" in answer and "basis" not in answer
             if is_lost or answer.get("basis") in ("changed", "unknown"):
@@ -226,6 +231,22 @@ class Run(Lease):
 
         _frameworks.join_open(attempt)
         self._after_transactions(ending)
+
+    def _finish_checked(self) -> None:
+        """For a job, whose last transaction has confirmed the basis."""
+        self._attempt.basis.give_up(is_blocked=False)
+        self._send_finish(fields(basis="unchanged" if self._has_digest else None))
+
+    def _send_finish(self, data: Json) -> Json:
+        try:
+            return self._end("finish", data, "finished")
+        except Unanswered:  # a late finish still keeps the work from being repeated
+            self._renewals.link.tell(self.kind, "finish", self.name, self._attempt.credentials | data)
+            raise
+
+    def _report(self, progress: str) -> None:
+        data = {"ttl_ms": millis(self._attempt.terms.ttl), "progress": progress, **self._attempt.credentials}
+        self._renewals.link.tell(self.kind, "renew", self.name, data)
 
     def _give_up(self, verb: str, data: Json, expected: str) -> None:
         def ending() -> None:
@@ -249,7 +270,7 @@ class Run(Lease):
         if not self._attempt.ledger.defer(whole):
             whole()
 
-    def _abort(self, cause: str | BaseException) -> None:
+    def _abort(self, cause: str | BaseException, **more: object) -> None:
         """Fails the run at once, so that none of its open transactions can commit. A lost run has already failed."""
         attempt = self._attempt
         try:
@@ -262,7 +283,8 @@ class Run(Lease):
         attempt.basis.disconnect()
         try:
             if self.held or (attempt.loss and attempt.phase < Phase.REPORTING):
-                self._end("fail", {"reason": reason_of(cause), "retry": not self._is_recurring}, "failed")
+                data = {"reason": reason_of(cause), "retry": not self._is_recurring}
+                self._end("fail", data | fields(**more), "failed")
         except LeaseError as second:
             log.warning("could not record the failure of %s: %s", self, second)
 
@@ -296,17 +318,17 @@ class Run(Lease):
     def _would_mix(self) -> bool:
         return self.basis == "changed" and self._has_earlier_commits
 
-    def _abandon(self, waits: bool) -> None:
+    def _abandon(self, waits: bool, blocker: BaseException | None = None) -> None:
         """Releases a run whose work has not begun. One that cannot be continued fails, so that operators see it."""
         self._attempt.basis.give_up(is_blocked=False)
         self._attempt.basis.disconnect()
         with self._renewals.link.lock:
             self._renewals.remove(self._attempt)
-        if self._would_mix:
-            reason = "its rows changed after an earlier attempt that may have committed; "
-            reason += "discard that output, then start it afresh"
+        if self._would_mix or blocker:
+            reason = reason_of(blocker or "its rows changed after an earlier attempt that may have committed")
+            data = {"reason": reason, "code": "blocked" if blocker else "basis_changed"}
             with contextlib.suppress(LeaseError):
-                self._call("fail", {"reason": reason, "retry": True, "rolled_back": True}, "failed")
+                self._call("fail", data | {"retry": True, "rolled_back": True}, "failed")
         elif waits:
             with contextlib.suppress(LeaseError):
                 self._call("release", {"rolled_back": True}, "released")

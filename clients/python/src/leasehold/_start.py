@@ -26,7 +26,9 @@ def start(
     terms: Terms,
     basis_of: Callable[[list[str]], RunBasis],
     is_transactional: bool,
+    gives_up: Callable[[Json], bool] = lambda _: False,
 ) -> Run:
+    """`gives_up` gets each refusal that the start would wait out."""
     link, until = renewals.link, clock() + wait
     if isinstance(resources, str):
         raise TypeError("resources must be a list of names, not one string")
@@ -36,9 +38,11 @@ def start(
     data |= fields(holder=link.holder, ttl_ms=millis(terms.ttl), resources=parts[0] if parts else None)
     data |= fields(more=len(parts) > 1 or None, pinned=basis.pinned or None)
     try:
+        if "job" in data:
+            basis.require_guards()
         with link.lock:
             while True:
-                grant, granted = _obtain(link, kind, name, data, until, min(terms.ttl / 6, 2))
+                grant, granted = _obtain(link, kind, name, data, until, min(terms.ttl / 6, 2), gives_up)
                 if not granted.sent + STALE * terms.ttl < clock() < until:
                     break
                 log.warning("%s/%s: its grant came too late to use, so it queues again", kind, name)
@@ -65,7 +69,8 @@ def start(
         run.check()
         attempt.enter(Phase.WORKING)
     except BaseException as error:
-        run._abandon(waits=isinstance(error, BasisChanged | Refused))
+        is_blocked = isinstance(error, Refused) and bool(data.keys() & {"job", "scheduled"})
+        run._abandon(waits=isinstance(error, BasisChanged | Refused), blocker=error if is_blocked else None)
         raise
     if run.basis == "changed":
         log.warning("%s: its rows changed after an earlier attempt, so its finish will report that", run)
@@ -79,14 +84,24 @@ def _refuse_mixture(run: Run) -> None:
         raise BasisChanged.of(
             run,
             "an earlier attempt may have committed work, and its guarded rows or watched queries have changed since. "
-            "Discard that work, and redo it in a run with afresh=True that uses gate instead of once",
+            "Discard that work, and then use leasectl start-over, or a run with afresh=True and gate instead of once",
         )
 
 
-def _obtain(link: Link, kind: str, name: str, data: Json, until: float, interval: float) -> tuple[Json, Command]:
+def _obstacle(result: Json) -> str:
+    if other := result.get("held_by"):
+        return f"{other.get('kind')}/{other.get('lease')} of {other.get('holder')}"
+    return (
+        f"its kind, which is {result['reason']}" if result.get("reason") in ("paused", "max_held") else "a locked row"
+    )
+
+
+def _obtain(
+    link: Link, kind: str, name: str, data: Json, until: float, interval: float, gives_up: Callable[[Json], bool]
+) -> tuple[Json, Command]:
     """A queued start is repeated, because the deadline counts from the start that the grant names."""
     starts: list[Command] = []
-    queues = clock() < until
+    queues, said = clock() < until, ""
 
     def granted() -> Command | None:
         return next((start for start in starts if start.grant or start.outcome == "granted"), None)
@@ -103,6 +118,10 @@ def _obtain(link: Link, kind: str, name: str, data: Json, until: float, interval
             starts.append(link.ask(kind, "start", name, data | queue))
             result = link.result(starts[-1], is_queued)
             if left > 0 and result["outcome"] in ("waiting", "held", "busy"):
+                if not granted() and gives_up(result):
+                    raise refusal(result | {"outcome": "held"})
+                if said != (said := _obstacle(result)):
+                    log.warning("%s/%s waits for %s", kind, name, said)
                 link.lock.wait_for(granted, min(interval, left))
             elif result["outcome"] == "busy" and result.get("reason") not in ("paused", "max_held") and left > -BUSY_S:
                 link.lock.wait_for(granted, RETRY_S)

@@ -13,7 +13,7 @@ from .._db import gate, sql
 from .._errors import LeaseError, LeaseLost, NotCommitted
 from .._link.link import clock, credentials
 from .._wire import Json
-from .checks import Basis, Check, Hold, Moment, Route, checks_at
+from .checks import Basis, Check, Hold, Moment, Route, checks_at, chunk_scope
 from .ledger import Event, Fact, Ledger, Transaction
 
 TRUSTED = 0.9  # of the TTL; the rest is the margin in which a holder stops
@@ -127,7 +127,7 @@ class Attempt:
     def committing(self, transaction: Transaction, route: Route) -> Iterator[None]:
         """Encloses a transaction's commit. If it raises first, the caller rolls back."""
         if Event.ABORTED in transaction.events or sql.is_aborted(route.driver):  # else it would commit only a part
-            raise NotCommitted(f"{self}: its transaction cannot commit, because a statement in it has failed")
+            raise NotCommitted(f"{self}: its transaction cannot commit, because a statement has failed or ended it")
         transaction.undone = gate.missing(route.driver, transaction.passes)
         if any(map(self.ledger.is_given_up, transaction.passes - transaction.undone)):
             raise self.given_up()
@@ -170,7 +170,10 @@ class Attempt:
         if hold is not Hold.HERE:  # the statement may commit, and go on in another transaction
             wrote, read_only = True, False
         costly = self.basis.compare_s > COMPARE_S + COMPARE_SHARE * (clock() - self._began)
-        checks = checks_at(moment, wrote=wrote, read_only=read_only, costly=costly)
+        if (scope := chunk_scope.get()) and route.handle is not scope.handle:
+            scope.has_other_commits |= has_written
+        deferred = scope is not None and scope.attempt is self and scope.is_deferred
+        checks = checks_at(moment, wrote=wrote, read_only=read_only, costly=costly, deferred=deferred)
         with contextlib.ExitStack() as held:
             with self.refusing():
                 held.enter_context(self.basis.checking(checks, moment, route, found, hold))

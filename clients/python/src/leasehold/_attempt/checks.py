@@ -1,8 +1,10 @@
 """What an attempt checks, and when. The rules are those of tests/clients/rules/checks.txt."""
 
 import enum
-from collections.abc import Container
+from collections.abc import Callable, Container
 from contextlib import AbstractContextManager, nullcontext
+from contextvars import ContextVar
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from .._db import sql
@@ -29,6 +31,7 @@ def checks_at(
     wrote: bool = False,
     read_only: bool = False,
     costly: bool = False,
+    deferred: bool = False,
     enclosed: bool = False,
 ) -> list[Check]:
     if moment is Moment.FINISH:
@@ -37,7 +40,7 @@ def checks_at(
         return []
     if moment is Moment.BEGIN:
         return [Check.VERIFY] if snapshot else []
-    if not wrote:
+    if not wrote or deferred:
         return [Check.VERIFY]
     return [Check.WATCH, Check.VERIFY if costly and moment is Moment.STATEMENT else Check.COMPARE]
 
@@ -51,6 +54,26 @@ class Route(NamedTuple):
     name: str
     home: str | None = None
     """The database that its settings name."""
+
+
+@dataclass
+class ChunkScope:
+    """What happens on a thread while it is in a transaction of a job."""
+
+    attempt: object
+    handle: Any = None
+    """That of the job's transaction."""
+    is_deferred: bool = True
+    """Whether commits leave the comparison to a later one. It stays true for other transactions than the job's."""
+    has_other_commits: bool = False
+    others: dict[object, Callable[[], object]] = field(default_factory=dict)
+    """The other sessions and connections that it has used, and whether each has writes that are not committed."""
+
+    def has_pending_writes(self) -> bool:
+        return any(is_pending() for owner, is_pending in self.others.items() if owner is not self.handle)
+
+
+chunk_scope: ContextVar[ChunkScope | None] = ContextVar("leasehold_chunk", default=None)
 
 
 class Hold(enum.Enum):
@@ -87,6 +110,10 @@ class Basis:
     def verdict(self, checks: Container[Check]) -> str | None:
         """Closes the pin, and returns the `basis` of the finish: None if there is none, or it is unknown."""
         return None
+
+    def sources(self) -> list[tuple[str, str]]:
+        """A description and a digest of the guarded rows, and of each watched query, as they were after the grant."""
+        return []
 
     def note_renewal(self, is_renewed: bool) -> None:
         """Called under the link's lock."""

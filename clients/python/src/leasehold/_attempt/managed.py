@@ -12,7 +12,7 @@ from .._db import sql
 from .._db.statements import Kind, Statement, may_commit
 from .._errors import LeaseError
 from .attempt import Attempt, Phase
-from .checks import Hold, Moment, Route
+from .checks import Hold, Moment, Route, chunk_scope
 from .ledger import Event, Fact, Outcome, Transaction
 
 _scope: ContextVar[tuple[Attempt, ...]] = ContextVar("leasehold", default=())
@@ -37,6 +37,17 @@ def leave(attempt: Attempt) -> None:
     _scope.set(tuple(other for other in _scope.get() if other is not attempt))
 
 
+@contextlib.contextmanager
+def including(attempt: Attempt) -> Iterator[None]:
+    """Like `enter` and `leave`, for an attempt that several threads work for."""
+    _entered.add(attempt)
+    token = _scope.set((*_scope.get(), attempt))
+    try:
+        yield
+    finally:
+        _scope.reset(token)
+
+
 def current() -> list[Attempt]:
     return [one for one in _scope.get() if one in _entered and one.is_here and one.phase < Phase.REPORTING]
 
@@ -58,6 +69,8 @@ def join(route: Route, attempt: Attempt) -> Transaction:
     transactions = _registry(route.handle).setdefault(route.handle, {})
     if attempt not in transactions:
         transactions[attempt] = attempt.ledger.begin(route.name)
+        if scope := chunk_scope.get():
+            scope.others[route.handle] = lambda: any(one.has_written for one in joined(route.handle).values())
     return transactions[attempt]
 
 

@@ -4,6 +4,7 @@ import contextlib
 from collections.abc import Container, Iterable, Iterator
 from typing import Any
 
+from .. import _frameworks
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, Hold, Moment, Route
 from .._db import sql
@@ -26,12 +27,17 @@ class RunBasis(Basis):
         self._databases: dict[Source, Database] = {}
         self._attempt: Attempt
         self._pin: Pin | None = None
+        self._types = {resource.partition("/")[0] for resource in resources}
+        self._guarded: set[str] = set()
+        self._rows: str | None = None
         try:
             queries = watch if isinstance(watch, list | tuple) else [] if watch is None else [watch]
-            self._watchers = [Watcher(one, database, self._database_of) for one in queries]
+            self._watchers = [Watcher(one, database or None, self._database_of) for one in queries]
             self.has_content = bool(self._watchers)
-            if database is not None:
-                self._find_pin(database, {resource.partition("/")[0] for resource in resources})
+            if database:
+                self._find_pin(database, is_named=True)
+            elif database is None and self._types and (default := _frameworks.default_database()):
+                self._find_pin(default, is_named=False)
         except BaseException:
             self.disconnect()
             raise
@@ -40,25 +46,42 @@ class RunBasis(Basis):
         self.pinned: list[str] = self._pin.types if self._pin else []
         """The types that the start declares."""
 
-    def _find_pin(self, source: Source, types: set[str]) -> None:
+    def _find_pin(self, source: Source, is_named: bool) -> None:
         """A run without guarded rows needs an empty pin if a fenced table is to accept its rows."""
+        types = self._types
         try:
             database = self._database_of(source)
-            guards = listed(database, "SELECT type, needs_pin FROM lease_guard.types", warns=True) if types else []
+            guards = listed(database, "SELECT type, needs_pin FROM lease_guard.types", is_named) if types else []
             if guarded := {sql.text_of(name): needs for name, needs in guards if sql.text_of(name) in types}:
                 self._pin = Pin(database, filter(guarded.get, guarded), any(guarded.values()))
-                self.has_content = True
-            elif listed(database, "SELECT 1 FROM lease_guard.fenced_tables WHERE needs_pin LIMIT 1"):
+                self.has_content, self._guarded = True, set(guarded)
+            elif is_named and listed(database, "SELECT 1 FROM lease_guard.fenced_tables WHERE needs_pin LIMIT 1"):
                 self._pin = None if database.description.is_replica else Pin(database, (), True)
         except Exception as error:
-            if types:
+            if types and is_named:
                 raise
-            log.warning("could not look for fenced tables, which will refuse the rows of this run: %s", error)
+            sought = (
+                "fenced tables, which will refuse the rows of this run" if is_named else "guards in Django's database"
+            )
+            log.warning("could not look for %s: %s", sought, error)
+
+    def require_guards(self) -> None:
+        if missing := sorted(self._types - self._guarded):
+            self.disconnect()
+            raise LeaseError(
+                f"the job reads {missing[0]}, but its database shows this login no guard of that type. Name the "
+                f"database that has it, or add it: leasectl guard add TABLE --type {missing[0]} --columns COLUMNS"
+            )
+
+    def sources(self) -> list[tuple[str, str]]:
+        rows = self._rows or (self._pin.digest_of_rows() if self._pin and self._guarded else "")
+        watched = [(f"the result of {watcher}", watcher.text) for watcher in self._watchers]
+        return [(f"the guarded rows of {', '.join(sorted(self._guarded))}", rows), *watched]
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float, earlier: str | None) -> str | None:
         """Comes after the grant and before any work. Returns the attempt's digest, if it has one."""
         self._attempt = attempt
-        pinned = self._pin.take(attempt, resources, until) if self._pin else None
+        pinned = self._rows = self._pin.take(attempt, resources, until) if self._pin else None
         for watcher in self._watchers:
             if not watcher.take(max(until, clock() + LAG_S)):
                 raise BasisChanged.of(attempt, f"its replica lags behind the primary, so it did not begin: {watcher}")

@@ -90,6 +90,11 @@ class Pin:
         digest = self._insist("intact", until, "seal_pin", len(parts))
         return digest if self.types else None
 
+    def digest_of_rows(self) -> str:
+        """For one that is not stored, and so has no digest of its own."""
+        query, grant = "SELECT lease_guard.digest_rows(%s, %s)", (self._attempt.fence, self._attempt.claim_id)
+        return str(self._database.call(lambda driver: sql.select(driver, query, *grant)[0]))
+
     def is_in(self, driver: Any, found: sql.Description) -> bool:
         """On MySQL, the user of another database may lack the privilege to verify."""
         is_elsewhere = sql.dialect(driver) == sql.MYSQL and found.scope != self._description.scope
@@ -166,7 +171,7 @@ class Pin:
                     yield name, json.dumps(ids[name][at : at + PART_IDS], ensure_ascii=False)
 
     def _insist(self, expected: str, until: float, routine: str, *arguments: object) -> str:
-        busy_until = max(until, clock() + BUSY_S)
+        busy_until, say_at = max(until, clock() + BUSY_S), clock() + 1
         while True:
             self._attempt.check()
             outcome, detail = self._call(routine, *arguments)
@@ -174,6 +179,9 @@ class Pin:
                 return detail or ""
             if outcome not in ("busy", "held") or clock() >= (busy_until if outcome == "busy" else until):
                 raise self._refusal(outcome, detail)
+            if clock() >= say_at:
+                say_at = math.inf
+                log.warning("%s waits for its rows, which are %s: %s", self._attempt, outcome, detail)
             time.sleep(RETRY_S)
 
     def _refusal(self, outcome: str, detail: str | None) -> LeaseError:

@@ -44,6 +44,21 @@ def route_of(connection: Any) -> Route | None:
     return block.route_of(driver) if managed.joined(driver) else None
 
 
+def default_database() -> str | None:
+    """The one that a Django application means if it names none."""
+    return _django.default_alias() if _django in present() else None
+
+
+def is_in_transaction(db: Any) -> bool:
+    """Whether a Django connection is in one of the application's own."""
+    return _django.is_in_transaction(db)
+
+
+def drop_unusable() -> None:
+    if _django in present():
+        _django.drop_unusable()
+
+
 def join_open(attempt: Attempt) -> None:
     """Joins the transactions that enclose the attempt's ending."""
     for framework in present():
@@ -53,8 +68,7 @@ def join_open(attempt: Attempt) -> None:
 @contextlib.contextmanager
 def handling() -> Iterator[None]:
     """Encloses a handler, as a request encloses a view."""
-    if _django in present():
-        _django.drop_unusable()
+    drop_unusable()
     try:
         yield
     finally:

@@ -39,6 +39,15 @@ def route_of(connection: Any) -> Route | None:
         return None if _is_test(cursor.db) and not _depth(cursor.db) else _route(cursor.db)
 
 
+def default_alias() -> str | None:
+    settings = sys.modules["django.conf"].settings
+    return "default" if settings.configured and sys.modules[MODULE].connections["default"].vendor != "unknown" else None
+
+
+def is_in_transaction(db: Any) -> bool:
+    return bool(_depth(db)) or not (db.in_atomic_block or db.get_autocommit())
+
+
 def join_open(attempt: Attempt) -> None:
     for db in filter(_depth, _connections()):
         managed.join(_route(db), attempt)

@@ -13,7 +13,7 @@ from typing import Any
 
 from .._attempt import managed
 from .._attempt.attempt import Attempt
-from .._attempt.checks import Route
+from .._attempt.checks import Route, chunk_scope
 from .._attempt.ledger import Event
 from .._db import sql, statements
 from . import hooks
@@ -91,6 +91,8 @@ def _is_driver_on(driver: Any) -> bool:
 def _note_session(session: Any, _: object) -> None:
     for attempt in managed.current():
         _sessions.setdefault(attempt, weakref.WeakSet()).add(session)
+    if scope := chunk_scope.get():
+        scope.others[session] = lambda: session.new or session.deleted or any(map(session.is_modified, session.dirty))
 
 
 def _note_begin(connection: Any) -> None:

@@ -1,6 +1,7 @@
 """The test kit. While it is entered, it replaces the few functions through which the package leaves the process."""
 
 import contextlib
+import functools
 import itertools
 import json
 import sys
@@ -27,6 +28,7 @@ from . import _fences
 from ._basis import LocalBasis
 from ._coordinator import Coordinator, Record
 from ._effects import Effects
+from ._jobs import Jobs
 from ._transport import LocalLink, LocalResults, Transport
 
 if TYPE_CHECKING:
@@ -49,6 +51,7 @@ class Kit:
         self._connections: dict[Client, Runs | None] = {}  # what each had before
         self._attempts: dict[tuple[str, str], tuple[Attempt, Renewals | None]] = {}
         self._enqueued: dict[Item, tuple[str, str, Json]] = {}
+        self._jobs, self._edits = Jobs(self.expire), Counter[tuple[str, str]]()
         self._numbers = itertools.count(1)
         self._patches = contextlib.ExitStack()
 
@@ -74,13 +77,13 @@ class Kit:
         replacements: dict[Any, dict[str, Any]] = {
             Client: {"_connect": reconnect, "_new_link": lambda client: self._link(client), "results": results},
             Renewals: {"add": note},
-            _client: {"RunBasis": LocalBasis},
+            _client: {"RunBasis": functools.partial(LocalBasis, self._edits)},
             gate: {"require": effects.require, "recorded": effects.recorded},
             _enqueue: {"_store": self._enqueue},
             managed: {"test_connections": [], "executing": _fences.executing},
             block: {"transaction": _fences.transaction},
         }
-        for owner, attributes in replacements.items():
+        for owner, attributes in (replacements | self._jobs.replacements()).items():
             self._patches.enter_context(mock.patch.multiple(owner, **attributes))
         return self
 
@@ -123,8 +126,15 @@ class Kit:
         if not (record := self.lease(kind, name)) or record.is_item:
             raise ValueError(f"{kind}/{name} is not a run that has started")
         record._is_changed = True
+        self._edits[kind, name] += 1
         if isinstance(basis := self._attempts[kind, name][0].basis, LocalBasis):
             basis.is_changed = True
+
+    def crash_after(self, kind: str, name: str, chunks: int) -> None:
+        """Makes a job's run, named job/period, lose its lease and raise once it has committed that many chunks."""
+        if chunks < 1:
+            raise ValueError(f"chunks must be 1 or more, not {chunks}")
+        self._jobs.crashes[kind, name] = chunks
 
     def inside(self, connection: sql.Connection) -> None:
         """Names a connection whose transaction the test will roll back. Its savepoints then count as transactions.

@@ -1,0 +1,39 @@
+"""Jobs in a test. Their rows are in a table of the kit's, so that they commit and roll back with the work."""
+
+import secrets
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+from .._db import sql
+from .._errors import LeaseLost
+from .._job import period, record
+from .._job.chunks import Part
+from .._job.transactions import is_in_test
+
+
+class Jobs:
+    def __init__(self, expire: Callable[[str, str], None]) -> None:
+        self.crashes = Counter[tuple[str, str]]()
+        """For each run, after how many more chunks it crashes."""
+        self._expire = expire
+
+    def replacements(self) -> dict[Any, dict[str, Any]]:
+        kit, define, note = secrets.token_hex(8), record.definition, period.Period.note
+
+        def definition(driver: Any, source: object) -> str:
+            is_temporary = sql.dialect(driver) == sql.MYSQL and is_in_test(source, driver)  # any other would commit
+            return define(driver, source).replace("TABLE", "TEMPORARY TABLE" if is_temporary else "TABLE", 1)
+
+        def noting(attempt: period.Period, part: Part, row: record.Row) -> None:
+            note(attempt, part, row)
+            self.crashes[part.kind, part.name] -= 1
+            if self.crashes[part.kind, part.name] == 0:
+                self._expire(part.kind, part.name)
+                raise LeaseLost(f"{part.kind}/{part.name} has crashed, as the test asked")
+
+        return {
+            record: {"TABLE": "leasehold_test_job", "key_of": lambda run: f"{kit} {run}", "definition": definition},
+            period: {"uses_threads": lambda: False},
+            period.Period: {"note": noting},
+        }
