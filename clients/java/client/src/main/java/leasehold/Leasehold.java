@@ -10,6 +10,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.Renewals;
 import leasehold.internal.basis.PinKeeper;
+import leasehold.internal.job.Application;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Kafka;
@@ -26,6 +27,7 @@ public final class Leasehold implements AutoCloseable {
         private String name = "java";
         private Duration answerTimeout = Duration.ofSeconds(30);
         private DataSource database;
+        private Application application = new Application() { };
         private Mapper mapper;
         private LeaseObserver observer = new LeaseObserver() { };
         private Tracing tracing = Tracing.NONE;
@@ -67,6 +69,12 @@ public final class Leasehold implements AutoCloseable {
             return this;
         }
 
+        /** For framework integrations. */
+        public Builder application(Application application) {
+            this.application = application;
+            return this;
+        }
+
         /** The application's own mapper, for payloads and results. */
         public Builder mapper(Mapper mapper) {
             this.mapper = mapper;
@@ -91,6 +99,7 @@ public final class Leasehold implements AutoCloseable {
     final List<Worker> workers = new CopyOnWriteArrayList<>();
     final Map<Object, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
     final DataSource database;
+    final Application application;
     final Backend backend;
     final Payloads payloads;
     final LeaseObserver observer;
@@ -107,6 +116,7 @@ public final class Leasehold implements AutoCloseable {
         tracing = options.tracing;
         service = options.name;
         database = options.database;
+        application = options.application;
         answerTimeout = options.answerTimeout;
     }
 
@@ -121,6 +131,11 @@ public final class Leasehold implements AutoCloseable {
 
     public RunBuilder run(String kind, String name) {
         return new RunBuilder(this, runs(), kind, name);
+    }
+
+    /** A job does its work exactly once for each period. Its run is named {@code name/period}. */
+    public JobCall job(String name, String period) {
+        return new JobCall(this, name, period);
     }
 
     public WorkerBuilder worker(String kind) {

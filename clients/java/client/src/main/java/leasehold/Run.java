@@ -20,11 +20,13 @@ public final class Run extends Lease implements AutoCloseable {
     private final RunAttempt run;
     /** The effects that this attempt has recorded; null unless it is afresh. */
     private final Set<String> ownEffects;
+    private volatile boolean warnsOfOnce;
 
     Run(Leasehold client, RunAttempt run, boolean isAfresh) {
         super(client, run);
         this.run = run;
         ownEffects = isAfresh ? new ConcurrentSkipListSet<>() : null;
+        warnsOfOnce = grant.path("unfinished_predecessor").asBoolean();
     }
 
     /** The covered resource types that no guard protects. */
@@ -55,6 +57,11 @@ public final class Run extends Lease implements AutoCloseable {
     /** In an attempt that is afresh, it throws rather than skip an effect whose output may have been discarded. */
     @Override
     public boolean once(Connection connection, String effect) throws SQLException {
+        if (warnsOfOnce) {
+            warnsOfOnce = false;
+            Link.LOG.warn("{} is a new generation, so once does not skip what its unfinished predecessor committed. "
+                    + "To continue such work, use a job, or resume", this);
+        }
         boolean isNew = super.once(connection, effect);
         if (ownEffects != null && ownEffects.add(effect) && !isNew) {
             ownEffects.remove(effect);

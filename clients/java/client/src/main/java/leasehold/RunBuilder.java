@@ -1,5 +1,6 @@
 package leasehold;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
@@ -10,6 +11,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.Attempt;
@@ -40,6 +42,7 @@ public final class RunBuilder {
     private final ObjectNode options = Wire.object();
     private final List<Watched> watches = new ArrayList<>();
     private DataSource database;
+    private boolean isDatabaseChosen;
     private DataSource replica;
     private Duration ttl = Duration.ofSeconds(30);
     private Duration timeout = Duration.ofHours(1);
@@ -48,6 +51,7 @@ public final class RunBuilder {
     private boolean allowsMixing;
     private boolean isTransactional;
     private Consumer<Lease> onLost = lease -> { };
+    private Predicate<JsonNode> givesUp = refusal -> false;
 
     RunBuilder(Leasehold client, Renewals renewals, String kind, String name) {
         this.client = client;
@@ -69,10 +73,12 @@ public final class RunBuilder {
 
     /**
      * The application's database. Resources that are guarded there are pinned after the grant, and verified before each
-     * commit. Pass the pool of the primary server.
+     * commit. Pass the pool of the primary server. Without this call, Spring's DataSource is used if it has a guard of
+     * one of the resources; null prevents that.
      */
     public RunBuilder database(DataSource database) {
         this.database = database;
+        isDatabaseChosen = true;
         return this;
     }
 
@@ -141,6 +147,12 @@ public final class RunBuilder {
     /** Has the coordinator report the name as overdue if it has not finished again within this time. */
     public RunBuilder expectEvery(Duration period) {
         options.put("expect_every_ms", period.toMillis());
+        return this;
+    }
+
+    /** Says that no person sees a refusal of the start, so that {@code leasectl stuck} lists it. */
+    public RunBuilder scheduled(boolean scheduled) {
+        Wire.flag(options, "scheduled", scheduled);
         return this;
     }
 
@@ -217,10 +229,31 @@ public final class RunBuilder {
         }
     }
 
+    /** The predicate gets each refusal that the start would wait out. */
+    RunBuilder ofJob(String job, Predicate<JsonNode> endsWait) {
+        options.put("job", job);
+        givesUp = endsWait;
+        return this;
+    }
+
+    private Guards findGuards() {
+        if (client.backend.isInProcess()) {
+            return null;
+        }
+        if (database == null) {
+            DataSource usual = isDatabaseChosen || resources.isEmpty() ? null : client.application.defaultDatabase();
+            return usual == null ? null : Guards.findUnasked(new Database(usual), resources);
+        }
+        Guards guards = Guards.find(new Database(database), resources);
+        if (options.has("job")) {
+            Guards.requireAll(guards, resources);
+        }
+        return guards;
+    }
+
     private Run begin() {
         List<Watch> placed = placeWatches();
-        Guards guards = database == null || client.backend.isInProcess() ? null
-                : Guards.find(new Database(database), resources);
+        Guards guards = findGuards();
         var terms = new Attempt.Terms(ttl.toMillis(), timeout.toMillis(), onLost);
         List<ArrayNode> parts = new ArrayList<>();
         Wire.split(resources, Wire.VALUES / 2, TextNode::new, (names, part) -> parts.add(part));
@@ -233,7 +266,8 @@ public final class RunBuilder {
         if (guards != null && !guards.pinned().isEmpty()) {
             guards.pinned().keySet().forEach(data.putArray("pinned")::add);
         }
-        var start = new Start(renewals.link, kind, name, data, terms.ttlMs(), Link.now() + wait.toMillis());
+        var start = new Start(renewals.link, kind, name, data, terms.ttlMs(), Link.now() + wait.toMillis(),
+                givesUp);
         Run run;
         do {
             run = renewals.link.monitor.get(() -> start.obtain(!wait.isZero(), granted -> take(granted, terms)));
@@ -241,12 +275,17 @@ public final class RunBuilder {
         var attempt = (RunAttempt) run.attempt;
         var basis = new Basis(attempt, guards, placed, client.pinKeepers);
         attempt.checks = basis;
+        basis.standIn = client.backend.basisOf(run.grant);
         try {
             cover(attempt, parts);
             attempt.report(basis.fix(Math.max(0, start.until() - Link.now())));
             attempt.check();
         } catch (RuntimeException error) {
-            attempt.giveBack();
+            if (error instanceof RefusedException && (options.has("job") || options.has("scheduled"))) {
+                attempt.failUnused(error.getMessage(), "blocked");
+            } else {
+                attempt.giveBack();
+            }
             throw error;
         }
         refuseMixing(attempt);
@@ -299,11 +338,10 @@ public final class RunBuilder {
     /** It fails rather than releases the run, so that operators see the half-done work. */
     private void refuseMixing(RunAttempt run) {
         if (run.wouldMix() && !allowsMixing) {
-            run.failUnused("its rows changed after an earlier attempt that may have committed; discard that output, "
-                    + "then start it afresh");
+            run.failUnused("its rows changed after an earlier attempt that may have committed", "basis_changed");
             throw new BasisChangedException(run + " did not begin: an earlier attempt may have committed part of the "
-                    + "work, and its rows have changed since. Discard that output, and redo it in an attempt with "
-                    + "afresh that uses gate instead of once", null);
+                    + "work, and its rows have changed since. Discard that output, and then use leasectl start-over, "
+                    + "or an attempt with afresh that uses gate instead of once", null);
         }
         if ("changed".equals(run.basis)) {
             Link.LOG.warn("{}: its rows changed after an earlier attempt, so its finish will report that", run);

@@ -16,10 +16,12 @@ import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.Table;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
@@ -34,6 +36,10 @@ final class InProcess implements Backend {
     /** The newest grant of each lease, and how to take it from its holder. */
     final Map<String, Runnable> losses = new ConcurrentHashMap<>();
     volatile TestLeasehold.Transactions transactions = new TestLeasehold.Transactions() { };
+    final MemoryTable jobs = new MemoryTable();
+    /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
+    final Map<String, Integer> edits = new ConcurrentHashMap<>();
+    final Map<String, AtomicInteger> crashes = new ConcurrentHashMap<>();
     private final Map<String, BlockingQueue<JsonNode>> inboxes = new ConcurrentHashMap<>();
     private final Map<String, Long> gated = new HashMap<>();
     private final Set<Pass> effects = new HashSet<>();
@@ -128,6 +134,27 @@ final class InProcess implements Backend {
     }
 
     @Override
+    public Table jobTable() {
+        return jobs;
+    }
+
+    @Override
+    public String basisOf(JsonNode grant) {
+        return edits.getOrDefault(Wire.label(grant), 0).toString();
+    }
+
+    @Override
+    public void afterChunk(String run) {
+        if (crashes.containsKey(run) && crashes.get(run).decrementAndGet() == 0) {
+            synchronized (this) {
+                decisions.lapse(decisions.rows.get(run));
+            }
+            losses.get(run).run();
+            throw new LeaseLostException(run + " has crashed, as the test asked", null);
+        }
+    }
+
+    @Override
     public boolean isInTestTransaction() {
         return transactions.isTests();
     }
@@ -136,6 +163,9 @@ final class InProcess implements Backend {
         decisions.rows.clear();
         gated.clear();
         effects.clear();
+        jobs.clear();
+        edits.clear();
+        crashes.clear();
     }
 
     private synchronized JsonNode decide(Command command) {

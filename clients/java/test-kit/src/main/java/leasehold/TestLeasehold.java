@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
@@ -128,7 +129,14 @@ public final class TestLeasehold implements AutoCloseable {
                 throw new IllegalStateException(kind + "/" + name + " is held, or has no resources");
             }
             row.current = row.current.changed();
+            backend.edits.merge(kind + "/" + name, 1, Integer::sum);
         }
+    }
+
+    /** Makes a job's run, named {@code job/period}, lose its lease and throw once it has committed that many chunks. */
+    public void crashAfter(String kind, String name, int chunks) {
+        Wire.checkRange("the number of chunks", chunks, 1, Integer.MAX_VALUE);
+        backend.crashes.put(kind + "/" + name, new AtomicInteger(chunks));
     }
 
     /** One of free, ready, held, finished, failed, dead and cancelled. Null for a name that was never used. */
@@ -166,7 +174,7 @@ public final class TestLeasehold implements AutoCloseable {
         throw new AssertionError(kind + "/" + name + " is still " + state(kind, name) + " after " + PATIENCE);
     }
 
-    /** Forgets all leases and effect keys. Those that are held are lost, and workers keep running. */
+    /** Forgets all leases, effect keys and positions. Those that are held are lost, and workers keep running. */
     public void reset() {
         backend.forget();
         List.copyOf(backend.losses.keySet()).forEach(this::tellHolder);

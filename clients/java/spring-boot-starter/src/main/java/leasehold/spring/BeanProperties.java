@@ -7,6 +7,7 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * The {@code leasehold.*} properties that say which of the application's beans the client uses.
  *
  * @param database Name of the DataSource bean whose guarded rows runs pin and verify, and whose queries they watch.
+ *     By default, the only or primary one is used where it has a guard; "none" prevents that.
  * @param useSpringKafka Whether to connect with the brokers, TLS and SASL settings of spring.kafka.
  * @param useApplicationMapper Whether payloads and results use the application's Jackson mapper. By default they do on
  *     Spring Boot 4, and not on Spring Boot 3.

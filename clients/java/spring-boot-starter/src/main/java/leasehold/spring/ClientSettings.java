@@ -25,6 +25,7 @@ record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties,
         if (uses.database() != null) {
             client.database(Databases.named(beans, uses.database()));
         }
+        client.application(new ApplicationBeans(beans, uses.database() == null, ""));
         beans.getBeanProvider(LeaseObserver.class).ifUnique(client::observer);
         beans.getBeanProvider(Tracing.class).ifUnique(client::tracing);
         return client.mapper(mapper());

@@ -6,14 +6,28 @@ import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
 
 /** Finds the DataSource beans that properties and annotations name. */
 final class Databases {
+    private static final String NONE = "none";
+
     private Databases() {}
 
+    /** Null for "none". */
     static DataSource named(ListableBeanFactory beans, String name) {
+        if (name.equals(NONE) && !beans.containsBean(name)) {
+            return null;
+        }
         if (!beans.containsBean(name) || !beans.isTypeMatch(name, DataSource.class)) {
             throw new IllegalStateException("Leasehold needs a DataSource bean named '" + name + "', but there are: "
                     + String.join(", ", beans.getBeanNamesForType(DataSource.class)));
         }
-        DataSource source = beans.getBean(name, DataSource.class);
+        return poolOf(beans.getBean(name, DataSource.class));
+    }
+
+    /** The only or primary one, or null. */
+    static DataSource usual(ListableBeanFactory beans) {
+        return poolOf(beans.getBeanProvider(DataSource.class).getIfUnique());
+    }
+
+    private static DataSource poolOf(DataSource source) {
         return SpringTransactions.HAS_JDBC ? Jdbc.pool(source) : source;
     }
 

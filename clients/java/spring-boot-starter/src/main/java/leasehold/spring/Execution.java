@@ -55,6 +55,16 @@ record Execution(Object job) {
         return of(call(step, "getJobExecution"));
     }
 
+    /** That of this thread's step. */
+    static String stepName() {
+        return (String) call(step(), "getStepName");
+    }
+
+    /** Null unless the object is a JobParameters with that Long. */
+    static Object parameter(Object parameters, String name) {
+        return parameters.getClass().getSimpleName().equals("JobParameters") ? call(parameters, "getLong", name) : null;
+    }
+
     static boolean isRunningStep(Object step) {
         return call(step, "getStatus") == BatchStatus.STARTED;
     }

@@ -25,12 +25,23 @@ final class FreshStart {
         return HAS_HIBERNATE && Sessions.isDirty();
     }
 
+    /** After a rollback to a savepoint, which JPA does not notice. */
+    static void forgetEntities() {
+        if (HAS_HIBERNATE) {
+            Sessions.clear();
+        }
+    }
+
     /** Loaded only if the application has the optional libraries. */
     private static final class Sessions {
         static List<SessionImplementor> open() {
             return TransactionSynchronizationManager.getResourceMap().values().stream()
                     .filter(EntityManagerHolder.class::isInstance).map(EntityManagerHolder.class::cast)
                     .map(holder -> holder.getEntityManager().unwrap(SessionImplementor.class)).distinct().toList();
+        }
+
+        static void clear() {
+            open().forEach(SessionImplementor::clear);
         }
 
         static boolean isDirty() {

@@ -27,6 +27,10 @@ final class JobRuns {
         if (isChecked && options.isRecurring()) {
             throw refusal(execution, "a new generation would follow its earlier steps");
         }
+        if (isChecked) {
+            SplitCommits.refuseRestart(execution);
+        }
+        SplitCommits.accept(execution);
         // A restart keeps earlier work, and the check below is stricter than the client's.
         Run run = FreshStart.of(isRestart ? options.afresh(false).allowMixing(true) : options);
         boolean hasBasis = options.hasResources() || options.hasWatches();

@@ -14,6 +14,7 @@ import leasehold.Leasehold;
 import leasehold.Permit;
 import leasehold.Transaction;
 import leasehold.Transaction.Outcome;
+import leasehold.internal.job.Period;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.ProxyMethodInvocation;
@@ -35,6 +36,7 @@ final class Jobs {
     static final String ATTEMPT = "leasehold.attempt";
     /** Followed by the execution's id, because a restart inherits the context. */
     private static final String PERMITS = "leasehold.permits.";
+    private static final String OF_PERIOD = "leasehold.period";
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private record Holder(Lease lease, Runnable onEnd) {}
@@ -51,7 +53,8 @@ final class Jobs {
     static final class PostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
         PostProcessor(ObjectProvider<Leasehold> client) {
             var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) call -> watch(call, client));
-            watch.setMappedNames("createJobExecution", "add", "createStepExecution", "update");
+            watch.setMappedNames("createJobExecution", "add", "createStepExecution", "update",
+                    "updateExecutionContext");
             watch.setClassFilter(new RootClassFilter(JobRepository.class));
             advisor = watch;
             setBeforeExistingAdvisors(true);
@@ -95,15 +98,26 @@ final class Jobs {
     }
 
     private static Object watch(MethodInvocation call, ObjectProvider<Leasehold> client) throws Throwable {
+        String method = call.getMethod().getName();
+        Object repository = ((ProxyMethodInvocation) call).getProxy();
         Execution updated = Execution.of(call.getArguments()[0]);
-        if (updated != null && !updated.isRunning()) {
+        if (method.startsWith("update") && updated == null) {
+            if (method.equals("update")) {
+                followStep(call.getArguments()[0], client);
+            }
+            return SplitCommits.around(call, Execution.ofStep(call.getArguments()[0]), repository);
+        }
+        if (method.equals("update") && !updated.isRunning()) {
             end(updated);
-        } else if (updated == null && call.getMethod().getName().equals("update")) {
-            followStep(call.getArguments()[0], client);
+            SplitCommits.end(updated, repository);
+        }
+        if (method.equals("createJobExecution")) {
+            StepOutput.beforeLaunch(call.getArguments());
         }
         Execution begun = Execution.ofNewStep(call);
-        if (begun != null) {
-            share(begun, ((ProxyMethodInvocation) call).getProxy());
+        if (begun != null && HOLDERS.containsKey(begun.job())) {
+            SplitCommits.refuseRestart(begun);
+            share(begun, repository);
         }
         Object result = call.proceed();
         Execution created = Execution.of(result);
@@ -116,9 +130,12 @@ final class Jobs {
     /** Spring Batch would save the job's context only after the first step, too late for a crash or a partition. */
     private static void share(Execution execution, Object repository) throws IOException {
         List<Holder> holders = HOLDERS.get(execution.job());
-        if (holders != null && execution.get(PERMITS + execution.id(), String.class) == null) {
+        if (execution.get(PERMITS + execution.id(), String.class) == null) {
             execution.put(PERMITS + execution.id(), JSON.writeValueAsString(
                     holders.stream().map(one -> Transaction.permitOf(one.lease)).filter(Permit::hasPin).toList()));
+            if (holders.stream().anyMatch(one -> Period.of(one.lease) != null)) {
+                execution.put(OF_PERIOD, true);
+            }
             execution.saveContext(repository);
         }
     }
@@ -128,6 +145,10 @@ final class Jobs {
         Execution execution = Execution.ofStep(step);
         List<Holder> holders = HOLDERS.get(execution.job());
         if (holders == null && Execution.isRunningStep(step)) {
+            if (execution.get(OF_PERIOD, Boolean.class) != null) {
+                throw new IllegalStateException("a step under a @LeasedJob must run in that method's process; give "
+                        + "other processes their work with JobPeriod.part");
+            }
             String permits = Objects.toString(execution.get(PERMITS + execution.id(), String.class), "[]");
             for (Permit permit : JSON.readValue(permits, Permit[].class)) {
                 add(execution, Transaction.leaseOf(client.getObject(), permit), REMOTE);

@@ -2,12 +2,7 @@ package leasehold.spring;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.lang.reflect.Method;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
-import java.util.Collections;
 import java.util.List;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.FinalException;
 import leasehold.HeldException;
@@ -24,18 +19,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.boot.convert.DurationStyle;
-import org.springframework.context.expression.BeanFactoryResolver;
-import org.springframework.context.expression.MethodBasedEvaluationContext;
-import org.springframework.core.DefaultParameterNameDiscoverer;
 import org.springframework.core.annotation.AnnotatedElementUtils;
-import org.springframework.expression.EvaluationContext;
-import org.springframework.expression.Expression;
-import org.springframework.expression.ExpressionParser;
-import org.springframework.expression.ParserContext;
-import org.springframework.expression.common.CompositeStringExpression;
-import org.springframework.expression.common.LiteralExpression;
-import org.springframework.expression.spel.standard.SpelExpressionParser;
 import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
@@ -45,7 +29,6 @@ import org.springframework.util.ClassUtils;
 /** Wraps a call of a {@link Leased} method in a run. */
 final class LeasedInterceptor implements MethodInterceptor {
     private static final Logger LOG = LoggerFactory.getLogger("leasehold");
-    private static final ExpressionParser PARSER = new SpelExpressionParser();
     private static final List<Integer> BEGINNING = List.of(TransactionDefinition.PROPAGATION_REQUIRED,
             TransactionDefinition.PROPAGATION_REQUIRES_NEW, TransactionDefinition.PROPAGATION_NESTED);
 
@@ -133,35 +116,29 @@ final class LeasedInterceptor implements MethodInterceptor {
 
     private RunBuilder describe(Method method, MethodInvocation call) {
         Leased leased = AnnotatedElementUtils.findMergedAnnotation(method, Leased.class);
-        var context = new MethodBasedEvaluationContext(
-                call.getThis(), method, call.getArguments(), new DefaultParameterNameDiscoverer());
-        context.setBeanResolver(new BeanFactoryResolver(beans));
+        var attributes = new Attributes(beans, "@Leased", method, call);
         boolean isUnnamed = leased.name().isEmpty();
         String name = isUnnamed
                 ? ClassUtils.getQualifiedMethodName(method, ClassUtils.getUserClass(call.getThis()))
-                : evaluate(leased.name(), context).toString();
+                : attributes.evaluate(leased.name()).toString();
         RunBuilder run = beans.getBean(Leasehold.class).run(beans.resolveEmbeddedValue(leased.kind()), name)
                 .again(leased.again() || isUnnamed || isScheduled(method) && !leased.name().contains("#{"))
                 .resume(leased.resume()).requireGuarded(leased.requireGuarded()).afresh(leased.afresh())
                 .transactional(leased.transactional() || isOneTransaction(method, call))
-                .waitUpTo(duration(leased.waitUpTo())).ttl(duration(leased.ttl())).timeout(duration(leased.timeout()));
-        for (String resource : leased.resources()) {
-            Object value = evaluate(resource, context);
-            Iterable<?> names = value instanceof Iterable<?> many ? many
-                    : value instanceof Object[] array ? List.of(array) : List.of(value);
-            names.forEach(one -> run.resources(one.toString()));
-        }
+                .scheduled(isScheduled(method)).waitUpTo(attributes.duration(leased.waitUpTo()))
+                .ttl(attributes.duration(leased.ttl())).timeout(attributes.duration(leased.timeout()))
+                .resources(attributes.names(leased.resources()));
         if (!leased.expectEvery().isEmpty()) {
-            run.expectEvery(duration(leased.expectEvery()));
+            run.expectEvery(attributes.duration(leased.expectEvery()));
         }
         if (!leased.database().isEmpty()) {
-            run.database(Databases.named(beans, beans.resolveEmbeddedValue(leased.database())));
+            run.database(attributes.database(leased.database()));
         }
         if (!leased.replica().isEmpty()) {
-            run.replica(Databases.named(beans, beans.resolveEmbeddedValue(leased.replica())));
+            run.replica(attributes.database(leased.replica()));
         }
-        Stream.of(leased.watch()).forEach(query -> watch(run, query, context));
-        return leased.minHold().isEmpty() ? run : run.minHold(duration(leased.minHold()));
+        Stream.of(leased.watch()).forEach(query -> attributes.watch(query, run::watch));
+        return leased.minHold().isEmpty() ? run : run.minHold(attributes.duration(leased.minHold()));
     }
 
     private boolean isOneTransaction(Method method, MethodInvocation call) {
@@ -170,50 +147,5 @@ final class LeasedInterceptor implements MethodInterceptor {
                 : source.getTransactionAttribute(method, AopUtils.getTargetClass(call.getThis()));
         return declared != null && !declared.isReadOnly() && BEGINNING.contains(declared.getPropagationBehavior())
                 && !CheckedDataSources.hasBypass(beans);
-    }
-
-    /** Arguments are bound, so that they never become SQL. */
-    private void watch(RunBuilder run, String template, EvaluationContext context) {
-        var parsed = PARSER.parseExpression(beans.resolveEmbeddedValue(template), ParserContext.TEMPLATE_EXPRESSION);
-        var sql = new StringBuilder();
-        List<Object> parameters = new ArrayList<>();
-        for (Expression part : parsed instanceof CompositeStringExpression parts
-                ? List.of(parts.getExpressions()) : List.of(parsed)) {
-            if (part instanceof LiteralExpression) {
-                sql.append(part.getExpressionString());
-                continue;
-            }
-            Object value = value(part, context);
-            Collection<?> values = value instanceof Collection<?> many ? many : List.of(value);
-            if (values.isEmpty() && sql.toString().matches("(?is).*\\bNOT\\s+IN\\s*\\(\\s*")) {
-                throw new IllegalArgumentException("@Leased: NOT IN needs values, but " + part.getExpressionString()
-                        + " is empty");
-            }
-            sql.append(values.isEmpty() ? "NULL" : String.join(", ", Collections.nCopies(values.size(), "?")));
-            parameters.addAll(values);
-        }
-        run.watch(sql.toString(), parameters.toArray());
-    }
-
-    private Object evaluate(String template, EvaluationContext context) {
-        var parsed = PARSER.parseExpression(beans.resolveEmbeddedValue(template), ParserContext.TEMPLATE_EXPRESSION);
-        if (parsed instanceof CompositeStringExpression parts) {
-            return Stream.of(parts.getExpressions()).map(part -> value(part, context).toString())
-                    .collect(Collectors.joining());
-        }
-        return value(parsed, context);
-    }
-
-    /** SpEL would turn a misspelled argument into empty text, and so lease the wrong name. */
-    private static Object value(Expression expression, EvaluationContext context) {
-        Object value = expression.getValue(context);
-        if (value == null) {
-            throw new IllegalArgumentException("@Leased: " + expression.getExpressionString() + " is null");
-        }
-        return value;
-    }
-
-    private Duration duration(String text) {
-        return DurationStyle.detectAndParse(beans.resolveEmbeddedValue(text));
     }
 }

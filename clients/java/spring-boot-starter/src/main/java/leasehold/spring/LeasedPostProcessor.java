@@ -1,8 +1,10 @@
 package leasehold.spring;
 
+import java.lang.annotation.Annotation;
 import java.lang.reflect.Method;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.aopalliance.aop.Advice;
 import org.springframework.aop.framework.AopProxyUtils;
 import org.springframework.aop.framework.autoproxy.AbstractBeanFactoryAwareAdvisingPostProcessor;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
@@ -11,18 +13,20 @@ import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.util.ClassUtils;
 
-/** Proxies beans with {@link Leased} methods, outside their transactions and before they are scheduled. */
+/** Proxies beans with the methods of one annotation, outside their transactions and before they are scheduled. */
 final class LeasedPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor
         implements SmartInitializingSingleton {
     private final ConfigurableListableBeanFactory beans;
+    private final Class<? extends Annotation> annotation;
     private final Set<String> exposedEarly = ConcurrentHashMap.newKeySet();
     private final Set<String> seen = ConcurrentHashMap.newKeySet();
     private final Set<Class<?>> checked = ConcurrentHashMap.newKeySet();
 
-    LeasedPostProcessor(ConfigurableListableBeanFactory beans) {
-        var pointcut = new AnnotationMatchingPointcut(null, Leased.class, true);
+    LeasedPostProcessor(
+            ConfigurableListableBeanFactory beans, Class<? extends Annotation> annotation, Advice interceptor) {
         this.beans = beans;
-        advisor = new DefaultPointcutAdvisor(pointcut, new LeasedInterceptor(beans));
+        this.annotation = annotation;
+        advisor = new DefaultPointcutAdvisor(new AnnotationMatchingPointcut(null, annotation, true), interceptor);
         setBeforeExistingAdvisors(true);
         setProxyTargetClass(true);
         setOrder(LOWEST_PRECEDENCE - 1);
@@ -31,9 +35,9 @@ final class LeasedPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProc
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
         Class<?> type = ClassUtils.getUserClass(bean);
-        Set<Method> methods = AnnotatedMethods.find(type, Leased.class).keySet();
+        Set<Method> methods = AnnotatedMethods.find(type, annotation).keySet();
         if (!methods.isEmpty() && !checked.contains(type)) {
-            SelfCalls.refuse(type, methods);
+            SelfCalls.refuse(type, methods, annotation.getSimpleName());
             checked.add(type);
         }
         return bean;
@@ -64,14 +68,15 @@ final class LeasedPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProc
         for (String name : beans.getSingletonNames()) {
             Object bean = beans.getSingleton(name);
             if (!seen.contains(name) && beans.containsBeanDefinition(name) && !leasedMethods(bean).isEmpty()) {
-                throw new IllegalStateException("the bean " + name + " was created too early for @Leased to apply; "
-                        + "inject it with @Lazy into the post-processor that needs it");
+                throw new IllegalStateException("the bean " + name + " was created too early for @"
+                        + annotation.getSimpleName() + " to apply; inject it with @Lazy into the post-processor that "
+                        + "needs it");
             }
         }
     }
 
-    private static Set<Method> leasedMethods(Object bean) {
+    private Set<Method> leasedMethods(Object bean) {
         return bean == null ? Set.of()
-                : AnnotatedMethods.find(AopProxyUtils.ultimateTargetClass(bean), Leased.class).keySet();
+                : AnnotatedMethods.find(AopProxyUtils.ultimateTargetClass(bean), annotation).keySet();
     }
 }

@@ -46,7 +46,12 @@ public class LeaseholdAutoConfiguration {
 
     @Bean
     static LeasedPostProcessor leasedPostProcessor(ConfigurableListableBeanFactory beans) {
-        return new LeasedPostProcessor(beans);
+        return new LeasedPostProcessor(beans, Leased.class, new LeasedInterceptor(beans));
+    }
+
+    @Bean
+    static LeasedPostProcessor leasedJobPostProcessor(ConfigurableListableBeanFactory beans) {
+        return new LeasedPostProcessor(beans, LeasedJob.class, new LeasedJobInterceptor(beans));
     }
 
     @Bean

@@ -25,6 +25,7 @@ final class Participant implements TransactionSynchronization {
     boolean hasThrown;
     private boolean isCommitting;
     private boolean isEmpty;
+    private boolean isVerified;
 
     private Participant(Lease lease, TransactionExecution execution) {
         String name = TransactionSynchronizationManager.getCurrentTransactionName();
@@ -51,7 +52,16 @@ final class Participant implements TransactionSynchronization {
                         .filter(Participant.class::isInstance).map(Participant.class::cast);
     }
 
+    /** Makes the checks of its commit now, instead of then. */
+    void verifyEarly() {
+        verify();
+        isVerified = true;
+    }
+
     void verify() {
+        if (isVerified) {
+            return;
+        }
         if (execution instanceof AbstractTransactionStatus status) {
             if (status.isRollbackOnly()) {
                 return; // JPA's commit reports that itself

@@ -36,7 +36,7 @@ final class SelfCalls extends ClassVisitor {
     }
 
     /** Throws if a leased method can be reached that way from a method that holds no lease. */
-    static void refuse(Class<?> bean, Collection<Method> methods) {
+    static void refuse(Class<?> bean, Collection<Method> methods, String annotation) {
         var scan = new SelfCalls();
         List<Class<?>> classes = Stream.<Class<?>>iterate(bean, type -> type != Object.class, Class::getSuperclass)
                 .toList();
@@ -49,8 +49,8 @@ final class SelfCalls extends ClassVisitor {
             for (String callee : scan.calls.getOrDefault(unleased.get(i), Set.of())) {
                 if (scan.leased.contains(callee)) {
                     throw new IllegalStateException(bean.getName() + "." + nameOf(unleased.get(i))
-                            + " calls the @Leased method " + nameOf(callee) + " on this, which takes no lease; "
-                            + "call it from another bean, or through an injected reference to this one");
+                            + " calls the @" + annotation + " method " + nameOf(callee) + " on this, which takes no "
+                            + "lease; call it from another bean, or through an injected reference to this one");
                 }
                 if (!unleased.contains(callee)) {
                     unleased.add(callee);

@@ -70,11 +70,18 @@ public final class SpringTransactions implements Transaction.Finder, Transaction
 
     @Override
     public void afterBegin(TransactionExecution execution, Throwable failure) {
-        if (failure == null && execution.isNewTransaction() && !execution.isReadOnly()
-                && TransactionSynchronizationManager.isSynchronizationActive()
-                && !execution.getTransactionName().startsWith(JOB_REPOSITORY)) {
-            leases().forEach(lease -> Participant.register(lease, execution).transaction
-                    .afterBegin(SpringTransactions::connections));
+        if (failure != null || !execution.isNewTransaction() || execution.isReadOnly()
+                || !TransactionSynchronizationManager.isSynchronizationActive()) {
+            return;
+        }
+        if (execution.getTransactionName().startsWith(JOB_REPOSITORY)) {
+            SplitCommits.noteOwnTransaction();
+            return;
+        }
+        leases().forEach(lease -> Participant.register(lease, execution).transaction
+                .afterBegin(SpringTransactions::connections));
+        if (HAS_BATCH) {
+            StepOutput.follow(execution);
         }
     }
 

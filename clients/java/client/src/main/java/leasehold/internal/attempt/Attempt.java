@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
@@ -55,6 +56,14 @@ public class Attempt {
         }
     }
 
+    /** A job's part in the checks of each commit that may have written. */
+    public interface Pacing {
+        /** Whether this one leaves the comparisons to a later one. */
+        boolean defers(Collection<Connection> used);
+
+        void compared(long ms);
+    }
+
     private static final int CAUSES = 20; // a chain of causes can be a circle
 
     public final JsonNode grant;
@@ -63,6 +72,8 @@ public class Attempt {
     public volatile Checks checks = new Checks() { };
     /** Gets each connection on which the work may write. */
     public volatile Handler<Connection, SQLException> beforeWrite = connection -> { };
+    /** Null unless it is a job's. */
+    public volatile Pacing pacing;
     /** Guarded by the link's monitor. */
     long renewAt;
     private final AtomicReference<Phase> phase = new AtomicReference<>(Phase.PREPARING);
@@ -187,10 +198,20 @@ public class Attempt {
     public Checks.Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Moment.Fact> facts) {
         checkWrite();
         Checks.Verdict verdict;
+        boolean isPaced = pacing != null && facts.contains(Moment.Fact.WROTE);
+        boolean defers = isPaced && pacing.defers(used);
+        Set<Moment.Fact> all = new HashSet<>(facts);
+        if (defers) {
+            all.add(Moment.Fact.DEFERRED);
+        }
+        long began = Link.now();
         try {
-            verdict = checks.beforeCommit(moment, used, facts);
+            verdict = checks.beforeCommit(isPaced ? Moment.TRANSACTION : moment, used, all);
         } catch (SQLException error) {
             throw unverified(error);
+        }
+        if (isPaced && !defers) {
+            pacing.compared(Link.now() - began);
         }
         try {
             checkWrite();

@@ -3,6 +3,7 @@ package leasehold.internal.attempt;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collection;
+import java.util.List;
 import java.util.Set;
 
 /** What an attempt asks of its pin and watched queries. By default it has neither. */
@@ -13,6 +14,18 @@ public interface Checks {
 
         @Override
         void close();
+    }
+
+    /** The guarded rows or a watched query, as they were after the grant. */
+    record Source(String name, String digest) {}
+
+    default List<Source> sources() {
+        return List.of();
+    }
+
+    /** Whether a check has found a change. */
+    default boolean haveChanged() {
+        return false;
     }
 
     /** Whether it has a pin or a watched query. */

@@ -14,6 +14,8 @@ public enum Moment {
         READ_ONLY,
         /** Comparing the pin has taken too much of the attempt's time. */
         COSTLY,
+        /** It is a job's commit, and leaves the comparisons to a later one. */
+        DEFERRED,
         /** The run ended inside a transaction, so the checks of that commit came after all of the work. */
         ENCLOSED,
         /** The statement may end its connection's transaction, so another connection must hold the verdict. */
@@ -30,7 +32,7 @@ public enum Moment {
         if (facts.contains(Fact.READ_ONLY) || this == BEGIN && !facts.contains(Fact.SNAPSHOT)) {
             return List.of();
         }
-        if (this == BEGIN || !facts.contains(Fact.WROTE)) {
+        if (this == BEGIN || !facts.contains(Fact.WROTE) || facts.contains(Fact.DEFERRED)) {
             return List.of(Check.VERIFY);
         }
         return List.of(Check.WATCH, this != TRANSACTION && facts.contains(Fact.COSTLY) ? Check.VERIFY : Check.COMPARE);

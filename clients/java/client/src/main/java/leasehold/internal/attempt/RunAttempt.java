@@ -109,6 +109,20 @@ public final class RunAttempt extends Attempt {
         });
     }
 
+    /** For a job, whose last transaction has confirmed the basis. */
+    public void finishChecked() {
+        enter(Phase.CLOSING);
+        despiteInterrupt(() -> {
+            checks.abandon();
+            sendFinish(checks.haveDigest() ? Wire.object().put("basis", "unchanged") : Wire.object());
+        });
+    }
+
+    public void reportProgress(String progress) {
+        link.tell(kind(), "renew", name(), Wire.credentials(grant).put("ttl_ms", terms.ttlMs())
+                .put("progress", progress));
+    }
+
     /** Sends fail or release. */
     public void giveUp(String verb, ObjectNode data, String expected) {
         ledger.abandon();
@@ -117,10 +131,15 @@ public final class RunAttempt extends Attempt {
 
     /** Fails the run at once, so that none of its open transactions can commit. A lost run has already failed. */
     public void abort(String reason) {
+        abort(reason, Wire.object());
+    }
+
+    /** The same, with further fields of the fail. */
+    public void abort(String reason, ObjectNode more) {
         ledger.abandon();
         if (isHeld() || hold() == Hold.DISOWNED && !hasReached(Phase.REPORTING)) {
             enter(Phase.CLOSING);
-            despiteInterrupt(() -> end("fail", Wire.failure(reason, !isRecurring), "failed"));
+            despiteInterrupt(() -> end("fail", Wire.failure(reason, !isRecurring).setAll(more), "failed"));
         } else {
             despiteInterrupt(checks::abandon);
         }
@@ -151,9 +170,10 @@ public final class RunAttempt extends Attempt {
     }
 
     /** Fails a grant under which no work has begun. */
-    public void failUnused(String reason) {
+    public void failUnused(String reason, String code) {
+        ObjectNode data = Wire.failure(reason, true).put("code", code).put("rolled_back", true);
         try {
-            despiteInterrupt(() -> end("fail", Wire.failure(reason, true).put("rolled_back", true), "failed"));
+            despiteInterrupt(() -> end("fail", data, "failed"));
         } catch (LeaseException error) {
             Link.LOG.warn("{}", error.getMessage());
         }

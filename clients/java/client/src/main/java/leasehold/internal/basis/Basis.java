@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import leasehold.BasisChangedException;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
@@ -27,6 +28,8 @@ public final class Basis implements Checks {
     private static final long COMPARING_MS = 5000; // and a tenth of the attempt's time
     private static final Set<String> DISOWNED = Set.of("lost", "revoked", "superseded");
 
+    /** What a job compares instead of guarded rows, if no database has any. */
+    public volatile String standIn = "";
     private final Attempt attempt;
     /** Null if the database does not know the attempt. */
     private final Verifier verifier;
@@ -34,6 +37,7 @@ public final class Basis implements Checks {
     private final List<Watch> watches;
     private final long since = Link.now();
     private final AtomicLong comparedMs = new AtomicLong();
+    private volatile String pinned;
     private volatile String change;
     private volatile List<Check> lastChecks = List.of();
 
@@ -57,7 +61,7 @@ public final class Basis implements Checks {
 
     /** Pins, and reads the watched queries. Returns the digest of both, or null if there is nothing to compare. */
     public String fix(long waitMs) {
-        String pinned = pin == null ? null : pin.take(waitMs);
+        pinned = pin == null ? null : pin.take(waitMs);
         if (!haveDigest()) {
             return null;
         }
@@ -67,6 +71,20 @@ public final class Basis implements Checks {
             List<String> old = watches.stream().map(Watch::readOld).toList();
             return watches.stream().allMatch(Watch::isUnchanged) ? old : List.of(); // else it is of other rows
         });
+    }
+
+    @Override
+    public List<Source> sources() {
+        Set<String> types = verifier == null ? Set.of() : verifier.guards.types();
+        String rows = pinned != null ? pinned : types.isEmpty() ? standIn : verifier.digestRows();
+        return Stream.concat(Stream.of(new Source("the guarded rows of " + String.join(", ", types), rows)),
+                watches.stream().map(watch -> new Source("the result of " + watch, watch.first())))
+                .map(source -> new Source(source.name(), Digests.hash(source.digest()))).toList();
+    }
+
+    @Override
+    public boolean haveChanged() {
+        return change != null;
     }
 
     @Override

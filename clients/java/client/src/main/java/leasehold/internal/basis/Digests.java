@@ -58,7 +58,7 @@ public final class Digests {
                 + watched.stream().map(text -> "watch " + text + "\n").collect(Collectors.joining()));
     }
 
-    private static String hash(String text) {
+    public static String hash(String text) {
         return HexFormat.of().formatHex(sha256().digest(Wire.utf8(text)));
     }
 

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Collectors;
 import leasehold.LeaseException;
 import leasehold.internal.jdbc.Borrowed;
@@ -18,13 +19,14 @@ import leasehold.internal.link.Link;
 /**
  * What the application's database guards of a run.
  *
+ * @param types those of the run's types that have a guard
  * @param pinned the ids by type that the holder must pin, because the coordinator does not see their tables
  * @param needsPin also true without such ids, if the database has fenced tables
  * @param server tells the connections to this database from others
  * @param address how it is reached, which after a failover leads to another server
  */
-public record Guards(Database database, Map<String, List<String>> pinned, boolean needsPin, Dialect dialect,
-        Object server, String address) {
+public record Guards(Database database, Set<String> types, Map<String, List<String>> pinned, boolean needsPin,
+        Dialect dialect, Object server, String address) {
     private static final Set<String> NO_SUCH_TABLE = Set.of("42P01", "3F000", "42S02");
     private static final int MYSQL_NO_SUCH_DATABASE = 1049;
     private static final int MYSQL_DENIED = 1142; // also for a missing view, if the login has privileges on single ones
@@ -40,6 +42,29 @@ public record Guards(Database database, Map<String, List<String>> pinned, boolea
             }
             Link.LOG.warn("{}; fenced tables there will refuse this run's rows", message);
             return null;
+        }
+    }
+
+    /** For a database that the application has not named. Null unless one of the resources is guarded there. */
+    public static Guards findUnasked(Database database, Collection<String> resources) {
+        try (Borrowed borrowed = database.borrow(true)) {
+            Guards guards = existIn(borrowed.connection) ? find(database, borrowed.connection, resources) : null;
+            return guards == null || guards.types.isEmpty() ? null : guards;
+        } catch (SQLException | RuntimeException error) {
+            Link.LOG.warn("could not look for guards in the application's DataSource: {}", error.getMessage());
+            return null;
+        }
+    }
+
+    /** The guards may be null. */
+    public static void requireAll(Guards guards, Collection<String> resources) {
+        for (String resource : resources) {
+            String type = resource.split("/", 2)[0];
+            if (guards == null || !guards.types.contains(type)) {
+                throw new LeaseException("the job reads " + type + ", but its database has no guard of that type. Name "
+                        + "the database that has it, or add it: leasectl guard add TABLE --type " + type
+                        + " --columns COLUMNS");
+            }
         }
     }
 
@@ -61,16 +86,18 @@ public record Guards(Database database, Map<String, List<String>> pinned, boolea
         }
         Map<String, Boolean> needsPin = resources.isEmpty() ? Map.of() : read(connection, "type", "types");
         Map<String, List<String>> pinned = new TreeMap<>();
-        boolean isGuarded = false;
+        Set<String> types = new TreeSet<>();
         for (String resource : resources) {
             String[] parts = resource.split("/", 2);
-            isGuarded |= needsPin.containsKey(parts[0]);
+            if (needsPin.containsKey(parts[0])) {
+                types.add(parts[0]);
+            }
             if (parts.length == 2 && needsPin.getOrDefault(parts[0], false)) {
                 pinned.computeIfAbsent(parts[0], type -> new ArrayList<>()).add(parts[1]);
             }
         }
         boolean hasPin = !pinned.isEmpty() || read(connection, "table_name", "fenced_tables").containsValue(true);
-        return !isGuarded && !hasPin ? null : new Guards(database, pinned, hasPin, dialect,
+        return types.isEmpty() && !hasPin ? null : new Guards(database, types, pinned, hasPin, dialect,
                 Dialect.identify(connection), Dialect.addressOf(connection));
     }
 

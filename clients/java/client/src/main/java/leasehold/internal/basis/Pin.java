@@ -20,6 +20,7 @@ import leasehold.internal.link.Wire;
 final class Pin {
     private static final int IDS = 10000; // that one call takes
     private static final long RETRY_MS = 500; // after an error
+    private static final long SAY_MS = 1000; // a shorter wait is not logged
     private static final Set<String> FINAL = Set.of("changed", "superseded", "revoked", "ended", "lost");
     private static final int SILENCE_MS = 15000; // then the connection is replaced; a call takes milliseconds
     private static final int LEAST_SILENCE_MS = 2000; // a call may wait a second for a lock
@@ -154,6 +155,7 @@ final class Pin {
     private Answer insist(String expected, long patienceMs, Supplier<Answer> call) {
         long until = Link.now() + patienceMs;
         long busyUntil = Link.now() + Math.max(patienceMs, Basis.PATIENCE_MS);
+        long sayAt = Link.now() + SAY_MS;
         while (true) {
             attempt.check();
             Answer answer = call.get();
@@ -164,6 +166,10 @@ final class Pin {
                     || answer.outcome.equals("busy") && Link.now() < busyUntil;
             if (!mayWait) {
                 throw refusal(answer);
+            }
+            if (Link.now() >= sayAt) {
+                sayAt = Long.MAX_VALUE;
+                Link.LOG.info("{} waits for its rows, which are {}: {}", attempt, answer.outcome, answer.detail);
             }
             attempt.pause();
         }

@@ -5,6 +5,7 @@ import java.sql.SQLException;
 import java.util.Collection;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.Permit;
 import leasehold.internal.attempt.Attempt;
@@ -20,10 +21,10 @@ public final class Verifier {
             Pattern.compile("\\b(changed|expired|superseded|revoked|ended|lost|incomplete)\\b");
 
     volatile boolean hasFailedOver;
+    /** Null in another process than the holder's, which asks whichever guard it meets. */
+    final Guards guards;
     private final Attempt attempt;
     private final Database database;
-    /** Null in another process than the holder's, which asks whichever guard it meets. */
-    private final Guards guards;
 
     Verifier(Attempt attempt, Database database, Guards guards) {
         this.attempt = attempt;
@@ -44,6 +45,16 @@ public final class Verifier {
     /** Null if the transaction may commit, and otherwise the cause. */
     String verify(Connection connection, boolean compares) throws SQLException {
         return verify(connection, attempt.fence(), attempt.claimId(), compares);
+    }
+
+    /** For rows in the coordinator's database, which have no pin. */
+    String digestRows() {
+        try (Borrowed borrowed = database.borrow(true)) {
+            return Dialect.call(borrowed.connection, "lease_guard.digest_rows", attempt.fence(), attempt.claimId())
+                    .get(0).get(0);
+        } catch (SQLException error) {
+            throw new LeaseException(attempt + " cannot read its guarded rows: " + error.getMessage(), error);
+        }
     }
 
     /** The one that has a transaction in the guard's database, or null. */

@@ -38,6 +38,10 @@ public final class Watch {
         return replica == null || first.equals(replica.read(query::read)) ? first : null;
     }
 
+    String first() {
+        return first;
+    }
+
     String readOld() {
         return read(query::readOld);
     }

@@ -48,6 +48,10 @@ final class Commits {
         return progress == Progress.READ;
     }
 
+    boolean hasWritten() {
+        return progress == Progress.WROTE;
+    }
+
     Object execute(Statement statement, StatementType type, Call<Object, SQLException> call) throws SQLException {
         boolean isAlone = connection.getAutoCommit();
         if (type == StatementType.READ && (isAlone || progress.compareTo(Progress.READ) >= 0)) {

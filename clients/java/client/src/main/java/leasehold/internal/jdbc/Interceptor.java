@@ -9,6 +9,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import leasehold.CheckedConnection.Call;
@@ -53,9 +54,18 @@ public final class Interceptor implements InvocationHandler {
 
     /** Whether the connection is intercepted, and its transaction has had no statement but reads. */
     static boolean hasOnlyRead(Connection connection) {
+        return commitsOf(connection).filter(Commits::hasOnlyRead).isPresent();
+    }
+
+    /** False if the connection is intercepted, and no statement of leased work has written in its transaction. */
+    public static boolean mayHaveWritten(Connection connection) {
+        return commitsOf(connection).map(Commits::hasWritten).orElse(true);
+    }
+
+    private static Optional<Commits> commitsOf(Connection connection) {
         return Proxy.isProxyClass(connection.getClass())
                 && Proxy.getInvocationHandler(connection) instanceof ByIdentity outer
-                && outer.handler instanceof Interceptor own && own.commits.hasOnlyRead();
+                && outer.handler instanceof Interceptor own ? Optional.of(own.commits) : Optional.empty();
     }
 
     @Override

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import leasehold.internal.job.Table;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 
 /** What a client talks to: Kafka or, in the test kit, a coordinator and a gate in this process. */
@@ -67,6 +68,18 @@ public interface Backend {
     default void afterCommit(Runnable action) {
         throw new UnsupportedOperationException();
     }
+
+    default Table jobTable() {
+        return new Table();
+    }
+
+    /** Stands for the guarded rows of a job's run. */
+    default String basisOf(JsonNode grant) {
+        return "";
+    }
+
+    /** A chunk of the job's run has committed. */
+    default void afterChunk(String run) {}
 
     /** Whether the thread's transaction is one that a test began, and will roll back. */
     default boolean isInTestTransaction() {

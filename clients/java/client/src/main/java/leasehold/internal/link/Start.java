@@ -1,14 +1,17 @@
 package leasehold.internal.link;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import leasehold.RefusedException;
 
 /** Sends a run's start, and queues until it is granted. Used under the link's monitor. */
-public record Start(Link link, String kind, String name, ObjectNode data, long ttlMs, long until) {
+public record Start(Link link, String kind, String name, ObjectNode data, long ttlMs, long until,
+        Predicate<JsonNode> givesUp) {
     private static final long BUSY_MS = 2000; // how long a start that does not queue retries a locked row
     private static final long REPEAT_MAX_MS = 2000;
     /** Of the TTL: an older grant could be lost before its first renewal is answered. */
@@ -41,6 +44,7 @@ public record Start(Link link, String kind, String name, ObjectNode data, long t
 
     /** A queued start is repeated, because the deadline counts from the start that the grant names. */
     private Command queue(Deque<Command> starts, long interval) {
+        String said = "";
         while (granted(starts) == null) {
             if (starts.size() > 1) {
                 link.forget(starts.removeFirst());
@@ -50,6 +54,13 @@ public record Start(Link link, String kind, String name, ObjectNode data, long t
             starts.add(start);
             link.require(start, () -> start.result != null, () -> isQueued(starts));
             if (left > 0 && (start.is("waiting") || start.is("held") || start.is("busy"))) {
+                if (granted(starts) == null && givesUp.test(start.result)) {
+                    throw RefusedException.of(start.result.<ObjectNode>deepCopy().put("outcome", "held"));
+                }
+                if (!said.equals(obstacleOf(start))) {
+                    said = obstacleOf(start);
+                    Link.LOG.info("{}/{} waits for {}", kind, name, said);
+                }
                 link.await(() -> granted(starts) != null, Math.min(interval, left));
             } else if (start.is("busy") && !isLimit(start) && left > -BUSY_MS) {
                 link.await(() -> false, Link.RETRY_MS);
@@ -58,6 +69,12 @@ public record Start(Link link, String kind, String name, ObjectNode data, long t
             }
         }
         return granted(starts);
+    }
+
+    private static String obstacleOf(Command start) {
+        JsonNode other = start.result.path("held_by");
+        return other.has("lease") ? Wire.label(other) + " of " + other.path("holder").asText()
+                : isLimit(start) ? "its kind, which is " + start.result.path("reason").asText() : "a locked row";
     }
 
     private boolean isQueued(Deque<Command> starts) {

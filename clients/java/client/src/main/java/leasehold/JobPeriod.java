@@ -1,0 +1,123 @@
+package leasehold;
+
+import java.sql.Connection;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicReference;
+import leasehold.internal.job.Chunks;
+import leasehold.internal.job.Period;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
+
+/**
+ * One period of a job, as its code sees it. Each chunk commits exactly once. The code around the chunks runs again in
+ * every attempt, so write the output only inside them. Thread-safe.
+ */
+public final class JobPeriod {
+    /** The work of one transaction. A checked exception is rethrown as the cause of a LeaseException. */
+    @FunctionalInterface
+    public interface Chunk<P> {
+        /** Returns the position for the next call, or null if nothing is left. */
+        P call(P after) throws Exception;
+    }
+
+    @FunctionalInterface
+    public interface PartChunk<P> {
+        /** Like {@link Chunk#call}. Parts are numbered from 0. */
+        P call(int part, P after) throws Exception;
+    }
+
+    @FunctionalInterface
+    public interface Action {
+        void run() throws Exception;
+    }
+
+    private static final String MAIN = "main";
+    private static final int PARTS = 1000;
+
+    private final Period attempt;
+    private final String period;
+
+    JobPeriod(Period attempt, String period) {
+        this.attempt = attempt;
+        this.period = period;
+    }
+
+    public String period() {
+        return period;
+    }
+
+    /** The value for the fence column of a fenced table. */
+    public long fence() {
+        return attempt.run.fence();
+    }
+
+    /** The connection of the chunk that this thread is in. Do not commit or close it. */
+    public Connection connection() {
+        return Chunks.lendConnection();
+    }
+
+    /**
+     * Declares how to delete the period's output. It is called, in a transaction, only if committed chunks cannot be
+     * continued. Declare it before anything else.
+     */
+    public void onStartOver(Action discard) {
+        attempt.onStartOver(discard);
+    }
+
+    /** Calls the work until it returns null, beginning where the last attempt stopped or else at {@code start}. */
+    public <P> void inChunks(P start, Chunk<P> work) {
+        inChunks(MAIN, start, work);
+    }
+
+    /** The same, for a job with several loops. Each has a name and a position, and they may run at the same time. */
+    public <P> void inChunks(String name, P start, Chunk<P> work) {
+        attempt.inChunks(Wire.checkName(name, 100), start, work);
+    }
+
+    /** Work that is one transaction, such as a summary after the chunks. */
+    public void step(String name, Action work) {
+        inChunks(name, 0, after -> {
+            work.run();
+            return null;
+        });
+    }
+
+    /** Runs {@code count} loops on as many threads, and waits for them. If one fails, the others stop. */
+    public <P> void inParts(String name, int count, P start, PartChunk<P> work) {
+        Wire.checkRange("the number of parts", count, 1, PARTS);
+        attempt.divide(Wire.checkName(name, 100), count);
+        Executor threads = Transaction.isOfTest(attempt.run) ? Runnable::run // others would not see its transaction
+                : task -> Link.daemon("leasehold-part", task).start();
+        var failure = new AtomicReference<Throwable>();
+        List<CompletableFuture<Void>> loops = new ArrayList<>();
+        for (int number = 0; number < count; number++) {
+            int part = number;
+            Runnable loop = () -> attempt.inChunks(name + " " + (part + 1) + "/" + count, start, after -> {
+                if (failure.get() != null) {
+                    throw new NotCommittedException("another part has failed", null);
+                }
+                return work.call(part, after);
+            });
+            loops.add(CompletableFuture.runAsync(loop, threads).exceptionally(error -> {
+                failure.compareAndSet(null, error.getCause());
+                return null;
+            }));
+        }
+        loops.forEach(CompletableFuture::join);
+        if (failure.get() instanceof Error error) {
+            throw error;
+        }
+        if (failure.get() != null) {
+            throw (RuntimeException) failure.get();
+        }
+    }
+
+    /** A loop for another process to run. Wait until that has ended it before the job's code returns. */
+    public JobPart part(String name) {
+        attempt.handOut(Wire.checkName(name, 100));
+        return new JobPart(attempt.run.permit(), period, name);
+    }
+}

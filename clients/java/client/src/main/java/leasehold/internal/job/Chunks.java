@@ -1,0 +1,134 @@
+package leasehold.internal.job;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import java.sql.Connection;
+import java.util.Objects;
+import java.util.function.Consumer;
+import leasehold.JobPeriod.Chunk;
+import leasehold.Lease;
+import leasehold.NotCommittedException;
+import leasehold.internal.link.Link;
+import leasehold.internal.link.Wire;
+
+/** The loop of one part: each call of the user's function commits together with the position that it returns. */
+public final class Chunks<P> {
+    private static final int POSITION_BYTES = 10000;
+    private static final ThreadLocal<Scope> SCOPE = new ThreadLocal<>();
+
+    /** What happens on a thread while it is in one of a job's transactions. */
+    static final class Scope {
+        Connection connection;
+        boolean hasLentConnection;
+        boolean hasOtherCommits;
+        /** Whether the user's code has returned, and the next commit is the job's own. */
+        boolean isClosing;
+        boolean mustCompare;
+    }
+
+    interface Step {
+        void in(Transactions.Open open, Scope scope) throws Exception;
+    }
+
+    private final History history;
+    private final Lease lease;
+    private final String part;
+    private final P start;
+    private final Chunk<P> work;
+    private Row row;
+    private boolean hasWritten;
+
+    Chunks(History history, Lease lease, String part, P start, Chunk<P> work) {
+        this.history = history;
+        this.lease = lease;
+        this.part = part;
+        this.start = Objects.requireNonNull(start, "the first position gives the type of all, so it cannot be null");
+        this.work = work;
+    }
+
+    /** That of the chunk or discard function that this thread is in. */
+    public static Connection lendConnection() {
+        Scope scope = SCOPE.get();
+        if (scope == null) {
+            throw new IllegalStateException("a job has a connection only inside a chunk or its start-over function");
+        }
+        scope.hasLentConnection = true;
+        return scope.connection;
+    }
+
+    static boolean hasLentConnection() {
+        return SCOPE.get().hasLentConnection;
+    }
+
+    /** Null outside a job's transactions. */
+    static Scope scope() {
+        return SCOPE.get();
+    }
+
+    static void transact(History history, Lease lease, Step step) {
+        if (SCOPE.get() != null) {
+            throw new IllegalStateException("a chunk is one transaction, so it cannot contain further chunks");
+        }
+        var scope = new Scope();
+        lease.check();
+        SCOPE.set(scope);
+        try {
+            history.transact(lease, open -> {
+                scope.connection = open.connection();
+                step.in(open, scope);
+                scope.isClosing = true;
+            });
+        } finally {
+            SCOPE.remove();
+        }
+    }
+
+    /** Commits the chunks that follow {@code first}, and reports each new row. The last one has {@code lastState}. */
+    void run(Row first, String lastState, Consumer<Row> committed) {
+        for (row = first; !row.hasEnded(); committed.accept(row)) {
+            Row[] next = {null};
+            transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, lastState));
+            row = next[0];
+        }
+    }
+
+    private Row chunk(Transactions.Open open, Scope scope, String lastState) throws Exception {
+        // This row remains only if the user's code commits by itself, and then fails.
+        String mark = part + " @" + row.fence() + "." + row.commits();
+        history.table().insert(open.connection(), history.run(), mark, Row.of(row.fence(), 1, "torn"));
+        String before = row.position() != null ? row.position() : textOf(start);
+        P result = work.call(positionOf(before));
+        open.flush();
+        String after = result == null ? before : textOf(result);
+        if (result != null && after.equals(before)) {
+            throw new IllegalStateException("a chunk returned the position " + after + " that it began at; return null "
+                    + "to end");
+        }
+        hasWritten |= open.hasWrites();
+        boolean isLoose = !hasWritten && (scope.hasOtherCommits || !open.seesOthers() || row.is("loose"));
+        if (isLoose && !row.is("loose") && result != null) {
+            Link.LOG.warn("{}: a chunk wrote only in other transactions, so a crash will make it start over", lease);
+        }
+        if (!history.table().delete(open.connection(), history.run(), mark)) {
+            throw new NotCommittedException(lease + ": a chunk went on after its transaction had rolled back", null);
+        }
+        scope.mustCompare = result == null;
+        String state = result == null ? lastState : isLoose ? "loose" : "working";
+        return history.replace(open.connection(), part, row, row.next(state, after));
+    }
+
+    @SuppressWarnings("unchecked")
+    private P positionOf(String text) {
+        try {
+            return (P) Wire.JSON.readValue(text, start.getClass());
+        } catch (JsonProcessingException error) {
+            throw new IllegalArgumentException("the position " + text + " is not a " + start.getClass().getName()
+                    + "; use a number, text, UUID or a record of those", error);
+        }
+    }
+
+    private static String textOf(Object position) {
+        String text = Wire.JSON.valueToTree(position).toString();
+        Wire.checkRange("a position's size in bytes", Wire.utf8(text).length, 1, POSITION_BYTES);
+        return text;
+    }
+}

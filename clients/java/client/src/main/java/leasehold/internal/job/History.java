@@ -1,0 +1,132 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Map;
+import java.util.TreeMap;
+import leasehold.Lease;
+import leasehold.LeaseException;
+import leasehold.LeaseLostException;
+import leasehold.LeaseScope;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.link.Backend;
+import leasehold.internal.link.Link;
+
+/**
+ * What a period has committed, as the database of its output records it. Each write names the fence that it expects, so
+ * the database refuses an attempt that has a successor.
+ *
+ * @param run the label of the period's run
+ */
+public record History(Backend backend, Table table, Transactions transactions, String run) {
+    /** The part whose row stands for the whole period. */
+    static final String PERIOD = "";
+
+    /** One transaction, which the lease checks unless it is null. A checked exception is wrapped. */
+    void transact(Lease lease, Transactions.Work work) {
+        var scope = lease == null ? null : new LeaseScope(lease);
+        boolean hasCommitted = false;
+        try (scope) {
+            transactions.run(lease, work, backend.isInTestTransaction());
+            hasCommitted = true;
+        } catch (RuntimeException error) {
+            throw error;
+        } catch (Exception error) {
+            if (error instanceof InterruptedException) {
+                Thread.currentThread().interrupt();
+            }
+            throw new LeaseException(run + ": a transaction of the job failed: " + error, error);
+        } finally {
+            table.ended(hasCommitted);
+        }
+    }
+
+    Map<String, Row> read() {
+        Map<String, Row> rows = new TreeMap<>();
+        transact(null, open -> rows.putAll(table.read(open.connection(), run)));
+        return rows;
+    }
+
+    /** Null if the table did not exist. */
+    Map<String, Row> readOrCreate() {
+        try {
+            return read();
+        } catch (LeaseException error) {
+            if (!Table.isMissing(error.getCause())) {
+                throw error;
+            }
+        }
+        var statement = new StringBuilder();
+        Throwable refusal = null;
+        try {
+            transact(null, open -> Dialect.query(open.connection(),
+                    statement.append(Table.definition(open.connection())).toString()));
+        } catch (LeaseException error) { // another host may have been faster
+            Link.LOG.debug("{}", error.getMessage());
+            refusal = error.getCause();
+        }
+        try {
+            Map<String, Row> rows = read();
+            return rows.isEmpty() ? null : rows;
+        } catch (LeaseException error) {
+            throw new LeaseException(run + " cannot use the table " + Table.NAME + ": "
+                    + (refusal != null ? refusal : error.getCause()).getMessage() + ". Create it, and grant this login "
+                    + "SELECT, INSERT, UPDATE and DELETE on it: " + statement, error.getCause());
+        }
+    }
+
+    /** Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one. */
+    Map<String, Row> takeOver(long fence) {
+        boolean isNew = !read().containsKey(PERIOD);
+        transact(null, open -> {
+            if (isNew) {
+                table.insert(open.connection(), run, PERIOD, Row.of(fence, 0, "working"));
+            } else if (!table.raiseFence(open.connection(), run, PERIOD, fence)) {
+                throw lost(fence);
+            }
+        });
+        Map<String, Row> rows = read();
+        transact(null, open -> {
+            for (String part : rows.keySet()) { // by key, because a range would wait for a paused holder's open chunk
+                table.raiseFence(open.connection(), run, part, fence);
+            }
+        });
+        Map<String, Row> taken = read();
+        if (!taken.containsKey(PERIOD) || taken.values().stream().anyMatch(row -> row.fence() != fence)) {
+            throw lost(fence);
+        }
+        return taken;
+    }
+
+    /** Returns the row. Refused if the period has a higher fence. */
+    Row add(Connection connection, String part, Row row) throws SQLException {
+        if (!table.lock(connection, run, PERIOD, row.fence())) {
+            throw lost(row.fence());
+        }
+        table.insert(connection, run, part, row);
+        return row;
+    }
+
+    /** Returns {@code next}. Refused unless the row is still {@code last}. */
+    Row replace(Connection connection, String part, Row last, Row next) throws SQLException {
+        if (!table.replace(connection, run, part, last, next)) {
+            throw lost(last.fence());
+        }
+        return next;
+    }
+
+    /** Whether the period is complete. Under any fence, because the coordinator has finished the run. */
+    boolean markFinished() {
+        Row period = read().get(PERIOD);
+        if (period != null && period.is("complete")) {
+            transact(null, open -> table.replace(open.connection(), run, PERIOD, period,
+                    period.next("finished", null)));
+        }
+        return period != null && (period.is("complete") || period.is("finished"));
+    }
+
+    LeaseLostException lost(long fence) {
+        return new LeaseLostException(run + " (fence " + fence + ") cannot commit: another has changed its row in "
+                + Table.NAME, null);
+    }
+}

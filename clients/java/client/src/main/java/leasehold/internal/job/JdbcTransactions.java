@@ -1,0 +1,51 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import javax.sql.DataSource;
+import leasehold.Lease;
+
+/** Each on a connection of its own from the application's pool. */
+record JdbcTransactions(DataSource source) implements Transactions {
+    /** Code that never asks for the connection must be writing through another. */
+    private record Lent(Connection connection) implements Open {
+        @Override
+        public boolean hasWrites() {
+            return Chunks.hasLentConnection();
+        }
+
+        @Override
+        public boolean seesOthers() {
+            return false;
+        }
+    }
+
+    @Override
+    public void run(Lease lease, Work work, boolean isInTest) throws Exception {
+        try (Connection connection = source.getConnection()) {
+            if (lease != null) {
+                lease.transaction(connection, same -> work.in(new Lent(connection)));
+            } else {
+                unchecked(connection, work);
+            }
+        }
+    }
+
+    private static void unchecked(Connection connection, Work work) throws Exception {
+        boolean wasAutoCommit = connection.getAutoCommit();
+        connection.setAutoCommit(false);
+        try {
+            work.in(new Lent(connection));
+            connection.commit();
+        } catch (Throwable error) {
+            try {
+                connection.rollback();
+                connection.setAutoCommit(wasAutoCommit);
+            } catch (SQLException broken) {
+                error.addSuppressed(broken);
+            }
+            throw error;
+        }
+        connection.setAutoCommit(wasAutoCommit);
+    }
+}

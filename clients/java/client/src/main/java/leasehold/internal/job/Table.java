@@ -1,0 +1,84 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Interceptor;
+
+/** The statements on leasehold_job, which docs/jobs.md describes. The test kit keeps the rows in memory instead. */
+public class Table {
+    static final String NAME = "leasehold_job";
+    private static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
+            + "commits bigint NOT NULL, state varchar(10) NOT NULL, last_position text, basis text, fences %stext, "
+            + "PRIMARY KEY (run, part)";
+    private static final String WHERE = " WHERE run = ? AND part = ?";
+    private static final Set<String> MISSING = Set.of("42P01", "42501", "42S02", "42S04");
+    private static final int MYSQL_DENIED = 1142;
+
+    public Map<String, Row> read(Connection connection, String run) throws SQLException {
+        Map<String, Row> rows = new TreeMap<>();
+        for (List<String> row : Dialect.query(connection,
+                "SELECT part, fence, commits, state, last_position, basis, fences FROM " + NAME + " WHERE run = ?",
+                run)) {
+            rows.put(row.get(0), new Row(Long.parseLong(row.get(1)), Long.parseLong(row.get(2)), row.get(3),
+                    row.get(4), row.get(5), row.get(6)));
+        }
+        return rows;
+    }
+
+    public void insert(Connection connection, String run, String part, Row row) throws SQLException {
+        change(connection, "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position) "
+                + "VALUES (?, ?, ?, ?, ?, ?)", run, part, row.fence(), row.commits(), row.state(), row.position());
+    }
+
+    /** False unless the row still has the fence and the number of commits of {@code last}. */
+    public boolean replace(Connection connection, String run, String part, Row last, Row next) throws SQLException {
+        return change(connection, "UPDATE " + NAME + " SET commits = ?, state = ?, last_position = ?, basis = ?, "
+                + "fences = ?" + WHERE + " AND fence = ? AND commits = ?", next.commits(), next.state(),
+                next.position(), next.basis(), next.fences(), run, part, last.fence(), last.commits());
+    }
+
+    /** False unless the row has the fence. */
+    public boolean lock(Connection connection, String run, String part, long fence) throws SQLException {
+        return Dialect.value(connection, "SELECT 1 FROM " + NAME + WHERE + " AND fence = ? FOR UPDATE", run, part,
+                fence) != null;
+    }
+
+    /** False unless the row has a lower fence. */
+    public boolean raiseFence(Connection connection, String run, String part, long fence) throws SQLException {
+        return change(connection, "UPDATE " + NAME + " SET fence = ?" + WHERE + " AND fence < ?", fence, run, part,
+                fence);
+    }
+
+    public boolean delete(Connection connection, String run, String part) throws SQLException {
+        return change(connection, "DELETE FROM " + NAME + WHERE, run, part);
+    }
+
+    /** A transaction that has used the methods above has ended on this thread. */
+    public void ended(boolean hasCommitted) {}
+
+    static String definition(Connection connection) throws SQLException {
+        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
+        return "CREATE TABLE IF NOT EXISTS " + NAME + " (" + COLUMNS.formatted(isMysql ? "medium" : "") + ")"
+                + (isMysql ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
+    }
+
+    static boolean isMissing(Throwable error) {
+        return error instanceof SQLException sql
+                && (MISSING.contains(String.valueOf(sql.getSQLState())) || sql.getErrorCode() == MYSQL_DENIED);
+    }
+
+    private static boolean change(Connection connection, String sql, Object... values) throws SQLException {
+        return Interceptor.exempt(() -> {
+            try (PreparedStatement statement = connection.prepareStatement(sql)) {
+                Dialect.bind(statement, values);
+                return statement.executeUpdate() == 1;
+            }
+        });
+    }
+}

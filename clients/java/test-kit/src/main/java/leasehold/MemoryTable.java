@@ -1,0 +1,73 @@
+package leasehold;
+
+import java.sql.Connection;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.TreeMap;
+import leasehold.internal.job.Row;
+import leasehold.internal.job.Table;
+
+/** Takes the place of leasehold_job, so that a test's database needs no table and keeps nothing. */
+final class MemoryTable extends Table {
+    private final Map<String, Map<String, Row>> runs = new HashMap<>();
+    private final ThreadLocal<Deque<Runnable>> undos = ThreadLocal.withInitial(ArrayDeque::new);
+
+    synchronized void clear() {
+        runs.clear();
+    }
+
+    @Override
+    public synchronized Map<String, Row> read(Connection connection, String run) {
+        Map<String, Row> rows = new TreeMap<>(rowsOf(run));
+        rows.values().removeIf(row -> row.state().equals("torn")); // it belongs to an open transaction
+        return rows;
+    }
+
+    @Override
+    public synchronized void insert(Connection connection, String run, String part, Row row) {
+        put(run, part, row);
+    }
+
+    @Override
+    public synchronized boolean replace(Connection connection, String run, String part, Row last, Row next) {
+        return last.equals(rowsOf(run).get(part)) && put(run, part, next);
+    }
+
+    @Override
+    public synchronized boolean lock(Connection connection, String run, String part, long fence) {
+        return rowsOf(run).containsKey(part) && rowsOf(run).get(part).fence() == fence;
+    }
+
+    @Override
+    public synchronized boolean raiseFence(Connection connection, String run, String part, long fence) {
+        Row row = rowsOf(run).get(part);
+        return row != null && row.fence() < fence && put(run, part,
+                new Row(fence, row.commits(), row.state(), row.position(), row.basis(), row.fences()));
+    }
+
+    @Override
+    public synchronized boolean delete(Connection connection, String run, String part) {
+        return rowsOf(run).containsKey(part) && put(run, part, null);
+    }
+
+    @Override
+    public synchronized void ended(boolean hasCommitted) {
+        if (!hasCommitted) {
+            undos.get().forEach(Runnable::run);
+        }
+        undos.remove();
+    }
+
+    private boolean put(String run, String part, Row row) {
+        Row before = rowsOf(run).get(part);
+        undos.get().push(() -> rowsOf(run).compute(part, (key, now) -> before));
+        rowsOf(run).compute(part, (key, now) -> row);
+        return true;
+    }
+
+    private Map<String, Row> rowsOf(String run) {
+        return runs.computeIfAbsent(run, key -> new HashMap<>());
+    }
+}
