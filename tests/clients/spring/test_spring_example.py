@@ -104,23 +104,25 @@ def test_edits__are_refused_on_every_path_until_the_settlement_ends(place, app):
     with app.halfway(period) as (settled, _):
         for type in ("album", "track", "video"):
             status, problem = app.call("PUT", f"/contracts/{type}/1?rate=60")
-            assert (status, problem["run"]) == (409, period) and problem["holder"].startswith("royalties.")
+            assert (status, problem["run"]) == (409, f"royalties/{period}") and problem["holder"].startswith(
+                "royalties."
+            )
             assert app.call("PUT", f"/contracts/{type}/1/shares", {"artist": 1})[0] == 409
             assert not app.can(f"UPDATE {type}_contract SET rate = 60")
             assert not app.can(f"INSERT INTO {type}_share VALUES (1, 'agent', 0.1)")
         assert app.call("POST", "/settlements/other")[0] == 409
-    assert settled.result() == (200, {"status": "COMPLETED"})
-    assert app.paid() == (SALES, 70000) and result_of(place, period, "finished")["basis"] == "unchanged"
+    assert settled.result() == (200, {"outcome": "FINISHED"})
+    assert app.paid() == (SALES, 70000) and result_of(place, f"royalties/{period}", "finished")["basis"] == "unchanged"
     assert app.database.value("SELECT sum(amount) FROM payout WHERE payee = 'artist'") == 42000
     assert app.call("PUT", "/contracts/track/1?rate=60")[0] == 200
-    assert app.call("POST", f"/settlements/{period}")[0] == 409
+    assert app.call("POST", f"/settlements/{period}") == (200, {"outcome": "ALREADY_FINISHED"})
 
 
 def test_sale__that_is_corrected_midway_stops_the_job(place, app):
     period = app.new_period("b")
     with app.halfway(period) as (settled, _):
         app.database.query("UPDATE sale SET amount = 200 WHERE id = 1000")
-    assert settled.result()[0] == 409 and state_of(place, period) == "free"
+    assert settled.result()[0] == 409 and state_of(place, f"royalties/{period}") == "free"
     assert app.call("POST", f"/settlements/{period}")[0] == 200
     assert app.paid() == (SALES, 70070)
 
@@ -134,7 +136,7 @@ def test_fault__thaws_the_contracts_and_the_next_attempt_pays_at_one_rate(place,
             brake.cursor().execute("ROLLBACK")
             assert not app.can("UPDATE track_contract SET rate = 60")
             eventually(lambda: app.can("UPDATE track_contract SET rate = 60"), 60, "the contracts thaw", every=0.5)
-            wait_for_state(place, period, "free")
+            wait_for_state(place, f"royalties/{period}", "free")
         finally:
             if fault == "pause":
                 os.kill(app.child.pid, signal.SIGCONT)
@@ -145,4 +147,7 @@ def test_fault__thaws_the_contracts_and_the_next_attempt_pays_at_one_rate(place,
         app.start()
     assert app.paid() == (SALES / 2, 35000)
     assert app.call("POST", f"/settlements/{period}")[0] == 200
-    assert app.paid() == (SALES, 800 * 60 + 200 * 70) and result_of(place, period, "finished")["basis"] == "unchanged"
+    assert (
+        app.paid() == (SALES, 800 * 60 + 200 * 70)
+        and result_of(place, f"royalties/{period}", "finished")["basis"] == "unchanged"
+    )
