@@ -11,6 +11,7 @@ import shlex
 import shutil
 import signal
 import socket
+import sqlite3
 import subprocess
 import sys
 import tempfile
@@ -277,11 +278,13 @@ def test_commands_of_a_page__do_what_it_says(page, place, world):
     check(page, play(commands_of(page), world, place))
 
 
-def test_the_client_in_the_readme__finishes_its_settlement(place):
+def test_the_client_in_the_readme__finishes_its_settlement(place, tmp_path):
     (_, _, program), = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
     environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "clients/python/src")}
-    subprocess.run([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, check=True)
-    query = "SELECT state FROM lease.leases WHERE kind = 'settlement' AND lease = '2026-05'"
+    for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):
+        assert subprocess.check_output([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, cwd=tmp_path, text=True).strip() == outcome
+    assert sqlite3.connect(tmp_path / "shop.db").execute("SELECT count(*), count(DISTINCT contract) FROM payout").fetchall() == [(1000, 1000)]
+    query = "SELECT state FROM lease.leases WHERE kind = 'settlement' AND lease = 'royalties/2026-05'"
     eventually(lambda: place.database.query(query) == [("finished",)], LIMIT, "the settlement is finished")
 
 

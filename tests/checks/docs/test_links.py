@@ -42,5 +42,5 @@ def test_every_link_leads_somewhere():
 
 
 def test_every_page_of_the_documentation_is_linked_from_the_readme():
-    linked = LINK.findall((ROOT / "README.md").read_text(encoding="utf-8"))
-    assert [path.name for path in (ROOT / "docs").glob("*.md") if f"docs/{path.name}" not in linked] == []
+    linked = ["README.md", *LINK.findall((ROOT / "docs" / "README.md").read_text(encoding="utf-8"))]
+    assert [path.name for path in (ROOT / "docs").glob("*.md") if path.name not in linked] == []
