@@ -176,6 +176,7 @@ struct command {
     int64_t expect_every_ms; /* start */
     const char *job;        /* start: the subject is one of its periods */
     int scheduled;          /* start: 0 or 1; -1 if absent */
+    int start_over;         /* cancel, retry: likewise */
     const char *progress;   /* renew, fail */
     const char *code;       /* fail: as it came; SQL ignores an unknown one */
     const char **resources;

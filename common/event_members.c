@@ -405,7 +405,11 @@ static const struct member edit_members[] = {
 };
 static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, AT(edit_id), 0, 0}};
 static const struct member leave_members[] = {HOLDER};
-static const struct member action_members[] = {{"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}};
+#define ACTION {"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}
+static const struct member action_members[] = {ACTION};
+static const struct member restart_members[] = {
+    ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX},
+};
 
 /* What stands between members, and defaults. */
 static bool finish_start(struct reading *reading) {
@@ -418,6 +422,13 @@ static bool finish_start(struct reading *reading) {
     if (size > 0 && (strncmp(command->subject, command->job, size) != 0 || command->subject[size] != '/'))
         return EVENT_REFUSE(reading->decoder, EVENT_KEY_MISMATCH, "job", "the subject must begin with the job's name and a slash");
     return true;
+}
+
+/* A plain cancel or retry compares no fence, so it must not seem to. */
+static bool finish_restart(struct reading *reading) {
+    const struct command *command = reading->decoder->command;
+    return command->fence == COMMAND_ABSENT || command->start_over == 1 ||
+           EVENT_REFUSE(reading->decoder, EVENT_UNKNOWN_MEMBER, "fence", "is allowed only with start_over: true");
 }
 
 static bool finish_claim(struct reading *reading) {
@@ -520,9 +531,9 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RELEASE] = {ROWS(release_members), NULL},
     [LEASE_COMMAND_RESOLVE] = {ROWS(resolve_members), finish_resolve},
     [LEASE_COMMAND_EDIT] = {ROWS(edit_members), finish_edit},
-    [LEASE_COMMAND_CANCEL] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_CANCEL] = {ROWS(restart_members), finish_restart},
     [LEASE_COMMAND_LEAVE] = {ROWS(leave_members), NULL},
-    [LEASE_COMMAND_RETRY] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_RETRY] = {ROWS(restart_members), finish_restart},
     [LEASE_COMMAND_PAUSE] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_RESUME] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_DISMISS] = {ROWS(action_members), NULL},

@@ -880,7 +880,8 @@ CREATE TYPE lease.input AS (
   job text,
   scheduled boolean,
   progress text,
-  code text
+  code text,
+  start_over boolean
 );
 
 CREATE TYPE lease.named_link AS (

@@ -85,6 +85,7 @@ struct lease_run {
     char *unguarded; /* NULL until the result of its grant has come */
     const char *basis; /* for the finish; a constant */
     bool is_rolled_back;
+    const char *code; /* borrowed */
     bool has_partition;
     int32_t partition;
     unsigned calls; /* of callbacks, gathered or under way */

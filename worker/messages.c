@@ -143,6 +143,10 @@ void messages_write_one(struct buf *data, const struct lease_grant *grant, const
         buf_append_text(data, ",\"committing\":true");
     if (words->basis)
         buf_appendf(data, ",\"basis\":\"%s\"", words->basis);
+    if (words->code) {
+        buf_append_byte(data, ',');
+        put_text(data, "code", words->code);
+    }
     if (words->rolled_back)
         buf_append_text(data, ",\"rolled_back\":true");
     put_words(data, words);

@@ -58,6 +58,7 @@ struct messages_words {
     bool committing;    /* likewise */
     const char *basis;  /* finish of a run */
     bool rolled_back;   /* fail or release of a run */
+    const char *code;   /* fail of a run */
 };
 /* For one lease. */
 void messages_write_one(struct buf *data, const struct lease_grant *grant, const struct messages_words *words);

@@ -215,6 +215,7 @@ static enum lease_status ask_as_holder(struct lease_run *run, enum lease_command
         struct messages_words all = *words;
         all.basis = command == LEASE_COMMAND_FINISH ? run->basis : NULL;
         all.rolled_back = run->is_rolled_back && (command == LEASE_COMMAND_FAIL || command == LEASE_COMMAND_RELEASE);
+        all.code = command == LEASE_COMMAND_FAIL ? run->code : NULL;
         messages_write_one(&data, &run->grant, &all);
         status = run_ask(run, command, &data, wait_ms);
     }
@@ -282,6 +283,12 @@ void lease_run_set_basis(struct lease_run *run, bool is_changed) {
 void lease_run_set_rolled_back(struct lease_run *run) {
     pthread_mutex_lock(&run->client->lock);
     run->is_rolled_back = true;
+    pthread_mutex_unlock(&run->client->lock);
+}
+
+void lease_run_set_code(struct lease_run *run, const char *code) {
+    pthread_mutex_lock(&run->client->lock);
+    run->code = code;
     pthread_mutex_unlock(&run->client->lock);
 }
 

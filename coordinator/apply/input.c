@@ -96,6 +96,7 @@ static void put_data(struct buf *json, const struct command *command) {
     put_number(json, "expect_every_ms", command->expect_every_ms);
     json_text_put_string(json, "job", command->job);
     put_boolean(json, "scheduled", command->scheduled);
+    put_boolean(json, "start_over", command->start_over);
     json_text_put_string(json, "progress", command->progress);
     json_text_put_string(json, "code", command->code);
     put_boolean(json, "recurring", command->recurring);

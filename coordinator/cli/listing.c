@@ -54,22 +54,30 @@ static bool ask(struct cli *cli, const struct listing *listing, const char *cons
     return cli_connect(cli, 0, CLI_QUERY_MS, ret_db, error) && report_ask(*ret_db, listing->report, parameters, limit, ret_rows, error);
 }
 
-static void print_rows(struct cli *cli, const struct listing *listing, const struct report_rows *rows, struct listing_times *times) {
+static void print_rows(struct cli *cli, const struct listing *listing, const struct report_rows *rows, struct listing_times *times,
+                       const char *const *first, size_t first_count) {
     const char *values[OUTPUT_COLUMNS_MAX];
     struct output output;
     output_begin(&output, cli->out, cli->format, cli->colored, listing->report->columns, listing->report->column_count);
+    for (size_t i = 0; i < first_count; i++)
+        output_row(&output, first + i * listing->report->column_count);
     for (size_t i = 0; i < rows->count; i++) {
         read_row(listing, rows, i, times, values);
         output_row(&output, values);
     }
     output_end(&output);
-    if (rows->count == 0)
+    if (rows->count + first_count == 0)
         cli_note(cli, "%s", listing->nothing);
     if (rows->is_cut)
         cli_note(cli, "only the %s %zu are shown; --limit N shows more", listing->report->is_tail ? "last" : "first", rows->count);
 }
 
 enum cli_exit listing_run(struct cli *cli, const struct listing *listing, const char *const *parameters) {
+    return listing_run_after(cli, listing, parameters, NULL, 0);
+}
+
+enum cli_exit listing_run_after(struct cli *cli, const struct listing *listing, const char *const *parameters,
+                                const char *const *first, size_t first_count) {
     struct error error;
     struct db *db = NULL;
     struct report_rows rows;
@@ -79,7 +87,7 @@ enum cli_exit listing_run(struct cli *cli, const struct listing *listing, const 
         return cli_fail_usage(cli, &error);
     bool is_ok = ask(cli, listing, parameters, limit, &db, &rows, &error) && times_begin(&times, cli, db, &error);
     if (is_ok)
-        print_rows(cli, listing, &rows, &times);
+        print_rows(cli, listing, &rows, &times, first, first_count);
     times_end(&times);
     report_release(&rows);
     db_free(db);

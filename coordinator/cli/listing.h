@@ -21,6 +21,10 @@ struct listing {
  * nothing was found: an empty list is an answer. */
 enum cli_exit listing_run(struct cli *cli, const struct listing *listing, const char *const *parameters);
 
+/* The same, after rows from elsewhere: `first` has `first_count` times a value for each column. */
+enum cli_exit listing_run_after(struct cli *cli, const struct listing *listing, const char *const *parameters,
+                                const char *const *first, size_t first_count);
+
 /* One row, upright. *ret_found is false when there is none. */
 bool listing_show(struct cli *cli, const struct listing *listing, const char *const *parameters, bool *ret_found,
                   struct error *error) MUST_USE;

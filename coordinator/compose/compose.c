@@ -15,7 +15,7 @@
 /* Members that are numbers in every command which has them. */
 static const char *const numbers[] = {"ttl_ms", "fence", "count", "delay_ms", "credit_total", "refresh", "wait_ms", "park_ms", "min_hold_ms", "expect_every_ms"};
 static const char *const booleans[] = {"more", "require_guarded", "retry", "again", "bundles", "recurring", "afresh", "rolled_back",
-                                       "committing", "scheduled"};
+                                       "committing", "scheduled", "start_over"};
 
 static bool is_among(const char *name, const char *const *names, size_t count) {
     for (size_t i = 0; i < count; i++)

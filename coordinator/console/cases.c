@@ -3,6 +3,7 @@
 
 #include "coordinator/console/console_private.h"
 #include "coordinator/console/html.h"
+#include "coordinator/report/text.h"
 
 #include <string.h>
 
@@ -15,12 +16,15 @@ static void append_attribute(struct buf *page, const char *name, const char *val
 /* Nobody has what has lapsed: it cannot be extended. */
 static void append_command(struct buf *page, const char *id, const char *fence, bool is_lapsed) {
     buf_append_text(page, "<details><summary>Command line</summary><code>leasectl resolve ");
-    html_append(page, id);
+    struct buf word = BUF_INIT;
+    text_append_shell_word(&word, id);
+    html_append_value(page, buf_text(&word));
+    buf_release(&word);
     if (fence != NULL)
         buf_appendf(page, " --fence %s", fence);
     else
         buf_append_text(page, " --unfenced");
-    buf_append_text(page, " --actor NAME --reason TEXT --done</code><p class=\"quiet\">or --not-done");
+    buf_append_text(page, " --actor NAME --reason TEXT</code><p class=\"quiet\">Add --done or --not-done");
     buf_append_text(page, is_lapsed ? "</p></details>" : ", or --extend 30m</p></details>");
 }
 

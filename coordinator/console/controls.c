@@ -122,7 +122,8 @@ void controls_draw_jobs(const struct console *console, const struct report_rows 
         buf_append_text(page, "<tr>");
         rows_append_cells(page, report, filled, values);
         buf_append_text(page, "<td data-name=\"ACTION\" class=\"number\"><span class=\"actions\">");
-        if (values[rows_column(report, "failed_at")] != NULL)
+        if (values[rows_column(report, "failed_at")] != NULL || values[rows_column(report, "refusal")] != NULL ||
+            values[rows_column(report, "unfinished_since")] != NULL)
             append_job_button(page, "dismiss", "Dismiss", report, values);
         if (values[rows_column(report, "expect_every_ms")] != NULL)
             append_job_button(page, "retire", "Retire", report, values);

@@ -44,7 +44,7 @@ struct output_column {
     enum output_place place;
 };
 
-enum { OUTPUT_COLUMNS_MAX = 32, OUTPUT_TABLE_ROWS = 1000 };
+enum { OUTPUT_COLUMNS_MAX = 40, OUTPUT_TABLE_ROWS = 1000 };
 
 struct output {
     FILE *file; /* borrowed */

@@ -55,11 +55,20 @@ struct report {
 extern const struct report report_leases, report_lease, report_timeline, report_line, report_edits, report_cases, report_dead_letters;
 extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds, report_jobs, report_workers;
 extern const struct report *const reports[]; /* all of them; ends with NULL */
-/* The last two columns of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`. */
+/* The columns of report_lease that leasectl show fills in, counted from its end. */
+enum { LEASE_PAYLOAD_COLUMN = -10 };
+enum { LEASE_EDIT_SUMMARY_COLUMN = -4, LEASE_EDITS_COLUMN, LEASE_RECORD_SUMMARY_COLUMN, LEASE_RECORD_COLUMN };
+/* Payload and result of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`. */
 extern const struct report report_payload;
 /* What a command over a filter acts on. Not in `reports` either. */
 extern const struct report report_selection;
 enum { SELECTION_LEASE, SELECTION_STATE, SELECTION_BUNDLE, SELECTION_COLUMNS };
+/* What leasectl start-over must know of a run. Not in `reports` either. An item has no fences. */
+extern const struct report report_start_over;
+enum {
+    START_OVER_CONDITION, START_OVER_HOLDER, START_OVER_FENCE, START_OVER_JOB, START_OVER_CODE, START_OVER_HAS_PIN,
+    START_OVER_HAS_COMMITS, START_OVER_FENCES, START_OVER_COLUMNS
+};
 
 struct report_rows {
     const struct report *report;

@@ -63,6 +63,14 @@ static const struct output_column lease_columns[] = {
     {"errors", "errors", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"payload", "payload", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
     {"result", "result", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
+    {"job", "job", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"progress", "progress", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"code", "code", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"advice", "problem", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"edit_summary", "late edits", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"late_edits", "late edits", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"record_summary", "record", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"record", "record", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_lease = {
@@ -74,7 +82,7 @@ const struct report report_lease = {
 
 const struct report report_payload = {
     .name = "payload",
-    .columns = &lease_columns[sizeof lease_columns / sizeof lease_columns[0] - 2],
+    .columns = lease_columns + sizeof lease_columns / sizeof lease_columns[0] + LEASE_PAYLOAD_COLUMN,
     .column_count = 2,
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
 };
@@ -239,6 +247,7 @@ static const struct output_column who_columns[] = {
     {"remaining_ms", "expires", OUTPUT_REMAINING, OUTPUT_EVERYWHERE},
     {"in_line", "queued starts", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"parked", "parked edits", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"session", "session", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_who = {
@@ -264,6 +273,7 @@ static const struct output_column can_edit_columns[] = {
     {"guarded", "guarded columns", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"columns", "guarded columns", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"advice", "what to do", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"session", "session", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_can_edit = {
@@ -372,11 +382,16 @@ static const struct output_column jobs_columns[] = {
     {"failures", "FAILURES", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"failed_at", "FAILED", OUTPUT_TIME, OUTPUT_ONLY_JSON},
     {"last_error", "LAST ERROR", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"job", "JOB", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"progress", "PROGRESS", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"code", "CODE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"refusal", "REFUSED", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"unfinished_since", "UNFINISHED", OUTPUT_TIME, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_jobs = {
     .name = "jobs",
-    .summary = "runs that have failed or must succeed regularly",
+    .summary = "jobs, and runs that are unfinished or must succeed regularly",
     COLUMNS(jobs_columns),
     .parameters = {{.name = "kind", .type = REPORT_KIND}},
 };
@@ -407,6 +422,17 @@ const struct report report_selection = {
     .name = "selection",
     COLUMNS(selection_fields),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "states"}, {.name = "prefix"}},
+};
+
+static const struct output_column start_over_columns[START_OVER_COLUMNS] = {
+    {.name = "condition"}, {.name = "holder"},  {.name = "fence", .kind = OUTPUT_NUMBER}, {.name = "job"},
+    {.name = "code"},      {.name = "has_pin"}, {.name = "has_commits"},                  {.name = "fences"},
+};
+
+const struct report report_start_over = {
+    .name = "start_over",
+    COLUMNS(start_over_columns),
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
 };
 
 const struct report *const reports[] = {

@@ -129,19 +129,35 @@ groups:
           description: Leases have needed an operator decision for 15 minutes. They do not resume automatically, and their resources may stay blocked.
           runbook: '"leasectl cases" lists them with evidence, and "leasectl resolve" records the decision.'
       - alert: LeaseholdRunFailed
-        expr: max by (kind) (lease_runs_failed) > 0
+        expr: (label_replace(max by (run) (lease_run_problem{problem="failed"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} {{ $labels.kind }} runs have failed'
-          description: A run failed more than five minutes ago and has not succeeded since.
-          runbook: '"leasectl jobs" shows the last error. Run it again, or accept the failure with "leasectl dismiss".'
-      - alert: LeaseholdRunOverdue
-        expr: max by (kind) (lease_runs_overdue) > 0
+          summary: '{{ $labels.run }} has failed'
+          description: 'The run failed more than five minutes ago and has not succeeded since.{{ range printf "topk(1, lease_run_progress_info{run=%q})" $labels.run | query }} Progress: {{ .Labels.progress }}{{ end }}'
+          runbook: '"leasectl stuck" shows the last error and what to do. "leasectl dismiss" accepts the failure.'
+      - alert: LeaseholdRunUnfinished
+        expr: (label_replace(max by (run) (lease_run_problem{problem="unfinished"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} {{ $labels.kind }} runs are overdue'
-          description: A recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started.
+          summary: '{{ $labels.run }} is unfinished'
+          description: 'The run crashed or was cancelled, and a part of its work may be committed.{{ range printf "topk(1, lease_run_progress_info{run=%q})" $labels.run | query }} Progress: {{ .Labels.progress }}{{ end }}'
+          runbook: '"leasectl stuck" says how it can go on, and "leasectl show" how far it came.'
+      - alert: LeaseholdRunRefused
+        expr: (label_replace(max by (run) (lease_run_problem{problem="refused"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} could not start'
+          description: A scheduled start was refused 15 minutes ago, and none was granted since.
+          runbook: '"leasectl stuck" names the cause. Remove it and start the run, or use "leasectl dismiss".'
+      - alert: LeaseholdRunOverdue
+        expr: (label_replace(max by (run) (lease_run_problem{problem="overdue"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} is overdue'
+          description: A job or a recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started.
           runbook: '"leasectl jobs" shows its last success. Check its scheduler, or use "leasectl retire" if the job is gone for good.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_died) > 0

@@ -23,9 +23,16 @@ $$;
 -- guarded as that type, no resource of it was ever named, and no kind is called so or covers it: a slip of the finger, which must not look free. Then reason says which there are.
 -- The lease is told if it is live, and if it has lapsed and has not been turned over. is_excepted: an operator lets this session's login edit the row all the same.
 -- Errors of a user's table are an answer, not an error. What checks the key's type leaves nothing behind, and nothing for the caller's commit.
+-- session: the lease is over, but this session's open transaction still keeps the row taken.
+DO $$ BEGIN
+  IF EXISTS (SELECT FROM pg_proc p WHERE p.oid = to_regprocedure('lease.who(text)') AND 'session' <> ALL (p.proargnames)) THEN
+    DROP FUNCTION lease.who(text);
+  END IF;
+END $$;
 CREATE OR REPLACE FUNCTION lease.who(p_name text)
 RETURNS TABLE (named text, state text, reason text, table_name text, columns text[], edit_kind text, is_excepted boolean,
-  kind text, lease text, condition text, holder text, fence bigint, claim_id uuid, since timestamptz, lease_until timestamptz, in_line bigint, parked bigint)
+  kind text, lease text, condition text, holder text, fence bigint, claim_id uuid, since timestamptz, lease_until timestamptz, in_line bigint, parked bigint,
+  session text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '1ms' AS $$
 #variable_conflict use_column
 DECLARE
@@ -62,6 +69,15 @@ BEGIN
     SELECT 'lease', l.kind, l.lease, l.condition, l.holder, l.fence, l.claim_id, l.since, l.lease_until INTO named, kind, lease, condition, holder, fence, claim_id, since, lease_until
       FROM lease.leases l
      WHERE l.kind = v_type AND l.lease = coalesce((SELECT b.bundle FROM lease.bundled_item b WHERE b.kind = v_type AND b.lease = v_id), v_id);
+  END IF;
+  IF state IS NULL AND coalesce(condition, 'lapsed') = 'lapsed' AND v_stamps <> '{}' THEN
+    SELECT o.fence, string_agg(o.session, ', ') INTO v_fence, session FROM lease.open_results() o
+     WHERE o.fence = ANY (v_stamps) GROUP BY 1 ORDER BY 1 LIMIT 1;
+    IF FOUND THEN
+      SELECT 'taken', 'open_transaction', false, l.kind, l.lease, l.condition, l.holder, l.fence, l.claim_id, l.since, l.lease_until
+        INTO state, reason, is_excepted, kind, lease, condition, holder, fence, claim_id, since, lease_until
+        FROM lease.leases l WHERE l.fence = v_fence;
+    END IF;
   END IF;
   state := coalesce(state, CASE WHEN condition IN ('held', 'covering', 'unfenced') THEN 'taken' ELSE 'free' END);
   in_line := (SELECT count(*) FROM lease.waiting_for f JOIN lease.waiter w ON w.ticket = f.ticket WHERE f.resource = p_name AND w.open_until >= clock_timestamp());

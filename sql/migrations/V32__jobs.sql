@@ -53,7 +53,10 @@ ALTER TYPE lease.input
   ADD ATTRIBUTE job text,            -- start
   ADD ATTRIBUTE scheduled boolean,   -- start
   ADD ATTRIBUTE progress text,       -- renew, fail
-  ADD ATTRIBUTE code text;           -- fail
+  ADD ATTRIBUTE code text,           -- fail
+  ADD ATTRIBUTE start_over boolean;  -- cancel, retry
+
+UPDATE lease.transition SET outcome = 'retried' WHERE mode = 'run' AND condition = 'free' AND command = 'retry';
 
 UPDATE lease.setting SET schema_version = 32;
 

@@ -16,6 +16,9 @@ CREATE OR REPLACE VIEW lease.watched_state AS
        AND dismissed_at IS NULL GROUP BY kind
   ), jobs AS MATERIALIZED (
     SELECT kind, count(failed_at) AS failed, count(*) FILTER (WHERE is_overdue) AS overdue FROM lease.jobs GROUP BY kind
+  ), named AS MATERIALIZED (   -- the oldest 100 of each problem, which bounds the series
+    SELECT * FROM (SELECT kind || '/' || lease AS run, problem, progress, row_number() OVER (PARTITION BY problem ORDER BY since) AS no
+                     FROM lease.run_problems) p WHERE no <= 100
   )
   SELECT 'lease_journal_unpublished_rows' AS metric, NULL::text AS first_label, NULL::text AS second_label,
          (SELECT count(*) FROM (SELECT FROM lease.journal j WHERE j.number > p.published ORDER BY j.number LIMIT 100000) AS first) AS value FROM progress p
@@ -40,6 +43,10 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   SELECT m.metric, k.kind, NULL, coalesce(m.value, 0)
     FROM lease.kind k LEFT JOIN jobs n USING (kind), LATERAL (VALUES ('lease_runs_failed', n.failed), ('lease_runs_overdue', n.overdue)) m (metric, value)
    WHERE k.mode = 'run'
+  UNION ALL
+  SELECT 'lease_run_problem', run, problem, 1 FROM named
+  UNION ALL
+  SELECT DISTINCT 'lease_run_progress_info', run, progress, 1 FROM named WHERE progress <> ''
   UNION ALL
   SELECT 'lease_items_died', k.kind, NULL, coalesce(n.value, 0) FROM lease.kind k LEFT JOIN died n USING (kind) WHERE k.mode = 'pool';
 COMMENT ON VIEW lease.watched_state IS 'Queue and case figures for /metrics, polled every few seconds.';

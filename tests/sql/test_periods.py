@@ -201,3 +201,63 @@ def test_restore__recovers_commits_and_the_code(lane):
     )
     lane.grant_of(period(JULY), at=9)
     assert (unfinished(lane), jobs(lane, "code")) == ([JUNE, JULY], [("outside_chunks",), (None,)])
+
+
+def start_over(lane, name=JUNE, at=None):
+    seen = (lane.lease("settlement", name) or {}).get("fence")
+    stopped = lane.decide(act("cancel", name, start_over=True, fence=seen), at=at)
+    assert lane.outcomes(act("retry", name, start_over=True, fence=stopped.fence), at=at) == "retried"
+
+
+def test_retry__makes_a_crashed_recurring_run_continue_its_generation(lane):
+    committed(lane, start("night", recurring=True, ttl=1000), at=0)
+    assert lane.outcomes(act("retry", "night"), act("retry", "night"), at=5) == ["retried", "out_of_step"]
+    assert jobs(lane, "failures") == [(1,)]
+    lane.grant_of(start("night", recurring=True), at=5)
+    assert (lane.lease("settlement", "night")["generation"], last_basis(lane)) == (1, {"earlier_commits": True})
+
+
+@pytest.mark.parametrize("code", ["record_lost", "outside_chunks"])
+def test_retry__does_not_let_a_job_begin_over_its_own_output(lane, code):
+    lane.decide(lane.grant_of(period()).fails(retry=False, code=code))
+    purge(lane)
+    assert (lane.outcomes(act("retry")), lane.journal()[-1]["reason"]) == ("out_of_step", "needs_start_over")
+
+
+def test_start_over__forgets_the_unfinished_predecessor_and_the_basis(lane):
+    first = committed(lane, start("night", recurring=True))
+    lane.decide(first.says("renew", read_digest="aa"), first.fails(retry=False))
+    start_over(lane, "night")
+    assert jobs(lane, "lease") == []
+    lane.grant_of(start("night", recurring=True))
+    assert (lane.lease("settlement", "night")["generation"], last_basis(lane)) == (2, {})
+
+
+def test_start_over__is_stale_after_an_attempt_or_another_operator(lane):
+    first = lane.grant_of(period())
+    assert lane.outcomes(act("cancel", start_over=True, fence=first.fence), first.fails()) == ["held", "failed"]
+    second = lane.grant_of(period())
+    lane.decide(second.fails())
+    assert lane.outcomes(act("cancel", start_over=True, fence=first.fence)) == "stale"
+    assert lane.outcomes(act("retry", start_over=True, fence=second.fence)) == "out_of_step"
+    ann = lane.decide(act("cancel", start_over=True, fence=second.fence))
+    lane.decide(act("cancel", start_over=True, fence=ann.fence))
+    assert lane.outcomes(act("retry", start_over=True, fence=ann.fence)) == "stale"
+
+
+def test_start_over__is_for_runs(lane):
+    lane.claim_one("file-1")
+    assert lane.outcomes(command("cleanup", "cancel", "file-1", start_over=True)) == "malformed"
+
+
+def test_restore__keeps_a_run_closed_until_its_start_over_is_replayed(lane):
+    old = lane.grant_of(period(), at=0)
+    lane.decide(old.says("finish"), at=0)
+    stop = act("cancel", start_over=True, fence=old.fence)
+    sent = {"type": "settlement.cancel", "source": stop["source"], "id": stop["id"]}
+    recover(
+        lane, {"outcome": "cancelled", "state": "cancelled", "generation": 2, "code": "starting_over", "command": sent}
+    )
+    outcomes = lane.outcomes(stop, period(again=True), act("retry"), act("retry", start_over=True, fence=70), at=9)
+    assert outcomes == ["final", "final", "out_of_step", "retried"]
+    assert (lane.lease("settlement", JUNE)["generation"], unfinished(lane)) == (2, [])

@@ -21,9 +21,12 @@ static enum cli_exit run_workers(struct cli *cli) {
 const struct cli_command command_jobs = {
     .name = "jobs",
     .usage = "[--kind KIND] [--limit N]",
-    .summary = "list runs that have failed or must succeed regularly",
-    .help = "A run is `failed` from a failure until its next success, or until 'leasectl dismiss'. It is `overdue` if\n"
-            "it has not succeeded as often as its start said, until it succeeds or 'leasectl retire'.\n",
+    .summary = "list jobs, and runs that are unfinished or must succeed regularly",
+    .help =
+        "A run is `failed` from a failure until its next success, or until 'leasectl dismiss'. It is `overdue` if\n"
+        "it has not succeeded as often as its start said, until it succeeds or 'leasectl retire'.\n"
+        "`refused`: its scheduled start could not be granted. `unfinished`: an attempt may have committed and did\n"
+        "not finish. A job has a row for each unfinished period, and one of its own if it must succeed regularly.\n",
     .examples = "$ leasectl jobs\n  shows each job's last success and last error\n",
     .options = options,
     .run = run_jobs,

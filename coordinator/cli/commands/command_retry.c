@@ -200,6 +200,8 @@ const struct cli_command command_retry = {
     .usage = USAGE,
     .summary = "reopen dead, failed or cancelled work",
     .help = "Makes an item ready, or a run free, with fresh attempts. Its payload and generation are kept.\n"
+            "After a crash, it makes a recurring run's next start continue the generation instead of repeating its\n"
+            "effects. A run that needs 'leasectl start-over' is refused.\n"
             "--kind selects dead and failed leases that were not dismissed. Add --state cancelled to undo a cancel.\n"
             "\n" FILTER_HELP,
     .examples = "$ leasectl retry cleanup/file-18 --actor ann --reason 'the disk is mounted again'\n"
@@ -235,6 +237,7 @@ const struct cli_command command_dismiss = {
     .usage = USAGE,
     .summary = "stop reporting a failed run or a dead item",
     .help = "The lease keeps its state, but leaves 'leasectl stuck' and the alerts, and a retry with --kind skips it.\n"
+            "By name, it also dismisses unfinished work and a refused start.\n"
             "A run's next failure is reported again. --kind selects dead and failed leases; --state free selects\n"
             "runs that may be tried again.\n"
             "\n" FILTER_HELP,
@@ -250,7 +253,7 @@ const struct cli_command command_retire = {
     .usage = "KIND/NAME --actor NAME --reason TEXT",
     .summary = "stop expecting a recurring run",
     .help = "The run is no longer overdue, and its failure is dismissed. A later start that says how often it must\n"
-            "succeed is expected again. Needs write access to the kind's topic.\n",
+            "succeed is expected again. For a job, give KIND/JOB. Needs write access to the kind's topic.\n",
     .examples = "$ leasectl retire settlement/nightly --actor ann --reason 'replaced by the hourly job'\n"
                 "  ends the alerts for a job that was removed\n",
     .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), WORD_WAIT, {0}},

@@ -1,29 +1,62 @@
 /* leasectl show: everything about one lease. */
+#include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
 
 #include <string.h>
 
-/* Payload and result are the last columns of the lease report. */
-static void fill_payload(void *context, const char **values) {
-    const struct report_rows *rows = context;
-    if (rows->count > 0)
-        report_read(rows, 0, values + report_lease.column_count - report_payload.column_count);
+/* What the lease report's query cannot tell. */
+struct additions {
+    struct report_rows payload;
+    struct app_job record;
+    struct buf edits_text, edits_json; /* from the application's database */
+};
+
+static void fill_in(void *context, const char **values) {
+    const struct additions *more = context;
+    const char **end = values + report_lease.column_count;
+    if (more->payload.count > 0)
+        report_read(&more->payload, 0, end + LEASE_PAYLOAD_COLUMN);
+    if (more->record.row_count > 0) {
+        end[LEASE_RECORD_SUMMARY_COLUMN] = buf_text(&more->record.text);
+        end[LEASE_RECORD_COLUMN] = buf_text(&more->record.json);
+    }
+    if (more->edits_text.size > 0) {
+        end[LEASE_EDIT_SUMMARY_COLUMN] = buf_text(&more->edits_text);
+        end[LEASE_EDITS_COLUMN] = buf_text(&more->edits_json);
+    }
 }
 
-static bool show(struct cli *cli, const char *const *parameters, bool *ret_found, struct error *error) {
-    struct report_rows payload = {0};
-    const struct listing_fill fill = {fill_payload, &payload};
+static void keep_edit(void *context, const struct app_row *row) {
+    struct additions *more = context;
+    buf_append_byte(&more->edits_json, more->edits_text.size == 0 ? '[' : ',');
+    buf_json_string(&more->edits_json, row->values[0], row->sizes[0]);
+    buf_appendf(&more->edits_text, "%s%s", more->edits_text.size == 0 ? "" : "; ", row->values[0]);
+}
+
+/* The coordinator's part is worth showing even if this fails. */
+static void ask_application(struct cli *cli, const char *run, struct additions *more) {
+    struct app_db *db = NULL;
+    struct error error;
+    if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) || !app_job_read(db, run, &more->record, &error) ||
+        !app_reports_find_late_edits(cli, db, run, &(struct app_reader){keep_edit, more}, &error))
+        cli_note(cli, "the record and late edits in the application's database are not shown: %s", error.message);
+    buf_append_byte(&more->edits_json, ']');
+    app_db_free(db);
+}
+
+static bool show(struct cli *cli, const char *const *parameters, struct additions *more, bool *ret_found, struct error *error) {
+    const struct listing_fill fill = {fill_in, more};
     const struct listing listing = {&report_lease, "", &fill};
     struct db *db = NULL;
     if (!cli_connect(cli, 0, CLI_QUERY_MS, &db, error))
         return false;
-    bool is_visible = report_ask(db, &report_payload, parameters, 1, &payload, error);
+    bool is_visible = report_ask(db, &report_payload, parameters, 1, &more->payload, error);
     db_free(db);
     bool is_ok = (is_visible || strcmp(error->code, "42501") == 0) && listing_show(cli, &listing, parameters, ret_found, error);
     if (is_ok && *ret_found && !is_visible)
         cli_note(cli, "payload and result are hidden: they need the role lease_operator");
-    report_release(&payload);
     return is_ok;
 }
 
@@ -35,12 +68,21 @@ static enum cli_exit run(struct cli *cli) {
     bool is_found = false;
     if (!listing_split_lease(name, kind, &id, &error))
         return cli_fail_usage(cli, &error);
-    if (!show(cli, (const char *const[]){kind, id}, &is_found, &error))
-        return cli_fail_with(cli, &error);
-    if (!is_found)
-        return cli_fail(cli, CLI_NO, "'leasectl ls' lists leases; ended ones are eventually purged, but "
-                                     "'leasectl timeline' may still have their history", "there is no lease %s", name);
-    return CLI_YES;
+    struct additions more = {0};
+    enum cli_exit code = CLI_YES;
+    if (cli->options.app_database != NULL)
+        ask_application(cli, name, &more);
+    if (!show(cli, (const char *const[]){kind, id}, &more, &is_found, &error))
+        code = cli_fail_with(cli, &error);
+    else if (!is_found)
+        code = cli_fail(cli, CLI_NO, "'leasectl ls' lists leases; ended ones are eventually purged, but "
+                                     "'leasectl timeline' may still have their history", "there is no lease %s%s%s", name,
+                        more.record.row_count > 0 ? "; its record in leasehold_job says: " : "", buf_text(&more.record.text));
+    report_release(&more.payload);
+    app_job_release(&more.record);
+    buf_release(&more.edits_text);
+    buf_release(&more.edits_json);
+    return code;
 }
 
 const struct cli_command command_show = {
@@ -51,6 +93,8 @@ const struct cli_command command_show = {
         "Shows a lease's holder, fence, expiry and resources (the first 20, or 1000 in JSON), but no token.\n"
         "`errors` has the last 20 failed or expired attempts of this generation, newest first. Payload and\n"
         "result need the role lease_operator. Errors and result last as long as the journal keeps them.\n"
+        "For a run it shows the progress, the problem and the first late edits of its rows. With --app-database,\n"
+        "the late edits are those of the guard there, and `record` has a job's committed chunks and positions.\n"
         "An item in a bundle has the bundle's state, holder and fence.\n"
         "For its history, use 'leasectl timeline'. Exit code 1 if there is no such lease.\n",
     .examples =

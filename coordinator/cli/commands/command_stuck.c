@@ -1,15 +1,63 @@
 /* leasectl stuck: what keeps work from going on, and what to do about each. */
+#include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
+
+#include <stdlib.h>
 
 static const struct argument_option options[] = {
     {"limit", 'n', "N", "maximum number of rows (100)"},
     {0},
 };
 
+enum { PROBLEM, SUBJECT, SINCE, AGE, DETAIL, COMMAND, COLUMNS };
+enum { APP_ROWS_MAX = 5 }; /* as for each problem of the coordinator */
+
+/* The problems in the application's database. The texts are owned. */
+struct app_problems {
+    char *values[APP_ROWS_MAX * COLUMNS];
+    size_t count;
+};
+
+static void add_problem(struct app_problems *problems, const char *problem, const char *subject, const char *detail,
+                        const char *command) {
+    if (problems->count == APP_ROWS_MAX)
+        return;
+    char **row = problems->values + COLUMNS * problems->count++;
+    row[PROBLEM] = memory_copy_text(problem);
+    row[SUBJECT] = memory_copy_text(subject);
+    row[DETAIL] = memory_copy_text(detail);
+    row[COMMAND] = memory_copy_text(command);
+}
+
+static void keep_open_result(void *context, const struct app_row *row) {
+    struct buf detail = BUF_INIT;
+    buf_appendf(&detail, "its pin has expired, but its transaction in %s of the application's database is still open and blocks "
+                         "edits: resume or end that session", row->values[APP_RESULT_SESSION]);
+    add_problem(context, "open_result", row->values[APP_RESULT_RUN], buf_text(&detail), row->values[APP_RESULT_REMEDY]);
+    buf_release(&detail);
+}
+
+/* The coordinator's problems are worth listing even if this fails. */
+static void ask_application(struct cli *cli, struct app_problems *problems) {
+    struct app_db *db = NULL;
+    struct error error;
+    if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) ||
+        !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
+        add_problem(problems, "not_visible", "app_database", error.message, "leasectl guard check");
+    app_db_free(db);
+}
+
 static enum cli_exit run(struct cli *cli) {
     const struct listing listing = {&report_stuck, "nothing is stuck", NULL};
-    return listing_run(cli, &listing, (const char *const[]){NULL});
+    struct app_problems problems = {0};
+    if (cli->options.app_database != NULL)
+        ask_application(cli, &problems);
+    enum cli_exit code =
+        listing_run_after(cli, &listing, (const char *const[]){NULL}, (const char *const *)problems.values, problems.count);
+    for (size_t i = 0; i < problems.count * COLUMNS; i++)
+        free(problems.values[i]);
+    return code;
 }
 
 const struct cli_command command_stuck = {
@@ -25,6 +73,7 @@ const struct cli_command command_stuck = {
         "  unpublished           decisions that are unpublished after 10 s\n"
         "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
+        "  open_result           a run that is over, but whose open transaction blocks edits; see --app-database\n"
         "  paused                a kind that an operator has paused\n"
         "  no_worker             items that have been ready for 1 min while no worker claims their kind\n"
         "  old_transaction       open for 5 min, which blocks vacuum and slows decisions; also prepared_transaction\n"
@@ -33,6 +82,7 @@ const struct cli_command command_stuck = {
         "  case                  unfenced work, or a run that began over 1 min ago, expired and was not restarted\n"
         "  overdue               a recurring run that has not succeeded as often as it is expected to\n"
         "  refused               a scheduled run whose start was refused, until it is granted or dismissed\n"
+        "  unfinished            a run that may have committed and did not finish, or a job's cancelled period\n"
         "  failed                a run that has failed since its last success, unless it was dismissed\n"
         "  waiting               a start that has been queued for 5 min\n"
         "  parked_edit           an edit that expires within 15 min unless the blocking lease ends\n"
@@ -40,8 +90,8 @@ const struct cli_command command_stuck = {
         "  dead                  items that died in the last day, unless they were dismissed\n"
         "  not_visible           checks that your role lacks a privilege for\n"
         "\n"
-        "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT, GRANT or\n"
-        "ROLLBACK in psql.\n",
+        "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT or GRANT in\n"
+        "an SQL client. With --app-database, open results there are listed first.\n",
     .examples =
         "$ leasectl stuck\n"
         "  lists current problems\n"

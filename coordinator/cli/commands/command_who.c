@@ -1,4 +1,5 @@
 /* leasectl who, leasectl can-edit: who has a resource, and may it be changed now? */
+#include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/guard/pins.h"
@@ -10,6 +11,7 @@
 struct answer {
     const struct report *report;
     char state[16], can_edit[8];
+    char session[256]; /* in the application's database: whose open transaction keeps an expired pin's rows */
 };
 
 static const char *value_of(const struct report *report, const char **values, const char *column) {
@@ -37,6 +39,34 @@ static const struct row_state {
 
 static const struct row_state pinned_state = {NULL, "taken", "", "a run is using it", "no", "false", "try again when the run has ended"};
 
+static const struct row_state open_state = {NULL, "taken", "open_transaction", "", "no", "false", "resume or end that session: leasectl stuck"};
+
+struct open_result {
+    struct pins_holder *pin;
+    struct answer *answer;
+};
+
+static void keep_open_result(void *context, const struct app_row *row) {
+    const struct open_result *found = context;
+    const char *const *values = row->values;
+    if (found->pin->run[0] != '\0')
+        return;
+    snprintf(found->pin->run, sizeof found->pin->run, "%s", values[APP_RESULT_RUN]);
+    snprintf(found->pin->holder, sizeof found->pin->holder, "%s", values[APP_RESULT_HOLDER]);
+    snprintf(found->pin->fence, sizeof found->pin->fence, "%s", values[APP_RESULT_FENCE]);
+    snprintf(found->answer->session, sizeof found->answer->session, "%s", values[APP_RESULT_SESSION]);
+}
+
+/* A live pin, or else an expired one whose transaction is open. */
+static bool find_pin(struct cli *cli, struct app_db *db, const char *type, struct pins_holder *ret_pin, struct answer *answer,
+                     struct error *error) {
+    const char *resource = cli->arguments.words[0];
+    struct open_result found = {ret_pin, answer};
+    return pins_find_holder(db, type, resource, ret_pin, error) &&
+           (ret_pin->run[0] != '\0' ||
+            app_reports_find_open_results(cli, db, type, resource + strlen(type) + 1, &(struct app_reader){keep_open_result, &found}, error));
+}
+
 static bool find_state(struct app_db *db, const char *type, const char *resource, const struct pins_holder *pin,
                        const struct row_state **ret_state, struct error *error) {
     const char *id = resource + strlen(type) + 1;
@@ -53,18 +83,22 @@ static bool find_state(struct app_db *db, const char *type, const char *resource
 /* In the columns of the coordinator's answer; those that the application's database cannot fill are absent. */
 static void print_pin(struct cli *cli, const char *resource, const struct pins_holder *pin, const struct row_state *state,
                       struct answer *answer) {
-    char kind[LISTING_NAME_SIZE] = "", because[sizeof pin->run + 32];
+    char kind[LISTING_NAME_SIZE] = "", because[sizeof pin->run + sizeof answer->session + 64];
     const char *lease = "", *values[OUTPUT_COLUMNS_MAX] = {0};
     struct error unnamed;
     snprintf(because, sizeof because, "%s", state->because);
     if (pin->run[0] != '\0' && listing_split_lease(pin->run, kind, &lease, &unnamed) && state == &pinned_state)
         snprintf(because, sizeof because, "%s %.1200s is using it", kind, lease);
+    if (state == &pinned_state && answer->session[0] != '\0') {
+        state = &open_state;
+        snprintf(because, sizeof because, "%s %.1200s is over, but its transaction in %s is still open", kind, lease, answer->session);
+    }
     const char *const cells[][2] = {
         {"resource", resource}, {"state", state->state}, {"reason", state->reason}, {"because", because},
         {"answer", state->answer}, {"can_edit", state->can_edit},
         {"id", pin->run}, {"kind", kind}, {"lease", lease}, {"holder", pin->holder}, {"fence", pin->fence},
         {"lease_until", pin->until}, {"remaining_ms", pin->remaining_ms},
-        {"advice", state->advice},
+        {"advice", state->advice}, {"session", answer->session},
     };
     for (size_t i = 0; i < answer->report->column_count; i++)
         for (size_t j = 0; j < sizeof cells / sizeof *cells; j++)
@@ -83,7 +117,7 @@ static bool ask_application(struct cli *cli, const char *type, struct answer *an
     const struct row_state *state = NULL;
     bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, error) && pins_find_guard(db, type, &guard, error);
     *ret_found = is_ok && guard == PINS_NEEDED;
-    if (*ret_found && (is_ok = pins_find_holder(db, type, resource, &pin, error) && find_state(db, type, resource, &pin, &state, error)))
+    if (*ret_found && (is_ok = find_pin(cli, db, type, &pin, answer, error) && find_state(db, type, resource, &pin, &state, error)))
         print_pin(cli, resource, &pin, state, answer);
     app_db_free(db);
     return is_ok;
@@ -138,7 +172,7 @@ const struct cli_command command_who = {
         "also accepts a lease's KIND/ID if no resource has that name. With --app-database, it shows the pin\n"
         "on a row that is guarded there.\n"
         "\n"
-        "  taken         a live lease covers it\n"
+        "  taken         a live lease covers it, or the open transaction in `session` of one that is over\n"
         "  free          no live lease covers it; one that has just expired is still shown\n"
         "  absent        the guarded table has no such row\n"
         "  unknown       the table could not be read; see `reason`. Exit code 75: try again\n"

@@ -14,9 +14,10 @@ static const struct {
     const char *path;
     int added, changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2}, {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1}, {"guard/health.sql", 1, 1},
-    {"guard/digest.sql", 1, 1}, {"guard/rows.sql", 1, 1},   {"guard/pins.sql", 1, 1},  {"guard/purge.sql", 1, 1},
-    {"guard/calls.sql", 1, 1},  {"guard/fenced.sql", 2, 2}, {"guard/setup.sql", 1, 2}, {"gate.sql", 1, 1},
+    {"guard/tables.sql", 1, 2}, {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1},   {"guard/health.sql", 1, 1},
+    {"guard/digest.sql", 1, 1}, {"guard/rows.sql", 1, 1},   {"guard/pins.sql", 1, 1},    {"guard/purge.sql", 1, 1},
+    {"guard/calls.sql", 1, 1},  {"guard/fenced.sql", 2, 2}, {"guard/reports.sql", 2, 2}, {"guard/setup.sql", 1, 2},
+    {"gate.sql", 1, 1},
 };
 
 static const char *const role_names[] = {"root", "child", "reference"};

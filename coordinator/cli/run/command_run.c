@@ -38,6 +38,7 @@ struct job {
     struct lease_run *run;
     struct lease_error failure;
     struct run_basis basis;
+    struct error obstacle;    /* why the basis could not be taken */
     const char *basis_so_far; /* for the command; a constant */
 };
 
@@ -96,14 +97,44 @@ static bool is_transient(const struct lease_answer *answer) {
            (is(answer->outcome, "busy") && !is(answer->reason, "paused") && !is(answer->reason, "max_held"));
 }
 
+static void note_wait(const struct job *job) {
+    const struct lease_answer *answer = lease_run_answer(job->run);
+    const struct lease_blocker *blocker = &answer->held_by;
+    const char *resource = blocker->resource != NULL ? blocker->resource : "its rows";
+    if (is(answer->reason, "paused") || is(answer->reason, "max_held") || is(answer->reason, "min_hold"))
+        cli_note(job->cli, "%s waits for %s", job->label,
+                 is(answer->reason, "paused")     ? "its kind to be resumed"
+                 : is(answer->reason, "max_held") ? "room under its kind's --max-held"
+                                                  : "the end of --min-hold");
+    else if (blocker->lease != NULL && blocker->holder != NULL)
+        cli_note(job->cli, "%s waits for %s/%s, which %s %s", job->label, blocker->kind, blocker->lease,
+                 blocker->holder, is(answer->reason, "in_line") ? "has queued first" : "holds");
+    else if (answer->reason != NULL)
+        cli_note(job->cli, "%s waits for %s (%s)", job->label, resource, answer->reason);
+    else
+        cli_note(job->cli, "%s waits for an open transaction that is using %s", job->label, resource);
+}
+
+/* The first try does not queue, so that its refusal tells what the start waits for. */
 static enum lease_status start(struct job *job) {
     int64_t until_us = clock_monotonic_us() + (int64_t)job->wait_ms * 1000;
-    for (;;) {
+    struct lease_run_options asked = job->start;
+    asked.line_ms = 0;
+    for (bool is_told = false;; asked.line_ms = job->start.line_ms) {
         lease_run_free(job->run);
-        enum lease_status status = lease_run_start(job->client, &job->start, job->wait_ms, &job->run, &job->failure);
-        if (status != LEASE_REFUSED || !is_transient(lease_run_answer(job->run)) || clock_monotonic_us() >= until_us)
+        enum lease_status status = lease_run_start(job->client, &asked, job->wait_ms, &job->run, &job->failure);
+        if (status != LEASE_REFUSED)
             return status;
-        cli_pause_ms(CLI_RETRY_MS);
+        const struct lease_answer *answer = lease_run_answer(job->run);
+        bool is_blocked = is(answer->outcome, "held") || is(answer->outcome, "busy");
+        bool queues = asked.line_ms < job->start.line_ms && is_blocked;
+        if (!queues && (!is_transient(answer) || clock_monotonic_us() >= until_us))
+            return status;
+        if (is_blocked && !is_told)
+            note_wait(job);
+        is_told |= is_blocked;
+        if (!queues)
+            cli_pause_ms(CLI_RETRY_MS);
     }
 }
 
@@ -164,7 +195,7 @@ static enum cli_exit explain_basis_error(const struct job *job, struct error *er
     if (is(error->code, "usage"))
         return cli_fail_with(job->cli, error);
     (void)error_prefix(error, "%s was not run", job->label);
-    if (is(error->code, "pin"))
+    if (is(error->code, "pin") || is(error->code, "pin_blocked"))
         return cli_fail(job->cli, error->kind == ERROR_REJECT ? CLI_DATA : CLI_TEMPORARY, NULL, "%s", error->message);
     return app_db_fail(job->cli, error);
 }
@@ -173,7 +204,9 @@ static enum cli_exit explain_basis_error(const struct job *job, struct error *er
 static enum cli_exit check_basis(struct job *job) {
     const struct lease_answer *answer = lease_run_answer(job->run);
     if (is(answer->basis, "changed") && answer->earlier_commits)
-        return cli_fail(job->cli, CLI_DATA, "discard the earlier attempts' output, and run it with --afresh",
+        return cli_fail(job->cli, CLI_DATA,
+                        "discard the earlier attempts' output and use 'leasectl start-over'; if the command discards "
+                        "it, use --afresh",
                         "%s was not run: its basis changed after an earlier attempt that may have committed",
                         job->label);
     if (is(answer->basis, "changed"))
@@ -186,14 +219,13 @@ static enum cli_exit check_basis(struct job *job) {
 /* leasectl cannot see the command's commits, so it announces them in advance. That renewal follows the pin, so it is
  * refused after a cancel that found no pin to revoke. */
 static enum cli_exit establish_basis(struct job *job) {
-    struct error error;
     enum cli_exit code = check_basis(job);
     bool may_be_continued = job->start.resource_count > 0 && !job->start.recurring;
     bool announces = run_basis_exists(&job->basis) || may_be_continued;
     if (code != CLI_YES || !(announces || job->basis.has_pin))
         return code;
-    if (!run_basis_take(&job->basis, job->run, &error))
-        return explain_basis_error(job, &error);
+    if (!run_basis_take(&job->basis, job->run, &job->obstacle))
+        return explain_basis_error(job, &job->obstacle);
     enum lease_status status =
         lease_run_report(job->run, job->basis.digest.data, announces, job->wait_ms, &job->failure);
     if (status != LEASE_ACCEPTED)
@@ -204,17 +236,22 @@ static enum cli_exit establish_basis(struct job *job) {
     return check_basis(job);
 }
 
-/* The command has not run, so this attempt must not count against the next. A run that cannot be continued fails, so
- * that operators see it. */
+/* The command has not run, so this attempt must not count against the next. A run that cannot be continued, or whose
+ * rows stayed blocked, fails, so that operators see it. */
 static void give_back(struct job *job) {
-    static const char reason[] =
-        "its rows changed after an earlier attempt that may have committed; discard that output, then start it afresh";
     const struct lease_answer *answer = lease_run_answer(job->run);
-    bool would_mix = is(answer->basis, "changed") && answer->earlier_commits;
+    const char *reason = NULL;
+    if (answer != NULL && is(answer->basis, "changed") && answer->earlier_commits) {
+        reason = "its rows or watched queries differ from those of its first attempt";
+        lease_run_set_code(job->run, "basis_changed");
+    } else if (is(job->obstacle.code, "pin_blocked")) {
+        reason = job->obstacle.message;
+        lease_run_set_code(job->run, "blocked");
+    }
     run_basis_end(&job->basis, false);
     lease_run_set_rolled_back(job->run);
-    if ((would_mix ? lease_run_fail(job->run, reason, true, job->wait_ms, &job->failure)
-                   : lease_run_release(job->run, job->wait_ms, &job->failure)) != LEASE_ACCEPTED)
+    if ((reason != NULL ? lease_run_fail(job->run, reason, true, job->wait_ms, &job->failure)
+                        : lease_run_release(job->run, job->wait_ms, &job->failure)) != LEASE_ACCEPTED)
         cli_note(job->cli, "%s: the release was not confirmed (%s)", job->label, last_outcome(job));
 }
 

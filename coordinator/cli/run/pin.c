@@ -47,16 +47,26 @@ static bool call_once(struct pin *pin, struct app_db **db, int deadline_ms, stru
     return app_db_call(*db, call->routine, parameters, call->more_count + 2, &call->answer, error);
 }
 
+static bool is_blocked(const struct call *call) {
+    return is(call, "held") || is(call, "busy");
+}
+
 /* Every routine may be repeated after a lost answer. */
 static bool call_patiently(struct pin *pin, struct call *call, struct error *error) {
     int64_t wait_ms = pin->plan.wait_ms > BUSY_MIN_MS ? pin->plan.wait_ms : BUSY_MIN_MS;
+    bool is_told = false;
     for (int64_t began_ms = watchdog_clock_ms();; cli_pause_ms(CLI_RETRY_MS)) {
         bool is_answered = call_once(pin, &pin->db, pin->plan.deadline_ms, call, error);
         int64_t waited_ms = watchdog_clock_ms() - began_ms;
         bool is_transient = is_answered ? is(call, "busy") : error->kind == ERROR_RETRY;
-        bool is_queued = is_answered && (is(call, "held") || is(call, "busy")) && waited_ms < pin->plan.queuing_ms;
+        bool is_queued = is_answered && is_blocked(call) && waited_ms < pin->plan.queuing_ms;
         if (!is_queued && !(is_transient && waited_ms < wait_ms))
             return is_answered;
+        if (is_answered && call->answer.detail[0] != '\0' && !is_told) {
+            cli_note(pin->plan.cli, "the pin waits for %s: %s", is(call, "held") ? "another run" : "a transaction",
+                     call->answer.detail);
+            is_told = true;
+        }
     }
 }
 
@@ -74,7 +84,8 @@ static bool refuse(const struct call *call, struct error *error) {
     const char *detail = call->answer.detail, *colon = detail[0] != '\0' ? ": " : "";
     for (size_t i = 0; i < sizeof meanings / sizeof *meanings; i++)
         if (is(call, meanings[i].outcome))
-            return error_set(error, meanings[i].kind, "pin", "%s%s%s", meanings[i].meaning, colon, detail);
+            return error_set(error, meanings[i].kind, is_blocked(call) ? "pin_blocked" : "pin", "%s%s%s",
+                             meanings[i].meaning, colon, detail);
     return error_set(error, ERROR_RETRY, "pin", "its pin is %s%s%s", call->answer.outcome, colon, detail);
 }
 

@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 struct pin_plan {
+    struct cli *cli;               /* for notes */
     const struct options *options; /* with app_database */
     const char *const *types;      /* that need a pin */
     size_t type_count;

@@ -92,6 +92,7 @@ bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsign
     const struct options *options = &holder->cli->options;
     basis->cli = holder->cli;
     basis->pin.plan = (struct pin_plan){
+        .cli = basis->cli,
         .options = options,
         .types = (const char *const *)basis->types,
         .resources = start->resources,

@@ -28,9 +28,22 @@ SELECT l.kind || '/' || $2::text,
        errors.summary,
        errors.list,
        NULL,   -- payload and result: see payload.sql
+       NULL,
+       w.job,
+       w.progress,
+       w.code,
+       (SELECT string_agg(p.advice || '. Next: ' || p.command, '; ') FROM lease.run_problems AS p WHERE p.kind = l.kind AND p.lease = l.lease),
+       array_to_string(edits.list, '; '),
+       to_json(edits.list),
+       NULL,   -- a job's record: leasectl show reads it in the application's database
        NULL
   FROM lease.leases AS l
   JOIN lease.kinds AS k ON k.kind = l.kind
+  LEFT JOIN lease.run_work AS w ON w.kind = l.kind AND w.lease = l.lease
+ CROSS JOIN LATERAL (
+       SELECT array_agg(e.edit) AS list
+         FROM (SELECT format('%s/%s was edited by %s at %s', a.type, a.id, a.by, to_char(a.at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')) AS edit
+                 FROM lease.admitted_edits AS a WHERE k.mode = 'run' AND a.kind = l.kind AND a.lease = l.lease ORDER BY a.at, a.type, a.id LIMIT 20) AS e) AS edits
  CROSS JOIN LATERAL (
        SELECT CASE WHEN k.covers IS NULL THEN array_agg(r.resource ORDER BY r.resource) ELSE ARRAY[k.covers || '/' || l.lease] END AS names
          FROM (SELECT resource FROM lease.resources WHERE kind = l.kind AND lease = l.lease ORDER BY resource LIMIT 1000) AS r) AS covered

@@ -1,5 +1,10 @@
 -- $1 limit. What keeps work from going on, worst first: the oldest five of each problem (of failed runs, the newest), and a line that says where the others are listed.
 -- Adding one: a branch here; its code in schemas/reports.json; its line in the help of 'leasectl stuck'. Each branch is found by an index, and gives six rows at most.
+-- A command must be safe when it is pasted alone. What could do harm stays in the detail, or lacks a required option.
+WITH old_case AS (   -- a run that has just expired may be continued
+  SELECT * FROM lease.open_cases
+   WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
+   ORDER BY claimed_at LIMIT 6)
 SELECT q.problem,
        CASE WHEN q.n <= 5 THEN q.subject ELSE '...' END,
        to_char(q.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
@@ -23,8 +28,9 @@ SELECT q.problem,
        FROM lease.stalls WHERE problem = 'no_topic' ORDER BY since LIMIT 6)
     UNION ALL
     (SELECT 3.4, 'paused', k.kind, t.at,
-            concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason')),
-            format('leasectl resume %s --actor NAME --reason TEXT', k.kind), 'SELECT kind FROM lease.kinds WHERE is_paused'
+            concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason'),
+                   '. To grant them again, add --actor and --reason to this command'),
+            format('leasectl resume %s', k.kind), 'SELECT kind FROM lease.kinds WHERE is_paused'
        FROM lease.kinds AS k
        LEFT JOIN LATERAL (SELECT at, operator FROM lease.timeline WHERE kind = k.kind AND subject = k.kind AND event = 'paused' ORDER BY number DESC LIMIT 1) AS t ON true
       WHERE k.is_paused ORDER BY k.kind LIMIT 6)
@@ -44,6 +50,11 @@ SELECT q.problem,
     (SELECT 3, 'guard', table_name, NULL, finding || ': starts over its rows are busy', remedy, 'SELECT * FROM lease.guard_findings'
        FROM lease.stopping_findings())
     UNION ALL
+    (SELECT 3.2, 'open_result', kind || '/' || lease, NULL,
+            format('the run is over, but its transaction in %s is still open and blocks edits: resume or end that session', session),
+            coalesce('SELECT pg_terminate_backend(' || pid || ')', 'SELECT * FROM pg_prepared_xacts'), 'SELECT * FROM lease.open_results()'
+       FROM lease.open_results() LIMIT 6)
+    UNION ALL
     -- Vacuum keeps every row version that one of these might still see, and all that is updated often grows slow.
     (SELECT 4, 'old_transaction', 'pid ' || pid, xact_start, format('%s of %s has been %s, which blocks vacuum', coalesce(nullif(application_name, ''), backend_type), usename, state),
             format('SELECT pg_terminate_backend(%s)', pid), 'SELECT * FROM pg_stat_activity ORDER BY xact_start'
@@ -56,47 +67,40 @@ SELECT q.problem,
             'SELECT * FROM pg_stat_activity ORDER BY xact_start -- on that standby', 'SELECT * FROM pg_stat_replication'
        FROM pg_catalog.pg_stat_activity WHERE backend_type = 'walsender' AND age(backend_xmin) > 1000000 ORDER BY age(backend_xmin) DESC LIMIT 6)
     UNION ALL
-    (SELECT 6, 'prepared_transaction', gid, prepared, format('prepared by %s and never ended: it blocks vacuum and keeps its locks', owner),
-            format('ROLLBACK PREPARED %L', gid), 'SELECT * FROM pg_prepared_xacts'
+    (SELECT 6, 'prepared_transaction', gid, prepared, format('prepared by %s and never ended: it blocks vacuum and keeps its locks. End it with COMMIT PREPARED'
+                                                             ' or ROLLBACK PREPARED, as its transaction manager decided', owner),
+            format('SELECT * FROM pg_prepared_xacts WHERE gid = %L', gid), 'SELECT * FROM pg_prepared_xacts'
        FROM pg_catalog.pg_prepared_xacts WHERE database = current_database() AND prepared < statement_timestamp() - interval '5 minutes' ORDER BY prepared LIMIT 6)
     UNION ALL
-    (SELECT 7, 'replication_slot', slot_name::text, NULL, 'the slot is inactive: it retains dead rows and write-ahead log until the disk is full',
-            format('SELECT pg_drop_replication_slot(%L) -- if its reader is gone for good', slot_name), 'SELECT * FROM pg_replication_slots'
+    (SELECT 7, 'replication_slot', slot_name::text, NULL, 'the slot is inactive: it retains dead rows and write-ahead log until the disk is full.'
+                                                          ' If its reader is gone for good, use pg_drop_replication_slot',
+            format('SELECT * FROM pg_replication_slots WHERE slot_name = %L', slot_name), 'SELECT * FROM pg_replication_slots'
        FROM pg_catalog.pg_replication_slots WHERE NOT active AND NOT temporary ORDER BY slot_name LIMIT 6)
     UNION ALL
-    -- Operators' cases; a run that has just lapsed may be gone on with.
     (SELECT 8, 'case', kind || '/' || lease, CASE WHEN what = 'unfenced' THEN claimed_at   -- only the journal keeps the expiry of a reaped run
                                                   ELSE (SELECT t.lease_until FROM lease.timeline AS t WHERE t.subject = c.lease AND t.kind = c.kind AND t.event = 'lapsed'
                                                          ORDER BY t.number DESC LIMIT 1) END,
-            CASE what WHEN 'lapsed' THEN format('%s stopped renewing, and the run was not restarted: start it again or resolve it', holder)
+            CASE what WHEN 'lapsed' THEN format('%s stopped renewing, and the run was not restarted%s', holder, coalesce('; ' || r.advice,
+                        ': start it again or resolve it. To skip the effects that a recurring run has committed, ''leasectl retry'' it first'))
                       ELSE format('claimed by %s before fencing: an operator must resolve it', holder) END,
-            'leasectl cases ' || lease.shell_word(kind || '/' || lease), 'leasectl cases'
-       FROM (SELECT * FROM lease.open_cases
-              WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
-              ORDER BY claimed_at LIMIT 6) AS c)
+            coalesce(r.command, 'leasectl cases ' || lease.shell_word(kind || '/' || lease)), 'leasectl cases'
+       FROM old_case AS c
+       LEFT JOIN LATERAL (SELECT x.advice, x.command FROM lease.run_problems AS x
+                           WHERE x.kind = c.kind AND x.lease = c.lease AND x.problem = 'unfinished') AS r ON true)
     UNION ALL
-    (SELECT 8.3, 'overdue', kind || '/' || lease, due_at,
-            coalesce('it last succeeded at ' || to_char(succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), 'no success is recorded')
-              || ': check its scheduler, or ''leasectl retire'' it',
-            'leasectl timeline ' || lease.shell_word(kind || '/' || lease), 'leasectl jobs'
-       FROM lease.jobs WHERE is_overdue ORDER BY due_at LIMIT 6)
+    (SELECT 8.3, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM lease.run_problems WHERE problem = 'overdue' ORDER BY since LIMIT 6)
     UNION ALL
-    (SELECT 8.5, 'refused', kind || '/' || lease, since, 'its scheduled start was refused: ' || cause,
-            coalesce('leasectl show ' || lease.shell_word(blocked_by), 'leasectl timeline ' || lease.shell_word(kind || '/' || lease)),
-            'SELECT * FROM lease.refused_starts'
-       FROM lease.refused_starts ORDER BY since LIMIT 6)
+    (SELECT 8.4, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM lease.run_problems WHERE problem = 'refused' ORDER BY since LIMIT 6)
     UNION ALL
-    (SELECT 8.6, 'failed', kind || '/' || lease, failed_at,
-            CASE WHEN would_mix THEN 'its rows changed after an attempt that may have committed: discard that output and its keys in lease_gate.effect,'
-                                     ' clear the basis with this empty attempt, and run it again'
-                 ELSE concat('it failed ', CASE failures WHEN 1 THEN 'once' ELSE failures || ' times' END,
-                             ' (' || left(last_error, 100) || ')', ': run it again, or ''leasectl dismiss'' it',
-                             CASE state WHEN 'failed' THEN '. To skip the effects that it has committed, ''leasectl retry'' it first' END) END,
-            format(CASE WHEN would_mix THEN 'leasectl run %s --once --afresh -- false' ELSE 'leasectl timeline %s' END,
-                   lease.shell_word(kind || '/' || lease)), 'leasectl jobs'
-       FROM (SELECT * FROM lease.jobs WHERE failures > 0 ORDER BY failed_at DESC LIMIT 6) AS j
-       LEFT JOIN LATERAL (SELECT e.error AS last_error, j.code = 'basis_changed' AS would_mix
-                            FROM lease.errors AS e WHERE e.lease = j.lease AND e.kind = j.kind ORDER BY e.number DESC LIMIT 1) AS e ON true)
+    (SELECT 8.5, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM lease.run_problems AS r
+      WHERE problem = 'unfinished' AND NOT EXISTS (SELECT FROM old_case AS c WHERE c.kind = r.kind AND c.lease = r.lease)
+      ORDER BY since LIMIT 6)
+    UNION ALL
+    (SELECT 8.6, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM lease.run_problems WHERE problem = 'failed' ORDER BY since DESC LIMIT 6)
     UNION ALL
     (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', CASE WHEN waits_for_room THEN 'its kind is at --max-held' END, 'another session has locked a row')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'

@@ -15,6 +15,7 @@ SELECT $1::text,
        to_char(w.lease_until AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        floor(extract(epoch FROM w.lease_until - statement_timestamp()) * 1000)::bigint,
        w.in_line,
-       w.parked
+       w.parked,
+       w.session
   FROM lease.who($1::text) AS w
  LIMIT $2::bigint

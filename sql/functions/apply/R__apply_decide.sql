@@ -60,7 +60,7 @@ BEGIN
         SELECT coalesce(jsonb_object_agg(p.kind, p.generation + 1), '{}') INTO v_first FROM lease.purged_generation p;
       END IF;
       c.generation := coalesce(c.generation, (v_first ->> c.kind)::int);
-    ELSIF v_usual = 'final' AND c.command IN ('start', 'request')
+    ELSIF v_usual = 'final' AND c.command IN ('start', 'request') AND (l.health).code IS DISTINCT FROM 'starting_over'
           AND (c.again OR c.recurring OR c.replay = 'due' AND c.generation > coalesce(l.generation, 1)) THEN
       v_usual := lease.usual_outcome(k.mode, 'absent', c.command, false);
     END IF;
@@ -71,6 +71,7 @@ BEGIN
       WHEN c.command = 'leave'   THEN lease.decide_leave(l, c, v_usual, v_at)
       WHEN v_usual = 'renewed'   THEN lease.decide_renew(l, c, v_at)
       WHEN v_usual = 'finished'  THEN lease.decide_finish(l, c, k, v_at)
+      WHEN c.start_over AND c.command = 'cancel' THEN lease.decide_start_over(l, c, v_at)
       WHEN k.rerun AND c.again   THEN lease.decide_rerun(l, c, v_at)
       WHEN v_usual = 'requested' THEN lease.decide_request(l, c, v_at)
       WHEN v_usual = 'failed'    THEN lease.decide_fail(l, c, k, v_at)

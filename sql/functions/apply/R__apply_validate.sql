@@ -63,6 +63,9 @@ BEGIN
       inputs[i] := lease.malformed(c, 'unknown_member',
         CASE WHEN c.basis IS NOT NULL THEN 'basis' WHEN c.committing THEN 'committing' ELSE 'digest' END, 'only runs have a basis');
       CONTINUE;
+    ELSIF k.mode <> 'run' AND c.start_over THEN
+      inputs[i] := lease.malformed(c, 'unknown_member', 'start_over', 'only a run can be started over');
+      CONTINUE;
     ELSIF c.command = 'cancel' AND c.origin_topic IS NOT NULL AND (k.mode = 'edit') = (c.edit_id IS NULL) THEN
       inputs[i] := lease.malformed(c, CASE k.mode WHEN 'edit' THEN 'missing' ELSE 'unknown_member' END, 'editor',
                                    'a parked edit is cancelled with editor and edit, a lease without them');

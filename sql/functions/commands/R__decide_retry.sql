@@ -1,11 +1,25 @@
 SET LOCAL ROLE lease_owner;
 
--- Reopens a lease with fresh attempts. Generation, payload and step stay, so effects that landed are not repeated.
+-- Reopens a lease with fresh attempts. Generation, payload and step stay, so effects that landed are not repeated. For a free
+-- run whose attempt crashed or failed, it keeps a recurring start from beginning a new generation.
+-- With start_over, it is the last step of R__decide_start_over.sql, and needs the fence of the first.
 CREATE OR REPLACE FUNCTION lease.decide_retry(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 DECLARE
   r lease.result := lease.unapplied(l, c, 'out_of_step');
 BEGIN
+  IF l.state = 'free' AND l.attempt = 0 OR c.start_over AND (l.health).code IS DISTINCT FROM 'starting_over' THEN
+    RETURN (l, r);
+  ELSIF c.start_over AND c.fence IS DISTINCT FROM l.fence THEN
+    RETURN lease.refuse(l, c, 'stale', p_at);
+  ELSIF c.start_over THEN
+    l.health := lease.without_work(l.health);
+  ELSIF (l.health).code IN ('record_lost', 'outside_chunks', 'starting_over') THEN   -- no record says where to go on
+    r.reason := 'needs_start_over';
+    RETURN (l, r);
+  ELSIF l.state = 'free' AND l.claim_id IS NOT NULL THEN   -- a crash, which nobody has counted yet
+    l.health := lease.health_after(l.health, 'failed', p_at);
+  END IF;
   -- Without its payload, a worker could act on the wrong thing.
   IF EXISTS (SELECT FROM lease.recovered x WHERE x.lease = l.lease AND x.kind = l.kind AND x.lacks_payload
                                              AND x.generation = coalesce(l.generation, 1)) THEN

@@ -23,7 +23,7 @@ BEGIN
   LOOP
     c := p_inputs[known.ord];
     c.replay := CASE WHEN known.number <= known.ended_number AND known.is_rerun IS NOT TRUE THEN 'superseded' WHEN known.number IS NOT NULL THEN 'due' END;
-    c.generation := known.open_generation + ((c.again OR c.recurring) IS TRUE AND c.replay IS NULL)::int;
+    c.generation := known.open_generation + ((c.again OR c.recurring) IS TRUE AND c.replay IS NULL OR c.start_over IS TRUE)::int;
     p_inputs[known.ord] := c;
   END LOOP;
   RETURN p_inputs;

@@ -51,7 +51,7 @@ $$;
 
 -- Whether the code says that the run's output must be discarded before it can go on.
 CREATE OR REPLACE FUNCTION lease.needs_start_over(p_code text) RETURNS boolean
-LANGUAGE sql IMMUTABLE AS $$ SELECT (p_code IN ('basis_changed', 'record_lost', 'outside_chunks')) IS TRUE $$;
+LANGUAGE sql IMMUTABLE AS $$ SELECT (p_code IN ('basis_changed', 'record_lost', 'outside_chunks', 'starting_over')) IS TRUE $$;
 
 CREATE OR REPLACE FUNCTION lease.health_with_code(h lease.health, p_code text, p_at timestamptz) RETURNS lease.health
 LANGUAGE plpgsql IMMUTABLE AS $$

@@ -15,7 +15,8 @@ from waiting import eventually
 @pytest.mark.parametrize("program", ["lease-coordinator", "leasectl", "lease-worker", "lease-royalty"])
 def test_configuration__is_what_the_program_prints(bare_place, program):
     said = subprocess.run([bare_place.program(program), "--help"], stdout=subprocess.PIPE, text=True, check=True)
-    compare("cli.md" if program == "leasectl" else "configuration.md", program, "```\n" + said.stdout.rstrip() + "\n```\n")
+    text = said.stdout.split("Settings, for every command:")[0]      # leasectl's are the coordinator's
+    compare("cli.md" if program == "leasectl" else "configuration.md", program, "```\n" + text.rstrip() + "\n```\n")
 
 
 def test_metrics__are_those_that_a_coordinator_shows(small_place):
@@ -46,9 +47,9 @@ def test_tables_of_the_database__are_told(bare_place):
     rows = database.query("SELECT outcome, is_refusal FROM lease.outcomes ORDER BY precedence")
     compare("events.md", "outcomes", table("| Outcome | Class | Meaning |", [(f"`{outcome}`", "refusal" if refused else "done", explanation("events.md", "outcomes", outcome, 2))
                                                                         for outcome, refused in rows]))
-    rows = [(f"[`{command}`](#{command})", explanation("events.md", "answers", command, 1), outcomes_of(database, command, "run"), outcomes_of(database, command, "pool"))
+    rows = [(f"[`{command}`](#{command})", outcomes_of(database, command, "run"), outcomes_of(database, command, "pool"))
             for command, in database.query("SELECT command FROM lease.command ORDER BY no")]
-    compare("events.md", "answers", table("| Command | Purpose | Outcomes for a run | Outcomes for an item |", rows))
+    compare("events.md", "answers", table("| Command | Outcomes for a run | Outcomes for an item |", rows))
     rows = database.query("SELECT kind, mode, ttl_ms / 1000, ttl_max_ms / 60000, attempts_max, covers FROM lease.kinds ORDER BY mode DESC, kind")
     compare("concepts.md", "kinds", table("| Kind | Mode | Default TTL | Maximum TTL | Attempts | An item covers | Purpose |", [
         (f"`{kind}`", mode, f"{ttl} s" if mode != "edit" else "", f"{most} min" if mode != "edit" else "", str(attempts) if mode == "pool" else "", f"`{covers}/<item>`" if covers else "",
@@ -65,6 +66,6 @@ def test_topics__are_those_on_the_broker(bare_place):
 
 def test_alerts__are_those_of_the_rules():
     groups = yaml.safe_load((ROOT / "deploy" / "prometheus" / "rules.yml").read_text(encoding="utf-8"))["groups"]
-    rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"]), cell(re.sub(r'"(leasectl [^"]*)"', r"`\1`", rule["annotations"]["runbook"])))
+    rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"].split("{{")[0]), cell(re.sub(r'"(leasectl [^"]*)"', r"`\1`", rule["annotations"]["runbook"])))
             for group in groups for rule in group["rules"] if "alert" in rule]
     compare("monitoring.md", "alerts", table("| Alert | Severity | Meaning | Action |", rows))

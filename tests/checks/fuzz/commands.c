@@ -363,6 +363,8 @@ void commands_write_data(const struct command *command, struct buf *json) {
     if (command->command == LEASE_COMMAND_EDIT) {
         write_edit(command, json);
     } else if (command->command >= LEASE_COMMAND_RETRY || (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {
+        write_boolean(json, "start_over", command->start_over);
+        write_number(json, "fence", command->fence);
         write_text(json, "actor", command->holder);
         write_text(json, "reason", command->why);
     } else if (command->command == LEASE_COMMAND_CANCEL) {

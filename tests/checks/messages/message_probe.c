@@ -176,6 +176,7 @@ static json_t *describe(const struct command *command) {
     json_object_set_new(object, "expect_every_ms", number_or_null(command->expect_every_ms));
     json_object_set_new(object, "job", text_or_null(command->job));
     json_object_set_new(object, "scheduled", number_or_null(command->scheduled));
+    json_object_set_new(object, "start_over", number_or_null(command->start_over));
     json_object_set_new(object, "progress", text_or_null(command->progress));
     json_object_set_new(object, "code", text_or_null(command->code));
     json_object_set_new(object, "recurring", number_or_null(command->recurring));

@@ -8,6 +8,7 @@ import test_records as records
 from pages import PAGES, ROOT, blocks, cell, compare, table
 
 WIDTH = 150
+COMMON = ("number", "outcome", "kind", "lease", "command", "origin")
 GRANT = ("holder", "fence", "claim_id", "token")
 
 
@@ -37,8 +38,8 @@ def form(schema, documents):
     return {"string": "text", "boolean": "true or false", "null": "null"}.get(part.get("type"), part.get("type", "value"))
 
 
-def members(schema, documents):
-    """A row for each; the four of a grant, which the page explains once, are one."""
+def members(schema, documents, told=None, command=None):
+    """A row for each; the four of a grant, which the page explains once, are one. `told` has the rows of earlier commands, which are not repeated."""
     needed, parts = schema.get("required", ()), dict(schema["properties"])
     rows = []
     if set(GRANT) <= set(needed):
@@ -46,6 +47,11 @@ def members(schema, documents):
         parts = {name: part for name, part in parts.items() if name not in GRANT}
     rows += [(f"`{name}`" + ("" if name in needed else "?"), form(part, documents), cell(merged(part, documents).get("description", "")))
              for name, part in parts.items()]
+    if told is not None:
+        earlier = [told.setdefault(row, command) for row in rows]
+        if len(rows) > 1 and len(set(earlier)) == 1 and earlier[0] != command:
+            return f"Fields: {', '.join(row[0] for row in rows)}, as in `{earlier[0]}`.\n"
+        rows = [row if first == command else (row[0], "", f"As in `{first}`") for row, first in zip(rows, earlier)]
     return table("| Field | Type | Meaning |", rows)
 
 
@@ -56,14 +62,16 @@ def as_json(value):
 
 
 def test_reference__of_commands(schemas):
-    parts = []
+    parts, told = [], {}
     for command in examples.GOOD:
         schema = schemas.documents[f"command.{command}.json"]
         event = examples.shown(command)
         assert schemas.error("event.json", event) is None
         one = schema["oneOf"][0] if "oneOf" in schema else schema
         many = " One message may name [many items](#many-items-in-one-message)." if "oneOf" in schema and "items" in schema["oneOf"][1]["properties"] else ""
-        parts.append(f"### {command}\n\n{schema['description']}{many}\n\n{members(one, schemas.documents)}\n```json\n{as_json(event)}```\n")
+        data = {name: value for name, value in event["data"].items() if name not in GRANT or "token" not in event["data"]}
+        example = f"\n```json\n{as_json(data)}```\n" if data and command not in ("retry", "resume", "dismiss", "retire") else ""
+        parts.append(f"### {command}\n\n{schema['description']}{many}\n\n{members(one, schemas.documents, told, command)}{example}")
     compare("events.md", "commands", "\n".join(parts))
 
 
@@ -74,10 +82,15 @@ def record(probe, event, kind):
 
 def test_reference__of_results(schemas, probe):
     parts = [members(schemas.documents["result.json"], schemas.documents)]
+    rows = []
     for event in records.ROWS:
         value = record(probe, event, "result")
         assert schemas.error("result.json", value) is None
-        parts.append(f"`{event}`\n\n```json\n{as_json(value)}```\n")
+        if event == "granted":
+            parts.append(f"```json\n{as_json(value)}```\n")
+        else:
+            rows.append((f"`{event}`", ", ".join(f"`{name}`" for name in value if name not in COMMON)))
+    parts.append(table("| Outcome | Further fields of a typical result |", rows))
     compare("events.md", "results", "\n".join(parts))
 
 
@@ -101,4 +114,4 @@ def test_events_in_the_text__fit_the_schemas(schemas):
             if "specversion" in value:
                 assert schemas.error("event.json", value) is None, f"{page.name}:{line}"
                 seen += 1
-    assert seen > len(examples.GOOD)
+    assert seen >= 3

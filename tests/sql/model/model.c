@@ -565,7 +565,8 @@ static enum model_outcome retry(struct model *model, const struct model_message 
         answer->blocker_lease = message->subject;
         return OUTCOME_HELD;
     }
-    if (!is_final(lease)) return OUTCOME_OUT_OF_STEP;
+    if (!is_final(lease) && (lease->state != STATE_FREE || lease->attempt == 0)) return OUTCOME_OUT_OF_STEP;
+    lease->health.failures += lease->state == STATE_FREE && lease->has_lapsed;
     release(model, &model->kinds[message->kind], lease);
     lease->attempt = 0;
     lease->is_dismissed = false;

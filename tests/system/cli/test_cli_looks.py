@@ -344,7 +344,7 @@ def test_stuck_finds_what_holds_back_vacuum(troubled):
         found = {(row[0], row[1]): row for row in troubled.database.query(query, ())}
         pid = other.get_backend_pid()
         assert found["old_transaction", f"pid {pid}"][5] == f"SELECT pg_terminate_backend({pid})"
-        assert found["replication_slot", slot][5].startswith(f"SELECT pg_drop_replication_slot('{slot}')")
+        assert found["replication_slot", slot][5] == f"SELECT * FROM pg_replication_slots WHERE slot_name = '{slot}'"
         assert "not_visible" not in {problem for problem, _ in found}
     finally:
         troubled.database.query("SELECT pg_drop_replication_slot(%s)", (slot,))

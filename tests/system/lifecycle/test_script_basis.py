@@ -332,3 +332,13 @@ def test_watch__reads_times_in_the_zone_of_the_login(app):
     watch = app.watch("SELECT amount FROM sale WHERE at >= '2026-06-01'")
     app.run(app.sql("UPDATE sale SET amount = 6"), *watch).check(DATA)
     assert app.basis() == ["changed"]
+
+
+def test_run__says_what_its_pin_waits_for_and_fails_as_blocked(app, guarded):
+    editor = app.connect()
+    editor.cursor().execute("BEGIN")
+    editor.cursor().execute(EDIT)
+    with contextlib.closing(editor):
+        assert "the pin waits for a transaction" in app.run(app.pay(), *guarded, "--wait", "3").check(TEMPORARY).err
+    assert app.ctl("show", app.label, "-o", "json").json["code"] == "blocked"
+    app.run(app.pay(), *guarded).check(YES)

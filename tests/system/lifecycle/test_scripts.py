@@ -236,9 +236,12 @@ def test_stuck__prints_the_command_that_lets_a_refused_attempt_run(stage, ctl):
     query("UPDATE public.mixed SET rate = 10")
     ctl(*words, "true").check(DATA)
     (line,) = [line for line in ctl("stuck").out.splitlines() if subject in line]
-    assert "discard that output" in line
+    assert "discard its output" in line
     remedy = line[line.rindex("leasectl ") :].replace("leasectl", str(ctl.program), 1)
-    assert subprocess.run(["sh", "-c", remedy], env=stage.place.environment(), timeout=60, check=False).returncode == 1
+    for confirmation, status in (("", USAGE), (" --output-discarded", YES)):
+        ctl(*words, "true").check(DATA)
+        pasted = subprocess.run(["sh", "-c", remedy + confirmation], env=ctl.environment, timeout=60, check=False)
+        assert pasted.returncode == status
     ctl(*words, "true").check(YES)
     assert subject not in ctl("stuck").out
 

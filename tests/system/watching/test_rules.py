@@ -30,6 +30,10 @@ def lateness(quick, slow):
             'lease_reaper_late_seconds_bucket{le="+Inf"}': growing(quick + slow)}
 
 
+def problem(what, values=steady(1)):
+    return {f'lease_run_problem{{run="settlement/pay/06",problem="{what}"}}': values}
+
+
 def asked(**parts):
     return {f'lease_survey_timestamp_seconds{{part="{name}"}}': values for name, values in parts.items()}
 
@@ -55,8 +59,10 @@ ALERTS = {
     "LeaseholdManyStale": ({'lease_refusals_total{outcome="stale"}': growing(6), "lease_answers_total": growing(100)},
                            {'lease_refusals_total{outcome="stale"}': growing(4), 'lease_refusals_total{outcome="held"}': growing(50), "lease_answers_total": growing(100)}),
     "LeaseholdCases": ({'lease_cases{what="lapsed"}': steady(1)}, {'lease_cases{what="lapsed"}': steady(0)}),
-    "LeaseholdRunFailed": ({'lease_runs_failed{kind="job"}': steady(1)}, {'lease_runs_failed{kind="job"}': f"0+0x{MINUTES // STEP - 2} 1 1"}),
-    "LeaseholdRunOverdue": ({'lease_runs_overdue{kind="job"}': steady(1)}, {'lease_runs_overdue{kind="job"}': steady(0)}),
+    "LeaseholdRunFailed": (problem("failed"), problem("failed", f"_x{MINUTES // STEP - 1} 1 1")),
+    "LeaseholdRunUnfinished": (problem("unfinished"), problem("unfinished", f"_x{MINUTES // STEP - 1} 1 1")),
+    "LeaseholdRunRefused": (problem("refused"), problem("failed")),
+    "LeaseholdRunOverdue": (problem("overdue"), problem("failed")),
     # Old dead items are forgotten meanwhile: how many there are says nothing.
     "LeaseholdItemsDie": ({'lease_items_died{kind="cleanup"}': steady(1), 'lease_leases{kind="cleanup",condition="dead"}': f"100-1x{MINUTES // STEP}"},
                           {'lease_items_died{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)}),
@@ -103,3 +109,16 @@ def test_every_alert_says_what_it_means_and_leads_to_a_command_that_there_is(bui
         commands = re.findall(r"leasectl ((?:dlq )?[a-z-]+)", rule["annotations"]["runbook"])
         assert commands or "log" in rule["annotations"]["runbook"], name
         assert [command for command in commands if not re.search(rf"^  {command} ", known, re.M)] == [], name
+
+
+def test_an_alert_names_the_period_and_its_progress(folder):
+    series = problem("unfinished") | {'lease_run_progress_info{run="settlement/pay/06",progress="12 chunks"}': steady(1)}
+    rule = alerts()["LeaseholdRunUnfinished"]
+    said = rule["annotations"] | {"summary": "settlement/pay/06 is unfinished",
+                                  "description": rule["annotations"]["description"].split("{{")[0] + " Progress: 12 chunks"}
+    expected = {"exp_labels": {"kind": "settlement", "run": "settlement/pay/06", "severity": "warning"}, "exp_annotations": said}
+    test = case(rule["alert"], series, 1) | {"alert_rule_test": [{"eval_time": f"{MINUTES}m", "alertname": rule["alert"], "exp_alerts": [expected]}]}
+    file = folder / "rules_test.yml"
+    file.write_text(json.dumps({"rule_files": [str(RULES)], "evaluation_interval": f"{STEP}m", "tests": [test]}), encoding="utf-8")
+    code, said = promtool("test", "rules", file)
+    assert code == 0, said

@@ -170,7 +170,8 @@ final class LeaseBook extends Book {
         step = row.step;
         if (finalNumber != Fact.NONE) {
             afterTheEnd(row);
-        } else if (last != null && row.generation != generation && !wasFreeLong(row.at)) {
+        } else if (last != null && row.generation != generation && !wasFreeLong(row.at)
+                && !(row.isStartedOver() && !isLive && row.generation > generation)) {
             report.broken(Report.Invariant.I10, row.number, "%s has generation %d at number %d, and generation %d had not ended", name(), row.generation,
                     row.number, generation);
         }
@@ -246,7 +247,7 @@ final class LeaseBook extends Book {
     private void afterTheEnd(Row row) {
         report.judged(Report.Invariant.I10);
         Cut.Kind rules = cut.kinds.get(kind);
-        boolean begins = row.isGrant || row.is("requested") || row.is("imported");
+        boolean begins = row.isGrant || row.is("requested") || row.is("imported") || row.isStartedOver();
         boolean isRetried = row.is("retried") && !finalEvent.equals("finished") && row.generation == generation;
         if (isRetried || begins && (row.generation > generation || rules != null && row.at - finalAt >= rules.keepFinalUs())) {
             grant = null;

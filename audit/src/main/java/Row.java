@@ -30,6 +30,11 @@ final class Row {
         return changesLease && is("cancelled");
     }
 
+    /** An operator has discarded the run's output: it is cancelled in a new generation, whatever its state was. */
+    boolean isStartedOver() {
+        return isCancelled() && "start_over".equals(reason);
+    }
+
     /** Whether it promises that the item will run once more after it ends. */
     boolean isDeferred() {
         return is("requested") && !changesLease && "rerun".equals(reason);

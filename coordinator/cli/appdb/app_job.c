@@ -1,0 +1,147 @@
+/* See app_job.h. */
+#include "coordinator/cli/appdb/app_job.h"
+
+#include "common/json_text.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static bool is_missing_table(const struct error *error) {
+    return strcmp(error->code, "42P01") == 0 || strcmp(error->code, "3D000") == 0;
+}
+
+/* Runs a statement with the login's own search path, in which the client has created the table. A policy that would
+ * hide rows raises an error instead. A long lock may be a paused holder's, so it is not awaited. */
+static bool query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
+                  const struct app_reader *reader, struct error *error) {
+    static const char settings[] =
+        "SET LOCAL search_path TO DEFAULT; SET LOCAL row_security = off; SET LOCAL lock_timeout = '1s'";
+    struct db *postgresql = app_db_get_postgresql(db);
+    struct error later; /* a failed rollback breaks the connection, which the next call reports */
+    if (postgresql == NULL)
+        return app_db_query(db, "SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1", NULL, 0, NULL, error) &&
+               app_db_query(db, sql, parameters, parameter_count, reader, error);
+    bool is_ok = db_begin(postgresql, error) && db_execute(postgresql, settings, error) &&
+                 app_db_query(db, sql, parameters, parameter_count, reader, error) &&
+                 db_commit(postgresql, error) == COMMIT_DONE;
+    (void)db_rollback(postgresql, &later);
+    return is_ok;
+}
+
+/* ---- the record ---- */
+
+enum { PART, STATE, COMMITS, POSITION, FENCE, FENCES };
+
+/* The application wrote the text, so only its numbers reach a query. */
+static void append_fences(struct buf *fences, const char *text) {
+    for (const char *at = text; at != NULL && *at != '\0';) {
+        size_t size = strspn(at, "0123456789");
+        if (size > 0)
+            buf_appendf(fences, ",%.*s", (int)size, at);
+        at += size > 0 ? size : 1;
+    }
+}
+
+static void append_part(struct app_job *job, const char *const *values) {
+    const char *commits = values[COMMITS] != NULL ? values[COMMITS] : "0";
+    buf_append_text(&job->json, job->row_count == 0 ? "[{" : ",{");
+    json_text_put_string(&job->json, "part", values[PART]);
+    json_text_put_string(&job->json, "state", values[STATE]);
+    if (values[PART][0] == '\0') {
+        buf_append_text(&job->text, values[STATE]);
+    } else {
+        buf_appendf(&job->json, ",\"chunks\":%s", commits);
+        json_text_put_string(&job->json, "position", values[POSITION]);
+        buf_appendf(&job->text, "%s%s: %s, %s chunk%s", job->text.size > 0 ? "; " : "", values[PART], values[STATE],
+                    commits, strcmp(commits, "1") == 0 ? "" : "s");
+        if (values[POSITION] != NULL)
+            buf_appendf(&job->text, ", at %s", values[POSITION]);
+    }
+    buf_append_byte(&job->json, '}');
+}
+
+static void keep_part(void *context, const struct app_row *row) {
+    struct app_job *job = context;
+    append_fences(&job->fences, row->values[FENCE]);
+    append_fences(&job->fences, row->values[FENCES]);
+    append_part(job, row->values);
+    job->row_count++;
+}
+
+bool app_job_read(struct app_db *db, const char *run, struct app_job *ret_job, struct error *error) {
+    *ret_job = (struct app_job){0};
+    ret_job->has_table = query(db,
+                               "SELECT part, COALESCE(state, ''), commits, last_position, fence, fences"
+                               " FROM leasehold_job WHERE run = $1 ORDER BY part",
+                               &run, 1, &(struct app_reader){keep_part, ret_job}, error);
+    if (ret_job->row_count > 0)
+        buf_append_byte(&ret_job->json, ']');
+    return ret_job->has_table || is_missing_table(error);
+}
+
+void app_job_release(struct app_job *job) {
+    buf_release(&job->fences);
+    buf_release(&job->text);
+    buf_release(&job->json);
+}
+
+bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct error *error) {
+    char number[24];
+    snprintf(number, sizeof number, "%" PRId64, fence);
+    return query(db, "DELETE FROM leasehold_job WHERE run = $1 AND COALESCE(fence, 0) <= $2",
+                 (const char *const[]){run, number}, 2, NULL, error);
+}
+
+/* ---- fenced tables ---- */
+
+/* The quoted names of the table and the column, and whether the table is in this database. A MySQL server has one guard
+ * for all its databases. */
+static const char *const table_queries[] = {
+    [APP_POSTGRESQL] = "SELECT table_name, quote_ident(column_name), 1 FROM lease_guard.fenced_tables ORDER BY 1",
+    [APP_MYSQL] = "SELECT CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`'),"
+                  " CONCAT('`', REPLACE(column_name, '`', '``'), '`'), HEX(table_schema) <=> HEX(DATABASE())"
+                  " FROM lease_guard.fenced_table ORDER BY 1",
+};
+
+/* Appends the row's values, each with its NUL. */
+static void keep_table(void *context, const struct app_row *row) {
+    for (size_t i = 0; i < row->count; i++)
+        buf_append(context, row->values[i], row->sizes[i] + 1);
+}
+
+static void keep_fence(void *context, const struct app_row *row) {
+    buf_append_text(context, row->values[0]);
+}
+
+static bool check_table(struct app_db *db, const char *table, const char *column, const char *fences,
+                        struct error *error) {
+    struct buf sql = BUF_INIT, found = BUF_INIT;
+    buf_appendf(&sql, "SELECT %s FROM %s WHERE %s IN (%s) LIMIT 1", column, table, column, fences);
+    bool is_ok = query(db, buf_text(&sql), NULL, 0, &(struct app_reader){keep_fence, &found}, error) ||
+                 error_prefix(error, "the fenced table %s could not be checked", table);
+    if (is_ok && found.size > 0)
+        is_ok = error_set(error, ERROR_REJECT, "has_output", "the fenced table %s still has its rows, such as %s = %s",
+                          table, column, buf_text(&found));
+    buf_release(&sql);
+    buf_release(&found);
+    return is_ok;
+}
+
+bool app_job_check_discarded(struct cli *cli, struct app_db *db, const char *fences, struct error *error) {
+    struct buf tables = BUF_INIT;
+    bool is_ok =
+        fences[0] == '\0' ||
+        query(db, table_queries[app_db_dialect(db)], NULL, 0, &(struct app_reader){keep_table, &tables}, error) ||
+        is_missing_table(error);
+    for (size_t at = 0; is_ok && at < tables.size;) {
+        const char *table = tables.data + at, *column = strchr(table, '\0') + 1, *is_here = strchr(column, '\0') + 1;
+        at = (size_t)(strchr(is_here, '\0') + 1 - tables.data);
+        is_ok = check_table(db, table, column, fences, error);
+        if (!is_ok && strcmp(is_here, "0") == 0 && strcmp(error->code, "42501") == 0) {
+            cli_note(cli, "the fenced table %s is in another database, which this login cannot read", table);
+            is_ok = true;
+        }
+    }
+    buf_release(&tables);
+    return is_ok;
+}

@@ -1,0 +1,36 @@
+SET LOCAL ROLE lease_owner;
+
+-- `leasectl start-over` takes three steps: a cancel with start_over, deleting a job's record in the application's database, and
+-- a retry with start_over. In between, the run has the code 'starting_over', and neither a start nor a plain retry opens it.
+
+-- The first step. Outcomes in order: held; stale, if the fence is not the one that the operator saw; unknown; busy, while a
+-- transaction of the last holder is open; cancelled, in a new generation and under a fence above all earlier attempts.
+-- An absent name can only be a purged period, whose record leasectl has found.
+CREATE OR REPLACE FUNCTION lease.decide_start_over(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_refusal constant text := CASE WHEN l.state = 'held' THEN 'held'
+                                  WHEN c.fence IS DISTINCT FROM l.fence THEN 'stale'
+                                  WHEN l.state = 'absent' AND strpos(l.lease, '/') = 0 THEN 'unknown'
+                                  WHEN l.fence = ANY (lease.verifying_fences()) THEN 'busy' END;
+  d lease.decision;
+BEGIN
+  IF v_refusal IS NOT NULL THEN
+    c.holder := NULL;   -- which is the actor
+    RETURN lease.refuse(l, c, v_refusal, p_at);
+  ELSIF l.state = 'absent' THEN
+    l.health.job := split_part(l.lease, '/', 1);
+  END IF;
+  DELETE FROM lease.basis_grant b WHERE b.lease = l.lease AND b.kind = l.kind;
+  l := lease.in_state(lease.next_generation(l, c), 'cancelled', p_at);
+  l.fence := nextval('lease.fence');
+  l.health := lease.without_work(lease.note_end(l, p_at));
+  l.health := lease.health_with_code(l.health, 'starting_over', p_at);
+  d := lease.end_grant(l, 'cancelled', 'start_over');
+  d.result.basis := '{"code": "starting_over"}';   -- for a restore
+  d.result.payload := lease.operator_of(c);
+  RETURN d;
+END
+$$;
+
+RESET ROLE;

@@ -1,0 +1,59 @@
+-- What leasectl tells operators from this database. sql/standalone/reports.sql has the same calls.
+
+-- No server tells every login whose lock a row has. But a transaction that has verified a pin locks more than 63 rows, so it
+-- is among those that do.
+DROP PROCEDURE IF EXISTS lease_guard.name_verifier //
+CREATE PROCEDURE lease_guard.name_verifier(OUT o_session text, OUT o_remedy text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_count int;
+  DECLARE v_ids text;
+  DECLARE EXIT HANDLER FOR 1227
+    SET o_session = 'a connection that the guard''s owner cannot see without the privilege PROCESS';
+
+  SET o_remedy = 'SELECT * FROM information_schema.innodb_trx ORDER BY trx_started';
+  SELECT COUNT(*), GROUP_CONCAT(trx_mysql_thread_id ORDER BY trx_started SEPARATOR ', ') INTO v_count, v_ids
+    FROM information_schema.innodb_trx WHERE trx_rows_locked > 63 AND trx_mysql_thread_id <> CONNECTION_ID();
+  SET o_session = CASE v_count WHEN 0 THEN 'a connection that is not listed yet' WHEN 1 THEN CONCAT('connection ', v_ids)
+                               ELSE CONCAT('one of the connections ', v_ids) END;
+END //
+
+-- Returns a row for each expired pin whose verified transaction blocks edits of a row, or with the id '*' of any row of the
+-- type; with NULL, of any type. Such a transaction share-locks all of the pin's rows in late_edit, one of which an edit needs.
+DROP PROCEDURE IF EXISTS lease_guard.find_open_results //
+CREATE PROCEDURE lease_guard.find_open_results(p_type text, p_id text)
+BEGIN
+  DECLARE v_fence bigint DEFAULT 0;
+  DECLARE v_free int;
+  DECLARE v_session, v_remedy text;
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+
+  pins: LOOP
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    START TRANSACTION;
+    SELECT MIN(p.fence) INTO v_fence FROM intact_pins p
+     WHERE p.fence > v_fence AND p.until <= UTC_TIMESTAMP(6)
+       AND (p_type IS NULL
+            OR p_id = '*' AND EXISTS (SELECT 1 FROM pinned_type t WHERE t.fence = p.fence AND t.type = p_type)
+            OR EXISTS (SELECT 1 FROM pinned_key k WHERE k.fence = p.fence AND k.is_root
+                          AND k.resource IN (CONCAT(p_type, '/', p_id), CONCAT(p_type, '/*'))));
+    SELECT COUNT(*) INTO v_free
+      FROM (SELECT no FROM late_edit WHERE no BETWEEN 64 * v_fence + 1 AND 64 * v_fence + 63 LIMIT 1 FOR UPDATE SKIP LOCKED) e;
+    COMMIT;
+    IF v_fence IS NULL THEN
+      LEAVE pins;
+    ELSEIF v_free = 0 THEN
+      CALL name_verifier(v_session, v_remedy);
+      SELECT p.run, p.holder, p.fence, v_session, v_remedy FROM intact_pins p WHERE p.fence = v_fence;
+    END IF;
+  END LOOP;
+END //
+
+-- The first edits that were admitted after a pin of the run had expired, and the changes that ended its pins.
+DROP PROCEDURE IF EXISTS lease_guard.find_late_edits //
+CREATE PROCEDURE lease_guard.find_late_edits(p_run varbinary(1300))
+  SELECT e.detail FROM pin p JOIN late_edit e ON e.no BETWEEN 64 * p.fence AND 64 * p.fence + 63
+   WHERE p.run = p_run AND e.detail IS NOT NULL
+  UNION
+  SELECT v.detail FROM pin p JOIN verdict v ON v.fence = p.fence
+   WHERE p.run = p_run AND v.state = 'changed' AND v.detail IS NOT NULL
+  LIMIT 20 //

@@ -1,0 +1,26 @@
+# ctest: LABEL compat TIMEOUT 300 TAKES 5
+"""The unfinished runs that release 0.3.0 stored are reported like new ones."""
+
+import release
+from leasectl import YES, Leasectl
+from rules import Lane, command, start
+
+
+def test_unfinished_runs_of_the_release__get_their_advice(bare_place):
+    ctl = Leasectl.of(bare_place)
+    ctl("migrate", "--sql-dir", release.source(release.THIRD) / "sql").check(YES)
+    lane = Lane(bare_place.database.conninfo)
+    for name in ("changed", "cancelled", "finished"):
+        grant = lane.grant_of(start(name, resources=[f"album/{name}"], pinned=["album"]))
+        lane.decide(grant.says("renew", committing=True))
+        endings = {
+            "changed": grant.says("fail", why="its rows changed; discard that output, then start it afresh"),
+            "cancelled": command("settlement", "cancel", name),
+            "finished": grant.says("finish"),
+        }
+        lane.decide(endings[name])
+    lane.close()
+    ctl("migrate").check(YES)
+    advice = bare_place.database.query("SELECT lease, split_part(command, ' ', 2) FROM lease.run_problems ORDER BY 1")
+    assert advice == [("cancelled", "retry"), ("changed", "start-over")]
+    assert bare_place.database.value("SELECT bool_and(has_pin) FROM lease.run_work")
