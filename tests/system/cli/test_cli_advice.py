@@ -1,5 +1,5 @@
 # ctest: LABEL cli TIMEOUT 600 TAKES 20
-"""Every command that stuck, show, the console or an error suggests is pasted into a shell or a session, as it stands."""
+"""Every command that stuck, show, the console or an error suggests is pasted into a shell or a session."""
 
 import html
 import pathlib
@@ -16,8 +16,8 @@ from stage import Stage
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 HOSTILE = "x; touch pasted $(touch pasted) `touch pasted` 'y"
 # What no advice may change: that a generation continues, that nothing ends or loses its basis, and that a pause stays.
-FACTS = """SELECT (SELECT array_agg((kind, lease, generation, state = 'finished', state = 'held', evidence, (health).code)::text
-                                    ORDER BY lease) FROM lease.lease),
+FACTS = """SELECT (SELECT array_agg((kind, lease, generation, state = 'finished', state = 'held', evidence,
+                                     (health).code)::text ORDER BY lease) FROM lease.lease),
                   (SELECT array_agg(kind) FROM lease.kind WHERE is_paused),
                   (SELECT count(*) FROM pg_replication_slots WHERE slot_name = current_database())"""
 

@@ -1,5 +1,5 @@
 # ctest: LABEL cli,sanitize TIMEOUT 600 TAKES 50
-"""leasectl start-over, and what show, who and stuck say about unfinished work, in each database that can hold the output."""
+"""leasectl start-over, and what show, who and stuck say about unfinished work, in each kind of database."""
 
 import json
 import secrets
