@@ -189,12 +189,14 @@ def test_open_edit__shows_in_stuck(place, job):
 
 
 def test_cancel__stops_it_until_a_retry(place, job):
-    job.hooks[20] = lambda _: job.client.cancel("settlement", job.run)
-    job.hooks[30] = lambda _: eventually(lambda: not job.client._renewals.leases, 60, "the holder learns of it")
-    with pytest.raises(Exception, match=r"no longer|LE101|ended|lost|revoked"):
-        job(ttl=9)
-    job.hooks.clear()
-    assert job() is Outcome.STOPPED and job.paid()[0] < CONTRACTS
+    def pay(chunk):
+        if chunk.position == 20:
+            operate(place, job, "cancel")
+        return job.pay(chunk)
+
+    with pytest.raises(leasehold.LeaseLost):
+        job(pay)
+    assert job() is Outcome.STOPPED and job.paid()[0] == 20
     place.ctl("retry", f"settlement/{job.run}", "--actor", "ann", "--reason", "a test")
     assert (job(), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
@@ -206,6 +208,10 @@ def test_restored_database__is_not_taken_for_finished_or_paid_again(place, job):
         with pytest.raises(leasehold.LeaseError, match="start-over|stuck"):
             job()
     assert (state_of(place, job.run), job.paid()) == ("failed", ALL_AT_70) and job.run in stuck(place, job)
+    place.ctl("retry", f"settlement/{job.run}", "--actor", "ann", "--reason", "a test")
+    with pytest.raises(leasehold.BasisChanged):
+        job()
+    assert (job(discard=job.discard), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 
 def test_dropped_table__does_not_pay_again(job):
@@ -319,7 +325,7 @@ def test_parts_elsewhere__commit_once_and_stop_with_their_attempt(wide_job):
 
     with pytest.raises(leasehold.NotCommitted, match="dispatch returned before"):
         job(parts=2, dispatch=dispatch)
-    with pytest.raises(Exception, match=r"no longer|ended|lost|expired"):
+    with pytest.raises(leasehold.LeaseLost):
         sent[0].run(job.pay, job.database)
     assert job.paid()[0] == 20
     assert (job(parts=2, dispatch=dispatch), job.paid()) == (Outcome.FINISHED, ALL_AT_70)

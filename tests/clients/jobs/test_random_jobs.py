@@ -1,4 +1,4 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 400
+# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 400
 """Two hosts call a job on a timer, under random faults. The application's tables must show each month paid once."""
 
 import contextlib
@@ -13,11 +13,13 @@ from pathlib import Path
 from applications import python
 from java_client import JAVA
 from kafka import JVM_QUICK
+from mysql import MARIADB, MYSQL
 from mysql_fixtures import chosen_flavor, running_server
 from postgres import Postgres
 from royalties import fill, java_sources
 from shops import mysql_shop, postgresql_shop
-from spring_builds import compile_java, join, kit, libraries, starter
+from spring_builds import OPTIONAL, compile_java, join, kit, libraries, starter
+from system import temporary_folder
 from waiting import eventually
 
 SEED = int(os.environ.get("LEASE_TEST_SEED", "7"))
@@ -128,8 +130,9 @@ def prepare(shop, place):
 
 
 def test_django_on_postgresql(place, tmp_path):
-    server = Postgres(tmp_path / "postgres").create().start()
-    try:
+    with temporary_folder(in_memory=True) as folder, contextlib.ExitStack() as stopping:
+        server = Postgres(f"{folder}/postgres").start()
+        stopping.callback(server.stop)
         shop = prepare(postgresql_shop(server.create_database()), place)
         settings = {key.upper(): value for key, value in shop.login.items()} | {"NAME": shop.login["database"]}
         environment = {"DATABASE": json.dumps(settings | {"ENGINE": "django.db.backends.postgresql"})}
@@ -144,20 +147,13 @@ def test_django_on_postgresql(place, tmp_path):
                 tmp_path,
             )
         )
-    finally:
-        server.stop()
 
 
 def test_spring_on_mysql(place, tmp_path):
-    classpath = starter() + kit() + libraries(4)
-    command = [
-        *JAVA,
-        *JVM_QUICK,
-        "-cp",
-        join([compile_java("jobs", java_sources(4), classpath), *classpath]),
-        "shop.Host",
-    ]
-    with running_server(chosen_flavor()) as server:
+    classes = compile_java("jobs", java_sources(4), starter() + kit() + libraries(4))
+    needed = [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
+    command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *starter(), *needed]), "shop.Host"]
+    with running_server(MYSQL if chosen_flavor() == MARIADB else chosen_flavor()) as server:
         shop = prepare(mysql_shop(server.create_database()), place)
         environment = {"DATABASE": shop.jdbc_url} | place.environment()
         check(Site(place, shop, lambda: (server.kill(), server.start()), command, environment, tmp_path))

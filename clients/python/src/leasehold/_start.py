@@ -121,7 +121,8 @@ def _obtain(
                 if not granted() and gives_up(result):
                     raise refusal(result | {"outcome": "held"})
                 if said != (said := _obstacle(result)):
-                    log.warning("%s/%s waits for %s", kind, name, said)
+                    is_routine = said.startswith(f"{kind}/{name} of")
+                    (log.info if is_routine else log.warning)("%s/%s waits for %s", kind, name, said)
                 link.lock.wait_for(granted, min(interval, left))
             elif result["outcome"] == "busy" and result.get("reason") not in ("paused", "max_held") and left > -BUSY_S:
                 link.lock.wait_for(granted, RETRY_S)

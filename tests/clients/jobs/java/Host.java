@@ -7,7 +7,7 @@ import org.springframework.jdbc.core.JdbcTemplate;
 /** A host of test_random_jobs.py: on a timer, it calls the job of each month in the table `calendar`. */
 public final class Host {
     public static void main(String[] seed) throws InterruptedException {
-        var beans = Distributor.start(new Class<?>[0], "ttl=4s", "wait=5s", "spring.batch.jdbc.initialize-schema=never",
+        var beans = Distributor.start(new Class<?>[0], "ttl=4s", "wait=5s",
                 "spring.datasource.hikari.connection-timeout=2000");
         var royalties = beans.getBean(Distributor.Royalties.class);
         var jdbc = beans.getBean(JdbcTemplate.class);

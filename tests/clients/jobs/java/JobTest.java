@@ -192,7 +192,7 @@ class JobTest extends Books {
 
     @Test
     void aCancelStopsItUntilARetry() throws Exception {
-        assertThrows(RuntimeException.class, () -> royalties.settle(name, job -> {
+        assertThrows(LeaseLostException.class, () -> royalties.settle(name, job -> {
             job.step("before", () -> { });
             operate("cancel");
             payAll(job);
@@ -213,6 +213,8 @@ class JobTest extends Books {
         OTHER.update("DELETE FROM leasehold_job WHERE run = ?", run);
         assertSays("does not show", assertThrows(LeaseException.class, () -> royalties.settle(name, this::payAll)));
         assertSays("stuck", assertThrows(LeaseException.class, () -> royalties.settle(name, this::payAll)));
+        operate("retry");
+        assertThrows(BasisChangedException.class, () -> royalties.settle(name, this::payAll));
         assertAllPaidAt(70);
     }
 

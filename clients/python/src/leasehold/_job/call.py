@@ -11,7 +11,7 @@ from .._link.kafka import log
 from .._run import Run
 from .._wire import Json
 from .period import Period, Plan
-from .record import PERIOD, TABLE, Record, Row
+from .record import PERIOD, Record, Row
 from .transactions import Transactions
 
 
@@ -66,31 +66,11 @@ def call(
             if state != "finished":
                 raise LeaseError(f"{label} has failed and needs an operator: see leasectl stuck") from refusal
             if record.read(transactions).get(PERIOD, Row()).state not in ("complete", "finished"):
-                raise _lose_record(start({"again": True}, patience.has_ended), "has finished") from refusal
+                Period(start({"again": True}, patience.has_ended), plan, transactions).disown("has finished")
             record.mark_finished(transactions)
             return _logged(label, Outcome.ALREADY_FINISHED)
-        if rows is None and run.attempt > 1 and not _has_record(run, record, transactions):
-            raise _lose_record(run, "has had an attempt")
-        Period(run, plan, transactions).settle()
+        Period(run, plan, transactions).settle(is_table_new=rows is None)
     return _logged(label, Outcome.FINISHED)
-
-
-def _has_record(run: Run, record: Record, transactions: Transactions) -> bool:
-    try:
-        return bool(record.read(transactions))
-    except BaseException as error:
-        run._abort(error)
-        raise
-
-
-def _lose_record(run: Run, fact: str) -> LeaseError:
-    """Only an operator can tell whether the output was lost with the record, so the run fails for good."""
-    cause = (
-        f"it {fact}, but {TABLE} in this database does not show that. Was the database restored, or does another "
-        "one use the same job name? If the output is incomplete, delete it and use leasectl start-over"
-    )
-    run._abort(cause, code="record_lost", retry=False)
-    return LeaseError(f"{run.kind}/{run.name} did not begin: {cause}")
 
 
 def _logged(label: str, outcome: Outcome) -> Outcome:

@@ -17,7 +17,7 @@ from .._attempt.ledger import Fact
 from .._basis import pin
 from .._db import sql
 from .._db.database import Source
-from .._errors import LeaseLost, NotCommitted
+from .._errors import LeaseError, LeaseLost, NotCommitted
 from .._link.kafka import log
 from .._wire import encode
 from .record import Record, Row
@@ -164,6 +164,10 @@ def transaction(transactions: Transactions, attempt: Attempt) -> Iterator[tuple[
         with transactions.begin(attempt) as opened:
             scope.handle = opened.handle
             yield opened, scope
+    except Exception as error:
+        if isinstance(error, LeaseError) or sql.sqlstate(error) != "LE101":
+            raise
+        raise LeaseLost(f"a fenced table refused {attempt}: {sql.message_of(error).splitlines()[0]}") from error
     finally:
         chunk_scope.reset(token)
 

@@ -7,7 +7,7 @@ import hashlib
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
+from typing import Any, NoReturn
 
 from .. import _frameworks
 from .._attempt.checks import ChunkScope
@@ -18,7 +18,7 @@ from .._run import Run
 from .._wire import check_name, reason_of
 from . import chunks
 from .chunks import Chunk, Part, Work
-from .record import PERIOD, Record, Row
+from .record import PERIOD, TABLE, Record, Row
 from .transactions import Transactions
 
 COMPARE_S, COMPARE_SHARE = 1, 0.1  # comparisons may take this long, plus this share of the attempt's time
@@ -62,7 +62,7 @@ class Period(chunks.Progress):
         self._record = Record(f"{run.kind}/{run.name}", run.fence)
         self._rows: dict[str, Row] = {}
         self._began, self._compared_s, self._report_at = clock(), 0.0, 0.0
-        self._has_deferred, self._stop = False, threading.Event()
+        self._has_deferred, self._is_mixed, self._stop = False, False, threading.Event()
         grant = run.kind, run.name, plan.period, run.fence, run.claim_id, run._has_pin
         self._parts = [
             Part(*grant, step, number, plan.counts[step], plan.start)
@@ -70,14 +70,30 @@ class Period(chunks.Progress):
             for number in range(plan.counts[step])
         ]
 
-    def settle(self) -> None:
+    def disown(self, fact: str) -> NoReturn:
+        """Only an operator can tell whether the output was lost with the record, so the run fails for good."""
+        cause = (
+            f"it {fact}, but {TABLE} in this database does not show that. Was the database restored, or does another "
+            "one use the same job name? If the output is incomplete, delete it and use leasectl start-over"
+        )
         try:
+            self._record.take_over(self._transactions)
+            self._set_mixed()
+        finally:
+            self._run._abort(cause, code="record_lost", retry=False)
+        raise LeaseError(f"{self._run} did not begin: {cause}")
+
+    def settle(self, is_table_new: bool) -> None:
+        try:
+            if is_table_new and self._run.attempt > 1 and not self._record.read(self._transactions):
+                self.disown("has had an attempt")
             self._settle()
         except BaseException as error:
             is_changed = isinstance(error, BasisChanged)
             if is_changed and self._has_deferred:
-                self._mark_mixed()
-            is_blocked = is_changed and self._plan.discard is None and self._has_output and not self._is_all_done
+                self._spoil()
+            is_doomed = self._is_mixed or (self._has_output and not self._is_all_done)
+            is_blocked = is_changed and self._plan.discard is None and is_doomed
             self._run._abort(error, code="basis_changed" if is_blocked else None, progress=self._describe())
             raise
         self._run._finish_checked()
@@ -106,7 +122,8 @@ class Period(chunks.Progress):
             return
         sources = self._attempt.basis.sources()
         basis = " ".join(hashlib.sha256(text.encode()).hexdigest() for _, text in sources)
-        if not self._has_output:
+        self._is_mixed = period.state == "mixed"
+        if not (self._has_output or self._is_mixed):
             with self._transactions.begin() as (_, driver, _):
                 self._record.reset(driver, basis, self._rows)
             self._rows = {}
@@ -135,8 +152,8 @@ class Period(chunks.Progress):
 
     def _objection(self, period: Row, basis: str, labels: list[str]) -> str | None:
         """Why the committed chunks cannot be continued."""
-        if period.state == "mixed":
-            return "what it reads changed between its chunks"
+        if self._is_mixed:
+            return "an earlier attempt has left output that cannot be continued"
         if any(row.state in ("loose", "torn") for row in self._rows.values()):
             return "a chunk committed writes by itself, so its position may be behind its output"
         if gone := {key for key, row in self._rows.items() if row.commits} - {part._key for part in self._parts}:
@@ -156,13 +173,12 @@ class Period(chunks.Progress):
                 "and use leasectl start-over",
             )
         log.warning("%s starts over after %s: %s", run, self._describe(), cause)
-        with self._transactions.begin() as (_, driver, _):  # in case the function commits a part of its work
-            self._record.update_period(driver, state="mixed")
+        self._set_mixed()  # in case the function commits a part of its work
         with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
             chunks.call(discard, Chunk(self._parts[0], None, opened.connection), self._attempt, scope)
             self._record.reset(opened.driver, basis, self._rows)
             scope.is_deferred = False
-        self._rows = {}
+        self._rows, self._is_mixed = {}, False
 
     def _add_parts(self) -> None:
         if missing := [part._key for part in self._parts if part._key not in self._rows]:
@@ -204,12 +220,16 @@ class Period(chunks.Progress):
         if errors:
             raise next((one for one in errors if isinstance(one, BasisChanged)), errors[0])
 
-    def _mark_mixed(self) -> None:
+    def _set_mixed(self) -> None:
+        with self._transactions.begin() as (_, driver, _):
+            self._record.update_period(driver, state="mixed")
+        self._is_mixed = True
+
+    def _spoil(self) -> None:
         """Chunks may have committed since the change, so undoing it must not let the work continue."""
         try:
             if not self._is_all_done:
-                with self._transactions.begin() as (_, driver, _):
-                    self._record.update_period(driver, state="mixed")
+                self._set_mixed()
         except Exception as error:
             log.warning("could not record that %s must start over: %s", self._run, error)
 

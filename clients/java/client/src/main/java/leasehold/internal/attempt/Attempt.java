@@ -168,10 +168,16 @@ public class Attempt {
 
     /** One of the work's own statements failed. A fenced table's error is a refusal, even if the work catches it. */
     public void noteError(Throwable error) {
-        if (Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES)
-                .anyMatch(cause -> cause instanceof SQLException sql && "LE101".equals(sql.getSQLState()))) {
+        if (refusalIn(error) != null) {
             ledger.noteRefusal();
         }
+    }
+
+    /** The database's refusal of a stale fence among the causes, or null. */
+    public static SQLException refusalIn(Throwable error) {
+        return (SQLException) Stream.iterate(error, Objects::nonNull, Throwable::getCause).limit(CAUSES)
+                .filter(cause -> cause instanceof SQLException sql && "LE101".equals(sql.getSQLState())).findFirst()
+                .orElse(null);
     }
 
     /** Comes before the first output. Throws LeaseLostException if that is too late. */

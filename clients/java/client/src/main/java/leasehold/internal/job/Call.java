@@ -87,7 +87,7 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
         var period = new Period(run, attemptOf.apply(run), history);
         try {
             if (rows == null && run.attempt() > 1 && history.read().isEmpty()) {
-                throw loseRecord(run, "has had an attempt");
+                throw period.disown("has had an attempt");
             }
             if (!period.begin()) {
                 return period.finish();
@@ -111,18 +111,10 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
             throw new LeaseException(history.run() + " has failed and needs an operator: see leasectl stuck", refusal);
         }
         if (!history.markFinished()) {
-            throw loseRecord(starter.apply(true, new Patience()), "has finished");
+            Run run = starter.apply(true, new Patience());
+            throw new Period(run, attemptOf.apply(run), history).disown("has finished");
         }
         return JobOutcome.ALREADY_FINISHED;
-    }
-
-    /** Only an operator can tell whether the output was lost with the record, so the run fails for good. */
-    private LeaseException loseRecord(Run run, String fact) {
-        String cause = "it " + fact + ", but " + Table.NAME + " in this database does not show that. Was the database "
-                + "restored, or does another one use the same job name? If the output is incomplete, delete it and use "
-                + "leasectl start-over";
-        attemptOf.apply(run).abort(cause, Wire.object().put("code", "record_lost").put("retry", false));
-        return new LeaseException(history.run() + " did not begin: " + cause);
     }
 
     private boolean isOwn(JsonNode result) {

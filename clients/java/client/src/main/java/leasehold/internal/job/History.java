@@ -8,6 +8,7 @@ import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.LeaseScope;
+import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Link;
@@ -29,9 +30,14 @@ public record History(Backend backend, Table table, Transactions transactions, S
         try (scope) {
             transactions.run(lease, work, backend.isInTestTransaction());
             hasCommitted = true;
-        } catch (RuntimeException error) {
-            throw error;
         } catch (Exception error) {
+            SQLException refusal = error instanceof LeaseException ? null : Attempt.refusalIn(error);
+            if (refusal != null) {
+                throw new LeaseLostException("a fenced table refused " + run + ": " + refusal.getMessage(), error);
+            }
+            if (error instanceof RuntimeException unchecked) {
+                throw unchecked;
+            }
             if (error instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }

@@ -78,6 +78,15 @@ public final class Period {
         }
     }
 
+    /** Only an operator can tell whether the output was lost with the record. Returns the error to throw. */
+    synchronized LeaseException disown(String fact) {
+        String cause = "it " + fact + ", but " + Table.NAME + " in this database does not show that. Was the database "
+                + "restored, or does another one use the same job name? If the output is incomplete, delete it and use "
+                + "leasectl start-over";
+        failForGood(cause, "record_lost");
+        return new LeaseException(run + " did not begin: " + cause);
+    }
+
     /** False if an earlier attempt has done everything but the finish. */
     synchronized boolean begin() {
         parts.putAll(history.takeOver(run.fence()));
@@ -87,7 +96,7 @@ public final class Period {
         }
         List<Source> sources = attempt.checks.sources();
         basis = sources.stream().map(Source::digest).collect(Collectors.joining(" "));
-        if (!hasOutput()) {
+        if (!hasOutput() && !period.is("mixed")) {
             history.transact(null, open -> reset(open.connection()));
             parts.clear();
         } else if ((objection = findObjection(sources)) == null) {
@@ -329,13 +338,23 @@ public final class Period {
         }
         String cause = "it committed writes but no chunk, so a later call could repeat them. Write the output in "
                 + "inChunks or step, and write nothing before an early return. Then see leasectl stuck";
-        attempt.abort(cause, Wire.object().put("code", "outside_chunks").put("retry", false));
+        failForGood(cause, "outside_chunks");
         throw new IllegalStateException(run + " has failed: " + cause);
+    }
+
+    /** The table says so too, so that not even an operator's retry adds to the unknown output. */
+    private void failForGood(String cause, String code) {
+        try {
+            period = period != null ? period : history.takeOver(run.fence()).get(History.PERIOD);
+            update(period.next("mixed", null));
+        } finally {
+            attempt.abort(cause, Wire.object().put("code", code).put("retry", false));
+        }
     }
 
     private String findObjection(List<Source> sources) {
         if (period.is("mixed")) {
-            return "what it reads changed between its chunks";
+            return "an earlier attempt has left output that cannot be continued";
         }
         if (parts.values().stream().anyMatch(row -> row.is("loose") || row.is("torn"))) {
             return "it committed writes that its position does not show";
