@@ -55,6 +55,51 @@ LANGUAGE sql AS $$
    WHERE p_column IS NOT NULL
 $$;
 
+-- Each schema can guard the same type. The guard's tables and functions know a guard by
+-- its key: the type, and for a further schema also @ and a number. Users name it <type>@<schema>.
+CREATE OR REPLACE VIEW lease.guard_names AS
+  SELECT g.type AS key, t.type, t.schema_name, t.table_name, t.type || '@' || t.schema_name AS name
+    FROM lease.guarded g LEFT JOIN pg_class c ON c.oid = g.relation LEFT JOIN pg_namespace n ON n.oid = c.relnamespace,
+         LATERAL (SELECT split_part(g.type, '@', 1), coalesce(n.nspname, g.schema_name)::text,
+                         coalesce(c.relname, g.table_name)::text) t (type, schema_name, table_name);
+
+-- The key for a name, or for a type that only one schema guards. Otherwise the cause.
+CREATE OR REPLACE FUNCTION lease.find_guard(p_name text, OUT key text, OUT cause text)
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  v_type constant text := split_part(p_name, '@', 1);
+  v_schema text;
+BEGIN
+  SELECT CASE count(*) WHEN 1 THEN min(n.key) END INTO key FROM lease.guard_names n WHERE p_name IN (n.type, n.name, n.key);
+  IF key IS NULL THEN
+    SELECT min(n.schema_name) INTO v_schema FROM lease.guard_names n WHERE n.type = v_type;
+    cause := CASE WHEN v_schema IS NULL THEN format('no table is guarded as %s', coalesce(p_name, 'NULL'))
+                  WHEN p_name <> v_type THEN format('%s is guarded in schema %s, but not in %s', v_type, v_schema,
+                                                    substr(p_name, length(v_type) + 2))
+                  ELSE format('several schemas guard %1$s: name one, as in %1$s@%2$s; a client of 0.4.0 or later '
+                              'follows its search_path', v_type, v_schema) END;
+  END IF;
+END
+$$;
+
+-- A migration that is repeated after its tables were dropped finds its own registration.
+CREATE OR REPLACE FUNCTION lease.forget_dropped(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM lease.unguard_table(n.name) FROM lease.guarded g JOIN lease.guard_names n ON n.key = g.type
+    WHERE (g.type = p_type OR n.type = split_part(p_type, '@', 1) AND to_regnamespace(quote_ident(n.schema_name)) IS NULL)
+      AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation);
+END
+$$;
+
+-- The key of the type's guard in the table's schema, or else a free one.
+CREATE OR REPLACE FUNCTION lease.key_for(p_table regclass, p_type text) RETURNS text
+LANGUAGE sql AS $$
+  SELECT coalesce(min(n.key) FILTER (WHERE to_regnamespace(quote_ident(n.schema_name)) = c.relnamespace),
+                  p_type || '@' || max(coalesce(nullif(split_part(n.key, '@', 2), '')::int, 1)) + 1, p_type)
+    FROM lease.guard_names n LEFT JOIN pg_class c ON c.oid = p_table WHERE n.type = p_type
+$$;
+
 CREATE OR REPLACE FUNCTION lease.assert_registrar() RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -71,10 +116,12 @@ $$;
 
 CREATE OR REPLACE FUNCTION lease.unguard_table(p_type text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  g constant lease.guarded := lease.registered(p_type);
 BEGIN
-  PERFORM lease.drop_side_guard(lease.registered(p_type));
-  DELETE FROM lease.side_row r WHERE r.type = p_type;
-  DELETE FROM lease.guarded g WHERE g.type = p_type;
+  PERFORM lease.drop_side_guard(g);
+  DELETE FROM lease.side_row r WHERE r.type = g.type;
+  DELETE FROM lease.guarded x WHERE x.type = g.type;
 END
 $$;
 

@@ -1,11 +1,22 @@
 -- Pins: the calls with which a holder copies its grant into this database. docs/own-database.md has the protocol.
 -- Each is a READ COMMITTED transaction of its own and can be repeated. USAGE on the schema lease_guard allows all of them.
 
-CREATE OR REPLACE VIEW lease_guard.types AS SELECT g.type, true AS needs_pin FROM lease.guarded g;
+-- `guard` is the name that pin_rows takes. It has the schema in which the session's search_path finds the guarded table's
+-- name. If that schema has no guard, the pin is refused.
+CREATE OR REPLACE VIEW lease_guard.types AS
+  SELECT n.type, true AS needs_pin,
+         CASE WHEN count(*) FILTER (WHERE s.nspname = n.schema_name) = 1 THEN min(n.name) FILTER (WHERE s.nspname = n.schema_name)
+              WHEN count(DISTINCT s.nspname) = 1 THEN n.type || '@' || min(s.nspname::text)
+              WHEN count(*) = 1 THEN min(n.name) ELSE n.type END AS guard
+    FROM lease.guard_names n
+    LEFT JOIN pg_class c ON c.oid = to_regclass(quote_ident(n.table_name)) AND c.relkind IN ('r', 'p')
+    LEFT JOIN pg_namespace s ON s.oid = c.relnamespace
+   GROUP BY n.type;
 
 -- A run that pins no rows, for the sake of a fenced table, has one row without a resource.
 CREATE OR REPLACE VIEW lease_guard.pinned AS
-  SELECT x.type || '/' || i AS resource, p.run, p.holder, p.fence, p.lease_until AS until
+  SELECT split_part(x.type, '@', 1) || '/' || i AS resource, p.run, p.holder, p.fence, p.lease_until AS until,
+         (SELECT n.name FROM lease.guard_names n WHERE n.key = x.type) AS guard
     FROM lease.pin p LEFT JOIN lease.pin_part x USING (fence), unnest(coalesce(x.ids, '{*}')) i
    WHERE p.lease_until > clock_timestamp() AND (x.fence IS NOT NULL OR p.state = 'held' AND p.digest IS NOT NULL);
 
@@ -119,49 +130,64 @@ BEGIN
 END
 $$;
 
-CREATE OR REPLACE FUNCTION lease_guard.pin_rows(p_fence bigint, p_claim_id text, p_type text, p_ids text,
+-- pin_rows. p_seen is what the type means to the caller's session, or NULL if p_name has a schema.
+CREATE OR REPLACE FUNCTION lease_guard.pin_part(p_fence bigint, p_claim_id text, p_name text, p_seen text, p_ids text,
   OUT outcome text, OUT detail text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '20ms'
 SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
 DECLARE
   v_ids constant text[] := lease.parse_ids(p_ids);
   v_hash constant bytea := sha256(convert_to(coalesce(p_ids, ''), 'UTF8'));
+  v_type text;
+  v_cause text;
   v_met bigint[];
 BEGIN
   PERFORM lease.assert_pin_call();
+  SELECT * INTO v_type, v_cause FROM lease.find_guard(p_name);
+  IF v_type IS NOT NULL AND p_seen IS NOT NULL THEN
+    SELECT * INTO v_type, v_cause FROM lease.find_guard(p_seen);
+  END IF;
   PERFORM FROM lease.pin p WHERE p.fence = p_fence FOR SHARE;   -- so that it gets no part after its end
   outcome := nullif(lease.pin_state(p_fence, p_claim_id), 'intact');
   IF outcome IS NOT NULL THEN
     RETURN;
-  ELSIF EXISTS (SELECT FROM lease.pin_part x WHERE x.fence = p_fence AND x.type = p_type AND x.hash = v_hash) THEN
+  ELSIF EXISTS (SELECT FROM lease.pin_part x WHERE x.fence = p_fence AND x.type = v_type AND x.hash = v_hash) THEN
     outcome := 'pinned';
     RETURN;
   ELSIF EXISTS (SELECT FROM lease.pin p WHERE p.fence = p_fence AND p.digest IS NOT NULL) THEN
     RAISE EXCEPTION 'the pin is sealed: the run may have read these rows already' USING ERRCODE = 'invalid_parameter_value';
-  ELSIF NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type) THEN
-    RAISE EXCEPTION 'no table is guarded as %', p_type USING ERRCODE = 'LE012';
+  ELSIF v_type IS NULL THEN
+    RAISE EXCEPTION '%', v_cause USING ERRCODE = 'LE012';
   END IF;
 
-  v_met := array_remove(CASE WHEN v_ids IS NULL THEN lease.runs_over(ARRAY[p_type]) || lease.table_fence(p_type)
-                             ELSE lease.side_stamps(p_type, v_ids) END, p_fence);
-  SELECT * INTO outcome, detail FROM lease.displace_pins(p_fence, p_type, v_ids IS NULL, v_met);
+  v_met := array_remove(CASE WHEN v_ids IS NULL THEN lease.runs_over(ARRAY[v_type]) || lease.table_fence(v_type)
+                             ELSE lease.side_stamps(v_type, v_ids) END, p_fence);
+  SELECT * INTO outcome, detail FROM lease.displace_pins(p_fence, v_type, v_ids IS NULL, v_met);
   IF outcome IS NOT NULL THEN
     RETURN;
   ELSIF v_ids IS NULL THEN
-    PERFORM lease.stamp_table(p_type, p_fence, ARRAY[p_fence]);
-  ELSIF lease.side_stamp(p_type, p_fence, v_ids, v_met || p_fence, NULL) < cardinality(v_ids) THEN
+    PERFORM lease.stamp_table(v_type, p_fence, ARRAY[p_fence]);
+  ELSIF lease.side_stamp(v_type, p_fence, v_ids, v_met || p_fence, NULL) < cardinality(v_ids) THEN
     RAISE EXCEPTION 'another run took a row in between' USING ERRCODE = 'object_in_use';
   END IF;
-  INSERT INTO lease.pin_part (fence, type, hash, ids) VALUES (p_fence, p_type, v_hash, v_ids);
+  INSERT INTO lease.pin_part (fence, type, hash, ids) VALUES (p_fence, v_type, v_hash, v_ids);
   outcome := 'pinned';
 EXCEPTION
   WHEN lock_not_available OR deadlock_detected THEN
     outcome := 'busy';
-    detail := format('an open transaction is using rows of %s', p_type);
+    detail := format('an open transaction is using rows of %s', p_name);
   WHEN object_in_use OR SQLSTATE 'LE012' OR SQLSTATE 'LE014' THEN
     outcome := CASE SQLSTATE WHEN 'LE012' THEN 'not_guarded' WHEN 'LE014' THEN 'unknown' ELSE 'busy' END;
     detail := SQLERRM;
 END
+$$;
+
+-- It runs as its caller, whose search_path it must see.
+CREATE OR REPLACE FUNCTION lease_guard.pin_rows(p_fence bigint, p_claim_id text, p_type text, p_ids text,
+  OUT outcome text, OUT detail text)
+LANGUAGE sql AS $$
+  SELECT * FROM lease_guard.pin_part(p_fence, p_claim_id, p_type,
+                                     (SELECT t.guard FROM lease_guard.types t WHERE t.type = p_type), p_ids)
 $$;
 
 -- That of a member's rows that belong to these resources. NULL: to any.
@@ -190,7 +216,8 @@ BEGIN
   END IF;
   detail := (SELECT p.digest FROM lease.pin p WHERE p.fence = p_fence);
   IF detail IS NULL THEN
-    SELECT encode(sha256(convert_to(coalesce(string_agg(concat_ws(' ', m.type, m.no, lease.digest_of_member(m, t.ids)), ','
+    SELECT encode(sha256(convert_to(coalesce(string_agg(concat_ws(' ', split_part(m.type, '@', 1), m.no,
+                                                                  lease.digest_of_member(m, t.ids)), ','
                                                         ORDER BY m.type, m.no), ''), 'UTF8')), 'hex') INTO detail
       FROM (SELECT x.type, CASE WHEN bool_and(x.ids IS NOT NULL) THEN array_agg(i) END AS ids
               FROM lease.pin_part x LEFT JOIN LATERAL unnest(x.ids) i ON true WHERE x.fence = p_fence GROUP BY x.type) t
@@ -261,7 +288,8 @@ BEGIN
   IF p_type IS NULL OR p_id IS NULL THEN
     RAISE EXCEPTION 'invalid argument: the type or the id is NULL' USING ERRCODE = 'invalid_parameter_value';
   END IF;
-  outcome := CASE WHEN NOT EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type) THEN 'not_guarded'
+  SELECT * INTO p_type, detail FROM lease.find_guard(p_type);
+  outcome := CASE WHEN p_type IS NULL THEN 'not_guarded'
                   WHEN lease.side_missing(p_type, ARRAY[p_id]) IS NULL THEN 'found' ELSE 'absent' END;
 EXCEPTION WHEN lock_not_available OR deadlock_detected THEN
   outcome := 'busy';

@@ -58,20 +58,20 @@ static void keep_open_result(void *context, const struct app_row *row) {
 }
 
 /* A live pin, or else an expired one whose transaction is open. */
-static bool find_pin(struct cli *cli, struct app_db *db, const char *type, struct pins_holder *ret_pin, struct answer *answer,
+static bool find_pin(struct cli *cli, struct app_db *db, const struct pins_type *type, struct pins_holder *ret_pin, struct answer *answer,
                      struct error *error) {
     const char *resource = cli->arguments.words[0];
     struct open_result found = {ret_pin, answer};
     return pins_find_holder(db, type, resource, ret_pin, error) &&
            (ret_pin->run[0] != '\0' ||
-            app_reports_find_open_results(cli, db, type, resource + strlen(type) + 1, &(struct app_reader){keep_open_result, &found}, error));
+            app_reports_find_open_results(cli, db, type->name, resource + strlen(type->type) + 1, &(struct app_reader){keep_open_result, &found}, error));
 }
 
-static bool find_state(struct app_db *db, const char *type, const char *resource, const struct pins_holder *pin,
+static bool find_state(struct app_db *db, const struct pins_type *type, const char *resource, const struct pins_holder *pin,
                        const struct row_state **ret_state, struct error *error) {
-    const char *id = resource + strlen(type) + 1;
+    const char *id = resource + strlen(type->type) + 1;
     struct app_answer row = {.outcome = "found"};
-    if (strcmp(id, "*") != 0 && !app_db_call(db, "find_row", (const char *const[]){type, id}, 2, &row, error))
+    if (strcmp(id, "*") != 0 && !app_db_call(db, "find_row", (const char *const[]){type->name, id}, 2, &row, error))
         return false;
     const struct row_state *state = row_states;
     while (state->outcome != NULL && strcmp(state->outcome, row.outcome) != 0)
@@ -112,12 +112,12 @@ static void print_pin(struct cli *cli, const char *resource, const struct pins_h
 static bool ask_application(struct cli *cli, const char *type, struct answer *answer, bool *ret_found, struct error *error) {
     const char *resource = cli->arguments.words[0];
     struct app_db *db = NULL;
-    enum pins_guard guard = PINS_UNGUARDED;
+    struct pins_type found;
     struct pins_holder pin;
     const struct row_state *state = NULL;
-    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, error) && pins_find_guard(db, type, &guard, error);
-    *ret_found = is_ok && guard == PINS_NEEDED;
-    if (*ret_found && (is_ok = find_pin(cli, db, type, &pin, answer, error) && find_state(db, type, resource, &pin, &state, error)))
+    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, error) && pins_find_guard(db, type, &found, error);
+    *ret_found = is_ok && found.guard == PINS_NEEDED;
+    if (*ret_found && (is_ok = find_pin(cli, db, &found, &pin, answer, error) && find_state(db, &found, resource, &pin, &state, error)))
         print_pin(cli, resource, &pin, state, answer);
     app_db_free(db);
     return is_ok;

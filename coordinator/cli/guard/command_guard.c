@@ -158,9 +158,11 @@ static enum cli_exit run_add(struct cli *cli) {
     guard_sql_literal(&sql, arguments_text(arguments, "type"));
     buf_append_text(&sql, ", table_name, is_protected::text, detail FROM ");
     bool is_ok = guard_sql_add(&sql, arguments, &error);
-    buf_append_text(&refill, "SELECT lease.fill_side_rows("); /* for the rows inserted before the triggers existed */
-    guard_sql_literal(&refill, arguments_text(arguments, "type"));
-    buf_append_byte(&refill, ')');
+    /* For the rows that were inserted before the triggers existed. */
+    buf_append_text(&refill, "SET LOCAL search_path TO DEFAULT; "
+                             "SELECT lease.fill_side_rows(g.type) FROM lease.guarded g WHERE g.relation = ");
+    guard_sql_literal(&refill, arguments->words[0]);
+    buf_append_text(&refill, "::regclass");
     const struct statement statement = {
         .sql = buf_text(&sql),
         .afterwards = buf_text(&refill),
@@ -196,7 +198,7 @@ static enum cli_exit run_ls(struct cli *cli) {
     if (mysql_guard_applies(cli))
         return mysql_guard_ls(cli, protection_columns);
     const struct statement statement = {
-        .sql = "SELECT type, table_name, is_protected::text, detail FROM lease.guard_protection",
+        .sql = "SELECT split_part(type, '@', 1), table_name, is_protected::text, detail FROM lease.guard_protection",
         .columns = protection_columns,
         .note_if_empty = "no table is guarded",
     };
@@ -227,10 +229,22 @@ static enum cli_exit run_check(struct cli *cli) {
     return code;
 }
 
+/* The guard that a type means under the login's search_path. The view of release 0.3.0 lacks that column. */
+static void append_guard_name(struct buf *sql, const char *type) {
+    buf_append_text(sql, "coalesce((SELECT to_jsonb(t) ->> 'guard' FROM lease_guard.types t WHERE t.type = ");
+    guard_sql_literal(sql, type);
+    buf_append_text(sql, "), ");
+    guard_sql_literal(sql, type);
+    buf_append_byte(sql, ')');
+}
+
 static enum cli_exit call_with_word(struct cli *cli, const char *function, const char *note) {
     struct buf sql = BUF_INIT;
     buf_appendf(&sql, "SELECT lease.%s(", function);
-    guard_sql_literal(&sql, cli->arguments.words[0]);
+    if (cli->options.app_database != NULL && !arguments_has(&cli->arguments, "fenced"))
+        append_guard_name(&sql, cli->arguments.words[0]);
+    else
+        guard_sql_literal(&sql, cli->arguments.words[0]);
     buf_append_byte(&sql, ')');
     enum cli_exit code = CLI_YES;
     if (cli->command == &command_guard_remove && arguments_has(&cli->arguments, "print-sql"))
@@ -364,7 +378,8 @@ const struct cli_command command_guard_remove = {
     .usage = "TYPE | --fenced TABLE",
     .summary = "remove a guard",
     .help = "Removes the guard from the table and its related tables. While a live run covers a row, it changes\n"
-            "nothing and exits with status 1. In SQL: lease.unguard_table, lease.unfence_table.\n",
+            "nothing and exits with status 1. TYPE@DATABASE, or on PostgreSQL TYPE@SCHEMA, names the guard of another\n"
+            "one than that of --app-database. In SQL: lease.unguard_table, lease.unfence_table.\n",
     .examples = "$ leasectl guard remove album-contract\n  leases no longer block edits of that table\n",
     .options = remove_options,
     .words_least = 1,

@@ -41,19 +41,17 @@ static void name_triggers(struct fence *fence) {
         snprintf(fence->stem, sizeof fence->stem, "lease_guard_%s_fence_", fence->checksum);
 }
 
-/* The table's fence triggers, other than those of the stem. */
-static bool find_drops(struct fence *fence, struct buf *script) {
-    const char *const parameters[] = {fence->table.schema.text, fence->table.name.text, fence->stem};
-    return mysql_session_find_drops(&fence->session, mysql_embedded("queries/fence_triggers.sql"), parameters, 3,
+/* With `is_on_table`, the table's fence triggers other than the stem's; without, the stem's on other tables. */
+static bool find_drops(struct fence *fence, bool is_on_table, struct buf *script) {
+    const char *const parameters[] = {fence->table.schema.text, fence->table.name.text, fence->stem,
+                                      is_on_table ? "1" : "0"};
+    return mysql_session_find_drops(&fence->session, mysql_embedded("queries/fence_triggers.sql"), parameters, 4,
                                     script);
 }
 
 /* The schema and the name, as two values. */
 static void append_table(const struct fence *fence, struct buf *sql) {
-    if (strcmp(fence->table.schema.text, fence->session.database.text) == 0)
-        buf_append_text(sql, "CONVERT(DATABASE() USING utf8mb4)");
-    else
-        mysql_append_quoted(fence->table.schema.text, '\'', sql);
+    mysql_append_schema(fence->session.database.text, fence->table.schema.text, sql);
     buf_append_text(sql, ", ");
     mysql_append_quoted(fence->table.name.text, '\'', sql);
 }
@@ -89,10 +87,7 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
     struct buf name = BUF_INIT, column = BUF_INIT;
     buf_appendf(&name, "%s%s", fence->stem, event);
     mysql_append_quoted(fence->column, '`', &column);
-    buf_append_text(script, "DROP TRIGGER IF EXISTS ");
-    mysql_append_name(database, schema, name.data, script);
-    mysql_script_end_statement(script);
-    buf_append_text(script, "CREATE TRIGGER ");
+    buf_append_text(script, "CREATE TRIGGER IF NOT EXISTS ");
     mysql_append_name(database, schema, name.data, script);
     buf_appendf(script, " AFTER %s ON ", event);
     mysql_append_name(database, schema, fence->table.name.text, script);
@@ -121,9 +116,14 @@ static bool add_fence(struct fence *fence) {
     buf_append_text(&steps, ", ");
     mysql_append_quoted(fence->column, '\'', &steps);
     mysql_script_add(&steps, ", '%s')", fence->stem);
+    bool is_ok = find_drops(fence, false, &steps);
     add_trigger(fence, "insert", &steps);
     add_trigger(fence, "update", &steps);
-    bool is_ok = find_drops(fence, &steps) && mysql_session_deliver(&fence->session, "fence", fence->checksum, &steps);
+    buf_append_text(&steps, "CALL lease_guard.complete_fenced_table(");
+    append_table(fence, &steps);
+    mysql_script_add(&steps, ", '%s')", fence->stem);
+    is_ok = is_ok && find_drops(fence, true, &steps) &&
+            mysql_session_deliver(&fence->session, "fence", fence->checksum, &steps);
     buf_release(&steps);
     return is_ok;
 }
@@ -134,7 +134,7 @@ enum cli_exit mysql_fence_add(struct cli *cli) {
     long is_in_place = 0;
     bool is_ok = open_fence(&fence) && find_column(&fence);
     name_triggers(&fence);
-    if (is_ok && !prints) /* replacing intact triggers would leave the table open for a moment */
+    if (is_ok && !prints) /* even DDL that changes nothing waits for the table */
         is_ok = mysql_session_upgrade(&fence.session) &&
                 count(&fence, mysql_embedded("queries/fence_in_place.sql"), &is_in_place);
     is_ok = is_ok && (is_in_place || add_fence(&fence));
@@ -151,7 +151,7 @@ enum cli_exit mysql_fence_remove(struct cli *cli) {
     struct buf steps = BUF_INIT;
     long is_listed = 0;
     bool is_ok =
-        open_fence(&fence) && find_drops(&fence, &steps) &&
+        open_fence(&fence) && find_drops(&fence, true, &steps) &&
         (fence.session.version < MYSQL_FENCED_VERSION ||
          count(&fence, "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE table_schema = $1 AND table_name = $2",
                &is_listed));

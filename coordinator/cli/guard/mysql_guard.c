@@ -2,6 +2,7 @@
 #include "coordinator/cli/guard/mysql_guard.h"
 
 #include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_script.h"
 #include "coordinator/cli/guard/mysql_session.h"
 
@@ -12,6 +13,8 @@ enum {
     FINDING_COLUMNS = 6,
     TYPE_SIZE_MAX = 32,
 };
+
+#define IS_HERE "DATABASE() IS NULL OR table_schema = DATABASE()"
 
 bool mysql_guard_applies(const struct cli *cli) {
     return cli->options.app_database != NULL && app_db_dialect_of(cli->options.app_database) == APP_MYSQL;
@@ -26,22 +29,50 @@ static bool check_type(struct mysql_session *session, const char *type) {
                      "invalid type '%s': use a lower-case letter and up to 31 more letters, digits, - or _", type);
 }
 
+/* The start of a query over the nodes of the plan or, with `plan` NULL, over the installed ones that `filter` lets
+ * pass. */
+static void append_nodes(const struct mysql_session *session, const struct mysql_plan *plan, const char *filter,
+                         struct buf *sql) {
+    buf_append_text(sql, "WITH node (" MYSQL_NODE_COLUMNS ") AS (");
+    if (plan != NULL)
+        mysql_script_append_nodes(plan, sql);
+    else if (session->has_tables)
+        buf_appendf(sql, "SELECT " MYSQL_NODE_COLUMNS " FROM lease_guard.node WHERE %s", filter);
+    else
+        buf_append_text(sql, "SELECT '', 0, 0, '', '', '', '', '', '', 0, '', '', 0, '', '' FROM DUAL WHERE false");
+    buf_append_text(sql, ")\n");
+}
+
 /* By their names, because a trigger stays with a table that is renamed. */
-static bool find_drops(struct mysql_session *session, const char *type, struct buf *drops) {
-    return mysql_session_find_drops(session, mysql_embedded("queries/triggers.sql"), &type, 1, drops);
+static bool find_drops(struct mysql_session *session, const char *type, const char *home, struct buf *drops) {
+    struct buf sql = BUF_INIT;
+    append_nodes(session, NULL, "true", &sql);
+    buf_append_text(&sql, mysql_embedded("queries/triggers.sql"));
+    bool is_ok = mysql_session_find_drops(session, buf_text(&sql), (const char *const[]){type, home}, 2, drops);
+    buf_release(&sql);
+    return is_ok;
+}
+
+static void keep_name(void *context, const struct app_row *row) {
+    struct mysql_name *name = context;
+    snprintf(name->text, sizeof name->text, "%s", row->values[0] != NULL ? row->values[0] : "");
 }
 
 /* A deployment may repeat `guard add` while a run is live, so an intact guard of the same definition is left alone. */
 static bool is_in_place(struct mysql_session *session, const struct mysql_plan *plan, long *ret_is_in_place) {
     char definition[MYSQL_DEFINITION_SIZE];
+    struct mysql_name key = {""};
+    struct buf sql = BUF_INIT;
     mysql_script_definition(plan, definition);
-    const char *const parameters[] = {plan->type, definition, plan->nodes[0].table->schema.text};
-    return mysql_session_query(session, "CALL lease_guard.find_damage($1, @table, @code, @finding)", plan->type,
-                               NULL) &&
-           app_db_query(session->db,
-                        "SELECT COUNT(*) FROM lease_guard.guard JOIN lease_guard.node USING (type) "
-                        "WHERE type = $1 AND definition = $2 AND no = 0 AND table_schema = $3 AND @code IS NULL",
-                        parameters, 3, &(struct app_reader){mysql_keep_number, ret_is_in_place}, &session->error);
+    append_nodes(session, plan, NULL, &sql);
+    buf_append_text(&sql, mysql_embedded("queries/guard_in_place.sql"));
+    bool is_ok =
+        mysql_session_query(session, "SET @definition = $1", definition, NULL) &&
+        mysql_session_query(session, buf_text(&sql), NULL, &(struct app_reader){keep_name, &key}) &&
+        mysql_session_query(session, "CALL lease_guard.find_damage($1, @table, @code, @finding)", key.text, NULL) &&
+        mysql_session_query_number(session, "SELECT @code IS NULL", NULL, ret_is_in_place);
+    buf_release(&sql);
+    return is_ok;
 }
 
 static bool add_guard(struct mysql_session *session, const struct mysql_plan *plan) {
@@ -53,7 +84,7 @@ static bool add_guard(struct mysql_session *session, const struct mysql_plan *pl
         return true;
     struct buf drops = BUF_INIT;
     struct buf steps = BUF_INIT;
-    bool is_ok = find_drops(session, plan->type, &drops);
+    bool is_ok = find_drops(session, plan->type, plan->nodes[0].table->schema.text, &drops);
     mysql_script_add_guard(&steps, plan, &drops);
     is_ok = is_ok && mysql_session_deliver(session, "guard", plan->type, &steps);
     buf_release(&drops);
@@ -61,19 +92,15 @@ static bool add_guard(struct mysql_session *session, const struct mysql_plan *pl
     return is_ok;
 }
 
-/* Of the plan, or with `plan` NULL of all guards and fenced tables. */
+/* Of the plan, or with `plan` NULL of the database's guards and fenced tables. */
 static bool print_protection(struct mysql_session *session, const struct mysql_plan *plan,
                              const struct output_column *columns, size_t *ret_rows) {
     struct buf sql = BUF_INIT;
-    buf_append_text(&sql, "WITH node (" MYSQL_NODE_COLUMNS ") AS (");
-    if (plan != NULL)
-        mysql_script_append_nodes(plan, &sql);
-    else
-        buf_append_text(&sql, "SELECT " MYSQL_NODE_COLUMNS " FROM lease_guard.node");
-    buf_appendf(&sql, ")\n%s", mysql_embedded("queries/protection.sql"));
+    append_nodes(session, plan, "type IN (SELECT type FROM lease_guard.node WHERE " IS_HERE ")", &sql);
+    buf_append_text(&sql, mysql_embedded("queries/protection.sql"));
     bool lists_fenced = plan == NULL && session->version >= MYSQL_FENCED_VERSION;
-    const char *const queries[] = {buf_text(&sql), lists_fenced ? "CALL lease_guard.report_fenced_tables(true)" : NULL,
-                                   NULL};
+    const char *const queries[] = {
+        buf_text(&sql), lists_fenced ? "CALL lease_guard.report_fenced_tables(DATABASE(), true)" : NULL, NULL};
     bool is_ok = mysql_session_print(session, queries, columns, PROTECTION_COLUMNS, ret_rows);
     buf_release(&sql);
     return is_ok;
@@ -105,26 +132,50 @@ enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *colum
     return mysql_session_close(&session, is_ok, CLI_YES);
 }
 
-enum cli_exit mysql_guard_remove(struct cli *cli) {
-    const char *type = cli->arguments.words[0];
-    struct mysql_session session = {.cli = cli};
-    struct buf drops = BUF_INIT;
-    struct buf steps = BUF_INIT;
+static void add_removal(struct buf *steps, const char *procedure, const char *type, const char *home,
+                        const char *rest) {
+    buf_appendf(steps, "CALL lease_guard.%s('%s', %s%s)", procedure, type, home, rest);
+    mysql_script_end_statement(steps);
+}
+
+/* It may have triggers without being listed, as in a copy, or be listed without any, as after DROP DATABASE. */
+static bool require_guard(struct mysql_session *session, const char *type, const char *home, bool has_triggers) {
+    const char *sql =
+        session->recorded >= MYSQL_FENCED_VERSION
+            ? "SELECT COUNT(*) FROM lease_guard.guards WHERE type = $1 AND COALESCE(table_schema, $2) = $2"
+            : "SELECT COUNT(*) FROM lease_guard.guard g LEFT JOIN lease_guard.node n ON n.type = g.type "
+              "AND n.no = 0 WHERE g.type = $1 AND COALESCE(n.table_schema, $2) = $2";
     long guards = 0;
-    bool is_ok =
-        check_type(&session, type) && mysql_session_open(&session) && find_drops(&session, type, &drops) &&
-        (!session.has_tables ||
-         mysql_session_query_number(&session, "SELECT COUNT(*) FROM lease_guard.guard WHERE type = $1", type, &guards));
-    if (is_ok && guards == 0 && drops.size == 0)
-        is_ok = error_set(&session.error, ERROR_REJECT, "LE020", "no guard has the type %s; " GUARD_REMOVE_HINT, type);
+    if (session->has_tables && !app_db_query(session->db, sql, (const char *const[]){type, home}, 2,
+                                             &(struct app_reader){mysql_keep_number, &guards}, &session->error))
+        return false;
+    return guards > 0 || has_triggers ||
+           error_set(&session->error, ERROR_REJECT, "LE020",
+                     "no guard has the type %s in database '%s'; for another "
+                     "database's, write %s@DATABASE; " GUARD_REMOVE_HINT,
+                     type, home, type);
+}
+
+enum cli_exit mysql_guard_remove(struct cli *cli) {
+    const char *name = cli->arguments.words[0], *at = strchr(name, '@');
+    struct mysql_session session = {.cli = cli};
+    struct buf type = BUF_INIT, schema = BUF_INIT, drops = BUF_INIT, steps = BUF_INIT;
+    const char *home = at != NULL ? at + 1 : session.database.text;
+    buf_append(&type, name, strcspn(name, "@"));
+    bool is_ok = check_type(&session, buf_text(&type)) && mysql_session_open(&session) &&
+                 find_drops(&session, buf_text(&type), home, &drops) &&
+                 require_guard(&session, buf_text(&type), home, drops.size > 0);
     if (is_ok) {
-        mysql_script_add(&steps, "CALL lease_guard.suspend_guard('%s')", type);
+        mysql_append_schema(session.database.text, home, &schema);
+        add_removal(&steps, "suspend_guard", buf_text(&type), buf_text(&schema), "");
         buf_append(&steps, buf_text(&drops), drops.size);
-        mysql_script_add(&steps, "CALL lease_guard.forget_guard('%s')", type);
-        is_ok = mysql_session_deliver(&session, "unguard", type, &steps);
+        add_removal(&steps, "forget_guard", buf_text(&type), buf_text(&schema), ", NULL");
+        is_ok = mysql_session_deliver(&session, "unguard", buf_text(&type), &steps);
     }
     if (is_ok && !arguments_has(&cli->arguments, "print-sql"))
         cli_note(cli, "the guard was removed");
+    buf_release(&type);
+    buf_release(&schema);
     buf_release(&drops);
     buf_release(&steps);
     return mysql_session_close(&session, is_ok, CLI_YES);
@@ -147,12 +198,10 @@ enum cli_exit mysql_guard_ls(struct cli *cli, const struct output_column *column
 enum cli_exit mysql_guard_check(struct cli *cli, const struct output_column *columns) {
     static const char not_installed[] =
         "SELECT NULL, NULL, 'not_installed', 'true', "
-        "'lease_guard or lease_gate is missing, incomplete or outdated, or the login cannot see it', "
+        "'lease_guard or lease_gate is missing, incomplete or hidden from the login, or does not list this database', "
         "'run ''leasectl guard add'' again for each type'";
-    static const char count_tables[] =
-        "SELECT COUNT(*) FROM lease_guard.node WHERE DATABASE() IS NULL OR table_schema = DATABASE()";
-    static const char count_fenced[] =
-        "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE DATABASE() IS NULL OR table_schema = DATABASE()";
+    static const char count_tables[] = "SELECT COUNT(*) FROM lease_guard.node WHERE " IS_HERE;
+    static const char count_fenced[] = "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE " IS_HERE;
     struct mysql_session session = {.cli = cli};
     size_t rows = 0;
     long tables = 0, fenced = 0;
@@ -160,14 +209,17 @@ enum cli_exit mysql_guard_check(struct cli *cli, const struct output_column *col
     bool is_ok = mysql_session_open(&session);
     if (session.version > 0) {
         is_ok = is_ok && mysql_session_query_number(&session, count_tables, NULL, &tables);
-        queries[0] = "CALL lease_guard.check_guards()";
+        queries[0] = session.version >= MYSQL_FENCED_VERSION ? "CALL lease_guard.check_guards(DATABASE())"
+                                                             : "CALL lease_guard.check_guards()";
     } else if (session.has_tables || session.has_triggers) {
         queries[0] = not_installed;
     }
     if (session.version >= MYSQL_FENCED_VERSION) {
         is_ok = is_ok && mysql_session_query_number(&session, count_fenced, NULL, &fenced);
-        queries[1] = "CALL lease_guard.report_fenced_tables(false)";
+        queries[1] = "CALL lease_guard.report_fenced_tables(DATABASE(), false)";
     }
+    if (session.has_triggers && tables + fenced == 0) /* as in a copy under another name */
+        queries[0] = not_installed;
     is_ok = is_ok && mysql_session_print(&session, queries, columns, FINDING_COLUMNS, &rows);
     if (is_ok && rows == 0 && tables + fenced == 0)
         return mysql_session_close(&session, true, app_db_fail_unguarded(cli));

@@ -80,6 +80,13 @@ void mysql_append_name(const char *database, const char *schema, const char *nam
     mysql_append_quoted(name, '`', sql);
 }
 
+void mysql_append_schema(const char *database, const char *schema, struct buf *sql) {
+    if (strcmp(schema, database) == 0)
+        buf_append_text(sql, "CONVERT(DATABASE() USING utf8mb4)");
+    else
+        mysql_append_quoted(schema, '\'', sql);
+}
+
 void mysql_append_column(const struct mysql_column *column, const char *row, struct buf *sql) {
     buf_appendf(sql, "%s.", row);
     mysql_append_quoted(column->name.text, '`', sql);

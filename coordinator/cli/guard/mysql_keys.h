@@ -20,6 +20,8 @@ void mysql_key_append_match(const struct mysql_key *key, const char *row, const 
 void mysql_append_quoted(const char *text, char quote, struct buf *sql);
 /* Names in the connection's database are left unqualified, so that a printed script suits every environment. */
 void mysql_append_name(const char *database, const char *schema, const char *name, struct buf *sql);
+/* The same for a database's name as a value. */
+void mysql_append_schema(const char *database, const char *schema, struct buf *sql);
 /* row.`column` */
 void mysql_append_column(const struct mysql_column *column, const char *row, struct buf *sql);
 

@@ -8,17 +8,20 @@
 #include <string.h>
 #include <zlib.h>
 
-/* With the versions of the guard that added them and last changed them. An upgrade leaves the others alone: while a
- * procedure is being replaced, calls of it fail and triggers miss edits. setup.sql records the version. */
+/* With the versions of the guard that added them and last changed them. An upgrade replaces no other file's procedures:
+ * while one is being replaced, calls of it fail. edits.sql must not change, because triggers would then miss edits.
+ * setup.sql records the version. The gate has its own, and is as first released. */
 static const struct {
     const char *path;
     int added, changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2}, {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1},   {"guard/health.sql", 1, 1},
-    {"guard/digest.sql", 1, 1}, {"guard/rows.sql", 1, 1},   {"guard/pins.sql", 1, 1},    {"guard/purge.sql", 1, 1},
-    {"guard/calls.sql", 1, 1},  {"guard/fenced.sql", 2, 2}, {"guard/reports.sql", 2, 2}, {"guard/setup.sql", 1, 2},
-    {"gate.sql", 1, 1},
+    {"guard/tables.sql", 1, 2}, {"guard/scope.sql", 2, 2},  {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1},
+    {"guard/health.sql", 1, 2}, {"guard/digest.sql", 1, 2}, {"guard/rows.sql", 1, 2},   {"guard/pins.sql", 1, 1},
+    {"guard/purge.sql", 1, 1},  {"guard/calls.sql", 1, 1},  {"guard/fenced.sql", 2, 2}, {"guard/reports.sql", 2, 2},
+    {"guard/setup.sql", 1, 2},  {"gate.sql", 1, 0},
 };
+
+static const char create_procedure[] = "CREATE PROCEDURE ";
 
 static const char *const role_names[] = {"root", "child", "reference"};
 
@@ -63,10 +66,27 @@ static void add_file(struct buf *script, const char *text) {
     }
 }
 
-void mysql_script_install(struct buf *script, int installed_version) {
+/* The files drop each procedure before they create it. Without `replaces`, one that exists is left alone. */
+static void install_file(struct buf *script, const char *path, bool replaces) {
+    struct buf file = BUF_INIT;
+    add_file(&file, mysql_embedded(path));
+    for (size_t at = 0; at < file.size; at += strlen(file.data + at) + 1) {
+        const char *statement = file.data + at;
+        if (starts_with(statement, "DROP PROCEDURE") && !replaces)
+            continue;
+        if (starts_with(statement, create_procedure)) {
+            buf_appendf(script, "%sIF NOT EXISTS ", create_procedure);
+            statement += strlen(create_procedure);
+        }
+        buf_append(script, statement, strlen(statement) + 1);
+    }
+    buf_release(&file);
+}
+
+void mysql_script_install(struct buf *script, int from_version) {
+    mysql_script_add(script, "SET @lease_guard_from = %d", from_version);
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
-        if (installed_files[i].changed > installed_version)
-            add_file(script, mysql_embedded(installed_files[i].path));
+        install_file(script, installed_files[i].path, installed_files[i].changed > from_version);
 }
 
 size_t mysql_script_count_procedures(int version) {
@@ -76,19 +96,12 @@ size_t mysql_script_count_procedures(int version) {
         if (installed_files[i].added <= version)
             add_file(&script, mysql_embedded(installed_files[i].path));
     for (size_t at = 0; at < script.size; at += strlen(script.data + at) + 1)
-        count += starts_with(script.data + at, "CREATE PROCEDURE");
+        count += starts_with(script.data + at, create_procedure);
     buf_release(&script);
     return count;
 }
 
 /* ---- nodes ---- */
-
-static void append_schema(const struct mysql_plan *plan, const struct mysql_table *table, struct buf *sql) {
-    if (strcmp(table->schema.text, plan->database) == 0)
-        buf_append_text(sql, "CONVERT(DATABASE() USING utf8mb4)");
-    else
-        mysql_append_quoted(table->schema.text, '\'', sql);
-}
 
 /* Appends ", 'text'" and empties the text. */
 static void append_value(struct buf *text, struct buf *sql) {
@@ -162,11 +175,12 @@ static void append_fragments(const struct mysql_node *node, size_t no, struct bu
 static void append_node(const struct mysql_plan *plan, size_t no, const char *definition, struct buf *sql) {
     const struct mysql_node *node = &plan->nodes[no];
     struct buf text = BUF_INIT;
-    buf_appendf(sql, "'%s', %zu, ", plan->type, no);
+    mysql_triggers_append_key(plan, plan->database, sql);
+    buf_appendf(sql, ", %zu, ", no);
     if (no > 0)
         buf_appendf(sql, "%zu", node->parent);
     buf_appendf(sql, "%s, '%s', ", no > 0 ? "" : "NULL", role_names[node->role]);
-    append_schema(plan, node->table, sql);
+    mysql_append_schema(plan->database, node->table->schema.text, sql);
     buf_append_text(&text, node->table->name.text);
     append_value(&text, sql);
     buf_append_text(&text, node->foreign_key != NULL ? node->foreign_key : "");
@@ -203,13 +217,31 @@ void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[
     buf_release(&text);
 }
 
+/* A trigger in another database names the guard's, so such a script suits only that one. */
+static void add_beginning(struct buf *script, const struct mysql_plan *plan) {
+    const struct mysql_table *root = plan->nodes[0].table;
+    bool is_spread = false;
+    for (size_t i = 0; i < plan->table_count; i++)
+        is_spread |= strcmp(plan->tables[i].schema.text, root->schema.text) != 0;
+    if (is_spread && plan->database[0] != '\0') {
+        buf_append_text(script, "CALL lease_guard.refuse(IF(HEX(DATABASE()) = HEX(");
+        mysql_append_quoted(plan->database, '\'', script);
+        mysql_script_add(script, "), NULL, 'this guard spans databases: print its script from the one that runs it'))");
+    }
+    buf_append_text(script, "CALL lease_guard.begin_guard(");
+    mysql_triggers_append_key(plan, plan->database, script);
+    buf_append_text(script, ", ");
+    mysql_append_schema(plan->database, root->schema.text, script);
+    buf_append_text(script, ", ");
+    mysql_append_quoted(root->name.text, '\'', script);
+    mysql_script_add(script, ")");
+}
+
 void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const struct buf *drops) {
     char definition[MYSQL_DEFINITION_SIZE];
     struct buf id = BUF_INIT;
     mysql_script_definition(plan, definition);
-    buf_appendf(script, "CALL lease_guard.begin_guard('%s', ", plan->type);
-    append_schema(plan, plan->nodes[0].table, script);
-    mysql_script_add(script, ")");
+    add_beginning(script, plan);
     buf_append(script, buf_text(drops), drops->size);
     mysql_triggers_add(script, plan, definition);
     for (size_t no = 0; no < plan->node_count; no++) {
@@ -217,7 +249,9 @@ void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, c
         append_node(plan, no, definition, script);
         mysql_script_add(script, ")");
     }
-    buf_appendf(script, "CALL lease_guard.complete_guard('%s', '%s'", plan->type, definition);
+    buf_append_text(script, "CALL lease_guard.complete_guard(");
+    mysql_triggers_append_key(plan, plan->database, script);
+    buf_appendf(script, ", '%s'", definition);
     mysql_key_append_id(&plan->nodes[0].key, "t0", &id);
     append_value(&id, script);
     mysql_script_add(script, ")");

@@ -6,7 +6,7 @@
 
 /* What the files of sql/mysql/ record in lease_guard.version and lease_gate.version. */
 enum { MYSQL_GUARD_VERSION = 2, MYSQL_GATE_VERSION = 1 };
-enum { MYSQL_FENCED_VERSION = 2 }; /* the first with fenced tables */
+enum { MYSQL_FENCED_VERSION = 2 }; /* the first with fenced tables, and with guards that belong to a database */
 
 enum { MYSQL_DEFINITION_SIZE = 9 };
 
@@ -22,8 +22,9 @@ void mysql_script_add(struct buf *script, const char *format, ...) __attribute__
 void mysql_script_begin(struct buf *script, int lock_wait_s);
 void mysql_script_end(struct buf *script);
 
-/* Adds the files that have changed since that version of the guard; 0 stands for none. */
-void mysql_script_install(struct buf *script, int installed_version);
+/* Creates what is missing, and replaces the procedures that have changed since that version of the guard. The script
+ * refuses to run on an older one. */
+void mysql_script_install(struct buf *script, int from_version);
 /* The number of procedures in that version of the guard, with the gate's. */
 size_t mysql_script_count_procedures(int version);
 

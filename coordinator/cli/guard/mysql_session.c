@@ -68,17 +68,18 @@ bool mysql_session_print(struct mysql_session *session, const char *const *queri
 /* ---- the session ---- */
 
 static void keep_installed(void *context, const struct app_row *row) {
-    enum { DATABASE, TABLES, PROCEDURES, TRIGGERS };
+    enum { DATABASE, TABLES, GATE, PROCEDURES, TRIGGERS };
     struct mysql_session *session = context;
     snprintf(session->database.text, sizeof session->database.text, "%s", row->values[DATABASE]);
-    session->has_tables = strcmp(row->values[TABLES], "3") == 0;
+    session->has_tables = strcmp(row->values[TABLES], "2") == 0;
+    session->has_gate = strcmp(row->values[GATE], "1") == 0;
     session->procedures = strtoul(row->values[PROCEDURES], NULL, 10);
     session->has_triggers = strcmp(row->values[TRIGGERS], "0") != 0;
 }
 
 bool mysql_session_open(struct mysql_session *session) {
     struct buf settings = BUF_INIT;
-    long guard_version = 0, gate_version = 0;
+    long gate_version = 0;
     mysql_script_begin(&settings, LOCK_WAIT_S);
     mysql_script_add(&settings, "SET group_concat_max_len = 1000000, innodb_lock_wait_timeout = %d", LOCK_WAIT_S);
     bool is_ok = app_db_open(session->cli->options.app_database, CLI_UNBOUNDED, &session->db, &session->error) &&
@@ -86,14 +87,17 @@ bool mysql_session_open(struct mysql_session *session) {
                  mysql_session_query(session, mysql_embedded("queries/installed.sql"), NULL,
                                      &(struct app_reader){keep_installed, session});
     buf_release(&settings);
-    if (!is_ok || !session->has_tables)
-        return is_ok;
-    if (!mysql_session_query_number(session, "SELECT MAX(version) FROM lease_guard.version", NULL, &guard_version) ||
-        !mysql_session_query_number(session, "SELECT MAX(version) FROM lease_gate.version", NULL, &gate_version))
+    if (is_ok && session->has_tables)
+        is_ok = mysql_session_query_number(session, "SELECT MAX(version) FROM lease_guard.version", NULL,
+                                           &session->recorded);
+    if (is_ok && session->has_gate)
+        is_ok = mysql_session_query_number(session, "SELECT MAX(version) FROM lease_gate.version", NULL, &gate_version);
+    if (!is_ok)
         return false;
-    if (gate_version == MYSQL_GATE_VERSION && session->procedures >= mysql_script_count_procedures((int)guard_version))
-        session->version = (int)guard_version;
-    return (guard_version <= MYSQL_GUARD_VERSION && gate_version <= MYSQL_GATE_VERSION) ||
+    int recorded = (int)session->recorded;
+    if (gate_version == MYSQL_GATE_VERSION && session->procedures >= mysql_script_count_procedures(recorded))
+        session->version = recorded;
+    return (recorded <= MYSQL_GUARD_VERSION && gate_version <= MYSQL_GATE_VERSION) ||
            error_set(&session->error, ERROR_FATAL, "LE102", "the installed guard is newer than this leasectl");
 }
 
@@ -142,13 +146,14 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
     bool prints = arguments_has(&session->cli->arguments, "print-sql");
     struct buf script = BUF_INIT, title = BUF_INIT;
     mysql_script_begin(&script, prints ? PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
-    mysql_script_install(&script, prints ? 0 : session->version);
+    if (prints) /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
+        mysql_script_install(&script, session->recorded > 0 ? (int)session->recorded : MYSQL_GUARD_VERSION);
     buf_append(&script, buf_text(steps), steps->size);
     mysql_script_end(&script);
     buf_appendf(&title, "%s-%s", action, name);
     if (prints)
         mysql_script_print(&script, buf_text(&title), session->cli->out);
-    bool is_ok = prints || run_script(session, &script);
+    bool is_ok = prints || (mysql_session_upgrade(session) && run_script(session, &script));
     buf_release(&script);
     buf_release(&title);
     return is_ok;
@@ -156,7 +161,8 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
 
 bool mysql_session_upgrade(struct mysql_session *session) {
     struct buf script = BUF_INIT;
-    mysql_script_install(&script, session->version);
+    if (session->version < MYSQL_GUARD_VERSION)
+        mysql_script_install(&script, (int)session->recorded);
     bool is_ok = run_script(session, &script);
     if (is_ok)
         session->version = MYSQL_GUARD_VERSION;

@@ -9,10 +9,12 @@ struct mysql_session {
     struct cli *cli;
     struct app_db *db;
     struct mysql_name database;
-    bool has_tables;
+    bool has_tables; /* the guard's */
+    bool has_gate;
     bool has_triggers; /* of any guard or fenced table */
     size_t procedures;
-    int version; /* of the guard, if it and the gate are complete; otherwise 0 */
+    long recorded; /* the guard's version; 0 for none */
+    int version;   /* the same, if it and the gate are complete; otherwise 0 */
     struct error error;
 };
 

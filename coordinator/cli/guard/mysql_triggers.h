@@ -10,4 +10,7 @@ void mysql_triggers_append_stem(const struct mysql_plan *plan, const struct mysq
 /* Adds the statements that create them to a script (mysql_script.h). */
 void mysql_triggers_add(struct buf *script, const struct mysql_plan *plan, const char *definition);
 
+/* The expression for the guard's key, in a statement whose current database is `database`. */
+void mysql_triggers_append_key(const struct mysql_plan *plan, const char *database, struct buf *sql);
+
 #endif

@@ -19,10 +19,20 @@ static void keep_guard(void *context, const struct app_row *row) {
     *guard = strcmp(row->values[0], "1") == 0 ? PINS_NEEDED : PINS_COORDINATED;
 }
 
-bool pins_find_guard(struct app_db *db, const char *type, enum pins_guard *ret_guard, struct error *error) {
-    *ret_guard = PINS_UNGUARDED;
-    return app_db_query(db, "SELECT CASE WHEN needs_pin THEN 1 ELSE 0 END FROM lease_guard.types WHERE type = $1",
-                        &type, 1, &(struct app_reader){keep_guard, ret_guard}, error) ||
+static void keep_type(void *context, const struct app_row *row) {
+    enum { TYPE, NEEDS_PIN, GUARD }; /* release 0.3.0 lacks the last */
+    struct pins_type *found = context;
+    if (strcmp(row->values[TYPE], found->type) != 0)
+        return;
+    found->guard = strchr("1t", row->values[NEEDS_PIN][0]) != NULL ? PINS_NEEDED : PINS_COORDINATED;
+    snprintf(found->name, sizeof found->name, "%s", row->values[row->count > GUARD ? GUARD : TYPE]);
+}
+
+/* As a stream, because that has the login's own search_path. */
+bool pins_find_guard(struct app_db *db, const char *type, struct pins_type *ret_type, struct error *error) {
+    *ret_type = (struct pins_type){.type = type, .guard = PINS_UNGUARDED};
+    return app_db_stream(db, "SELECT * FROM lease_guard.types", true, &(struct app_reader){keep_type, ret_type},
+                         error) ||
            lacks_guard(error);
 }
 
@@ -49,7 +59,7 @@ bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) {
 
 /* ---- who ---- */
 
-#define FROM_PINNED " FROM lease_guard.pinned WHERE resource IN ($1, $2) ORDER BY fence DESC LIMIT 1"
+#define FROM_PINNED " FROM lease_guard.pinned WHERE resource IN ($1, $2)"
 
 static const char *const holder_queries[] = {
     [APP_POSTGRESQL] =
@@ -68,14 +78,17 @@ static void keep_holder(void *context, const struct app_row *row) {
     snprintf(holder->remaining_ms, sizeof holder->remaining_ms, "%s", row->values[4]);
 }
 
-bool pins_find_holder(struct app_db *db, const char *type, const char *resource, struct pins_holder *ret_holder,
-                      struct error *error) {
-    struct buf table = BUF_INIT;
-    buf_appendf(&table, "%s/*", type);
+bool pins_find_holder(struct app_db *db, const struct pins_type *type, const char *resource,
+                      struct pins_holder *ret_holder, struct error *error) {
+    struct buf table = BUF_INIT, sql = BUF_INIT;
+    buf_appendf(&table, "%s/*", type->type);
+    buf_appendf(&sql, "%s%s ORDER BY fence DESC LIMIT 1", holder_queries[app_db_dialect(db)],
+                strchr(type->name, '@') != NULL ? " AND guard = $3" : "");
     *ret_holder = (struct pins_holder){0};
-    bool is_ok = app_db_query(db, holder_queries[app_db_dialect(db)], (const char *const[]){resource, buf_text(&table)},
-                              2, &(struct app_reader){keep_holder, ret_holder}, error);
+    bool is_ok = app_db_query(db, buf_text(&sql), (const char *const[]){resource, buf_text(&table), type->name}, 3,
+                              &(struct app_reader){keep_holder, ret_holder}, error);
     buf_release(&table);
+    buf_release(&sql);
     return is_ok;
 }
 

@@ -11,10 +11,18 @@ enum pins_guard {
     PINS_NEEDED,
 };
 
-/* The same for fenced tables, which need a pin of every run that writes to them. */
-bool pins_find_fenced(struct app_db *db, enum pins_guard *ret_guard, struct error *error) MUST_USE;
+enum { PINS_NAME_SIZE = 32 + 1 + (64 * 4) + 1 }; /* <type>@<database> */
 
-bool pins_find_guard(struct app_db *db, const char *type, enum pins_guard *ret_guard, struct error *error) MUST_USE;
+/* What a type means to the login of a connection. */
+struct pins_type {
+    const char *type; /* borrowed */
+    enum pins_guard guard;
+    char name[PINS_NAME_SIZE]; /* for the guard's calls */
+};
+
+bool pins_find_guard(struct app_db *db, const char *type, struct pins_type *ret_type, struct error *error) MUST_USE;
+/* Fenced tables need a pin of every run that writes to them. */
+bool pins_find_fenced(struct app_db *db, enum pins_guard *ret_guard, struct error *error) MUST_USE;
 /* Whether any table is guarded. */
 bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) MUST_USE;
 
@@ -24,8 +32,8 @@ struct pins_holder {
 };
 
 /* The pin on the resource, or on its whole table. */
-bool pins_find_holder(struct app_db *db, const char *type, const char *resource, struct pins_holder *ret_holder,
-                      struct error *error) MUST_USE;
+bool pins_find_holder(struct app_db *db, const struct pins_type *type, const char *resource,
+                      struct pins_holder *ret_holder, struct error *error) MUST_USE;
 
 /* Revokes pins for an operator. It connects on first use, and does nothing without --app-database or a guard there. */
 struct pins_revoker {

@@ -108,13 +108,13 @@ static bool open_pin(struct pin *pin, struct error *error) {
 }
 
 /* A command line names far fewer rows than one call takes. */
-static bool pin_type(struct pin *pin, const char *type, struct error *error) {
-    size_t size = strlen(type);
+static bool pin_type(struct pin *pin, const struct pins_type *type, struct error *error) {
+    size_t size = strlen(type->type);
     struct buf ids = BUF_INIT;
     bool is_whole = false;
     for (size_t i = 0; i < pin->plan.resource_count; i++) {
         const char *resource = pin->plan.resources[i];
-        if (strncmp(resource, type, size) != 0 || resource[size] != '/')
+        if (strncmp(resource, type->type, size) != 0 || resource[size] != '/')
             continue;
         const char *id = resource + size + 1;
         is_whole |= strcmp(id, "*") == 0;
@@ -122,7 +122,7 @@ static bool pin_type(struct pin *pin, const char *type, struct error *error) {
         buf_json_string(&ids, id, strlen(id));
     }
     buf_append_byte(&ids, ']');
-    struct call call = {"pin_rows", {type, is_whole ? NULL : buf_text(&ids)}, .more_count = 2};
+    struct call call = {"pin_rows", {type->name, is_whole ? NULL : buf_text(&ids)}, .more_count = 2};
     bool is_pinned = expect(pin, &call, "pinned", error);
     buf_release(&ids);
     return is_pinned;
@@ -136,7 +136,7 @@ bool pin_take(struct pin *pin, struct lease_run *run, struct buf *digest, struct
     if (!open_pin(pin, error))
         return false;
     for (size_t i = 0; i < pin->plan.type_count; i++)
-        if (!pin_type(pin, pin->plan.types[i], error))
+        if (!pin_type(pin, &pin->plan.types[i], error))
             return false;
     struct call call = {"seal_pin", {parts}, .more_count = 1};
     if (!expect(pin, &call, "intact", error))

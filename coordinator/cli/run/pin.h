@@ -4,7 +4,7 @@
 #ifndef LEASE_CLI_PIN_H
 #define LEASE_CLI_PIN_H
 
-#include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/guard/pins.h"
 #include "worker/lease_worker.h"
 
 #include <stdatomic.h>
@@ -12,7 +12,7 @@
 struct pin_plan {
     struct cli *cli;               /* for notes */
     const struct options *options; /* with app_database */
-    const char *const *types;      /* that need a pin */
+    const struct pins_type *types; /* that need a pin */
     size_t type_count;
     const char *const *resources; /* of any type */
     size_t resource_count;

@@ -57,14 +57,15 @@ static int compare_texts(const void *left, const void *right) {
 static bool add_type(struct run_basis *basis, struct app_db *db, const char *resource, struct error *error) {
     size_t *count = &basis->pin.plan.type_count;
     char *type = memory_copy_bytes(resource, strcspn(resource, "/"));
-    enum pins_guard guard = PINS_UNGUARDED;
+    struct pins_type found = {.guard = PINS_UNGUARDED};
     bool is_known = bsearch((void *)&type, (void *)basis->types, *count, sizeof type, compare_texts) != NULL;
-    bool is_ok = is_known || pins_find_guard(db, type, &guard, error);
-    basis->has_guarded_rows |= guard != PINS_UNGUARDED;
-    if (guard != PINS_NEEDED) {
+    bool is_ok = is_known || pins_find_guard(db, type, &found, error);
+    basis->has_guarded_rows |= found.guard != PINS_UNGUARDED;
+    if (found.guard != PINS_NEEDED) {
         free(type);
         return is_ok;
     }
+    basis->guards[*count] = found;
     basis->types[(*count)++] = type;
     qsort((void *)basis->types, *count, sizeof type, compare_texts);
     return is_ok;
@@ -94,7 +95,7 @@ bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsign
     basis->pin.plan = (struct pin_plan){
         .cli = basis->cli,
         .options = options,
-        .types = (const char *const *)basis->types,
+        .types = basis->guards,
         .resources = start->resources,
         .resource_count = start->resource_count,
         .ttl_ms = holder->ttl_ms,
@@ -111,7 +112,7 @@ bool run_basis_plan(struct run_basis *basis, const struct holder *holder, unsign
         return false;
     if (options->app_replica != NULL && basis->has_guarded_rows && basis->query_count == 0)
         return error_set(error, ERROR_REJECT, "usage", "--app-replica needs --watch, to tell whether the replica lags");
-    start->pinned = basis->pin.plan.types;
+    start->pinned = (const char *const *)basis->types;
     start->pinned_count = basis->pin.plan.type_count;
     return true;
 }

@@ -17,7 +17,8 @@ struct run_basis {
     char *queries[ARGUMENTS_OPTIONS_MAX];
     const char *files[ARGUMENTS_OPTIONS_MAX]; /* of the queries */
     size_t query_count;
-    char *types[ARGUMENTS_OPTIONS_MAX]; /* that need a pin, sorted */
+    char *types[ARGUMENTS_OPTIONS_MAX];             /* that need a pin, sorted */
+    struct pins_type guards[ARGUMENTS_OPTIONS_MAX]; /* of those, in any order */
     bool has_guarded_rows;
     bool has_pin;         /* for guarded rows, or only for fenced tables */
     bool has_lost_output; /* after run_basis_end: a pin without rows was lost, and no basis can say so */

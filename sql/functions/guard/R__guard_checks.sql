@@ -96,7 +96,7 @@ BEGIN
   PERFORM lease.refuse_guard(format('%s is already guarded as %s', v_name, g.type), format('To guard other columns: SELECT lease.unguard_table(%L), then guard it again.', g.type))
     FROM lease.guarded g WHERE g.relation = p_table;
   PERFORM lease.refuse_guard(format('the type %s is already used for %s', p_type, g.relation), 'Each table needs its own type.')
-    FROM lease.guarded g WHERE g.type = p_type;
+    FROM lease.guarded g WHERE g.type = lease.key_for(p_table, p_type);
   PERFORM lease.refuse_covered_type(p_type);
   IF EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = p_table AND a.attname = 'lease_fence' AND NOT a.attisdropped) THEN
     PERFORM lease.refuse_guard(format('%s has a column lease_fence', v_name), 'That name is reserved. If it is left over from an older guard, drop it first.');

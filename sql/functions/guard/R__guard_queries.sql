@@ -144,10 +144,13 @@ $$;
 CREATE OR REPLACE FUNCTION lease.query_findings(p_reads lease.table_read[], p_types text[] DEFAULT NULL)
 RETURNS TABLE (type text, table_name text, code text, stops_starts boolean, finding text, remedy text)
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$
-BEGIN
-  p_types := coalesce(p_types, ARRAY(
+DECLARE
+  v_read constant text[] := ARRAY(
     SELECT g.type FROM lease.guarded g LEFT JOIN lease.guard_member m ON m.type = g.type
-      JOIN unnest(p_reads) r ON r.relation IN (g.relation, lease.present_table(m))));
+      JOIN unnest(p_reads) r ON r.relation IN (g.relation, lease.present_table(m)));
+BEGIN
+  p_types := ARRAY(SELECT (lease.find_guard(t)).key FROM unnest(p_types) t
+                   UNION SELECT k FROM unnest(v_read) k WHERE p_types IS NULL OR split_part(k, '@', 1) = ANY (p_types));
   RETURN QUERY
   SELECT f.type, f.table_name, f.code, f.stops_starts, f.finding, f.remedy FROM lease.guard_findings f
    WHERE f.type = ANY (p_types) AND f.stops_starts

@@ -6,15 +6,14 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE FUNCTION lease.registered(p_type text) RETURNS lease.guarded
 LANGUAGE plpgsql AS $$
 DECLARE
-  g lease.guarded;
+  v_found record;
 BEGIN
   PERFORM lease.assert_registrar();
-  SELECT * INTO g FROM lease.guarded x WHERE x.type = p_type;
-  IF NOT FOUND THEN
-    PERFORM lease.refuse_guard(format('no table is guarded as %s', coalesce(p_type, 'NULL')),
-                               'lease.guarded_tables lists the guarded types.');
+  v_found := lease.find_guard(p_type);
+  IF v_found.key IS NULL THEN
+    PERFORM lease.refuse_guard(v_found.cause, 'lease.guard_protection lists the guarded types.');
   END IF;
-  RETURN g;
+  RETURN (SELECT g FROM lease.guarded g WHERE g.type = v_found.key);
 END
 $$;
 
@@ -23,7 +22,7 @@ LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO lease.guarded (type, relation, schema_name, table_name, key_columns, key_types, columns, label)
   SELECT p_type, p_table, n.nspname, c.relname, k.names, k.types, p_columns,
-         coalesce(p_label, replace(p_type, '-', ' '))
+         coalesce(p_label, replace(split_part(p_type, '@', 1), '-', ' '))
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace,
          (SELECT array_agg(q.name), array_agg(q.type) FROM lease.key_of(p_table) q) k (names, types)
    WHERE c.oid = p_table;
@@ -64,15 +63,6 @@ BEGIN
 END
 $$;
 
--- A migration that is repeated after its tables were dropped finds its own registration.
-CREATE OR REPLACE FUNCTION lease.forget_dropped(p_type text) RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-  PERFORM lease.unguard_table(g.type) FROM lease.guarded g
-    WHERE g.type = p_type AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation);
-END
-$$;
-
 -- Guards a table and all columns of the related tables. Returns what is protected and what is not.
 -- p_reads, from lease.reads, adds the tables that queries read, and is the default for p_columns.
 -- A dry run returns the same, changes nothing and locks none of the tables.
@@ -84,9 +74,10 @@ RETURNS TABLE (table_name text, is_protected boolean, detail text)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
   PERFORM lease.assert_registrar();
-  PERFORM lease.forget_dropped(p_type);
+  PERFORM lease.forget_dropped(lease.key_for(p_table, p_type));
   p_columns := coalesce(p_columns, lease.columns_to_guard(p_table, p_reads));
   PERFORM lease.assert_guardable(p_table, p_type, p_columns);
+  p_type := lease.key_for(p_table, p_type);
   PERFORM lease.register(p_table, p_type, p_columns, p_label);
   PERFORM lease.register_side_rows(p_type);
   PERFORM lease.set_version_column(p_type, p_version_column);
@@ -107,13 +98,18 @@ EXCEPTION WHEN SQLSTATE 'LE000' THEN   -- matches the whole class LE
 END
 $$;
 
-CREATE OR REPLACE FUNCTION lease.assert_side_rows(p_type text) RETURNS void
+-- The key of a guard that has side rows.
+DROP FUNCTION IF EXISTS lease.assert_side_rows;
+CREATE OR REPLACE FUNCTION lease.side_guard_key(p_type text) RETURNS text
 LANGUAGE plpgsql AS $$
+DECLARE
+  g constant lease.guarded := lease.registered(p_type);
 BEGIN
-  IF NOT (lease.registered(p_type)).has_side_rows THEN
+  IF NOT g.has_side_rows THEN
     PERFORM lease.refuse_guard(format('%s is guarded by a fence column, which cannot protect related tables', p_type),
                                format('Convert it first: SELECT lease.convert_guard(%L)', p_type));
   END IF;
+  RETURN g.type;
 END
 $$;
 
@@ -122,7 +118,7 @@ CREATE OR REPLACE FUNCTION lease.guard_related(p_type text, p_table regclass, p_
   p_columns text[] DEFAULT NULL, p_foreign_key name DEFAULT NULL)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
-  PERFORM lease.assert_side_rows(p_type);
+  p_type := lease.side_guard_key(p_type);
   PERFORM lease.assert_role(p_role);
   PERFORM lease.assert_watchable(p_table);
   IF NOT lease.follow_foreign_keys(p_type, p_table, p_role, p_columns, p_foreign_key) THEN
@@ -136,7 +132,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.guard_linked(p_type text, p_link lease.named_link, p_columns text[] DEFAULT NULL)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  PERFORM lease.assert_side_rows(p_type);
+  p_type := lease.side_guard_key(p_type);
   IF NOT lease.follow_named_link(p_type, p_link, p_columns) THEN
     PERFORM lease.refuse_guard(format('%s is not in the guard of %s', p_link.parent, p_type), 'Add that table first.');
   END IF;
@@ -149,7 +145,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.ignore_related(p_type text, p_table regclass) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  PERFORM lease.registered(p_type);
+  p_type := (lease.registered(p_type)).type;
   INSERT INTO lease.guard_ignored (type, relation) VALUES (p_type, p_table) ON CONFLICT DO NOTHING;
   DELETE FROM lease.guard_member m WHERE m.type = p_type AND m.relation = p_table AND m.no > 0;
   IF FOUND THEN
@@ -164,7 +160,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.ignore_links(p_type text, p_table regclass DEFAULT NULL, p_foreign_key name DEFAULT NULL)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 BEGIN
-  PERFORM lease.registered(p_type);
+  p_type := (lease.registered(p_type)).type;
   INSERT INTO lease.guard_ignored (type, relation, link)
   SELECT DISTINCT o.type, o.relation, o.link FROM lease.open_links o
    WHERE o.type = p_type AND coalesce(o.relation = p_table, o.is_member)

@@ -45,6 +45,7 @@ BEGIN
   IF NOT FOUND THEN
     RAISE EXCEPTION 'this row cannot be changed while a lease covers it' USING ERRCODE = 'LE010';
   END IF;
+  p_type := split_part(p_type, '@', 1);
   SELECT c.relname, n.nspname INTO t
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = p_relation;
   v_what := concat(CASE WHEN g.has_side_rows AND p_relation <> g.relation THEN t.relname || ' of ' END,

@@ -1,14 +1,11 @@
 -- The digest of the covered values, which reveals changes that fire no trigger: cascades, TRUNCATE and DDL.
 -- It sums 128 bits of each row's SHA-256, so it depends neither on the order of rows nor on how they were split.
 
--- The FROM clause that yields the guarded rows as t0: those of the ids in @lease_guard_ids, or all.
+-- The FROM clause that yields, as t0, the guarded rows of the ids in @lease_guard_ids.
 DROP PROCEDURE IF EXISTS lease_guard.build_roots_sql //
-CREATE PROCEDURE lease_guard.build_roots_sql(p_type varchar(64), p_is_whole boolean, p_join text, OUT o_sql text)
-SQL SECURITY INVOKER
-  SELECT CONCAT(IF(p_is_whole, '', CONCAT(
-                  'JSON_TABLE(@lease_guard_ids, ''$[*]'' COLUMNS (id text CHARSET utf8mb4 PATH ''$'')) j ', p_join)),
-                ' `', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '` t0',
-                IF(p_is_whole, '', CONCAT(' ON ', on_sql)))
+CREATE PROCEDURE lease_guard.build_roots_sql(p_type varchar(64), p_join text, OUT o_sql text) SQL SECURITY INVOKER
+  SELECT CONCAT('JSON_TABLE(@lease_guard_ids, ''$[*]'' COLUMNS (id text CHARSET utf8mb4 PATH ''$'')) j ', p_join,
+                ' `', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '` t0 ON ', on_sql)
     INTO o_sql FROM node WHERE type = p_type AND no = 0 //
 
 -- Encodes a node's row without ambiguity, and whatever the session's time zone. A related row has all its columns.
@@ -30,14 +27,14 @@ CREATE PROCEDURE lease_guard.build_row_sql(
 
 -- The statement that sums a part. A pin keeps it, so a column that is added during the run changes nothing.
 DROP PROCEDURE IF EXISTS lease_guard.build_digest_sql //
-CREATE PROCEDURE lease_guard.build_digest_sql(p_type varchar(64), p_roots_sql text, OUT o_sql mediumtext)
+CREATE PROCEDURE lease_guard.build_digest_sql(p_type varchar(64), p_is_whole boolean, OUT o_sql mediumtext)
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_no int;
   DECLARE v_schema, v_table, v_names text;
-  DECLARE v_joins, v_row, v_rows mediumtext;
+  DECLARE v_from, v_row, v_rows mediumtext;
   DECLARE nodes CURSOR FOR
-    SELECT no, table_schema, table_name, column_names, joins_sql FROM node WHERE type = p_type ORDER BY no;
+    SELECT no, table_schema, table_name, column_names FROM node WHERE type = p_type ORDER BY no;
   -- The LIMIT keeps the optimizer from merging the subquery, which would hash each row twice.
   DECLARE EXIT HANDLER FOR NOT FOUND SET o_sql = CONCAT(
     'SELECT COALESCE(SUM(CAST(CONV(LEFT(d.hash, 16), 16, 10) AS UNSIGNED)), 0),',
@@ -46,13 +43,14 @@ BEGIN
 
   OPEN nodes;
   LOOP
-    FETCH nodes INTO v_no, v_schema, v_table, v_names, v_joins;
+    FETCH nodes INTO v_no, v_schema, v_table, v_names;
+    CALL build_rows_sql(p_type, v_no, p_is_whole, v_from);
     CALL build_row_sql(v_schema, v_table, v_no, v_names, v_row);
     IF v_row IS NULL THEN
       SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'a guarded table is being replaced';
     END IF;
     SET v_rows = CONCAT_WS(' UNION ALL ', v_rows, CONCAT(
-      'SELECT CAST(SHA2(', v_row, ', 256) AS BINARY(32)) AS hash FROM ', p_roots_sql, v_joins));
+      'SELECT CAST(SHA2(', v_row, ', 256) AS BINARY(32)) AS hash FROM ', v_from));
   END LOOP;
 END //
 

@@ -25,6 +25,20 @@ BEGIN
   REPLACE INTO fenced_table VALUES (p_schema, p_table, p_column, p_triggers);
 END //
 
+-- Follows the triggers, which are created only if none has their name.
+DROP PROCEDURE IF EXISTS lease_guard.complete_fenced_table //
+CREATE PROCEDURE lease_guard.complete_fenced_table(
+  p_schema varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_table varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin,
+  p_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_triggers int;
+
+  SELECT COUNT(*) INTO v_triggers FROM information_schema.triggers
+   WHERE event_object_schema = p_schema AND event_object_table = p_table
+     AND LEFT(trigger_name, CHAR_LENGTH(p_triggers)) = p_triggers;
+  CALL refuse(IF(v_triggers = 2, NULL, 'a renamed table has kept the triggers: print the script from this database'));
+END //
+
 -- Follows the removal of the triggers.
 DROP PROCEDURE IF EXISTS lease_guard.forget_fenced_table //
 CREATE PROCEDURE lease_guard.forget_fenced_table(p_schema varchar(64), p_table varchar(64)) SQL SECURITY INVOKER
@@ -84,12 +98,14 @@ END //
 -- For leasectl: with p_lists the lines of `guard ls`, and otherwise the findings, in the columns of check_guards.
 -- It runs as its definer, which can see the triggers.
 DROP PROCEDURE IF EXISTS lease_guard.report_fenced_tables //
-CREATE PROCEDURE lease_guard.report_fenced_tables(p_lists boolean)
+CREATE PROCEDURE lease_guard.report_fenced_tables(p_schema varchar(64), p_lists boolean)
 BEGIN
   DECLARE v_schema, v_table, v_column, v_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin;
   DECLARE v_name, v_engine, v_finding text;
   DECLARE v_trigger_count, v_has_column int;
-  DECLARE fenced CURSOR FOR SELECT table_schema, table_name, column_name, triggers FROM fenced_table ORDER BY 1, 2;
+  DECLARE fenced CURSOR FOR
+    SELECT table_schema, table_name, column_name, triggers FROM fenced_table
+     WHERE p_schema IS NULL OR table_schema = p_schema ORDER BY 1, 2;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
   OPEN fenced;

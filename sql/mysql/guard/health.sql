@@ -20,14 +20,14 @@ DROP PROCEDURE IF EXISTS lease_guard.find_table_damage //
 CREATE PROCEDURE lease_guard.find_table_damage(
   p_schema varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_table varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin,
   p_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_column_names text, p_column_kinds text,
-  OUT o_code text, OUT o_finding text) SQL SECURITY INVOKER
+  p_definer text, OUT o_code text, OUT o_finding text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_engine, v_column, v_kind, v_kinds text;
-  DECLARE v_triggers, v_index int DEFAULT 0;
+  DECLARE v_triggers, v_foreign, v_index int DEFAULT 0;
 
   SELECT MAX(engine) INTO v_engine FROM information_schema.tables
    WHERE table_schema = p_schema AND table_name = p_table;
-  SELECT COUNT(*) INTO v_triggers FROM information_schema.triggers
+  SELECT COUNT(*), MAX(HEX(definer) <> HEX(p_definer)) INTO v_triggers, v_foreign FROM information_schema.triggers
    WHERE event_object_schema = p_schema AND event_object_table = p_table
      AND LEFT(trigger_name, CHAR_LENGTH(p_triggers)) = p_triggers;
   IF v_engine IS NULL THEN
@@ -36,6 +36,9 @@ BEGIN
     SET o_code = 'not_innodb', o_finding = CONCAT('the table uses ', v_engine, ', not InnoDB');
   ELSEIF v_triggers < 3 THEN
     SET o_code = 'trigger_missing', o_finding = 'a trigger is missing, or the guard''s definer cannot see it';
+  ELSEIF v_foreign THEN
+    -- Such a trigger may lack the privileges to look for pins, and then admits every edit.
+    SET o_code = 'trigger_replaced', o_finding = 'another login has created a trigger again, as in a restore';
   END IF;
 
   -- The same kinds as in queries/columns.sql.
@@ -63,6 +66,7 @@ DROP PROCEDURE IF EXISTS lease_guard.find_damage //
 CREATE PROCEDURE lease_guard.find_damage(p_type varchar(64), OUT o_table text, OUT o_code text, OUT o_finding text)
 BEGIN
   DECLARE v_schema, v_table, v_triggers, v_names, v_kinds text;
+  DECLARE v_definer text DEFAULT (SELECT definer FROM home WHERE type = p_type);
   DECLARE v_is_complete boolean;
   DECLARE nodes CURSOR FOR
     SELECT table_schema, table_name, triggers, column_names, column_kinds FROM node WHERE type = p_type ORDER BY no;
@@ -80,33 +84,38 @@ BEGIN
   WHILE o_code IS NULL DO
     FETCH nodes INTO v_schema, v_table, v_triggers, v_names, v_kinds;
     SET o_table = CONCAT(v_schema, '.', v_table);
-    CALL find_table_damage(v_schema, v_table, v_triggers, v_names, v_kinds, o_code, o_finding);
+    CALL find_table_damage(v_schema, v_table, v_triggers, v_names, v_kinds, v_definer, o_code, o_finding);
   END WHILE;
 END //
 
--- For `leasectl guard check`: a result set (type, table, code, stops_starts, finding, remedy) for each finding.
+-- For `leasectl guard check`, of the guards with a table in that database or, for NULL, of all: a result set
+-- (type, table, code, stops_starts, finding, remedy) for each finding.
 DROP PROCEDURE IF EXISTS lease_guard.check_guards //
-CREATE PROCEDURE lease_guard.check_guards()
+CREATE PROCEDURE lease_guard.check_guards(p_schema varchar(64))
 BEGIN
-  DECLARE v_type, v_table, v_code, v_finding text;
-  DECLARE types CURSOR FOR SELECT type FROM guard ORDER BY type;
+  DECLARE v_key, v_type, v_table, v_code, v_finding text;
+  DECLARE types CURSOR FOR
+    SELECT g.guard_key, g.type FROM guards g
+     WHERE (g.table_schema <> p_schema) IS NOT TRUE
+        OR EXISTS (SELECT 1 FROM node n WHERE n.type = g.guard_key AND n.table_schema = p_schema)
+     ORDER BY g.type, g.name;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
   OPEN types;
   LOOP
-    FETCH types INTO v_type;
-    CALL find_damage(v_type, v_table, v_code, v_finding);
+    FETCH types INTO v_key, v_type;
+    CALL find_damage(v_key, v_table, v_code, v_finding);
     IF v_code IS NOT NULL THEN
       SELECT v_type, v_table, v_code, 'true', v_finding,
              CASE v_code WHEN 'unsafe_server' THEN 'use a single primary with row-based logging'
                          WHEN 'not_innodb' THEN CONCAT('ALTER TABLE ', v_table, ' ENGINE = InnoDB')
                          ELSE 'run ''leasectl guard add'' again, with the present names' END;
     ELSE
-      SELECT DISTINCT n.type, CONCAT(n.table_schema, '.', n.table_name), 'link_not_indexed', 'false',
+      SELECT DISTINCT v_type, CONCAT(n.table_schema, '.', n.table_name), 'link_not_indexed', 'false',
              'the link has no index, so a pin reads the table for each row',
              CONCAT('add an index on ', JSON_UNQUOTE(JSON_EXTRACT(n.column_names, '$[0]')))
         FROM node n
-       WHERE n.type = v_type AND n.no > 0 AND n.foreign_key = ''
+       WHERE n.type = v_key AND n.no > 0 AND n.foreign_key = ''
          AND NOT EXISTS (SELECT 1 FROM information_schema.statistics s
                           WHERE s.table_schema = n.table_schema AND s.table_name = n.table_name
                             AND s.seq_in_index <= n.key_size

@@ -24,18 +24,20 @@ CREATE PROCEDURE lease_guard.find_open_results(p_type text, p_id text)
 BEGIN
   DECLARE v_fence bigint DEFAULT 0;
   DECLARE v_free int;
-  DECLARE v_session, v_remedy text;
+  DECLARE v_type text DEFAULT SUBSTRING_INDEX(p_type, '@', 1);
+  DECLARE v_key, v_cause, v_session, v_remedy text;
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
   pins: LOOP
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     START TRANSACTION;
+    CALL find_guard(p_type, v_key, v_cause);
     SELECT MIN(p.fence) INTO v_fence FROM intact_pins p
      WHERE p.fence > v_fence AND p.until <= UTC_TIMESTAMP(6)
        AND (p_type IS NULL
-            OR p_id = '*' AND EXISTS (SELECT 1 FROM pinned_type t WHERE t.fence = p.fence AND t.type = p_type)
-            OR EXISTS (SELECT 1 FROM pinned_key k WHERE k.fence = p.fence AND k.is_root
-                          AND k.resource IN (CONCAT(p_type, '/', p_id), CONCAT(p_type, '/*'))));
+            OR EXISTS (SELECT 1 FROM pinned_type t WHERE t.fence = p.fence AND t.type = v_key)
+               AND (p_id = '*' OR EXISTS (SELECT 1 FROM pinned_key k WHERE k.fence = p.fence AND k.is_root
+                                             AND k.resource IN (CONCAT(v_type, '/', p_id), CONCAT(v_type, '/*')))));
     SELECT COUNT(*) INTO v_free
       FROM (SELECT no FROM late_edit WHERE no BETWEEN 64 * v_fence + 1 AND 64 * v_fence + 63 LIMIT 1 FOR UPDATE SKIP LOCKED) e;
     COMMIT;

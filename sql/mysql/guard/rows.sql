@@ -7,23 +7,24 @@ CREATE PROCEDURE lease_guard.find_unknown(p_type varchar(64), p_id_sql text, OUT
 BEGIN
   DECLARE v_roots text;
 
-  CALL build_roots_sql(p_type, false, 'LEFT JOIN', v_roots);
+  CALL build_roots_sql(p_type, 'LEFT JOIN', v_roots);
   CALL run_sql(CONCAT('SELECT MIN(COALESCE(j.id, ''null'')) INTO @lease_guard_result FROM ', v_roots,
                       ' WHERE (CAST(', p_id_sql, ' AS BINARY) = CAST(j.id AS BINARY)) IS NOT TRUE'));
-  SET o_resource = CONCAT(p_type, '/', @lease_guard_result);
+  SET o_resource = CONCAT(SUBSTRING_INDEX(p_type, '@', 1), '/', @lease_guard_result);
 END //
 
 -- Outcomes: not_guarded, absent, found.
 DROP PROCEDURE IF EXISTS lease_guard.look_up_row //
-CREATE PROCEDURE lease_guard.look_up_row(p_type text, p_id text, OUT o_outcome text) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.look_up_row(p_name text, p_id text, OUT o_outcome text) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_id_sql, v_unknown text;
+  DECLARE v_type, v_cause, v_id_sql, v_unknown text;
   DECLARE EXIT HANDLER FOR 1054, 1146 SET o_outcome = 'not_guarded';   -- the key or the table was renamed
 
-  SELECT MAX(id_sql) INTO v_id_sql FROM guard WHERE type = p_type AND definition IS NOT NULL;
+  CALL find_guard(p_name, v_type, v_cause);
+  SELECT MAX(id_sql) INTO v_id_sql FROM guard WHERE type = v_type AND definition IS NOT NULL;
   IF v_id_sql IS NOT NULL THEN
     SET @lease_guard_ids = JSON_ARRAY(p_id);
-    CALL find_unknown(p_type, v_id_sql, v_unknown);
+    CALL find_unknown(v_type, v_id_sql, v_unknown);
   END IF;
   SET o_outcome = CASE WHEN v_id_sql IS NULL THEN 'not_guarded' WHEN v_unknown IS NULL THEN 'found' ELSE 'absent' END;
 END //
@@ -35,7 +36,8 @@ CREATE PROCEDURE lease_guard.store_keys(p_fence bigint, p_type varchar(64), p_ke
 BEGIN
   CALL run_sql(CONCAT(
     'INSERT IGNORE INTO pinned_key SELECT ', p_fence, ', UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)),',
-    ' CONCAT(''', p_type, '/'', s.id), ', p_is_root, ' FROM (', p_keys_sql, ') s WHERE s.k IS NOT NULL'));
+    ' CONCAT(''', SUBSTRING_INDEX(p_type, '@', 1), '/'', s.id), ', p_is_root,
+    ' FROM (', p_keys_sql, ') s WHERE s.k IS NOT NULL'));
   CALL run_sql(CONCAT('SELECT GROUP_CONCAT(DISTINCT CRC32(s.k) % 4096), COUNT(*)',
                       ' INTO @lease_guard_result, @lease_guard_count FROM (', p_keys_sql, ') s'));
   SET o_slots = @lease_guard_result, io_stored = io_stored + @lease_guard_count;
@@ -87,22 +89,22 @@ END //
 
 -- Freezes the related rows, parents first: a node's keys are read from rows that can no longer change.
 DROP PROCEDURE IF EXISTS lease_guard.pin_related //
-CREATE PROCEDURE lease_guard.pin_related(p_fence bigint, p_type varchar(64), p_is_whole boolean, p_roots_sql text,
-                                         p_queues boolean, INOUT io_stored bigint) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.pin_related(p_fence bigint, p_type varchar(64), p_is_whole boolean, p_queues boolean,
+                                         INOUT io_stored bigint) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_keys_sql mediumtext;
+  DECLARE v_parent int;
+  DECLARE v_columns_sql, v_rows_sql mediumtext;
   DECLARE v_slots text;
   DECLARE nodes CURSOR FOR
-    SELECT CONCAT('SELECT ', n.key_sql, ' AS k, ', IF(p_is_whole, '''*''', 'j.id'), ' AS id',
-                  ' FROM ', p_roots_sql, p.joins_sql)
-      FROM node n JOIN node p ON p.type = n.type AND p.no = n.parent
-     WHERE n.type = p_type AND n.key_sql IS NOT NULL AND NOT (p_is_whole AND n.is_owned) ORDER BY n.no;
+    SELECT n.parent, CONCAT('SELECT ', n.key_sql, ' AS k, ', IF(p_is_whole, '''*''', 'j.id'), ' AS id FROM ') FROM node n
+     WHERE n.type = p_type AND n.no > 0 AND n.key_sql IS NOT NULL AND NOT (p_is_whole AND n.is_owned) ORDER BY n.no;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
   OPEN nodes;
   LOOP
-    FETCH nodes INTO v_keys_sql;
-    CALL store_keys(p_fence, p_type, v_keys_sql, false, v_slots, io_stored);
+    FETCH nodes INTO v_parent, v_columns_sql;
+    CALL build_rows_sql(p_type, v_parent, p_is_whole, v_rows_sql);
+    CALL store_keys(p_fence, p_type, CONCAT(v_columns_sql, v_rows_sql), false, v_slots, io_stored);
     COMMIT AND CHAIN;
     CALL enter_slots(p_type, p_fence, v_slots, p_queues);
   END LOOP;
@@ -111,15 +113,15 @@ END //
 -- Outcomes in order: a final state, not_guarded, unknown, held, stale, pinned. After `busy`, some rows may be frozen
 -- already; a repeated call continues. Locks: the guard's row and the rivals' verdicts, then the slots.
 DROP PROCEDURE IF EXISTS lease_guard.pin_part //
-CREATE PROCEDURE lease_guard.pin_part(p_fence bigint, p_claim_id text, p_type text, p_ids longtext,
+CREATE PROCEDURE lease_guard.pin_part(p_fence bigint, p_claim_id text, p_name text, p_ids longtext,
                                       OUT o_outcome text, OUT o_detail text, INOUT io_stored bigint)
 SQL SECURITY INVOKER
 this: BEGIN
-  DECLARE v_hash binary(32) DEFAULT UNHEX(SHA2(CONCAT(p_type, '/', COALESCE(p_ids, '*')), 256));
+  DECLARE v_hash binary(32) DEFAULT UNHEX(SHA2(CONCAT(p_name, '/', COALESCE(p_ids, '*')), 256));
   DECLARE v_is_whole boolean DEFAULT p_ids IS NULL;
   DECLARE v_is_done, v_queues boolean;
   DECLARE v_higher bigint;
-  DECLARE v_digest, v_id_sql, v_roots_sql, v_slots, v_table, v_code text;
+  DECLARE v_type, v_digest, v_id_sql, v_slots, v_table, v_code text;
   DECLARE v_keys_sql, v_digest_sql mediumtext;
 
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
@@ -132,53 +134,53 @@ this: BEGIN
     SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'the pin is sealed and takes no more rows';
   END IF;
 
-  SET o_outcome = 'not_guarded', o_detail = CONCAT('no guard has the type ', LEFT(p_type, 200));
-  SELECT MAX(COALESCE(id_sql, '')) INTO v_id_sql FROM guard WHERE type = p_type AND LENGTH(type) = LENGTH(p_type)
-     FOR UPDATE;
-  IF v_id_sql IS NULL THEN LEAVE this; END IF;
-  CALL find_damage(p_type, v_table, v_code, o_detail);
+  SET o_outcome = 'not_guarded';
+  CALL find_guard(p_name, v_type, o_detail);
+  IF v_type IS NULL THEN LEAVE this; END IF;
+  SELECT MAX(id_sql) INTO v_id_sql FROM guard WHERE type = v_type FOR UPDATE;
+  CALL find_damage(v_type, v_table, v_code, o_detail);
   SET o_detail = CONCAT_WS(': ', v_table, o_detail);
   IF v_code IS NOT NULL THEN LEAVE this; END IF;
 
   SET o_outcome = 'unknown', o_detail = NULL, @lease_guard_ids = COALESCE(p_ids, '[]');
-  CALL find_unknown(p_type, v_id_sql, o_detail);
+  CALL find_unknown(v_type, v_id_sql, o_detail);
   IF o_detail IS NOT NULL THEN LEAVE this; END IF;
 
   SET o_outcome = 'held';
-  CALL meet_other_scope(p_fence, p_type, v_is_whole, o_detail);
+  CALL meet_other_scope(p_fence, v_type, v_is_whole, o_detail);
   IF o_detail IS NOT NULL THEN LEAVE this; END IF;
 
   SELECT IF(v_is_whole, 'SELECT ''*'' AS k, ''*'' AS id', CONCAT(
            'SELECT ', key_sql, ' AS k, j.id',
            ' FROM JSON_TABLE(@lease_guard_ids, ''$[*]'' COLUMNS (id text CHARSET utf8mb4 PATH ''$'')) j'))
-    INTO v_keys_sql FROM node WHERE type = p_type AND no = 0;
-  CALL meet_rivals(p_fence, p_type, v_keys_sql, v_higher);
+    INTO v_keys_sql FROM node WHERE type = v_type AND no = 0;
+  CALL meet_rivals(p_fence, v_type, v_keys_sql, v_higher);
   SET o_outcome = 'stale', o_detail = CONCAT('fence ', v_higher, ' has pinned one of the rows');
   IF v_higher IS NOT NULL THEN
     ROLLBACK AND CHAIN;
     LEAVE this;
   END IF;
 
-  INSERT INTO pinned_type VALUES (p_fence, p_type, v_is_whole, true)
+  INSERT INTO pinned_type VALUES (p_fence, v_type, v_is_whole, true)
   ON DUPLICATE KEY UPDATE is_whole = is_whole OR v_is_whole, is_in_slots = true;
-  INSERT IGNORE INTO part VALUES (p_fence, v_hash, p_type, p_ids, UTC_TIMESTAMP(6), NULL);
+  INSERT IGNORE INTO part VALUES (p_fence, v_hash, v_type, p_ids, UTC_TIMESTAMP(6), NULL);
   INSERT IGNORE INTO pinned_key
-  VALUES (p_fence, UNHEX(LEFT(SHA2(CONCAT(p_type, '/?'), 256), 32)), CONCAT(p_type, '/*'), false);
-  CALL store_keys(p_fence, p_type, v_keys_sql, true, v_slots, io_stored);
+  VALUES (p_fence, UNHEX(LEFT(SHA2(CONCAT(v_type, '/?'), 256), 32)),
+          CONCAT(SUBSTRING_INDEX(v_type, '@', 1), '/*'), false);
+  CALL store_keys(p_fence, v_type, v_keys_sql, true, v_slots, io_stored);
   COMMIT AND CHAIN;
   IF v_is_whole THEN
-    SELECT GROUP_CONCAT(no) INTO v_slots FROM slot WHERE type = CAST(p_type AS BINARY) AND no < 4096;
+    SELECT GROUP_CONCAT(no) INTO v_slots FROM slot WHERE type = CAST(v_type AS BINARY) AND no < 4096;
   END IF;
-  CALL enter_slots(p_type, p_fence, CONCAT_WS(',', v_slots, 4096), v_queues);
+  CALL enter_slots(v_type, p_fence, CONCAT_WS(',', v_slots, 4096), v_queues);
 
   -- An edit that was open until now may have deleted a row.
   SET o_outcome = 'unknown';
-  CALL find_unknown(p_type, v_id_sql, o_detail);
+  CALL find_unknown(v_type, v_id_sql, o_detail);
   IF o_detail IS NOT NULL THEN LEAVE this; END IF;
 
-  CALL build_roots_sql(p_type, v_is_whole, 'STRAIGHT_JOIN', v_roots_sql);
-  CALL pin_related(p_fence, p_type, v_is_whole, v_roots_sql, v_queues, io_stored);
-  CALL build_digest_sql(p_type, v_roots_sql, v_digest_sql);
+  CALL pin_related(p_fence, v_type, v_is_whole, v_queues, io_stored);
+  CALL build_digest_sql(v_type, v_is_whole, v_digest_sql);
   UPDATE part SET digest_sql = v_digest_sql WHERE fence = p_fence AND hash = v_hash;
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
   SET o_outcome = IF(o_outcome = 'intact', 'pinned', o_outcome);

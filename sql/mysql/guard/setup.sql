@@ -11,46 +11,50 @@ BEGIN
   END IF;
 END //
 
--- Stops pins of the type. Raises LE021 while one is live; an expired one becomes `changed`, because edits could now go
--- unseen. Locks: the guard's row, then the verdicts.
+-- Stops pins of a database's guard, if it has one. Raises LE021 while one is live; an expired one becomes `changed`,
+-- because edits could now go unseen. Locks: the guard's row, then the verdicts.
 DROP PROCEDURE IF EXISTS lease_guard.suspend_guard //
-CREATE PROCEDURE lease_guard.suspend_guard(p_type varchar(64)) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.suspend_guard(p_type varchar(64), p_schema varchar(64)) SQL SECURITY INVOKER
 BEGIN
+  DECLARE v_key varchar(64);
   DECLARE v_message varchar(128);
-  DECLARE v_expired text;
+  DECLARE v_expired, v_cause text;
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
   COMMIT;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
-  INSERT INTO guard (type) VALUES (p_type) ON DUPLICATE KEY UPDATE definition = NULL;
+  CALL find_guard(CONCAT(p_type, '@', p_schema), v_key, v_cause);
+  UPDATE guard SET definition = NULL WHERE type = v_key;
   SELECT MAX(IF(p.until > UTC_TIMESTAMP(6), LEFT(CONCAT(p_type, ' is in use by ', p.run), 128), NULL))
-    INTO v_message FROM intact_pins p JOIN pinned_type t ON t.fence = p.fence AND t.type = p_type;
+    INTO v_message FROM intact_pins p JOIN pinned_type t ON t.fence = p.fence AND t.type = v_key;
   IF v_message IS NOT NULL THEN
     SIGNAL SQLSTATE 'LE021' SET MESSAGE_TEXT = v_message;
   END IF;
   REPEAT
-    SELECT MAX(p.fence) INTO v_expired FROM intact_pins p JOIN pinned_type t ON t.fence = p.fence AND t.type = p_type;
+    SELECT MAX(p.fence) INTO v_expired FROM intact_pins p JOIN pinned_type t ON t.fence = p.fence AND t.type = v_key;
     CALL end_pins(v_expired, 'changed', CONCAT('the guard of ', p_type, ' was replaced or removed'));
   UNTIL v_expired IS NULL END REPEAT;
-  DELETE FROM node WHERE type = p_type;
+  DELETE FROM node WHERE type = v_key;
   COMMIT;
 END //
 
--- All databases of a server share the types, so a type is not taken from another database.
+-- Comes before the triggers. The type stays listed throughout, so that no run begins without its guard.
 DROP PROCEDURE IF EXISTS lease_guard.begin_guard //
-CREATE PROCEDURE lease_guard.begin_guard(p_type varchar(64), p_schema varchar(64)) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.begin_guard(p_key varchar(64), p_schema varchar(64), p_table varchar(64))
+SQL SECURITY INVOKER
 BEGIN
+  DECLARE v_type varchar(64) DEFAULT SUBSTRING_INDEX(p_key, '@', 1);
   DECLARE v_cause text;
 
   CALL find_server_fault(v_cause);
   CALL refuse(v_cause);
   CALL refuse(IF(p_schema IS NULL, 'no database is selected', NULL));
-  SELECT MAX(CONCAT('the type already guards ', n.table_schema, '.', n.table_name, ': remove it, or use another type'))
-    INTO v_cause FROM node n
-   WHERE n.type = p_type AND n.no = 0 AND n.table_schema <> p_schema;
-  CALL refuse(v_cause);
-  CALL suspend_guard(p_type);
+  CALL suspend_guard(v_type, p_schema);
+  START TRANSACTION;
+  INSERT IGNORE INTO guard (type) VALUES (p_key);
+  REPLACE INTO home VALUES (p_key, p_schema, p_table, CURRENT_USER());
+  CALL forget_guard(v_type, p_schema, p_key);
 END //
 
 -- Follows the triggers, once for each node. The parameters are columns of the table node.
@@ -92,12 +96,20 @@ BEGIN
   CALL refuse(IF(v_code IS NULL, NULL, CONCAT_WS(': ', v_table, v_finding)));
 END //
 
--- Follows suspend_guard and the removal of the triggers.
+-- Follows suspend_guard and the removal of the triggers. p_kept is the key of its successor, or NULL.
 DROP PROCEDURE IF EXISTS lease_guard.forget_guard //
-CREATE PROCEDURE lease_guard.forget_guard(p_type varchar(64)) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.forget_guard(p_type varchar(64), p_schema varchar(64), p_kept varchar(64))
+SQL SECURITY INVOKER
 BEGIN
-  DELETE FROM slot WHERE type = CAST(p_type AS BINARY);
-  DELETE FROM guard WHERE type = p_type;
+  DECLARE v_key varchar(64);
+
+  REPEAT
+    SELECT MAX(guard_key) INTO v_key FROM guards
+     WHERE type = p_type AND COALESCE(table_schema, p_schema) = p_schema AND NOT guard_key <=> p_kept;
+    DELETE FROM slot WHERE type = CAST(v_key AS BINARY);
+    DELETE FROM guard WHERE type = v_key;
+    DELETE FROM home WHERE type = v_key;
+  UNTIL v_key IS NULL END REPEAT;
   COMMIT;
 END //
 

@@ -5,22 +5,40 @@ CREATE DATABASE IF NOT EXISTS lease_guard CHARACTER SET utf8mb4 COLLATE utf8mb4_
 
 CREATE TABLE IF NOT EXISTS lease_guard.version (version int PRIMARY KEY) ENGINE = InnoDB //
 
+-- The script replaces the procedures that have changed since version @lease_guard_from, and no others.
 DROP PROCEDURE IF EXISTS lease_guard.refuse_downgrade //
-CREATE PROCEDURE lease_guard.refuse_downgrade(p_version int) SQL SECURITY INVOKER
+DROP PROCEDURE IF EXISTS lease_guard.check_version //
+CREATE PROCEDURE lease_guard.check_version(p_version int) SQL SECURITY INVOKER
 BEGIN
-  IF EXISTS (SELECT 1 FROM version WHERE version > p_version) THEN
+  DECLARE v_installed int DEFAULT (SELECT MAX(version) FROM version);
+
+  IF v_installed > p_version THEN
     SIGNAL SQLSTATE 'LE102' SET MESSAGE_TEXT = 'a newer version of lease_guard is installed';
+  ELSEIF v_installed < @lease_guard_from THEN
+    SIGNAL SQLSTATE 'LE102'
+       SET MESSAGE_TEXT = 'an older lease_guard is installed, which this script does not upgrade: print it from this server';
   END IF;
 END //
-CALL lease_guard.refuse_downgrade(2) //
+CALL lease_guard.check_version(2) //
 
 -- ---- what is guarded ----
+
+-- Every column `type` holds a guard's key: the type, @, and a hash of its database's name. In a guard that release 0.3.0
+-- added, it is the type alone.
 
 -- A pin locks this row while it looks for rivals. `definition` is a checksum, and NULL while the triggers are changed.
 CREATE TABLE IF NOT EXISTS lease_guard.guard (
   type       varchar(64) PRIMARY KEY,
   definition char(8),
   id_sql     text COMMENT 'the id of the row t0'
+) ENGINE = InnoDB //
+
+-- Where a guard belongs. Unlike its nodes, this stays while the guard is replaced.
+CREATE TABLE IF NOT EXISTS lease_guard.home (
+  type         varchar(64) PRIMARY KEY,
+  table_schema varchar(64) NOT NULL,
+  table_name   varchar(64) NOT NULL,
+  definer      varchar(400) COMMENT 'of its triggers; NULL in a guard of 0.3.0'
 ) ENGINE = InnoDB //
 
 -- The guarded table (no 0), and a node for each path to a related table. In the SQL fragments, t<no> is a node's row
@@ -44,6 +62,9 @@ CREATE TABLE IF NOT EXISTS lease_guard.node (
   joins_sql    mediumtext COMMENT 'all joins from t0 to it',
   PRIMARY KEY (type, no)
 ) ENGINE = InnoDB //
+
+INSERT IGNORE INTO lease_guard.home (type, table_schema, table_name)
+SELECT type, table_schema, table_name FROM lease_guard.node WHERE no = 0 AND type NOT LIKE '%@%' //
 
 -- Where edits and pins meet. A key belongs to slot CRC32(key) % 4096 of its type; slot 4096 is for the edits whose key
 -- a damaged trigger cannot compute. `fences` lists the pins that may have a key there, as '41,42,'.
@@ -133,7 +154,20 @@ CREATE TABLE IF NOT EXISTS lease_guard.pinned_key (
 
 -- ---- views ----
 
-CREATE OR REPLACE VIEW lease_guard.types AS SELECT type, true AS needs_pin FROM lease_guard.guard //
+-- A guard that 0.3.0 began to add and did not complete has no home.
+CREATE OR REPLACE VIEW lease_guard.guards AS
+SELECT g.type AS guard_key, SUBSTRING_INDEX(g.type, '@', 1) AS type, h.table_schema, h.table_name,
+       CONCAT(SUBSTRING_INDEX(g.type, '@', 1), '@', h.table_schema) AS name
+  FROM lease_guard.guard g LEFT JOIN lease_guard.home h ON h.type = g.type //
+
+-- The types of the session's database, each with the name that pin_rows takes. A procedure cannot see that database.
+-- Another database's type is listed too, unless the session would read its own table of that name.
+CREATE OR REPLACE SQL SECURITY INVOKER VIEW lease_guard.types AS
+SELECT g.type, true AS needs_pin, COALESCE(MAX(IF(HEX(g.table_schema) = HEX(DATABASE()), g.name, NULL)), g.type) AS guard
+  FROM lease_guard.guards g
+  LEFT JOIN (SELECT DISTINCT HEX(table_name) AS name FROM information_schema.tables WHERE table_schema = DATABASE()) twin
+    ON twin.name = HEX(g.table_name)
+ GROUP BY g.type HAVING MAX(HEX(g.table_schema) = HEX(DATABASE())) OR COUNT(twin.name) = 0 //
 
 CREATE OR REPLACE VIEW lease_guard.intact_pins AS
 SELECT p.fence, CONVERT(p.run USING utf8mb4) COLLATE utf8mb4_bin AS run, p.holder,
@@ -143,7 +177,9 @@ SELECT p.fence, CONVERT(p.run USING utf8mb4) COLLATE utf8mb4_bin AS run, p.holde
 
 -- A run that pins no rows, for the sake of a fenced table, has one row without a resource.
 CREATE OR REPLACE VIEW lease_guard.pinned AS
-SELECT k.resource, p.run, p.holder, p.fence, p.until
+SELECT k.resource, p.run, p.holder, p.fence, p.until,
+       (SELECT MAX(g.name) FROM lease_guard.pinned_type t JOIN lease_guard.guards g ON g.guard_key = t.type
+         WHERE t.fence = p.fence AND g.type = SUBSTRING_INDEX(k.resource, '/', 1)) AS guard
   FROM lease_guard.intact_pins p STRAIGHT_JOIN lease_guard.pinned_key k ON k.fence = p.fence
  WHERE p.until > UTC_TIMESTAMP(6)
    AND (k.is_root OR k.hash = REPEAT(0x00, 16)

@@ -12,7 +12,7 @@
          CONCAT(table_schema, '.', table_name) COLLATE utf8mb4_bin AS name
     FROM node
 )
-SELECT type, name, is_protected, detail FROM (
+SELECT SUBSTRING_INDEX(type, '@', 1), name, is_protected, detail FROM (
   SELECT type, name, 'true' AS is_protected, protects COLLATE utf8mb4_bin AS detail, no FROM named
   UNION
   SELECT n.type, n.name, 'false',

@@ -233,3 +233,30 @@ def test_standalone__has_the_coordinators_columns_and_stays_out_of_its_database(
     )
     assert set(lane.query(columns)) == set(bare.query(columns))
     assert edit(connect(bare), GUARD.read_text(encoding="utf-8")) == "LE020"
+
+
+def test_schemas__each_have_their_guard_of_one_type(lane, editor):
+    def pin_rows(name):
+        pin = Pin(lane, f"settlement/{uuid.uuid4()}")
+        assert pin.call("open_pin", pin.run, "host-a", 600_000) == "intact"
+        return pin.call("pin_rows", name, '["1"]'), pin.detail
+
+    lane.query("DROP SCHEMA IF EXISTS twin CASCADE; CREATE SCHEMA twin; SET search_path = twin")
+    lane.query("CREATE TABLE album_contract AS SELECT 1 AS id, 70 AS rate; CREATE TABLE note (contract_id int)")
+    lane.query("ALTER TABLE album_contract ADD PRIMARY KEY (id)")
+    assert pin_rows(TYPE) == ("not_guarded", f"{TYPE} is guarded in schema shop, but not in twin")
+
+    lane.query(f"SELECT lease.add_guard('album_contract', '{TYPE}', '{{rate}}')")
+    assert lane.query("SELECT type, guard FROM lease_guard.types") == [(TYPE, f"{TYPE}@twin")]
+    assert pin_rows(TYPE)[1].startswith(f"several schemas guard {TYPE}")
+    link = "SELECT lease.guard_linked('{}', lease.link('note', '{{contract_id}}'))"
+    lane.commit()
+    assert edit(lane, link.format(TYPE)) == "LE020"
+    lane.query(link.format(f"{TYPE}@twin"))
+    assert pin_rows(f"{TYPE}@twin") == ("pinned", None)
+    assert lane.query("SELECT resource, guard FROM lease_guard.pinned") == [(f"{TYPE}/1", f"{TYPE}@twin")]
+    assert (edit(editor, EDITS["row"]), edit(editor, "INSERT INTO twin.note VALUES (1)")) == (None, "LE010")
+
+    lane.query(f"SELECT lease.unguard_table('{TYPE}@shop')")
+    lane.commit()
+    assert edit(editor, "UPDATE twin.album_contract SET rate = 60") == "LE010" and pin_rows(TYPE)[0] == "pinned"

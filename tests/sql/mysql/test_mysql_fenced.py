@@ -157,7 +157,8 @@ def test_commands__list_check_repair_and_remove(shop):
     for damage, column in [
         ([f"DROP TRIGGER {triggers[0][0]}"], "fence"),
         (["RENAME TABLE paid TO old", TABLE], "fence"),
-        (["ALTER TABLE paid CHANGE fence `펜스 ``'` bigint"], "펜스 `'"),
+        (["ALTER TABLE paid CHANGE fence `a``'` bigint"], "a`'"),
+        (["ALTER TABLE paid CHANGE `a``'` `펜스 '` bigint"], "펜스 '"),  # MySQL cannot store a trigger with both in a name
     ]:
         for statement in damage:
             shop.sql(statement)

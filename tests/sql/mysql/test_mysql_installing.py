@@ -25,7 +25,6 @@ def test_printed_script__changes_nothing_and_suits_another_database(bare_shop, b
         pin = shop.pin().take([1])
         assert (shop.findings(), shop.sql.tries(EDIT), bare_shop.sql.tries(EDIT)) == ([], False, True)
         assert pin.close() == "unchanged"
-        assert "already guards" in bare_shop.leasectl("guard", "add", *GUARD).check(DATA).err
         load(production, shop.leasectl("guard", "remove", "contract", "--print-sql").check(YES).out)
         assert shop.sql("SHOW TRIGGERS") == []
 
@@ -54,7 +53,7 @@ def test_documented_privileges__are_enough_with_binary_logging(build):
         assert (editor.tries(EDIT), pin.verify(batch)) == (False, "intact")
         assert batch("CALL lease_gate.require('r', %s, %s, 'e')", pin.fence, pin.claim_id) == [("admit",)]
         assert leasectl_for(build, database.url("batch", PASSWORD))("guard", "check").check(YES)
-        for call in ("lease_guard.suspend_guard('contract')", "lease_gate.purge(99, NULL, 1)"):
+        for call in ("lease_guard.suspend_guard('contract', DATABASE())", "lease_gate.purge(99, NULL, 1)"):
             with pytest.raises(Exception, match="denied"):
                 batch(f"CALL {call}")
         assert (pin.close(), editor.tries(EDIT)) == ("unchanged", True)

@@ -33,13 +33,14 @@ FROZEN_WITH_THE_TABLE = [
     "INSERT INTO contract VALUES (9, 1, NULL, 1)",
     "INSERT INTO share VALUES (9, 2, 'Cy')",
     "UPDATE line SET amount = 1 WHERE id = 2",
+    "INSERT INTO share VALUES (9, NULL, 'Cy')",
+    "INSERT INTO line VALUES (9, NULL, 1)",
     "UPDATE album SET price = 11 WHERE id = 2",
     "DELETE FROM track WHERE id = 2",
 ]
 FREE = [
     "UPDATE contract SET memo = 'seen' WHERE id = 1",
     "UPDATE contract SET rate = rate",
-    "INSERT INTO share VALUES (9, NULL, 'Cy')",
     "UPDATE album SET price = 11 WHERE id = 3",
     "INSERT INTO track VALUES (9, 3, 0)",
 ]

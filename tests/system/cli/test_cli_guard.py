@@ -87,7 +87,9 @@ def test_guard__starts_from_a_query_in_the_applications_own_database(small_place
 
         place.ctl(*add, "--child", "part(deal_no)")
         assert place.ctl_json(*check) == place.ctl_json("guard", "check", *there) == []
-        assert own.query("SELECT *, lease_gate.version() > 0 FROM lease_guard.types") == [("deal", True, True)]
+        assert own.query("SELECT type, needs_pin, lease_gate.version() > 0 FROM lease_guard.types") == [
+            ("deal", True, True)
+        ]
         for text, error in (("SELECT * FROM deal WHERE id = ?", "sample values"), ("DELETE FROM part", "read-only")):
             query.write_text(text)
             with pytest.raises(RuntimeError, match=f"(?s)ended with 65.*{error}"):

@@ -15,6 +15,23 @@ CREATE OR REPLACE VIEW lease_guard.types AS SELECT g.type, false AS needs_pin FR
 GRANT USAGE ON SCHEMA lease_guard TO PUBLIC;
 GRANT SELECT ON lease_guard.types TO PUBLIC;
 
+-- A start names no schema, so here a type has one table, and is the key of its guard.
+CREATE OR REPLACE FUNCTION lease.key_for(p_table regclass, p_type text) RETURNS text LANGUAGE sql AS 'SELECT p_type';
+
+CREATE OR REPLACE FUNCTION lease.find_guard(p_name text, OUT key text, OUT cause text)
+LANGUAGE sql STABLE AS $$
+  SELECT min(g.type), format('no table is guarded as %s', coalesce(p_name, 'NULL')) FROM lease.guarded g WHERE g.type = p_name
+$$;
+
+-- A migration that is repeated after its tables were dropped finds its own registration.
+CREATE OR REPLACE FUNCTION lease.forget_dropped(p_type text) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM lease.unguard_table(g.type) FROM lease.guarded g
+    WHERE g.type = p_type AND NOT EXISTS (SELECT FROM pg_class c WHERE c.oid = g.relation);
+END
+$$;
+
 -- IS TRUE keeps the planner from scanning an index on the state.
 CREATE OR REPLACE FUNCTION lease.can_finish(p_state text, p_claim_id uuid, p_is_overtaken boolean) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$

@@ -145,7 +145,7 @@ BEGIN
   GET DIAGNOSTICS v_count = ROW_COUNT;
   v_missing := lease.side_missing(p_type, p_ids);   -- from here on, no delete of these rows can commit
   IF v_missing IS NOT NULL THEN
-    RAISE EXCEPTION USING ERRCODE = 'LE014', MESSAGE = p_type || '/' || v_missing;
+    RAISE EXCEPTION USING ERRCODE = 'LE014', MESSAGE = split_part(p_type, '@', 1) || '/' || v_missing;
   ELSIF v_count < cardinality(p_ids) THEN
     INSERT INTO lease.side_row (id, type, fence) SELECT i, p_type, p_fence FROM unnest(p_ids) i ON CONFLICT DO NOTHING;
     GET DIAGNOSTICS v_added = ROW_COUNT;

@@ -51,12 +51,12 @@ class RunBasis(Basis):
         types = self._types
         try:
             database = self._database_of(source)
-            guards = listed(database, "SELECT type, needs_pin FROM lease_guard.types", is_named) if types else []
-            if guarded := {sql.text_of(name): needs for name, needs in guards if sql.text_of(name) in types}:
-                self._pin = Pin(database, filter(guarded.get, guarded), any(guarded.values()))
+            guards = listed(database, "SELECT * FROM lease_guard.types", is_named, as_work=True) if types else []
+            if guarded := {sql.text_of(row[0]): row for row in guards if sql.text_of(row[0]) in types}:
+                self._pin = Pin.of(database, guarded)
                 self.has_content, self._guarded = True, set(guarded)
             elif is_named and listed(database, "SELECT 1 FROM lease_guard.fenced_tables WHERE needs_pin LIMIT 1"):
-                self._pin = None if database.description.is_replica else Pin(database, (), True)
+                self._pin = None if database.description.is_replica else Pin(database, {}, True)
         except Exception as error:
             if types and is_named:
                 raise

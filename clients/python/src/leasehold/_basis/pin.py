@@ -6,7 +6,7 @@ import math
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from typing import Any
 
@@ -38,8 +38,11 @@ def verify(driver: Any, fence: int, claim_id: str, compare: bool) -> str | None:
     return None
 
 
-def listed(database: Database, query: str, warns: bool = False) -> list[tuple[Any, ...]]:
-    """The rows of one of the guard's views, which the database need not have."""
+def listed(database: Database, query: str, warns: bool = False, *, as_work: bool = False) -> list[tuple[Any, ...]]:
+    """The rows of one of the guard's views, which the database need not have.
+
+    With `as_work` they are read in the work's schema or database, whose guards may not be those of the login's default.
+    """
 
     def read(driver: Any) -> list[tuple[Any, ...]]:
         try:
@@ -51,7 +54,7 @@ def listed(database: Database, query: str, warns: bool = False) -> list[tuple[An
                 log.warning("no guard is visible in the run's database: %s", sql.message_of(error))
             return []
 
-    return database.call(read)
+    return database.read(database.scope_of_work(), read) if as_work else database.call(read)
 
 
 class State(enum.IntEnum):
@@ -67,13 +70,20 @@ class State(enum.IntEnum):
 class Pin:
     """Thread-safe once it is taken. One that is not stored only verifies, in the coordinator's own database."""
 
-    def __init__(self, database: Database, types: Iterable[str], is_stored: bool) -> None:
-        self.types, self.compare_s = sorted(types), 0.0
+    def __init__(self, database: Database, guards: Mapping[str, str], is_stored: bool) -> None:
+        """`guards` has the name of each type's guard."""
+        self.types, self._guards, self.compare_s = sorted(guards), guards, 0.0
         self._database, self._description, self._is_stored = database, database.description, is_stored
         self._other_servers: list[object] = []
         self._wake, self._lock = threading.Event(), threading.Lock()
         self._state, self._is_unwanted = State.UNUSED, False
         self._attempt: Attempt
+
+    @classmethod
+    def of(cls, database: Database, rows: Mapping[str, tuple[Any, ...]]) -> "Pin":
+        """From each type's row of lease_guard.types: the type, needs_pin and, since 0.4.0, the guard's name."""
+        guards = {name: sql.text_of(row[2]) if len(row) > 2 else name for name, row in rows.items() if row[1]}
+        return cls(database, guards, bool(guards))
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float) -> str | None:
         """Pins the resources, waiting for other runs up to `until`, and returns the digest of their values."""
@@ -165,10 +175,10 @@ class Pin:
             ids[name].append(rest)
         for name in self.types:
             if "*" in ids[name]:
-                yield name, None
+                yield self._guards[name], None
             else:
                 for at in range(0, len(ids[name]), PART_IDS):
-                    yield name, json.dumps(ids[name][at : at + PART_IDS], ensure_ascii=False)
+                    yield self._guards[name], json.dumps(ids[name][at : at + PART_IDS], ensure_ascii=False)
 
     def _insist(self, expected: str, until: float, routine: str, *arguments: object) -> str:
         busy_until, say_at = max(until, clock() + BUSY_S), clock() + 1

@@ -176,20 +176,7 @@ class Watcher:
         self, database: Database, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"
     ) -> T:
         """On a connection of the client's own, where names mean what they meant to the work at the start."""
-        scope = self._scopes[database]
-        is_moved = scope != database.description.scope
-
-        def work(driver: Any) -> T:
-            begin(driver, level)
-            if is_moved and sql.dialect(driver) == sql.POSTGRESQL:
-                sql.select(driver, "SELECT set_config('search_path', %s, true)", scope)
-            elif is_moved and scope:  # only Django's connections get here, and they return to no pool
-                sql.rows(driver, "USE `{}`".format(scope.replace("`", "``")))
-            result = read(driver)
-            roll_back(driver)
-            return result
-
-        return database.call(work, patience)
+        return database.read(self._scopes[database], read, patience, level)
 
     def _first_digest(self, driver: Any) -> str:
         self._names = statements.names(self._statement or "", sql.dialect(driver))

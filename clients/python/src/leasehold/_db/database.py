@@ -174,6 +174,24 @@ class Database:
         self._give_back(session)
         return result
 
+    def read(
+        self, scope: str | None, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"
+    ) -> T:
+        """Like `call`, in a transaction where names mean what they do in that `scope_of_work`."""
+        is_moved = scope != self.description.scope
+
+        def work(driver: Any) -> T:
+            begin(driver, level)
+            if is_moved and sql.dialect(driver) == sql.POSTGRESQL:
+                sql.select(driver, "SELECT set_config('search_path', %s, true)", scope)
+            elif is_moved and scope:  # only Django's connections get here, and they return to no pool
+                sql.rows(driver, "USE `{}`".format(scope.replace("`", "``")))
+            result = read(driver)
+            roll_back(driver)
+            return result
+
+        return self.call(work, patience)
+
     @contextlib.contextmanager
     def holding(self, work: Callable[[Any], object]) -> Iterator[None]:
         """Runs `work` in a transaction, and keeps its locks until the block ends."""

@@ -264,7 +264,7 @@ public final class RunBuilder {
             data.set("resources", parts.remove(0));
         }
         if (guards != null && !guards.pinned().isEmpty()) {
-            guards.pinned().keySet().forEach(data.putArray("pinned")::add);
+            guards.pinnedTypes().forEach(data.putArray("pinned")::add);
         }
         var start = new Start(renewals.link, kind, name, data, terms.ttlMs(), Link.now() + wait.toMillis(),
                 givesUp);

@@ -4,12 +4,12 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 import leasehold.LeaseException;
 import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
@@ -20,7 +20,7 @@ import leasehold.internal.link.Link;
  * What the application's database guards of a run.
  *
  * @param types those of the run's types that have a guard
- * @param pinned the ids by type that the holder must pin, because the coordinator does not see their tables
+ * @param pinned the ids, by their guard's name, that the holder must pin because the coordinator does not see them
  * @param needsPin also true without such ids, if the database has fenced tables
  * @param server tells the connections to this database from others
  * @param address how it is reached, which after a failover leads to another server
@@ -68,6 +68,11 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         }
     }
 
+    /** The types to pin. A guard's name is its type, alone or with @ and its schema. */
+    public List<String> pinnedTypes() {
+        return pinned.keySet().stream().map(name -> name.split("@", 2)[0]).toList();
+    }
+
     /** Whether the connection's database has a guard, whichever runs it knows. */
     static boolean existIn(Connection connection) throws SQLException {
         return switch (Dialect.of(connection)) {
@@ -84,7 +89,12 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         if (dialect == Dialect.OTHER || resources.isEmpty() && !existIn(connection)) {
             return null;
         }
-        Map<String, Boolean> needsPin = resources.isEmpty() ? Map.of() : read(connection, "type", "types");
+        Map<String, Boolean> needsPin = new HashMap<>();
+        Map<String, String> names = new HashMap<>();
+        for (List<String> row : resources.isEmpty() ? List.<List<String>>of() : read(connection, "types")) {
+            needsPin.put(row.get(1), row.get(0) != null);
+            names.put(row.get(1), row.get(row.size() > 3 ? 3 : 1)); // release 0.3.0 has no column for the name
+        }
         Map<String, List<String>> pinned = new TreeMap<>();
         Set<String> types = new TreeSet<>();
         for (String resource : resources) {
@@ -93,25 +103,25 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
                 types.add(parts[0]);
             }
             if (parts.length == 2 && needsPin.getOrDefault(parts[0], false)) {
-                pinned.computeIfAbsent(parts[0], type -> new ArrayList<>()).add(parts[1]);
+                pinned.computeIfAbsent(names.get(parts[0]), name -> new ArrayList<>()).add(parts[1]);
             }
         }
-        boolean hasPin = !pinned.isEmpty() || read(connection, "table_name", "fenced_tables").containsValue(true);
+        boolean hasPin = !pinned.isEmpty()
+                || read(connection, "fenced_tables").stream().anyMatch(row -> row.get(0) != null);
         return types.isEmpty() && !hasPin ? null : new Guards(database, types, pinned, hasPin, dialect,
                 Dialect.identify(connection), Dialect.addressOf(connection));
     }
 
-    /** Whether each row of the view needs a pin. A database without a guard, or with an older one, lacks the view. */
-    private static Map<String, Boolean> read(Connection connection, String key, String view) throws SQLException {
+    /** The view's rows, each after a value that is null unless it needs a pin. The database may lack the view. */
+    private static List<List<String>> read(Connection connection, String view) throws SQLException {
         try {
-            return Dialect.query(connection, "SELECT " + key + ", CASE WHEN needs_pin THEN 'y' END FROM lease_guard."
-                    + view).stream().collect(Collectors.toMap(row -> row.get(0), row -> row.get(1) != null,
-                    Boolean::logicalOr));
+            return Dialect.query(connection,
+                    "SELECT CASE WHEN v.needs_pin THEN 'y' END, v.* FROM lease_guard." + view + " v");
         } catch (SQLException error) {
             if (NO_SUCH_TABLE.contains(String.valueOf(error.getSQLState()))
                     || error.getErrorCode() == MYSQL_NO_SUCH_DATABASE
                     || error.getErrorCode() == MYSQL_DENIED && view.equals("fenced_tables")) {
-                return Map.of();
+                return List.of();
             }
             throw error;
         }
