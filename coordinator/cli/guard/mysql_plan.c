@@ -14,6 +14,7 @@ struct relation {
     const struct mysql_table *other; /* NULL: follow the foreign keys */
     struct mysql_key key, other_key;
     bool is_linked;
+    bool has_own_way; /* a path without a reference leads to the table */
 };
 
 struct planner {
@@ -173,22 +174,37 @@ static bool is_same_key(const struct mysql_key *left, const struct mysql_key *ri
     return left->size == right->size;
 }
 
-/* A path visits a table once, except that a link from a table to itself is followed for one level. */
-static bool is_cycle(const struct mysql_plan *plan, const struct mysql_node *node) {
-    const struct mysql_node *above = &plan->nodes[node->parent];
-    while (above->role != MYSQL_ROOT) {
-        above = &plan->nodes[above->parent];
-        if (above->table == node->table)
+static bool has_node(const struct mysql_plan *plan, const struct relation *relation) {
+    for (size_t i = 1; i < plan->node_count; i++)
+        if (plan->nodes[i].table == relation->table && plan->nodes[i].role == relation->role)
             return true;
-    }
     return false;
+}
+
+static bool is_on_path(const struct mysql_plan *plan, size_t no, const struct mysql_table *table) {
+    while (no > 0 && plan->nodes[no].table != table)
+        no = plan->nodes[no].parent;
+    return plan->nodes[no].table == table;
+}
+
+/* The rules of lease.follow_next_link and lease.follow_named_link; tests/sql/guard/test_plans.py compares them. Only a
+ * table's first link may close a cycle. A child of the guarded rows is not also followed as one of their references,
+ * which would freeze the children of all rows with that reference. */
+static bool is_wanted(const struct mysql_plan *plan, const struct relation *relation, const struct mysql_node *node) {
+    const struct mysql_node *parent = &plan->nodes[node->parent];
+    if (node->foreign_key == NULL)
+        return !relation->is_linked || node->parent == 0 || !is_on_path(plan, parent->parent, node->table);
+    bool is_way_back = parent->foreign_key == node->foreign_key && parent->role != node->role;
+    return !is_way_back && !(node->is_shared && relation->has_own_way) &&
+           (!has_node(plan, relation) || !is_on_path(plan, node->parent, node->table));
 }
 
 static bool add_node(struct mysql_plan *plan, struct relation *relation, struct mysql_node node, struct error *error) {
     const struct mysql_node *parent = &plan->nodes[node.parent];
     node.role = relation->role;
     node.table = relation->table;
-    if (is_cycle(plan, &node))
+    node.is_shared = parent->is_shared || node.role == MYSQL_REFERENCE;
+    if (!is_wanted(plan, relation, &node))
         return true;
     if (!mysql_key_check(&node.key, &node.parent_key, error))
         return error_prefix(error, "cannot link %s to %s", node.table->name.text, parent->table->name.text);
@@ -246,14 +262,29 @@ static bool follow(struct mysql_plan *plan, size_t parent, struct relation *rela
     return relation->other != plan->nodes[parent].table || add_node(plan, relation, node, error);
 }
 
-static bool grow_tree(struct planner *planner, struct error *error) {
+static bool follow_all(struct planner *planner, bool has_references, struct error *error) {
+    planner->plan->node_count = 1;
     for (size_t parent = 0; parent < planner->plan->node_count; parent++)
         for (size_t i = 0; i < planner->relation_count; i++)
-            if (!follow(planner->plan, parent, &planner->relations[i], error))
+            if ((has_references || planner->relations[i].role == MYSQL_CHILD) &&
+                !follow(planner->plan, parent, &planner->relations[i], error))
                 return false;
+    return true;
+}
+
+/* A first tree, of children alone, shows which of them need no way through a reference. */
+static bool grow_tree(struct planner *planner, struct error *error) {
+    if (!follow_all(planner, false, error))
+        return false;
+    for (size_t i = 0; i < planner->relation_count; i++) {
+        planner->relations[i].has_own_way = has_node(planner->plan, &planner->relations[i]);
+        planner->relations[i].is_linked = false;
+    }
+    if (!follow_all(planner, true, error))
+        return false;
     for (size_t i = 0; i < planner->relation_count; i++) {
         const struct relation *relation = &planner->relations[i];
-        if (!relation->is_linked)
+        if (!relation->is_linked && (relation->other != NULL || !has_node(planner->plan, relation)))
             return error_set(error, ERROR_REJECT, "LE020",
                              "no link leads from the guarded tables to '%s': add the tables on the way, or name the "
                              "columns, as in '%s(COLUMN)=TABLE(COLUMN)'",

@@ -17,6 +17,7 @@ struct mysql_node {
     struct mysql_key key, parent_key;
     const char *foreign_key; /* NULL for the root and for named links */
     size_t key_source;       /* the first node that always has the same keys; a pin stores them once */
+    bool is_shared;          /* a reference lies on its way, so its rows may belong to many roots */
     bool is_owned;           /* every row belongs to a root, so a pin of the whole table needs no keys for it */
 };
 

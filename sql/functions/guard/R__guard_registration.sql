@@ -81,7 +81,7 @@ BEGIN
   PERFORM lease.register(p_table, p_type, p_columns, p_label);
   PERFORM lease.register_side_rows(p_type);
   PERFORM lease.set_version_column(p_type, p_version_column);
-  PERFORM lease.attach_members(p_type, p_children, p_references, p_links, lease.guardable_among(p_reads));
+  PERFORM lease.attach_members(p_type, p_children, p_references, p_links, p_reads);
   PERFORM lease.assert_members(p_type);
   PERFORM lease.dismiss_unread(p_type, p_reads);
   RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = p_type

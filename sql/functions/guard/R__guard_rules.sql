@@ -69,7 +69,7 @@ BEGIN
     HINT = CASE WHEN p_may_edit THEN 'You may edit this row, but not delete it or change its key.'
                 ELSE concat(CASE WHEN NOT g.has_side_rows OR p_relation = g.relation
                                  THEN 'Only its columns ' || array_to_string(p_columns, ', ') || ' are guarded. ' END,
-                            CASE WHEN p_id = '*' THEN 'After a migration, the guard cannot tell whose row this is. ' END,
+                            CASE WHEN p_id = '*' AND p_columns IS NULL THEN 'After a migration, the guard cannot tell whose row this is. ' END,
                             lease.more_about(l.kind, l.lease)) END;
 END
 $$;

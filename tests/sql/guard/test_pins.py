@@ -260,3 +260,37 @@ def test_schemas__each_have_their_guard_of_one_type(lane, editor):
     lane.query(f"SELECT lease.unguard_table('{TYPE}@shop')")
     lane.commit()
     assert edit(editor, "UPDATE twin.album_contract SET rate = 60") == "LE010" and pin_rows(TYPE)[0] == "pinned"
+
+
+def test_whole_table__has_the_children_without_a_parent(lane, editor):
+    digests = set()
+    for insert in (
+        "share_ratio VALUES (100, NULL, 1)",
+        "track VALUES (100, NULL)",
+        "track_share VALUES (100, NULL, 1)",
+    ):
+        whole, row = Pin(lane), Pin(lane)
+        assert (whole.take(), digests.add(whole.detail), edit(editor, f"INSERT INTO {insert}")) == (
+            "intact",
+            None,
+            "LE010",
+        )
+        assert (row.take("1"), edit(editor, f"INSERT INTO {insert}")) == ("intact", None)
+    assert Pin(lane).take() == "intact" and edit(editor, "INSERT INTO track_share VALUES (101, 100, 1)") == "LE010"
+    assert len(digests) == 3
+
+
+def test_query__follows_only_the_keys_that_it_reads(lane, editor):
+    lane.query("""
+        CREATE TABLE party (id int PRIMARY KEY, iban text); INSERT INTO party VALUES (1), (2);
+        CREATE TABLE deal (id int PRIMARY KEY, payee int REFERENCES party, courier int REFERENCES party);
+        INSERT INTO deal VALUES (1, 1, 2)""")
+    lane.commit()
+    query = "SELECT iban FROM deal d JOIN party p ON p.id = payee WHERE d.id = 1"
+    lane.query("SELECT lease.add_guard('deal', 'deal', p_reads => lease.reads(%s))", (query,))
+    pin = Pin(lane)
+    assert (pin.call("open_pin", pin.run, "host-a", 600_000), pin.call("pin_rows", "deal", '["1"]')) == (
+        "intact",
+        "pinned",
+    )
+    assert [edit(editor, f"UPDATE party SET iban = 'x' WHERE id = {party}") for party in (1, 2)] == ["LE010", None]

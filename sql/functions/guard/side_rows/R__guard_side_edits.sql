@@ -177,7 +177,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   v_fence bigint;
 BEGIN
-  IF NOT lease.gets_side_row(p_id) THEN
+  IF lease.gets_side_row(p_id) IS NOT TRUE THEN
     RETURN NULL;
   ELSIF p_is_new THEN
     INSERT INTO lease.side_row (id, type) VALUES (p_id, p_type) ON CONFLICT DO NOTHING;

@@ -72,16 +72,21 @@ LANGUAGE sql AS $$
    WHERE coalesce(p_role, '') NOT IN ('child', 'reference')
 $$;
 
--- Adds a table below each member that is the link's parent. False if there is none yet.
-CREATE OR REPLACE FUNCTION lease.follow_named_link(p_type text, k lease.named_link, p_columns text[]) RETURNS boolean
-LANGUAGE plpgsql AS $$
+-- Adds a table below each member that is the link's parent. False if there is none yet. With p_is_repeated, not
+-- below one that the table is already above.
+DROP FUNCTION IF EXISTS lease.follow_named_link(text, lease.named_link, text[]);
+CREATE OR REPLACE FUNCTION lease.follow_named_link(p_type text, k lease.named_link, p_columns text[],
+  p_is_repeated boolean DEFAULT false)
+RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   p lease.guard_member;
 BEGIN
   PERFORM lease.assert_role(k.role);
   PERFORM lease.assert_columns(k.relation, k.columns);
   FOR p IN SELECT * FROM lease.guard_member m
-            WHERE m.type = p_type AND coalesce(m.relation = k.parent, m.no = 0) ORDER BY m.no LOOP
+            WHERE m.type = p_type AND coalesce(m.relation = k.parent, m.no = 0)
+              AND NOT (p_is_repeated AND m.no > 0 AND k.relation = ANY (lease.path_to(p_type, m.parent_no)))
+            ORDER BY m.no LOOP
     k.parent_columns := coalesce(k.parent_columns, lease.key_names(p.relation));
     IF cardinality(k.columns) IS DISTINCT FROM cardinality(k.parent_columns) THEN
       PERFORM lease.refuse_guard(
@@ -121,8 +126,10 @@ $$;
 
 -- Follows one more foreign key to a wanted table, if there is one: children first, then references, then children of
 -- those. A table that was only read is added in one way and never in a cycle; its other links stay listed as open.
+-- A key whose columns the query does not read is followed last, and only to a table that nothing else links.
+DROP FUNCTION IF EXISTS lease.follow_next_link(text, regclass[], regclass[], regclass[]);
 CREATE OR REPLACE FUNCTION lease.follow_next_link(p_type text, p_children regclass[], p_references regclass[],
-  p_read regclass[])
+  p_read regclass[], p_reads lease.table_read[])
 RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   members_max constant int := 100;   -- the ways through a dense schema multiply
@@ -134,11 +141,14 @@ BEGIN
      SELECT count(*) AS members, bool_or((m.role, m.is_shared) <> (k.role, true)) AS has_other_way
        FROM lease.guard_member m
       WHERE m.type = p_type AND m.relation = k.relation AND (m.role = k.role OR n.is_named IS NOT TRUE)) had
+   CROSS JOIN LATERAL (SELECT n.is_named IS TRUE
+                              OR lease.is_link_read(p_reads, k.relation, k.own_columns, k.parent, k.parent_columns)) w (is_wanted)
    WHERE k.type = p_type AND (n.is_named OR k.relation = ANY (p_read))
      AND (had.members = 0
-          OR k.relation <> ALL (lease.path_to(p_type, k.parent_no)) AND NOT (k.is_shared AND had.has_other_way)
+          OR w.is_wanted AND k.relation <> ALL (lease.path_to(p_type, k.parent_no))
+             AND NOT (k.is_shared AND had.has_other_way)
              AND (SELECT count(*) FROM lease.guard_member m WHERE m.type = p_type) < members_max)
-   ORDER BY k.is_shared, k.role DESC, k.parent_no, k.relation, k.foreign_key LIMIT 1;
+   ORDER BY NOT w.is_wanted, k.is_shared, k.role DESC, k.parent_no, k.relation, k.foreign_key LIMIT 1;
   IF NOT FOUND THEN
     RETURN false;
   END IF;
@@ -148,29 +158,32 @@ BEGIN
 END
 $$;
 
--- Adds tables given in any order. One in p_read that nothing links is left out; any other is refused.
+-- Adds tables given in any order. One in p_reads that nothing links is left out; any other is refused.
+DROP FUNCTION IF EXISTS lease.attach_members(text, regclass[], regclass[], lease.named_link[], regclass[]);
 CREATE OR REPLACE FUNCTION lease.attach_members(p_type text, p_children regclass[], p_references regclass[],
-  p_links lease.named_link[], p_read regclass[])
+  p_links lease.named_link[], p_reads lease.table_read[])
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
+  v_read constant regclass[] := lease.guardable_among(p_reads);
+  v_unused lease.named_link[] := p_links;
+  v_members int;
   k lease.named_link;
-  v_before lease.named_link[];
 BEGIN
   p_children := ARRAY(SELECT coalesce(pg_partition_root(t), t) FROM unnest(p_children) t);
   p_references := ARRAY(SELECT coalesce(pg_partition_root(t), t) FROM unnest(p_references) t);
   LOOP
-    v_before := coalesce(p_links, '{}');
-    FOREACH k IN ARRAY v_before LOOP
-      IF lease.follow_named_link(p_type, k, NULL) THEN
-        p_links := array_remove(p_links, k);
+    v_members := (SELECT count(*) FROM lease.guard_member m WHERE m.type = p_type);
+    FOREACH k IN ARRAY coalesce(p_links, '{}') LOOP   -- again and again, because its parent may get further paths
+      IF lease.follow_named_link(p_type, k, NULL, array_position(v_unused, k) IS NULL) THEN
+        v_unused := array_remove(v_unused, k);
       END IF;
     END LOOP;
-    CONTINUE WHEN p_links <> v_before;
-    EXIT WHEN NOT lease.follow_next_link(p_type, p_children, p_references, p_read);
+    CONTINUE WHEN v_members < (SELECT count(*) FROM lease.guard_member m WHERE m.type = p_type);
+    EXIT WHEN NOT lease.follow_next_link(p_type, p_children, p_references, v_read, p_reads);
   END LOOP;
   PERFORM lease.refuse_guard(format('%s cannot be linked to %s, which is not in the guard', u.relation, u.parent),
                              'Add the tables between too.')
-     FROM unnest(p_links) u;
+     FROM unnest(v_unused) u;
   PERFORM lease.refuse_unlinked(p_type, t, w.role)
      FROM (VALUES ('child', p_children), ('reference', p_references)) w (role, tables), unnest(w.tables) t
     WHERE NOT EXISTS (SELECT FROM lease.guard_member m WHERE (m.type, m.role, m.relation) = (p_type, w.role, t));

@@ -190,6 +190,7 @@ $$;
 -- v_old and v_new: the resources that the row belongs to before and after the edit. Values are compared here rather than
 -- in a WHEN clause, which would depend on the columns. The blocks with a handler write nothing, so they take no
 -- transaction id. The first line lists the types: a session's plans outlive a change of type unless the text changes.
+-- A child without a parent has the id NULL, and belongs only to the whole table.
 CREATE OR REPLACE FUNCTION lease.text_of_trigger(m lease.guard_member) RETURNS text
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
@@ -230,10 +231,9 @@ BEGIN
   %10$s
   END;%12$s
   IF is_orphan THEN PERFORM lease.hold_starts(%2$L); END IF;
-  FOREACH v_id IN ARRAY CASE WHEN v_old = v_new THEN v_old ELSE v_old || v_new END LOOP
-    CONTINUE WHEN v_id IS NULL;
+  FOREACH v_id IN ARRAY coalesce(nullif(CASE WHEN v_old = v_new THEN v_old ELSE v_old || v_new END, '{}'), %13$L) LOOP
     FOREACH v_fence IN ARRAY lease.lock_for_edit(%2$L, v_id, %3$s = 0 AND v_id <> ALL (v_old)) LOOP
-      PERFORM lease.check_side_edit(%2$L, %3$s, v_id, v_fence, TG_OP, OLD, NEW, %3$s = 0 AND v_id <> ALL (v_new));
+      PERFORM lease.check_side_edit(%2$L, %3$s, coalesce(v_id, '*'), v_fence, TG_OP, OLD, NEW, %3$s = 0 AND v_id <> ALL (v_new));
     END LOOP;
   END LOOP;
   %11$s
@@ -245,7 +245,7 @@ END$body$,
     lease.text_of_same(lease.present_names(m, lease.link_columns(m))),
     E'\n  ' || v_handler || E'\n  END;\n  ' || access.before || E'\n  BEGIN',
     lease.text_of_resources(m, 'OLD'), lease.text_of_resources(m, 'NEW'), access.after, v_handler,
-    lease.text_of_upkeep(m), lease.text_of_shortcut(m));
+    lease.text_of_upkeep(m), lease.text_of_shortcut(m), CASE WHEN m.is_shared THEN '{}' ELSE '{NULL}' END);
 END
 $$;
 
@@ -257,7 +257,7 @@ DECLARE
   v_tables text[] := CASE WHEN NOT p_is_whole THEN ARRAY['unnest($1) i'] END;
   v_conditions text[] := CASE WHEN NOT p_is_whole THEN ARRAY[lease.text_of_lookup(lease.member(m.type, 0))] END;
 BEGIN
-  WHILE step.no > 0 LOOP
+  WHILE step.no > 0 AND (NOT p_is_whole OR step.is_shared) LOOP   -- a whole table has the children without a parent
     v_conditions := v_conditions || lease.text_of_link(step);
     step := lease.member(m.type, step.parent_no);
     v_tables := v_tables || format('%s r%s', step.relation, step.no);
