@@ -218,6 +218,7 @@ static const struct {
     {"app_db_lost", CLI_UNAVAILABLE, "check that the server at --app-database or LEASE_APP_DATABASE is running"},
     {"app_db_login", CLI_PERMISSION, "check user and password in --app-database or LEASE_APP_DATABASE"},
     {"app_db_no_guard", CLI_CONFIGURATION, "install or upgrade the guard with 'leasectl guard add --app-database'"},
+    {"app_db_no_definer", CLI_CONFIGURATION, "repair the guard with 'leasectl guard add --app-database'"},
     {"3D000", CLI_CONFIGURATION, "name an existing database in --app-database or LEASE_APP_DATABASE"},
     {"42501", CLI_PERMISSION, "grant the missing privilege to the login of --app-database"},
     {"25006", CLI_TEMPORARY, "the server is read-only: point --app-database to the primary"},

@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/compose/compose.h"
 #include "coordinator/cli/commands/send.h"
+#include "coordinator/cli/guard/pins.h"
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/report/report.h"
@@ -13,7 +14,7 @@
 static const struct argument_option options[] = {
     {"for", 0, "DURATION", "length of the hold, up to a day; required"},
     {"line", 0, "DURATION", "if a resource is held, wait this long in the queue, ahead of later starts"},
-    {"force", 0, NULL, "accept a resource type that has the name of a kind"},
+    {"force", 0, NULL, "accept a type that is named like a kind, or guarded in --app-database"},
     WORD_WHO("why the resources are held"),
     WORD_WAIT,
     {0},
@@ -109,6 +110,23 @@ static bool check_resources(struct cli *cli, struct error *error) {
     return is_ok;
 }
 
+/* A hold takes no pin. Whoever names the application's database expects it to block edits there. */
+static bool find_pinned(struct cli *cli, const char **ret_resource, struct error *error) {
+    struct app_db *db = NULL;
+    bool is_ok = cli->options.app_database == NULL || app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, error);
+    for (size_t i = 0; is_ok && db != NULL && *ret_resource == NULL && i < cli->arguments.word_count; i++) {
+        const char *resource = cli->arguments.words[i];
+        char *type = memory_copy_bytes(resource, strcspn(resource, "/"));
+        struct pins_type found;
+        is_ok = pins_find_guard(db, type, &found, error);
+        if (is_ok && found.guard == PINS_NEEDED)
+            *ret_resource = resource;
+        free(type);
+    }
+    app_db_free(db);
+    return is_ok;
+}
+
 static enum cli_exit run(struct cli *cli) {
     /* Named after its first resource: who has that has the name, too, and a person need not remember another one. */
     struct compose compose = {.type = "maintenance.start", .subject = cli->arguments.words[0]};
@@ -122,6 +140,15 @@ static enum cli_exit run(struct cli *cli) {
         compose_release(&compose);
         return cli_fail(cli, CLI_DATA, "hold the resources that 'leasectl show' lists (file/ID for cleanup/ID), or use 'leasectl cancel' or "
                                        "'leasectl pause'; if it is a resource, add --force", "%s", error.message);
+    }
+    const char *pinned = NULL;
+    bool is_known = arguments_has(&cli->arguments, "force") || find_pinned(cli, &pinned, &error);
+    if (!is_known || pinned != NULL) {
+        compose_release(&compose);
+        return !is_known ? app_db_fail(cli, &error)
+                         : cli_fail(cli, CLI_DATA, "to block edits, use 'leasectl run maintenance/NAME --resource RESOURCE -- sleep SECONDS'; "
+                                                   "to keep out only other runs, add --force",
+                                    "a hold blocks no edit of %s, which is guarded in the application's database", pinned);
     }
     return send_composed(cli, &compose, wait_ms, true);
 }

@@ -77,10 +77,22 @@ static void show_progress(void *cli, const char *text) {
     cli_note(cli, "%s", text);
 }
 
+static bool warn_of_subscribers(struct cli *cli, struct db *db, struct error *error) {
+    struct db_result *rows = NULL;
+    if (!db_query_text(db, "SELECT 1 FROM pg_catalog.pg_publication WHERE puballtables", NULL, &rows, error))
+        return false;
+    if (db_rows(rows) > 0)
+        cli_note(cli, "a publication FOR ALL TABLES will include the guard's tables. A subscriber stops until it has "
+                      "them too, so run this command there first");
+    db_result_free(rows);
+    return true;
+}
+
 /* A dry run's installation is rolled back. Any other commits first, so that its locks do not last. */
-static bool install(struct db *db, bool is_dry, struct error *error) {
+static bool install(struct cli *cli, struct db *db, bool is_dry, struct error *error) {
     struct buf sql = BUF_INIT;
-    bool is_ok = guard_sql_install(&sql, db, error) && (sql.size == 0 || db_execute(db, buf_text(&sql), error)) &&
+    bool is_ok = guard_sql_install(&sql, db, error) &&
+                 (sql.size == 0 || (warn_of_subscribers(cli, db, error) && db_execute(db, buf_text(&sql), error))) &&
                  (is_dry || (db_commit(db, error) == COMMIT_DONE && db_begin(db, error)));
     buf_release(&sql);
     return is_ok;
@@ -91,7 +103,7 @@ static bool query(struct cli *cli, struct db *db, const struct statement *statem
                   struct error *error) {
     bool is_dry = cli->command == &command_guard_add && arguments_has(&cli->arguments, "dry-run");
     db_set_info_handler(db, show_progress, cli);
-    if (!db_begin(db, error) || (statement->installs && !install(db, is_dry, error)) ||
+    if (!db_begin(db, error) || (statement->installs && !install(cli, db, is_dry, error)) ||
         !db_execute(db, "SET LOCAL search_path TO DEFAULT", error) ||
         !db_query_text(db, statement->sql, NULL, ret_rows, error))
         return false;
@@ -142,10 +154,36 @@ static enum cli_exit print_migration(struct cli *cli) {
     return is_ok ? CLI_YES : fail(cli, &error);
 }
 
+static enum cli_exit refuse_take_over(struct cli *cli) {
+    return cli_fail(cli, CLI_USAGE, "on PostgreSQL, use REASSIGN OWNED", "--take-over is for MySQL and MariaDB only");
+}
+
+/* Only runs pin. Without the coordinator's database, only the built-in kinds are known. */
+static void warn_of_items(struct cli *cli, const char *type) {
+    struct db *db = NULL;
+    struct db_result *kinds = NULL;
+    struct buf sql = BUF_INIT;
+    struct error unread;
+    buf_append_text(&sql, "SELECT 1 FROM lease.kinds WHERE covers = ");
+    guard_sql_literal(&sql, type);
+    bool is_read = cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, &unread) &&
+                   db_query_text(db, buf_text(&sql), NULL, &kinds, &unread);
+    if (is_read ? db_rows(kinds) > 0 : strcmp(type, "file") == 0)
+        cli_note(cli, "items cover the type %s, but their leases block no edit here: this guard serves only runs",
+                 type);
+    db_result_free(kinds);
+    db_free(db);
+    buf_release(&sql);
+}
+
 static enum cli_exit run_add(struct cli *cli) {
+    if (cli->options.app_database != NULL && arguments_has(&cli->arguments, "type"))
+        warn_of_items(cli, arguments_text(&cli->arguments, "type"));
     if (mysql_guard_applies(cli))
         return mysql_guard_add(cli, protection_columns);
     const struct arguments *arguments = &cli->arguments;
+    if (arguments_has(arguments, "take-over"))
+        return refuse_take_over(cli);
     if (!arguments_has(arguments, "type") ||
         !(arguments_has(arguments, "columns") || arguments_has(arguments, "query")))
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'",
@@ -179,6 +217,8 @@ static enum cli_exit run_add(struct cli *cli) {
 static enum cli_exit run_fence(struct cli *cli) {
     if (mysql_guard_applies(cli))
         return mysql_fence_add(cli);
+    if (arguments_has(&cli->arguments, "take-over"))
+        return refuse_take_over(cli);
     if (arguments_has(&cli->arguments, "print-sql"))
         return print_migration(cli);
     struct buf sql = BUF_INIT;
@@ -270,6 +310,8 @@ static enum cli_exit run_remove(struct cli *cli) {
     return call_with_word(cli, "unguard_table", "the guard was removed");
 }
 
+#define TAKE_OVER {"take-over", 0, NULL, "MySQL: make the triggers and procedures run as this login"}
+
 static const struct argument_option no_options[] = {{0}};
 static const struct argument_option add_options[] = {
     {"type", 0, "TYPE", "the resource type: a row is covered as TYPE/ID"},
@@ -279,6 +321,7 @@ static const struct argument_option add_options[] = {
     {"reference", 0, "TABLE", "also guard a table that one of these refers to; repeatable"},
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
     {"label", 0, "TEXT", "what error messages call a row"},
+    TAKE_OVER,
     {"dry-run", 0, NULL, "show what would be protected, and change nothing"},
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
@@ -290,6 +333,7 @@ static const struct argument_option check_options[] = {
 };
 static const struct argument_option fence_options[] = {
     {"column", 0, "COLUMN", "the bigint column that holds the fence (default: " GUARD_FENCE_COLUMN ")"},
+    TAKE_OVER,
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
 };

@@ -87,6 +87,11 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
     struct buf name = BUF_INIT, column = BUF_INIT;
     buf_appendf(&name, "%s%s", fence->stem, event);
     mysql_append_quoted(fence->column, '`', &column);
+    if (mysql_session_replaces_triggers(&fence->session)) {
+        buf_append_text(script, "DROP TRIGGER IF EXISTS ");
+        mysql_append_name(database, schema, name.data, script);
+        mysql_script_end_statement(script);
+    }
     buf_append_text(script, "CREATE TRIGGER IF NOT EXISTS ");
     mysql_append_name(database, schema, name.data, script);
     buf_appendf(script, " AFTER %s ON ", event);
@@ -111,6 +116,7 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
 /* Former triggers go last, so that the table is never open. */
 static bool add_fence(struct fence *fence) {
     struct buf steps = BUF_INIT;
+    mysql_script_try_reading(&steps, fence->session.database.text, &fence->table);
     buf_append_text(&steps, "CALL lease_guard.add_fenced_table(");
     append_table(fence, &steps);
     buf_append_text(&steps, ", ");
@@ -132,12 +138,12 @@ enum cli_exit mysql_fence_add(struct cli *cli) {
     bool prints = arguments_has(&cli->arguments, "print-sql");
     struct fence fence = {.session = {.cli = cli}};
     long is_in_place = 0;
-    bool is_ok = open_fence(&fence) && find_column(&fence);
+    bool is_ok = open_fence(&fence) && find_column(&fence) && mysql_session_warn_of_replicas(&fence.session);
     name_triggers(&fence);
     if (is_ok && !prints) /* even DDL that changes nothing waits for the table */
         is_ok = mysql_session_upgrade(&fence.session) &&
                 count(&fence, mysql_embedded("queries/fence_in_place.sql"), &is_in_place);
-    is_ok = is_ok && (is_in_place || add_fence(&fence));
+    is_ok = is_ok && ((is_in_place && !mysql_session_replaces_triggers(&fence.session)) || add_fence(&fence));
     if (is_ok && !prints)
         cli_note(cli, GUARD_FENCED_NOTE);
     mysql_table_release(&fence.table);

@@ -80,7 +80,7 @@ static bool add_guard(struct mysql_session *session, const struct mysql_plan *pl
     if (!arguments_has(&session->cli->arguments, "print-sql") &&
         !(mysql_session_upgrade(session) && is_in_place(session, plan, &is_done)))
         return false;
-    if (is_done)
+    if (is_done && !mysql_session_replaces_triggers(session))
         return true;
     struct buf drops = BUF_INIT;
     struct buf steps = BUF_INIT;
@@ -107,8 +107,8 @@ static bool print_protection(struct mysql_session *session, const struct mysql_p
 }
 
 enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *columns) {
-    static const char *const taken[] = {"type",    "columns",   "child",  "reference",
-                                        "dry-run", "print-sql", "output", "time"};
+    static const char *const taken[] = {"type",      "columns",   "child",  "reference", "dry-run",
+                                        "print-sql", "take-over", "output", "time"};
     const struct arguments *arguments = &cli->arguments;
     for (size_t i = 0; i < arguments->given_count; i++) {
         bool is_taken = false;
@@ -125,7 +125,8 @@ enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *colum
     size_t rows = 0;
     bool is_ok = check_type(&session, arguments_text(arguments, "type")) && mysql_session_open(&session) &&
                  mysql_plan_make(session.db, arguments, session.database.text, &plan, &session.error) &&
-                 (is_dry || add_guard(&session, plan)) && (prints || print_protection(&session, plan, columns, &rows));
+                 mysql_session_warn_of_replicas(&session) && (is_dry || add_guard(&session, plan)) &&
+                 (prints || print_protection(&session, plan, columns, &rows));
     if (is_ok && is_dry)
         cli_note(cli, "dry run: nothing was changed");
     mysql_plan_free(plan);
@@ -140,11 +141,11 @@ static void add_removal(struct buf *steps, const char *procedure, const char *ty
 
 /* It may have triggers without being listed, as in a copy, or be listed without any, as after DROP DATABASE. */
 static bool require_guard(struct mysql_session *session, const char *type, const char *home, bool has_triggers) {
-    const char *sql =
-        session->recorded >= MYSQL_FENCED_VERSION
-            ? "SELECT COUNT(*) FROM lease_guard.guards WHERE type = $1 AND COALESCE(table_schema, $2) = $2"
-            : "SELECT COUNT(*) FROM lease_guard.guard g LEFT JOIN lease_guard.node n ON n.type = g.type "
-              "AND n.no = 0 WHERE g.type = $1 AND COALESCE(n.table_schema, $2) = $2";
+    const char *sql = session->recorded >= MYSQL_FENCED_VERSION
+                          ? "SELECT COUNT(*) FROM lease_guard.guard g LEFT JOIN lease_guard.home h ON h.type = g.type "
+                            "WHERE SUBSTRING_INDEX(g.type, '@', 1) = $1 AND COALESCE(h.table_schema, $2) = $2"
+                          : "SELECT COUNT(*) FROM lease_guard.guard g LEFT JOIN lease_guard.node n ON n.type = g.type "
+                            "AND n.no = 0 WHERE g.type = $1 AND COALESCE(n.table_schema, $2) = $2";
     long guards = 0;
     if (session->has_tables && !app_db_query(session->db, sql, (const char *const[]){type, home}, 2,
                                              &(struct app_reader){mysql_keep_number, &guards}, &session->error))
@@ -200,26 +201,30 @@ enum cli_exit mysql_guard_check(struct cli *cli, const struct output_column *col
         "SELECT NULL, NULL, 'not_installed', 'true', "
         "'lease_guard or lease_gate is missing, incomplete or hidden from the login, or does not list this database', "
         "'run ''leasectl guard add'' again for each type'";
+    static const char no_definer[] = "SELECT NULL, NULL, 'definer_missing', 'true', "
+                                     "'the account that the procedures of lease_guard run as no longer exists', "
+                                     "'run ''leasectl guard add'' again for each type'";
     static const char count_tables[] = "SELECT COUNT(*) FROM lease_guard.node WHERE " IS_HERE;
     static const char count_fenced[] = "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE " IS_HERE;
     struct mysql_session session = {.cli = cli};
     size_t rows = 0;
     long tables = 0, fenced = 0;
-    const char *queries[3] = {NULL};
-    bool is_ok = mysql_session_open(&session);
-    if (session.version > 0) {
-        is_ok = is_ok && mysql_session_query_number(&session, count_tables, NULL, &tables);
-        queries[0] = session.version >= MYSQL_FENCED_VERSION ? "CALL lease_guard.check_guards(DATABASE())"
-                                                             : "CALL lease_guard.check_guards()";
-    } else if (session.has_tables || session.has_triggers) {
-        queries[0] = not_installed;
+    const char *queries[5] = {mysql_embedded("queries/definers.sql")};
+    bool is_ok = mysql_session_open(&session), is_current = session.version == MYSQL_GUARD_VERSION;
+    if (session.version > 0)
+        is_ok = is_ok && mysql_session_query_number(&session, count_tables, NULL, &tables) &&
+                (!is_current || mysql_session_query_number(&session, count_fenced, NULL, &fenced));
+    if (session.lacks_definer) {
+        queries[1] = no_definer;
+    } else if (tables + fenced == 0 && (session.has_triggers || (session.has_tables && session.version == 0))) {
+        queries[1] = not_installed; /* or this is a copy under another name */
+    } else if (is_current) {
+        queries[1] = "CALL lease_guard.check_guards(DATABASE())";
+        queries[2] = "CALL lease_guard.report_fenced_tables(DATABASE(), false)";
+        queries[3] = "CALL lease_guard.report_open_links(DATABASE())";
+    } else if (session.version > 0) {
+        queries[1] = "CALL lease_guard.check_guards()";
     }
-    if (session.version >= MYSQL_FENCED_VERSION) {
-        is_ok = is_ok && mysql_session_query_number(&session, count_fenced, NULL, &fenced);
-        queries[1] = "CALL lease_guard.report_fenced_tables(DATABASE(), false)";
-    }
-    if (session.has_triggers && tables + fenced == 0) /* as in a copy under another name */
-        queries[0] = not_installed;
     is_ok = is_ok && mysql_session_print(&session, queries, columns, FINDING_COLUMNS, &rows);
     if (is_ok && rows == 0 && tables + fenced == 0)
         return mysql_session_close(&session, true, app_db_fail_unguarded(cli));

@@ -15,10 +15,10 @@ static const struct {
     const char *path;
     int added, changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2}, {"guard/scope.sql", 2, 2},  {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1},
-    {"guard/health.sql", 1, 2}, {"guard/digest.sql", 1, 2}, {"guard/rows.sql", 1, 2},   {"guard/pins.sql", 1, 1},
-    {"guard/purge.sql", 1, 1},  {"guard/calls.sql", 1, 1},  {"guard/fenced.sql", 2, 2}, {"guard/reports.sql", 2, 2},
-    {"guard/setup.sql", 1, 2},  {"gate.sql", 1, 0},
+    {"guard/tables.sql", 1, 2},  {"guard/scope.sql", 2, 2},  {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1},
+    {"guard/health.sql", 1, 2},  {"guard/digest.sql", 1, 2}, {"guard/rows.sql", 1, 2},   {"guard/pins.sql", 1, 2},
+    {"guard/purge.sql", 1, 1},   {"guard/calls.sql", 1, 2},  {"guard/fenced.sql", 2, 2}, {"guard/links.sql", 2, 2},
+    {"guard/reports.sql", 2, 2}, {"guard/setup.sql", 1, 2},  {"gate.sql", 1, 0},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";
@@ -40,13 +40,25 @@ void mysql_script_add(struct buf *script, const char *format, ...) {
 
 void mysql_script_begin(struct buf *script, int lock_wait_s) {
     mysql_script_add(script, "SET NAMES utf8mb4");
-    mysql_script_add(script, "SET @lease_guard_sql_mode = @@sql_mode, @lease_guard_lock_wait = @@lock_wait_timeout");
-    mysql_script_add(script, "SET sql_mode = 'NO_ENGINE_SUBSTITUTION', lock_wait_timeout = %d", lock_wait_s);
+    mysql_script_add(script, "SET @lease_guard_sql_mode = @@sql_mode, @lease_guard_lock_wait = @@lock_wait_timeout, "
+                             "@lease_guard_is_safe = @@sql_safe_updates");
+    mysql_script_add(script, "SET sql_mode = 'NO_ENGINE_SUBSTITUTION', sql_safe_updates = 0, lock_wait_timeout = %d",
+                     lock_wait_s);
 }
 
 void mysql_script_end(struct buf *script) {
     mysql_script_add(script, "COMMIT");
-    mysql_script_add(script, "SET sql_mode = @lease_guard_sql_mode, lock_wait_timeout = @lease_guard_lock_wait");
+    mysql_script_add(script, "SET sql_mode = @lease_guard_sql_mode, lock_wait_timeout = @lease_guard_lock_wait, "
+                             "sql_safe_updates = @lease_guard_is_safe");
+}
+
+void mysql_script_leave_role(struct buf *script) {
+    mysql_script_add(script, "SET @lease_guard_role = NULL /*M! , @lease_guard_role = CURRENT_ROLE(), ROLE NONE */");
+}
+
+void mysql_script_resume_role(struct buf *script) {
+    mysql_script_add(script, "CALL lease_guard.run_sql(COALESCE(CONCAT('SET ROLE `', "
+                             "REPLACE(@lease_guard_role, '`', '``'), '`'), 'DO 0'))");
 }
 
 static bool starts_with(const char *text, const char *prefix) {
@@ -66,13 +78,18 @@ static void add_file(struct buf *script, const char *text) {
     }
 }
 
+static bool runs_as_definer(const char *statement) {
+    return starts_with(statement, create_procedure) && strstr(statement, "SQL SECURITY INVOKER") == NULL;
+}
+
 /* The files drop each procedure before they create it. Without `replaces`, one that exists is left alone. */
-static void install_file(struct buf *script, const char *path, bool replaces) {
+static void install_file(struct buf *script, const char *path, bool replaces, bool takes_over) {
     struct buf file = BUF_INIT;
     add_file(&file, mysql_embedded(path));
     for (size_t at = 0; at < file.size; at += strlen(file.data + at) + 1) {
         const char *statement = file.data + at;
-        if (starts_with(statement, "DROP PROCEDURE") && !replaces)
+        if (starts_with(statement, "DROP PROCEDURE") && !replaces &&
+            !(takes_over && runs_as_definer(statement + strlen(statement) + 1)))
             continue;
         if (starts_with(statement, create_procedure)) {
             buf_appendf(script, "%sIF NOT EXISTS ", create_procedure);
@@ -83,10 +100,10 @@ static void install_file(struct buf *script, const char *path, bool replaces) {
     buf_release(&file);
 }
 
-void mysql_script_install(struct buf *script, int from_version) {
+void mysql_script_install(struct buf *script, int from_version, bool takes_over) {
     mysql_script_add(script, "SET @lease_guard_from = %d", from_version);
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
-        install_file(script, installed_files[i].path, installed_files[i].changed > from_version);
+        install_file(script, installed_files[i].path, installed_files[i].changed > from_version, takes_over);
 }
 
 size_t mysql_script_count_procedures(int version) {
@@ -99,6 +116,12 @@ size_t mysql_script_count_procedures(int version) {
         count += starts_with(script.data + at, create_procedure);
     buf_release(&script);
     return count;
+}
+
+void mysql_script_try_reading(struct buf *script, const char *database, const struct mysql_table *table) {
+    buf_append_text(script, "DO EXISTS (SELECT * FROM ");
+    mysql_append_name(database, table->schema.text, table->name.text, script);
+    mysql_script_add(script, " WHERE false)");
 }
 
 /* ---- nodes ---- */
@@ -223,6 +246,8 @@ static void add_beginning(struct buf *script, const struct mysql_plan *plan) {
     bool is_spread = false;
     for (size_t i = 0; i < plan->table_count; i++)
         is_spread |= strcmp(plan->tables[i].schema.text, root->schema.text) != 0;
+    for (size_t i = 0; i < plan->table_count; i++)
+        mysql_script_try_reading(script, plan->database, &plan->tables[i]);
     if (is_spread && plan->database[0] != '\0') {
         buf_append_text(script, "CALL lease_guard.refuse(IF(HEX(DATABASE()) = HEX(");
         mysql_append_quoted(plan->database, '\'', script);

@@ -22,9 +22,17 @@ void mysql_script_add(struct buf *script, const char *format, ...) __attribute__
 void mysql_script_begin(struct buf *script, int lock_wait_s);
 void mysql_script_end(struct buf *script);
 
+/* On MariaDB, a trigger has none of its definer's roles. So the statements between these run without the session's. */
+void mysql_script_leave_role(struct buf *script);
+void mysql_script_resume_role(struct buf *script);
+
+/* Fails unless the login may read the table, as its triggers must. MySQL would tell only at the first write. */
+void mysql_script_try_reading(struct buf *script, const char *database, const struct mysql_table *table);
+
 /* Creates what is missing, and replaces the procedures that have changed since that version of the guard. The script
- * refuses to run on an older one. */
-void mysql_script_install(struct buf *script, int from_version);
+ * refuses to run on an older one. With `takes_over` it also replaces those that run as their definer; triggers call
+ * none. */
+void mysql_script_install(struct buf *script, int from_version, bool takes_over);
 /* The number of procedures in that version of the guard, with the gate's. */
 size_t mysql_script_count_procedures(int version);
 

@@ -1,6 +1,7 @@
 /* See mysql_session.h. */
 #include "coordinator/cli/guard/mysql_session.h"
 
+#include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_script.h"
 
@@ -77,6 +78,20 @@ static void keep_installed(void *context, const struct app_row *row) {
     session->has_triggers = strcmp(row->values[TRIGGERS], "0") != 0;
 }
 
+static void note_row(void *context, const struct app_row *row) {
+    (void)row;
+    *(bool *)context = true;
+}
+
+/* A login that may not call the procedure learns that from its own work. */
+static bool find_definers(struct mysql_session *session) {
+    if (session->procedures > 0 &&
+        !mysql_session_query(session, "CALL lease_guard.find_damage('', @table, @code, @finding)", NULL, NULL))
+        session->lacks_definer = strcmp(session->error.code, "app_db_no_definer") == 0;
+    return !session->has_triggers || mysql_session_query(session, mysql_embedded("queries/definers.sql"), NULL,
+                                                         &(struct app_reader){note_row, &session->has_broken_triggers});
+}
+
 bool mysql_session_open(struct mysql_session *session) {
     struct buf settings = BUF_INIT;
     long gate_version = 0;
@@ -92,7 +107,7 @@ bool mysql_session_open(struct mysql_session *session) {
                                            &session->recorded);
     if (is_ok && session->has_gate)
         is_ok = mysql_session_query_number(session, "SELECT MAX(version) FROM lease_gate.version", NULL, &gate_version);
-    if (!is_ok)
+    if (!is_ok || !find_definers(session))
         return false;
     int recorded = (int)session->recorded;
     if (gate_version == MYSQL_GATE_VERSION && session->procedures >= mysql_script_count_procedures(recorded))
@@ -111,7 +126,8 @@ enum cli_exit mysql_session_close(struct mysql_session *session, bool is_ok, enu
         {"LE102", CLI_CONFIGURATION, "use the leasectl of that version"},
         {"55P03", CLI_TEMPORARY, "end the open transactions on the tables, and run the command again to complete it"},
         {"42501", CLI_PERMISSION,
-         "the login needs ALL on lease_guard.* and lease_gate.*, and SELECT and TRIGGER on the tables; with binary "
+         "the login needs ALL on lease_guard.* and lease_gate.*, and SELECT and TRIGGER on the tables, on MariaDB "
+         "not through a role; with binary "
          "logging, also SUPER or the server setting log_bin_trust_function_creators = 1"},
     };
     app_db_free(session->db);
@@ -141,14 +157,38 @@ bool mysql_session_find_drops(struct mysql_session *session, const char *sql, co
     return app_db_query(session->db, sql, parameters, count, &(struct app_reader){add_drop, &drops}, &session->error);
 }
 
+static bool takes_over(const struct mysql_session *session) {
+    const struct cli *cli = session->cli;
+    return session->lacks_definer ||
+           (cli->command != &command_guard_remove && arguments_has(&cli->arguments, "take-over"));
+}
+
+bool mysql_session_replaces_triggers(const struct mysql_session *session) {
+    return session->has_broken_triggers || takes_over(session);
+}
+
+bool mysql_session_warn_of_replicas(struct mysql_session *session) {
+    long has_log = 0;
+    if (!session->has_tables && !mysql_session_query_number(session, "SELECT @@log_bin", NULL, &has_log))
+        return false;
+    if (has_log)
+        cli_note(session->cli,
+                 "this creates the databases lease_guard and lease_gate. A replica with replicate-wild-do-table, "
+                 "or for a printed script with replicate-do-db, stops unless its filter includes them first");
+    return true;
+}
+
 bool mysql_session_deliver(struct mysql_session *session, const char *action, const char *name,
                            const struct buf *steps) {
     bool prints = arguments_has(&session->cli->arguments, "print-sql");
     struct buf script = BUF_INIT, title = BUF_INIT;
     mysql_script_begin(&script, prints ? PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
+    mysql_script_leave_role(&script);
     if (prints) /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
-        mysql_script_install(&script, session->recorded > 0 ? (int)session->recorded : MYSQL_GUARD_VERSION);
+        mysql_script_install(&script, session->recorded > 0 ? (int)session->recorded : MYSQL_GUARD_VERSION,
+                             takes_over(session));
     buf_append(&script, buf_text(steps), steps->size);
+    mysql_script_resume_role(&script);
     mysql_script_end(&script);
     buf_appendf(&title, "%s-%s", action, name);
     if (prints)
@@ -159,13 +199,28 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
     return is_ok;
 }
 
+/* A replica's replicate-do-db judges DDL by the current database, so that must not be the application's. */
 bool mysql_session_upgrade(struct mysql_session *session) {
-    struct buf script = BUF_INIT;
-    if (session->version < MYSQL_GUARD_VERSION)
-        mysql_script_install(&script, (int)session->recorded);
-    bool is_ok = run_script(session, &script);
-    if (is_ok)
-        session->version = MYSQL_GUARD_VERSION;
+    if (session->is_upgraded || (session->version == MYSQL_GUARD_VERSION && !takes_over(session)))
+        return true;
+    struct buf install = BUF_INIT, script = BUF_INIT;
+    mysql_script_install(&install, (int)session->recorded, takes_over(session));
+    mysql_script_leave_role(&script);
+    for (size_t at = 0; at < install.size; at += strlen(install.data + at) + 1) {
+        const char *statement = install.data + at;
+        buf_append(&script, statement, strlen(statement) + 1);
+        if (session->database.text[0] != '\0' &&
+            strstr(statement, "CREATE DATABASE IF NOT EXISTS lease_guard") == statement)
+            mysql_script_add(&script, "USE lease_guard");
+    }
+    mysql_script_resume_role(&script);
+    if (session->database.text[0] != '\0') {
+        buf_append_text(&script, "USE ");
+        mysql_append_quoted(session->database.text, '`', &script);
+        mysql_script_end_statement(&script);
+    }
+    session->is_upgraded = run_script(session, &script);
+    buf_release(&install);
     buf_release(&script);
-    return is_ok;
+    return session->is_upgraded;
 }

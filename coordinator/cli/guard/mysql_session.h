@@ -11,7 +11,10 @@ struct mysql_session {
     struct mysql_name database;
     bool has_tables; /* the guard's */
     bool has_gate;
-    bool has_triggers; /* of any guard or fenced table */
+    bool has_triggers;        /* of any guard or fenced table */
+    bool lacks_definer;       /* of the procedures */
+    bool has_broken_triggers; /* their definer cannot run them */
+    bool is_upgraded;
     size_t procedures;
     long recorded; /* the guard's version; 0 for none */
     int version;   /* the same, if it and the gate are complete; otherwise 0 */
@@ -39,7 +42,13 @@ bool mysql_session_print(struct mysql_session *session, const char *const *queri
 bool mysql_session_find_drops(struct mysql_session *session, const char *sql, const char *const *parameters,
                               size_t count, struct buf *script) MUST_USE;
 
-/* Installs or upgrades the guard and the gate. */
+/* Whether triggers that look intact must be created again, for another definer. */
+bool mysql_session_replaces_triggers(const struct mysql_session *session);
+/* Before the first installation on a server with a binary log, says what its readers need. */
+bool mysql_session_warn_of_replicas(struct mysql_session *session) MUST_USE;
+
+/* Installs or upgrades the guard and the gate. They become the login's with --take-over, or if their definer is gone.
+ */
 bool mysql_session_upgrade(struct mysql_session *session) MUST_USE;
 /* Wraps the steps in what every script needs, and runs it, or with --print-sql prints it under the title action-name.
  */

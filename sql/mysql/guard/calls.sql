@@ -38,10 +38,11 @@ BEGIN
   DECLARE v_row_wait bigint DEFAULT @@innodb_lock_wait_timeout;
   DECLARE v_table_wait bigint DEFAULT @@lock_wait_timeout;
   DECLARE v_list_size bigint unsigned DEFAULT @@group_concat_max_len;
+  DECLARE v_is_safe boolean DEFAULT @@sql_safe_updates;
 
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION READ WRITE;
-  SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, group_concat_max_len = 16000000;
+  SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, group_concat_max_len = 16000000, sql_safe_updates = 0;
   BEGIN
     DECLARE EXIT HANDLER FOR 1205, 1213, SQLSTATE 'LE022'
     BEGIN
@@ -52,7 +53,8 @@ BEGIN
     DECLARE EXIT HANDLER FOR SQLEXCEPTION
     BEGIN
       ROLLBACK;
-      SET innodb_lock_wait_timeout = v_row_wait, lock_wait_timeout = v_table_wait, group_concat_max_len = v_list_size;
+      SET innodb_lock_wait_timeout = v_row_wait, lock_wait_timeout = v_table_wait, group_concat_max_len = v_list_size,
+          sql_safe_updates = v_is_safe;
       RESIGNAL;
     END;
 
@@ -73,7 +75,7 @@ BEGIN
     COMMIT;
   END;
   SET innodb_lock_wait_timeout = v_row_wait, lock_wait_timeout = v_table_wait, group_concat_max_len = v_list_size,
-      @lease_guard_ids = NULL;
+      sql_safe_updates = v_is_safe, @lease_guard_ids = NULL;
   SELECT v_outcome AS outcome, v_detail AS detail;
 END //
 
@@ -177,7 +179,9 @@ BEGIN
     SELECT until INTO v_until FROM term FORCE INDEX (PRIMARY)
      WHERE fence = p_fence AND until > UTC_TIMESTAMP(6) LIMIT 1 LOCK IN SHARE MODE;
     IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
-      SET v_state = 'expired', v_detail = 'the pin was not extended in time';
+      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
+      SELECT COALESCE(ending, 'expired'), IF(ending IS NULL, 'the pin was not extended in time', NULL)
+        INTO v_state, v_detail FROM pin WHERE fence = p_fence LOCK IN SHARE MODE;
     ELSEIF v_state = 'intact' THEN
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
       SELECT COALESCE(MAX(e.detail), v_change) INTO v_detail

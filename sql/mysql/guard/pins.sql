@@ -4,20 +4,22 @@ DROP PROCEDURE IF EXISTS lease_guard.read_server //
 CREATE PROCEDURE lease_guard.read_server(OUT o_server varchar(64)) SQL SECURITY INVOKER
   SET o_server = CONCAT_WS('/', @@global.server_id /*!80000 , @@server_uuid */) //
 
--- A plain read. The state is `lost` unless this server has opened the pin for this grant.
+-- A plain read. The state is `lost` unless this server has opened the pin for this grant. A server whose crash can lose
+-- commits must also not have started since: the high bits of UUID_SHORT() are the time of its start.
 DROP PROCEDURE IF EXISTS lease_guard.read_verdict //
 CREATE PROCEDURE lease_guard.read_verdict(p_fence bigint, p_claim_id text, OUT o_state text, OUT o_detail text,
                                           OUT o_digest text) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_server varchar(64);
+  DECLARE v_server, v_start varchar(64);
   DECLARE v_late_edit text;
 
   CALL read_server(v_server);
+  SET v_start = CONCAT(v_server, '@', UUID_SHORT() >> 24);
   /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
   SELECT MAX(IF(v.state = 'intact', COALESCE(p.ending, v.state), v.state)), MAX(v.detail), MAX(v.digest)
     INTO o_state, o_detail, o_digest
     FROM pin p JOIN verdict v ON v.fence = p.fence
-   WHERE p.fence = p_fence AND p.claim_id = LOWER(p_claim_id) AND p.server = v_server;
+   WHERE p.fence = p_fence AND p.claim_id = LOWER(p_claim_id) AND p.server IN (v_server, v_start);
   IF o_state IS NULL THEN
     SET o_state = 'lost', o_detail = 'this server has no such pin';
   ELSE
@@ -88,6 +90,9 @@ BEGIN
      WHERE p.run = p_run AND v.ended_at IS NULL;
     CALL end_pins(v_earlier, 'superseded', CONCAT('by fence ', p_fence));
     CALL read_server(v_server);
+    IF @@innodb_flush_log_at_trx_commit NOT IN (1, 3) OR @@log_bin AND @@sync_binlog <> 1 THEN
+      SET v_server = CONCAT(v_server, '@', UUID_SHORT() >> 24);
+    END IF;
     INSERT INTO pin VALUES (p_fence, LOWER(p_claim_id), p_run, p_holder, v_server, NULL);
     INSERT INTO verdict (fence, state) VALUES (p_fence, 'intact');
     INSERT INTO late_edit (no)

@@ -110,6 +110,7 @@ BEGIN
     DELETE FROM guard WHERE type = v_key;
     DELETE FROM home WHERE type = v_key;
   UNTIL v_key IS NULL END REPEAT;
+  DELETE FROM ignored_table WHERE home = p_schema AND type = p_type AND p_kept IS NULL;
   COMMIT;
 END //
 

@@ -70,6 +70,22 @@ def test_django__pins_in_the_one_that_its_connection_has_chosen(place, tenants):
             client.run("settlement", f"{unguarded.name}-django", [first.resource], require_guarded=True)
 
 
+def test_hold__is_refused_where_it_would_block_no_edit(tenants):
+    ctl, resource = tenants[0].become_default().ctl, tenants[0].resource
+    hold = ("hold", resource, "--for", "1s", "--actor", "ann", "--reason", "June is closed")
+    assert "blocks no edit" in ctl(*hold).check(DATA).err
+    edit = tenants[0].settler.shell(EDIT.format(tenants[0].name))
+    done = ctl("run", f"maintenance/{tenants[0].name}", "--resource", resource, "--", "sh", "-c", edit)
+    assert "is using it" in done.err or "is in use" in done.err
+    ctl(*hold, "--force").check(YES)
+
+
+def test_add__says_that_items_take_no_pin(tenants):
+    ctl = tenants[2].become_default().ctl
+    notes = [ctl(*GUARD[:4], type, *GUARD[5:], "--dry-run").check(YES).err for type in ("file", "contract")]
+    assert ["serves only runs" in note for note in notes] == [True, False]
+
+
 def test_leasectl__asks_and_removes_in_the_logins_own(tenants):
     first, second, unguarded = tenants
     unguarded.become_default().ctl("guard", "remove", "contract").check(DATA)

@@ -9,6 +9,8 @@ import pytest
 import label
 import rules
 from contracts import run_over
+from leasectl import YES
+from mysql_guard import leasectl_for
 from postgres import Postgres, program_folder
 from system import temporary_folder
 from test_registration import dump
@@ -39,3 +41,22 @@ def test_subscriber__applies_every_write(published):
         rules.eventually(
             lambda: copy.query("SELECT rate FROM album_contract WHERE id IN (3, 50)") == [(1,)], 60, "the writes arrive"
         )
+
+
+def test_subscriber__of_all_tables_is_warned_of_and_goes_on_with_its_own_guard(build):
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(temporary_folder(in_memory=True))
+        server = Postgres(f"{folder}/server", settings={"wal_level": "logical"})
+        stack.callback(server.start().stop)
+        source, copy = server.create_database("source"), server.create_database("copy")
+        for database in (source, copy):
+            database.query("CREATE TABLE deal (id int PRIMARY KEY, rate int)")
+        source.query("CREATE PUBLICATION p FOR ALL TABLES")
+        source.query("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        copy.query("CREATE SUBSCRIPTION s CONNECTION %s PUBLICATION p WITH (create_slot = false)", (source.conninfo,))
+        add = ("guard", "add", "deal", "--type", "deal", "--columns", "rate")
+        assert "run this command there first" in leasectl_for(build, source.uri())(*add, "--dry-run").check(YES).err
+        for database in (copy, source):
+            leasectl_for(build, database.uri())(*add).check(YES)
+        source.query("INSERT INTO deal VALUES (1, 70); UPDATE deal SET rate = 60")
+        rules.eventually(lambda: copy.query("SELECT rate FROM deal") == [(60,)], 60, "the writes arrive")

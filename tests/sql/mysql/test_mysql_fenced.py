@@ -115,6 +115,7 @@ def test_busy_revocation__is_the_cause_for_the_transaction_that_outlasts_the_pin
     writer.begin()(INSERT.format(pin.fence))
     assert revoke(shop, pin) == "busy"
     assert eventually(lambda: cause(writer, INSERT, pin.fence), 60, "the writer is refused") == "revoked"
+    assert pin.verify(writer) == "revoked"
 
 
 @pytest.mark.parametrize("clock", ["DEFAULT", "UNIX_TIMESTAMP()", "UNIX_TIMESTAMP(NOW(6))"])
@@ -158,7 +159,10 @@ def test_commands__list_check_repair_and_remove(shop):
         ([f"DROP TRIGGER {triggers[0][0]}"], "fence"),
         (["RENAME TABLE paid TO old", TABLE], "fence"),
         (["ALTER TABLE paid CHANGE fence `a``'` bigint"], "a`'"),
-        (["ALTER TABLE paid CHANGE `a``'` `펜스 '` bigint"], "펜스 '"),  # MySQL cannot store a trigger with both in a name
+        (
+            ["ALTER TABLE paid CHANGE `a``'` `펜스 '` bigint"],
+            "펜스 '",
+        ),  # MySQL cannot store a trigger with both in a name
     ]:
         for statement in damage:
             shop.sql(statement)

@@ -216,6 +216,8 @@ def test_changes_without_a_trigger__are_found_by_the_digest(shop):
 
 def test_calls__check_their_arguments_and_leave_the_session_as_it_was(shop):
     settings = "SELECT @@innodb_lock_wait_timeout, @@lock_wait_timeout, @@group_concat_max_len, @@sql_mode"
+    settings += ", @@sql_safe_updates"
+    shop.pins("SET sql_safe_updates = 1")
     before = shop.pins(settings)
     pin = shop.pin().take([1])
     grant = f"{pin.fence}, '{pin.claim_id}'"

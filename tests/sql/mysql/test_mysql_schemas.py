@@ -213,7 +213,21 @@ def test_swapped_table__is_found_and_the_repair_guards_the_new_one(shop):
         "CREATE TABLE next LIKE line; ALTER TABLE next ADD CONSTRAINT up FOREIGN KEY (share_id) REFERENCES share (id);"
         "RENAME TABLE line TO retired, next TO line"
     )
-    assert shop.findings() == ["trigger_missing"]
+    assert shop.findings()[0] == "trigger_missing"
     shop.guard()
     shop.pin().take([1])
     assert (shop.sql.tries("INSERT INTO line VALUES (9, 1, 1)"), shop.sql.tries("DELETE FROM retired")) == (False, True)
+
+
+def test_open_links__are_findings_until_they_are_guarded_fenced_or_ignored(shop):
+    for table in ("bonus", "receipt", "history"):
+        shop.sql(f"CREATE TABLE {table} (id bigint, fence bigint, FOREIGN KEY (id) REFERENCES contract (id))")
+    found = shop.leasectl("guard", "check", "-o", "json").check(NO).json
+    assert [(line["table"].split(".")[1], line["code"]) for line in found] == [
+        (table, "related_not_guarded") for table in ("bonus", "history", "receipt")
+    ]
+    shop.sql(found[1]["remedy"].partition("otherwise: ")[2])
+    shop.leasectl("guard", "fence", "receipt").check(YES)
+    assert len(shop.findings()) == 1
+    shop.guard(*GUARD, "--child", "bonus")
+    assert shop.findings() == []

@@ -3,11 +3,12 @@
 
 import uuid
 
-from leasectl import DATA
+from leasectl import DATA, YES
 from mysql import MysqlDatabase
 from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
 from mysql_guard import GUARD, SCHEMA, Shop
 from processes import free_port
+from waiting import eventually
 
 EDIT = "UPDATE contract SET rate = 60 WHERE id = 1"
 ROWS = 1_000_000
@@ -16,7 +17,7 @@ PART = 10_000
 
 def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
     with (
-        running_server(chosen_flavor(), "--log-bin=log", "--server-id=1") as primary,
+        running_server(chosen_flavor(), "--log-bin=log", "--sync-binlog=1", "--server-id=1") as primary,
         running_server(chosen_flavor(), "--log-bin=log", "--server-id=2") as replica,
     ):
         follow(replica, primary)
@@ -44,6 +45,39 @@ def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
         assert (again.digest, shop.sql.tries(EDIT), shop.findings()) == (pin.digest, False, [])
         assert shop.sql("CALL lease_gate.admit('r', %s, %s, 'e')", again.fence, again.claim_id) == [("duplicate",)]
         assert (again.close(), shop.sql.tries(EDIT)) == ("unchanged", True)
+
+
+def test_restart__loses_the_pins_of_a_server_that_may_have_lost_commits(build):
+    with running_server(chosen_flavor(), "--innodb-flush-log-at-trx-commit=2") as server:
+        shop = Shop(server.create_database(), build)
+        shop.database.script(SCHEMA)
+        shop.guard()
+        pin = shop.pin().take([1])
+        assert pin.verify(shop.sql) == "intact"
+        server.kill()
+        shop = Shop(MysqlDatabase(server.start(), shop.database.name), build)
+        pin.session = shop.pins
+        assert pin.verify(shop.sql) == pin.close() == "lost"
+        assert shop.pin(run=pin.run).take([1]).close() == "unchanged"
+
+
+def test_replica__of_one_database_goes_on(build):
+    with running_server(chosen_flavor(), "--log-bin=log", "--binlog-format=ROW", "--server-id=1") as primary:
+        shop = Shop(primary.create_database(), build)
+        with running_server(chosen_flavor(), "--server-id=2", f"--replicate-do-db={shop.database.name}") as replica:
+            follow(replica, primary)
+            shop.database.script(SCHEMA)
+            assert "replicate-wild-do-table" in shop.leasectl("guard", "add", *GUARD, "--dry-run").check(YES).err
+            shop.guard()
+            assert shop.pin().take([1]).close() == "unchanged"
+            shop.sql(EDIT)
+            shop.sql("CREATE TABLE marker (id int)")
+            eventually(
+                lambda: replica.query("SELECT 1 FROM information_schema.tables WHERE table_name = 'marker'"),
+                60,
+                "it has caught up",
+            )
+            assert replica.query(f"SELECT MIN(rate) FROM {shop.database.name}.contract") == [(60,)]
 
 
 def test_multi_primary_clusters__are_refused(build):

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 from .._attempt.checks import Route
 from .._db import sql, statements
-from .._db.database import Database, Source, begin, roll_back
+from .._db.database import Database, Source
 from .._errors import LeaseError
 from .._link.link import clock
 from . import digest

@@ -1,0 +1,83 @@
+# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 20
+"""The account that the guard runs as: when it is gone, has only a role, or is replaced."""
+
+import pymysql
+import pytest
+
+from leasectl import PERMISSION, YES
+from mysql_guard import GUARD, leasectl_for, run_client
+
+EDIT = "UPDATE contract SET rate = rate + 1 WHERE id = 1"
+SEND = "UPDATE paid SET sent = sent + 1"
+PASSWORD = "secret"
+
+
+@pytest.fixture
+def owner(bare_shop, build):
+    """The leasectl of a login with the documented privileges."""
+    bare_shop.database.script(f"""
+        SET GLOBAL log_bin_trust_function_creators = 1; DROP USER IF EXISTS owner;
+        CREATE USER owner IDENTIFIED BY '{PASSWORD}';
+        GRANT ALL ON lease_guard.* TO owner; GRANT ALL ON lease_gate.* TO owner;
+        GRANT SELECT, TRIGGER ON {bare_shop.database.name}.* TO owner;
+        CREATE TABLE paid (sent int, fence bigint); INSERT INTO paid VALUES (0, 1)""")
+    return leasectl_for(build, bare_shop.database.url("owner", PASSWORD))
+
+
+@pytest.fixture
+def shop(bare_shop, owner):
+    owner("guard", "add", *GUARD).check(YES)
+    owner("guard", "fence", "paid").check(YES)
+    return bare_shop
+
+
+def assert_works(shop):
+    shop.sql(SEND)
+    pin = shop.pin().take([1])
+    assert (shop.findings(), shop.sql.tries(EDIT), pin.close(), shop.sql.tries(EDIT)) == ([], False, "unchanged", True)
+    assert shop.sql("CALL lease_gate.require('r', %s, %s, 'e')", pin.fence, pin.claim_id) == [("admit",)]
+
+
+@pytest.mark.parametrize("repair", ["add", "remove"])
+def test_dropped_definer__is_found_and_repaired(shop, repair):
+    shop.sql("DROP USER owner")
+    with pytest.raises(pymysql.MySQLError, match="definer"):
+        shop.sql(EDIT)
+    assert set(shop.findings()) == {"definer_missing"}
+    shop.leasectl("guard", "fence", "paid").check(YES)
+    if repair == "add":
+        shop.guard()
+        assert_works(shop)
+    else:
+        shop.leasectl("guard", "remove", "contract").check(YES)
+        assert shop.sql.tries(EDIT) and shop.findings() == []
+
+
+def test_take_over__hands_everything_to_another_login(shop):
+    shop.guard(*GUARD, "--take-over")
+    shop.leasectl("guard", "fence", "paid", "--take-over").check(YES)
+    shop.sql("DROP USER owner")
+    assert_works(shop)
+
+
+def test_role__is_refused_before_any_change_and_found_afterwards(bare_shop, owner):
+    shop, name = bare_shop, bare_shop.database.name
+    if not shop.database.server.is_mariadb:
+        pytest.skip("MySQL gives a trigger its definer's default roles")
+    direct = f"SELECT, TRIGGER ON {name}.*"
+    shop.database.script(f"""
+        CREATE OR REPLACE ROLE keeper; GRANT {direct} TO keeper; GRANT keeper TO owner;
+        SET DEFAULT ROLE keeper FOR owner; REVOKE {direct} FROM owner""")
+    assert "not through a role" in owner("guard", "add", *GUARD).check(PERMISSION).err
+    script = owner("guard", "add", *GUARD, "--print-sql").check(YES).out
+    with pytest.raises(AssertionError, match="denied"):
+        run_client(shop.database.server, "mysql", "--user=owner", f"--password={PASSWORD}", name, given=script)
+    assert shop.sql("SHOW TRIGGERS") == []
+
+    shop.sql(f"GRANT {direct} TO owner")
+    owner("guard", "add", *GUARD).check(YES)
+    assert shop.findings() == []
+    shop.sql(f"REVOKE {direct} FROM owner")
+    with pytest.raises(pymysql.MySQLError, match="denied"):
+        shop.sql(EDIT)
+    assert "definer_denied" in shop.findings()
