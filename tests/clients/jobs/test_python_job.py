@@ -208,10 +208,10 @@ def test_restored_database__is_not_taken_for_finished_or_paid_again(place, job):
         with pytest.raises(leasehold.LeaseError, match="start-over|stuck"):
             job()
     assert (state_of(place, job.run), job.paid()) == ("failed", ALL_AT_70) and job.run in stuck(place, job)
-    place.ctl("retry", f"settlement/{job.run}", "--actor", "ann", "--reason", "a test")
-    with pytest.raises(leasehold.BasisChanged):
-        job()
-    assert (job(discard=job.discard), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
+    assert job.shop.query(f"SELECT state FROM leasehold_job WHERE run = 'settlement/{job.run}'") == [("mixed",)]
+    job.shop.query(f"DELETE FROM settled WHERE job = '{job.name}'")
+    operate(place, job, "start-over", "--output-discarded")
+    assert (job(), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 
 def test_dropped_table__does_not_pay_again(job):
@@ -348,3 +348,25 @@ def test_expect_every__belongs_to_the_job(place, job):
     job(period="2026-07", expect_every=3600)
     listed = [json.loads(line) for line in place.ctl("jobs", "-o", "jsonl", "--limit", "1000", ok=(0, 1)).splitlines()]
     assert len([row for row in listed if job.name in str(row)]) == 1
+
+
+def test_run__warns_when_once_follows_an_unfinished_generation(job, stack, caplog):
+    for is_last in (False, False, True, True):
+        caplog.clear()
+        with contextlib.suppress(KeyError), job.client.run("settlement", job.name, again=True) as run:
+            with stack.transaction(run):
+                run.once(stack.connection, "pay")
+            job.positions.append("unfinished predecessor" in caplog.text)
+            if not is_last:
+                raise KeyError("currency")
+    assert job.positions == [False, True, True, False]
+
+
+def test_run__pins_in_djangos_default_database_unless_it_opts_out(place, job, stack, monkeypatch):
+    only(stack, "Django")
+    monkeypatch.setitem(django.db.connections.settings, "default", stack.connection.settings_dict)
+    monkeypatch.setattr(django.db.connections._connections, "default", stack.connection, raising=False)
+    with job.client.run("settlement", job.name, ["contract/1"]), pytest.raises(Exception, match="in use|is using"):
+        job.shop.query("UPDATE contract SET rate = 60")
+    with job.client.run("settlement", f"{job.name}-edit", ["contract/1"], database=False) as run:
+        assert bool(run.unguarded) == bool(job.shop.url)

@@ -19,7 +19,7 @@ def check(place, request, postgres, shop, boot):
     request.addfinalizer(metadata.drop)
     environment = {"DATABASE": shop.jdbc_url, "BATCH_DATABASE": jdbc_url(metadata.conninfo)}
     environment |= {"APP_DATABASE": shop.url or "", "LEASECTL": str(place.program("leasectl"))}
-    assert junit(boot, ["JobTest", "BatchTest", "BatchTest$Apart"], environment | place.environment()) == 38
+    assert junit(boot, ["JobTest", "BatchTest", "BatchTest$Apart"], environment | place.environment()) == 39
 
 
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), pytest.param("any_mysql", 3, marks=slow)])

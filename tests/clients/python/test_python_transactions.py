@@ -126,7 +126,7 @@ def test_basis__committed_work_is_not_continued_at_another_rate(place, applicati
     answer = app.call(name, "run(tx(once:a pay) tx(once:b pay))")
     assert (answer["error"], app.rates(name), state_of(place, name)) == ("BasisChanged", [70], "free")
     assert "afresh" in answer["message"]
-    assert "start it afresh" in place.ctl("show", f"settlement/{name}")
+    assert "leasectl start-over" in place.ctl("show", f"settlement/{name}")
     if "once:a" in first:
         assert "would skip" in app.call(name, "run(tx(clear once:a pay))", afresh=True)["message"]
     assert app.call(name, "run(tx(clear pay_in_select))", afresh=True)["error"] is None and app.rates(name) == [10]

@@ -174,7 +174,7 @@ def test_basis__committed_work_is_never_continued_at_another_rate(place, app, na
         answer = app.call(name, "leased(tx(once:a pay) tx(once:b pay))")
         assert (answer["error"], app.rates(name), state_of(place, name)) == ("BasisChanged", [70], "free")
         assert "afresh" in answer["message"]
-    assert "start it afresh" in place.ctl("show", f"settlement/{name}")
+    assert "leasectl start-over" in place.ctl("show", f"settlement/{name}")
     if "once:a" in first:
         assert "would skip" in app.call(name, "leased(tx(clear once:a pay))", afresh=True)["message"]
     assert app.call(name, "leased(tx(gate clear pay))", afresh=True)["error"] is None

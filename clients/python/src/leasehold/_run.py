@@ -57,6 +57,8 @@ class Run(Lease):
     If one of its Django or SQLAlchemy transactions is open, the ending is sent when that transaction ends.
     """
 
+    _warns_of_once = _announces_once = False  # a pickle of release 0.3.0 has neither
+
     def __init__(self, runs: Runs, grant: Json, asked: float, terms: Terms, basis: Basis, start: Json) -> None:
         super().__init__(grant, asked, terms)
         self.unguarded: set[str] = set()
@@ -125,6 +127,8 @@ class Run(Lease):
 
         With `afresh`, it raises rather than skip an earlier attempt's effect, whose output may have been discarded.
         """
+        if self._announces_once and self._attempt.is_here:  # so that the next generation can be warned
+            self._announces_once, self._attempt.announce = False, self._announce
         if self._warns_of_once:
             self._warns_of_once = False
             log.warning(
@@ -185,6 +189,7 @@ class Run(Lease):
         attempt, compared, self._has_digest = self._attempt, self.basis, digest is not None
         if attempt.basis.has_content or types - self.unguarded:
             attempt.announce = self._announce
+        self._announces_once = self._is_recurring and attempt.announce is None
         is_committing = attempt.announce is not None and Fact.TRANSACTIONAL not in attempt.ledger.facts
         if (data := fields(digest=digest, committing=is_committing or None)) or attempt.basis.has_pin:
             self._call("renew", data | {"ttl_ms": millis(attempt.terms.ttl)}, "renewed")

@@ -24,6 +24,9 @@ import leasehold.Leasehold;
 import leasehold.NotCommittedException;
 import leasehold.Run;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.support.TransactionTemplate;
@@ -213,8 +216,7 @@ class JobTest extends Books {
         OTHER.update("DELETE FROM leasehold_job WHERE run = ?", run);
         assertSays("does not show", assertThrows(LeaseException.class, () -> royalties.settle(name, this::payAll)));
         assertSays("stuck", assertThrows(LeaseException.class, () -> royalties.settle(name, this::payAll)));
-        operate("retry");
-        assertThrows(BasisChangedException.class, () -> royalties.settle(name, this::payAll));
+        assertEquals("mixed", OTHER.queryForObject("SELECT state FROM leasehold_job WHERE run = ?", String.class, run));
         assertAllPaidAt(70);
     }
 
@@ -348,6 +350,17 @@ class JobTest extends Books {
                     () -> plain(own).execute(this::payOnJdbc));
         }
         assertEquals(0, count());
+    }
+
+    @Test
+    @ExtendWith(OutputCaptureExtension.class)
+    void aRunWarnsWhenOnceFollowsAnUnfinishedGeneration(CapturedOutput log) throws SQLException {
+        for (int generation = 1; generation <= 2; generation++) {
+            try (Run run = client.run("settlement", name).again(true).start()) {
+                run.transaction(OTHER.getDataSource(), connection -> run.once(connection, "pay"));
+            }
+            assertEquals(generation == 2, log.toString().contains("unfinished predecessor"));
+        }
     }
 
     @Test

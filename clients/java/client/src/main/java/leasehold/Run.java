@@ -57,6 +57,7 @@ public final class Run extends Lease implements AutoCloseable {
     /** In an attempt that is afresh, it throws rather than skip an effect whose output may have been discarded. */
     @Override
     public boolean once(Connection connection, String effect) throws SQLException {
+        run.usesOnce = true;
         if (warnsOfOnce) {
             warnsOfOnce = false;
             Link.LOG.warn("{} is a new generation, so once does not skip what its unfinished predecessor committed. "

@@ -24,6 +24,8 @@ public final class RunAttempt extends Attempt {
     public final Set<String> unguarded = new ConcurrentSkipListSet<>();
     public volatile String step;
     public volatile String basis;
+    /** If so, the next generation of a recurring run must learn that this one has committed. */
+    public volatile boolean usesOnce;
     private final Renewals renewals;
     private final Link link;
     private final Set<String> types;
@@ -77,7 +79,7 @@ public final class RunAttempt extends Attempt {
     @Override
     public void announce() {
         synchronized (announcing) {
-            if (!isAnnounced && hasBasis()) {
+            if (!isAnnounced && (hasBasis() || isRecurring && usesOnce)) {
                 renew(Wire.object().put("committing", true));
                 isAnnounced = true;
             }

@@ -342,7 +342,7 @@ public final class Period {
         throw new IllegalStateException(run + " has failed: " + cause);
     }
 
-    /** The table says so too, so that not even an operator's retry adds to the unknown output. */
+    /** The table says so too, because the coordinator forgets a failed run after 30 days. */
     private void failForGood(String cause, String code) {
         try {
             period = period != null ? period : history.takeOver(run.fence()).get(History.PERIOD);
