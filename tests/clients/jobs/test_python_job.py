@@ -5,6 +5,7 @@ import contextlib
 import dataclasses
 import json
 import re
+import secrets
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -370,3 +371,25 @@ def test_run__pins_in_djangos_default_database_unless_it_opts_out(place, job, st
         job.shop.query("UPDATE contract SET rate = 60")
     with job.client.run("settlement", f"{job.name}-edit", ["contract/1"], database=False) as run:
         assert bool(run.unguarded) == bool(job.shop.url)
+
+
+def test_login_without_privileges__is_told_what_to_grant(job, stack):
+    only(stack, "Django")
+    if job.shop.dialect != "postgresql" or not job.shop.url:
+        pytest.skip("MySQL hides the guard instead, and the coordinator's is public")
+    login = f"settler_{secrets.token_hex(4)}"
+
+    def connect():
+        connection = job.shop.connect()
+        connection.cursor().execute(f"SET ROLE {login}")
+        return connection
+
+    job.shop.query(f"CREATE ROLE {login}")
+    try:
+        with pytest.raises(leasehold.LeaseError, match="grant this login .*CREATE TABLE IF NOT EXISTS") as refusal:
+            job(database=connect)
+        job.shop.query(str(refusal.value).partition("on it: ")[2] + f"; GRANT ALL ON leasehold_job TO {login}")
+        with pytest.raises(leasehold.LeaseError, match="GRANT USAGE ON SCHEMA lease_guard"):
+            job(database=connect)
+    finally:
+        job.shop.query(f"DROP OWNED BY {login}; DROP ROLE {login}")

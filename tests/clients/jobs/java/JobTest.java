@@ -108,7 +108,8 @@ class JobTest extends Books {
     }
 
     @Test
-    void auditRowsAreNotOutput() throws Exception {
+    @ExtendWith(OutputCaptureExtension.class)
+    void auditRowsAreNotOutput(CapturedOutput log) throws Exception {
         hooks.put(0, () -> {
             audit();
             throw new ArithmeticException();
@@ -120,7 +121,11 @@ class JobTest extends Books {
         setRate(60);
         hooks.put(0, this::audit);
         payHalf();
-        assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payAll));
+        assertEquals(JobOutcome.FINISHED, royalties.settle(name, job -> {
+            payAll(job);
+            audit();
+        }));
+        assertTrue(log.toString().contains("wrote outside its chunks"));
         assertAllPaidAt(60);
     }
 

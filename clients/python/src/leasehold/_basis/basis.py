@@ -58,6 +58,8 @@ class RunBasis(Basis):
             elif is_named and listed(database, "SELECT 1 FROM lease_guard.fenced_tables WHERE needs_pin LIMIT 1"):
                 self._pin = None if database.description.is_replica else Pin(database, {}, True)
         except Exception as error:
+            if types and is_named and sql.sqlstate(error) == "42501":
+                raise LeaseError("this login may not use the guard: GRANT USAGE ON SCHEMA lease_guard to it") from error
             if types and is_named:
                 raise
             sought = (

@@ -37,6 +37,11 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
             return find(database, borrowed.connection, resources);
         } catch (SQLException | RuntimeException error) {
             String message = "cannot read lease_guard in the application's database: " + error.getMessage();
+            if (error instanceof SQLException sql && "42501".equals(sql.getSQLState())) {
+                message += "; GRANT USAGE ON SCHEMA lease_guard to this login";
+            } else if (error instanceof SQLException sql && sql.getErrorCode() == MYSQL_DENIED) {
+                message += "; GRANT SELECT, EXECUTE ON lease_guard.* to this login";
+            }
             if (!resources.isEmpty()) {
                 throw new LeaseException(message, error);
             }

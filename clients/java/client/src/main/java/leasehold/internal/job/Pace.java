@@ -13,6 +13,7 @@ final class Pace implements Attempt.Pacing {
 
     /** Whether a commit was not compared, so that it may follow a change. */
     volatile boolean hasDeferred;
+    /** Whether the user's code has committed a write outside every chunk. */
     volatile boolean hasWrites;
     private final boolean neverCompares;
     private final long since = Link.now();
@@ -27,9 +28,10 @@ final class Pace implements Attempt.Pacing {
         Chunks.Scope scope = Chunks.scope();
         boolean isOwn = scope != null && scope.isClosing;
         if (!isOwn && (used.isEmpty() || used.stream().anyMatch(Interceptor::mayHaveWritten))) {
-            hasWrites = true;
             if (scope != null) {
                 scope.hasOtherCommits = true;
+            } else {
+                hasWrites = true;
             }
         }
         boolean isCostly = comparedMs.get() > COMPARING_MS + (Link.now() - since) / 10;

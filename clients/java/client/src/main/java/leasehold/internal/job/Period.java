@@ -173,6 +173,9 @@ public final class Period {
         if (named.isEmpty() && !hasLooseOutput && (pace.hasWrites || !hasLaunched)) {
             return endWithoutChunks();
         }
+        if (pace.hasWrites && !hasLaunched) {
+            Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
+        }
         requireAllWork();
         if (mustRepeat) {
             return end();
