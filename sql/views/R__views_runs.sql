@@ -13,9 +13,10 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                 WHEN j.state = 'cancelled' THEN 'it was cancelled'
                 WHEN j.failures > 0 THEN 'it failed ' || CASE j.failures WHEN 1 THEN 'once' ELSE j.failures || ' times' END
                 ELSE 'an attempt that may have committed did not finish' END,
-                ' (' || left(e.error, 100) || ')', '; progress: ' || j.progress, ': ',
+                ' (' || left(e.error, 300) || ')', '; progress: ' || j.progress, ': ',
                 CASE s.step
                   WHEN 'start-over' THEN 'discard its output, then add --output-discarded to this command'
+                                         || CASE WHEN j.job IS NULL THEN '' ELSE ', and --app-database URL' END
                   WHEN 'wait' THEN 'a later attempt is running'
                   WHEN 'timer' THEN 'the job goes on at its next call'
                   WHEN 'reopen' THEN '''leasectl retry'' lets it go on; or ''leasectl dismiss'' it'

@@ -11,8 +11,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
+from maven import snippets
 from royalties import CONTRACTS, Royalties, execute, royalty_shop
 from services import result_of, state_of
+from shops import Shop
 from waiting import eventually
 
 Outcome = leasehold.Outcome
@@ -393,3 +395,20 @@ def test_login_without_privileges__is_told_what_to_grant(job, stack):
             job(database=connect)
     finally:
         job.shop.query(f"DROP OWNED BY {login}; DROP ROLE {login}")
+
+
+def test_script_for_another_login__is_all_that_it_needs(job, stack):
+    only(stack, "Django")
+    login, is_mysql = f"settler_{secrets.token_hex(4)}", job.shop.dialect == "mysql"
+    script = snippets("jobs.md", "sql")[is_mysql].replace("TO app", f"TO {login}").split(";")[:-1]
+    own = [f"GRANT SELECT ON {table} TO {login}" for table in ("contract", "share")]
+    own += [f"GRANT INSERT ON settled TO {login}", "DROP TABLE IF EXISTS leasehold_job"]
+    password = "IDENTIFIED BY" if is_mysql else "PASSWORD"
+    for statement in [f"CREATE USER {login} {password} 'secret'", *own, *script]:
+        job.shop.query(statement)
+    theirs = Shop(job.shop.dialect, job.shop.login | {"user": login, "password": "secret"}, None)
+    try:
+        with stack_of(theirs, "driver") as driver:
+            assert (job(database=driver.database), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
+    finally:
+        job.shop.query(f"DROP USER {login}" if is_mysql else f"DROP OWNED BY {login}; DROP ROLE {login}")

@@ -167,7 +167,8 @@ def transaction(transactions: Transactions, attempt: Attempt) -> Iterator[tuple[
     except Exception as error:
         if isinstance(error, LeaseError) or sql.sqlstate(error) != "LE101":
             raise
-        raise LeaseLost(f"a fenced table refused {attempt}: {sql.message_of(error).splitlines()[0]}") from error
+        cause = sql.message_of(error).splitlines()[0]
+        raise LeaseLost(f"a fenced table refused {attempt}, whose rows need chunk.fence: {cause}") from error
     finally:
         chunk_scope.reset(token)
 

@@ -25,6 +25,7 @@ COMPARE_S, COMPARE_SHARE = 1, 0.1  # comparisons may take this long, plus this s
 REPORT_S = 5
 PARTS = 1000
 PROGRESS_CHARACTERS = 200
+_ADVICE = ". Give the job a discard function, or delete the period's output and use leasectl start-over"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -94,7 +95,8 @@ class Period(chunks.Progress):
                 self._spoil()
             is_doomed = self._is_mixed or (self._has_output and not self._is_all_done)
             is_blocked = is_changed and self._plan.discard is None and is_doomed
-            self._run._abort(error, code="basis_changed" if is_blocked else None, progress=self._describe())
+            cause = str(error.args[1]).partition(_ADVICE)[0] if is_changed else error  # reports give their own advice
+            self._run._abort(cause, code="basis_changed" if is_blocked else None, progress=self._describe())
             raise
         self._run._finish_checked()
         self._record.mark_finished(self._transactions)
@@ -111,7 +113,7 @@ class Period(chunks.Progress):
         self._rows[part._key] = row
         if clock() >= self._report_at:
             self._report_at = clock() + REPORT_S
-            self._run._report(self._describe())
+            self._run._report(f"at least {self._describe()}"[:PROGRESS_CHARACTERS])
         if self._stop.is_set():
             raise _Stopped
 
@@ -167,11 +169,7 @@ class Period(chunks.Progress):
     def _start_over(self, cause: str, basis: str) -> None:
         run, discard = self._run, self._plan.discard
         if discard is None:
-            raise BasisChanged.of(
-                run,
-                f"{cause}, after {self._describe()}. Give the job a discard function, or delete the period's output "
-                "and use leasectl start-over",
-            )
+            raise BasisChanged.of(run, f"{cause}, after {self._describe()}{_ADVICE}")
         log.warning("%s starts over after %s: %s", run, self._describe(), cause)
         self._set_mixed()  # in case the function commits a part of its work
         with chunks.transaction(self._transactions, self._attempt) as (opened, scope):

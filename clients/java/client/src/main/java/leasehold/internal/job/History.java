@@ -33,7 +33,8 @@ public record History(Backend backend, Table table, Transactions transactions, S
         } catch (Exception error) {
             SQLException refusal = error instanceof LeaseException ? null : Attempt.refusalIn(error);
             if (refusal != null) {
-                throw new LeaseLostException("a fenced table refused " + run + ": " + refusal.getMessage(), error);
+                throw new LeaseLostException("a fenced table refused " + run + ", whose rows need job.fence(): "
+                        + refusal.getMessage(), error);
             }
             if (error instanceof RuntimeException unchecked) {
                 throw unchecked;

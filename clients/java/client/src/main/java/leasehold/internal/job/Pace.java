@@ -13,13 +13,14 @@ final class Pace implements Attempt.Pacing {
 
     /** Whether a commit was not compared, so that it may follow a change. */
     volatile boolean hasDeferred;
-    /** Whether the user's code has committed a write outside every chunk. */
-    volatile boolean hasWrites;
     private final boolean neverCompares;
+    private final Runnable onWriteOutside;
     private final long since = Link.now();
     private final AtomicLong comparedMs = new AtomicLong();
 
-    Pace(boolean neverCompares) {
+    /** The action is called before the user's code commits a write outside every chunk. */
+    Pace(boolean neverCompares, Runnable onWriteOutside) {
+        this.onWriteOutside = onWriteOutside;
         this.neverCompares = neverCompares;
     }
 
@@ -31,7 +32,7 @@ final class Pace implements Attempt.Pacing {
             if (scope != null) {
                 scope.hasOtherCommits = true;
             } else {
-                hasWrites = true;
+                onWriteOutside.run();
             }
         }
         boolean isCostly = comparedMs.get() > COMPARING_MS + (Link.now() - since) / 10;

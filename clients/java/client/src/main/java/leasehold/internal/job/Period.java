@@ -39,7 +39,7 @@ public final class Period {
     public final Run run;
     public final History history;
     private final RunAttempt attempt;
-    private final Pace pace = new Pace(false);
+    private final Pace pace = new Pace(false, this::noteWriteOutside);
     private final Map<String, Row> parts = new ConcurrentSkipListMap<>();
     private final Set<String> named = ConcurrentHashMap.newKeySet();
     private final Set<String> handedOut = ConcurrentHashMap.newKeySet();
@@ -53,6 +53,7 @@ public final class Period {
     private volatile boolean isBlocked;
     private volatile boolean mustRepeat;
     private volatile boolean hasLaunched;
+    private volatile boolean hasWritesOutside;
     private volatile boolean hasLooseOutput;
     private volatile long reportAt;
 
@@ -170,11 +171,8 @@ public final class Period {
         if (isBlocked) {
             throw blocked();
         }
-        if (named.isEmpty() && !hasLooseOutput && (pace.hasWrites || !hasLaunched)) {
+        if (named.isEmpty() && !hasLooseOutput && (hasWritesOutside || !hasLaunched)) {
             return endWithoutChunks();
-        }
-        if (pace.hasWrites && !hasLaunched) {
-            Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
         }
         requireAllWork();
         if (mustRepeat) {
@@ -212,7 +210,7 @@ public final class Period {
             more.put("code", "basis_changed");
         }
         try {
-            attempt.abort(isBlocked ? blocked().getMessage() : error.toString(), more);
+            attempt.abort(isBlocked ? objection : error.toString(), more);
         } catch (LeaseException second) {
             error.addSuppressed(second);
         }
@@ -223,7 +221,7 @@ public final class Period {
         parts.put(part, row);
         if (Link.now() >= reportAt) {
             reportAt = Link.now() + REPORT_MS;
-            attempt.reportProgress(describe());
+            attempt.reportProgress(Wire.reason("at least " + describe(), PROGRESS_CHARACTERS));
         }
         history.backend().afterChunk(history.run());
     }
@@ -233,6 +231,13 @@ public final class Period {
         objection = cause;
         update(period.next("mixed", null));
         requireSameBasis();
+    }
+
+    private void noteWriteOutside() {
+        if (!hasWritesOutside && !hasLaunched) {
+            Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
+        }
+        hasWritesOutside = true;
     }
 
     private synchronized Row enter(String part) {
@@ -335,7 +340,7 @@ public final class Period {
 
     /** Code that only looked, and returned, is not ready. Code that wrote would write again at each call. */
     private JobOutcome endWithoutChunks() {
-        if (!pace.hasWrites) {
+        if (!hasWritesOutside) {
             run.release();
             return JobOutcome.NOT_READY;
         }
