@@ -31,7 +31,8 @@ def fixture_database(labelled):
 def attempt(lane, *resources, **fields):
     """The basis in the grant and in the finish of one more attempt."""
     lane.query("SELECT lease.housekeep()")
-    lane.decide(command("settlement", "retry", "r"))
+    if "recurring" not in fields:  # after a retry, such a start would continue the generation
+        lane.decide(command("settlement", "retry", "r"))
     grant = run_over(lane, "r", *resources, **fields)
     at_grant = lane.value("SELECT basis ->> 'basis' FROM lease.journal ORDER BY number DESC LIMIT 1")
     return at_grant, result(lane, grant.says("finish"))["basis"]
