@@ -7,6 +7,7 @@ from java_client import jdbc_url
 from royalties import java_sources, royalty_shop
 from spring_builds import kit, libraries, run_junit, starter
 
+TESTS = {"JobTest": 23, "BatchTest": 7, "BatchTest$Apart": 9}
 slow = pytest.mark.slow
 
 
@@ -14,16 +15,22 @@ def junit(boot, classes, environment):
     return run_junit(java_sources(boot), starter() + kit() + libraries(boot), classes, environment)
 
 
-def check(place, request, postgres, shop, boot):
+def check(place, request, postgres, shop, boot, classes=tuple(TESTS)):
     metadata = postgres.create_database()
     request.addfinalizer(metadata.drop)
     environment = {"DATABASE": shop.jdbc_url, "BATCH_DATABASE": jdbc_url(metadata.conninfo)}
     environment |= {"APP_DATABASE": shop.url or "", "LEASECTL": str(place.program("leasectl"))}
-    assert junit(boot, ["JobTest", "BatchTest", "BatchTest$Apart"], environment | place.environment()) == 39
+    assert junit(boot, classes, environment | place.environment()) == sum(map(TESTS.get, classes))
 
 
-@pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), pytest.param("any_mysql", 3, marks=slow)])
-def test_jobs(place, request, postgres, server, boot):
+def test_jobs(place, request, postgres):
+    with royalty_shop("postgresql", request, place) as shop:
+        check(place, request, postgres, shop, 4, ["JobTest"])
+
+
+@slow
+@pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])
+def test_jobs_and_batch(place, request, postgres, server, boot):
     with royalty_shop(server, request, place) as shop:
         check(place, request, postgres, shop, boot)
 
