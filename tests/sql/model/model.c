@@ -566,7 +566,7 @@ static enum model_outcome retry(struct model *model, const struct model_message 
         return OUTCOME_HELD;
     }
     if (!is_final(lease) && (lease->state != STATE_FREE || lease->attempt == 0)) return OUTCOME_OUT_OF_STEP;
-    lease->health.failures += lease->state == STATE_FREE && lease->has_lapsed;
+    lease->health.failures += lease->state == STATE_FREE && lease->has_grant;
     release(model, &model->kinds[message->kind], lease);
     lease->attempt = 0;
     lease->is_dismissed = false;
