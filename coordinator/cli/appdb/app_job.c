@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 
 #include "common/json_text.h"
+#include "coordinator/report/embedded.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -70,10 +71,8 @@ static void keep_part(void *context, const struct app_row *row) {
 
 bool app_job_read(struct app_db *db, const char *run, struct app_job *ret_job, struct error *error) {
     *ret_job = (struct app_job){0};
-    ret_job->has_table = query(db,
-                               "SELECT part, COALESCE(state, ''), commits, last_position, fence, fences"
-                               " FROM leasehold_job WHERE run = $1 ORDER BY part",
-                               &run, 1, &(struct app_reader){keep_part, ret_job}, error);
+    ret_job->has_table =
+        query(db, embedded_query("job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
     if (ret_job->row_count > 0)
         buf_append_byte(&ret_job->json, ']');
     return ret_job->has_table || is_missing_table(error);
@@ -88,8 +87,7 @@ void app_job_release(struct app_job *job) {
 bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct error *error) {
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return query(db, "DELETE FROM leasehold_job WHERE run = $1 AND COALESCE(fence, 0) <= $2",
-                 (const char *const[]){run, number}, 2, NULL, error);
+    return query(db, embedded_query("job_delete"), (const char *const[]){run, number}, 2, NULL, error);
 }
 
 /* ---- fenced tables ---- */
