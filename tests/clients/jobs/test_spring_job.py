@@ -19,7 +19,7 @@ def check(place, request, postgres, shop, boot, classes=tuple(TESTS)):
     metadata = postgres.create_database()
     request.addfinalizer(metadata.drop)
     environment = {"DATABASE": shop.jdbc_url, "BATCH_DATABASE": jdbc_url(metadata.conninfo)}
-    environment |= {"APP_DATABASE": shop.url or "", "LEASECTL": str(place.program("leasectl"))}
+    environment |= {"APP_DATABASE": shop.url or place.database.uri(), "LEASECTL": str(place.program("leasectl"))}
     assert junit(boot, classes, environment | place.environment()) == sum(map(TESTS.get, classes))
 
 
