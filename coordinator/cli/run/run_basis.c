@@ -15,6 +15,7 @@ enum {
     QUERY_BYTES_MAX = 1 << 20,
     QUERY_MS = 600000, /* unless --wait is longer: a server that never answers must not keep the lease for ever */
     KEEPER_TICK_MS = 25,
+    REPORT_MS = 3000,
 };
 
 /* ---- planning ---- */
@@ -194,8 +195,17 @@ static bool watch_at_end(const struct run_basis *basis, bool *ret_is_changed, st
 /* A long query is progress too. */
 static void *keep(void *context) {
     struct run_basis *basis = context;
+    int64_t reported = 0, since_ms = watchdog_clock_ms();
     while (atomic_load(&basis->is_kept) && lease_run_progress(basis->run)) {
         pin_extend(&basis->pin);
+        const char *activity = atomic_load(&basis->activity);
+        if (activity == NULL) {
+            since_ms = watchdog_clock_ms();
+            reported = 0;
+        } else if ((watchdog_clock_ms() - since_ms) / REPORT_MS > reported) {
+            reported = (watchdog_clock_ms() - since_ms) / REPORT_MS;
+            cli_note(basis->cli, "still %s, after %" PRId64 " s", activity, reported * REPORT_MS / 1000);
+        }
         cli_pause_ms(KEEPER_TICK_MS);
     }
     return NULL;
@@ -206,10 +216,12 @@ static bool take_digest(struct run_basis *basis, struct error *error) {
     const char *earlier = lease_run_answer(basis->run)->earlier_digest;
     struct buf pinned = BUF_INIT, released = BUF_INIT;
     bool has_queries = basis->query_count > 0;
-    bool is_ok =
-        (!basis->has_pin || pin_take(&basis->pin, basis->run, &pinned, error)) &&
-        (!has_queries || watch_at_start(basis, error)) &&
-        (!has_queries || !digest_is_released(earlier) || watch_once(basis, "app_database", true, &released, error));
+    atomic_store(&basis->activity, "pinning the rows");
+    bool is_ok = !basis->has_pin || pin_take(&basis->pin, basis->run, &pinned, error);
+    atomic_store(&basis->activity, "reading the watched queries");
+    is_ok = is_ok && (!has_queries || watch_at_start(basis, error)) &&
+            (!has_queries || !digest_is_released(earlier) || watch_once(basis, "app_database", true, &released, error));
+    atomic_store(&basis->activity, NULL);
     const struct digest_parts parts = {buf_text(&pinned), buf_text(&basis->watched), earlier, buf_text(&released)};
     if (is_ok && (pinned.size > 0 || has_queries))
         digest_append(&parts, &basis->digest);
@@ -244,6 +256,7 @@ const char *run_basis_end(struct run_basis *basis, bool is_wanted) {
     struct error error;
     const char *verdict = "unchanged";
     bool is_changed = false, is_lost = run_basis_remaining_ms(basis) == 0;
+    atomic_store(&basis->activity, "checking the rows before the end");
     if (is_wanted && basis->query_count > 0 && !watch_at_end(basis, &is_changed, &error)) {
         cli_note(basis->cli, "cannot repeat the watched queries: %s", error.message);
         verdict = NULL;

@@ -26,9 +26,10 @@ struct run_basis {
     struct lease_run *run;
     pthread_t keeper;
     atomic_bool is_kept;
-    struct buf watched; /* the queries' digests at the start */
-    struct buf digest;  /* of the attempt; empty if it pins and watches nothing */
-    struct buf verify;  /* the statement for the command's transactions; empty without guarded rows or a pin */
+    _Atomic(const char *) activity; /* that the keeper reports while it lasts; or NULL */
+    struct buf watched;             /* the queries' digests at the start */
+    struct buf digest;              /* of the attempt; empty if it pins and watches nothing */
+    struct buf verify; /* the statement for the command's transactions; empty without guarded rows or a pin */
 };
 
 /* Reads the queries, and adds the types that need a pin to the start. Release the basis in either case. */

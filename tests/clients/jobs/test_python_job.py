@@ -53,7 +53,7 @@ def only(stack, *kinds):
 
 
 def operate(place, job, *words):
-    where = ["--app-database", job.shop.url] if job.shop.url else []
+    where = ["--app-database", job.shop.url or place.database.uri()]
     place.ctl(words[0], f"settlement/{job.run}", *words[1:], "--actor", "ann", "--reason", "a test", *where)
 
 
@@ -158,7 +158,7 @@ def test_crash_around_the_finish__finishes_once(place, job, monkeypatch, lost):
 
 @pytest.mark.parametrize("is_costly", [False, True])
 def test_watched_change__never_finishes_and_undoing_it_continues_only_what_was_compared(job, monkeypatch, is_costly):
-    monkeypatch.setattr(leasehold._job.period, "COMPARE_S", -1e9 if is_costly else 1e9)
+    monkeypatch.setattr(leasehold._attempt.pace.Pace, "is_spent", is_costly)
     job.hooks[20] = lambda _: job.shop.query("UPDATE sales SET total = total + 1")
     with pytest.raises(leasehold.BasisChanged):
         job(watch=WATCH, discard=job.discard)

@@ -101,6 +101,7 @@ final class Call implements Runnable {
         var options = client.run("settlement", name).ttl(Duration.ofSeconds(call.get("ttl").asInt()))
                 .afresh(call.get("afresh").asBoolean()).transactional(call.get("transactional").asBoolean());
         call.get("resources").forEach(resource -> options.resources(resource.asText()));
+        options.compareSparingly(call.path("sparingly").asBoolean());
         call.path("watch").forEach(query -> options.watch(query.asText()));
         if (call.has("database")) {
             options.database(new DriverManagerDataSource(call.get("database").asText()));

@@ -88,6 +88,63 @@ def test_change__that_is_caught_and_undone_still_fails_the_run(place, shop, stac
     assert (shop.paid(contract), state_of(place, name)) == ([70], "free")
 
 
+SLOW = "SELECT rate, pg_sleep({})::text FROM contract WHERE id = {}"
+
+
+@on("postgresql")
+@pytest.mark.parametrize("commits", [20, 200])
+def test_sparingly__reads_as_often_for_ten_times_the_commits(client, shop, contract, name, monkeypatch, commits):
+    now, readings = [leasehold._link.link.clock()], []
+    read = leasehold._basis.digest.of_query
+
+    def slow_read(*arguments):
+        now[0] += 2
+        readings.append(len(shop.paid(contract)))
+        return read(*arguments)
+
+    monkeypatch.setattr(leasehold._basis.digest, "of_query", slow_read)
+    for module in (leasehold._attempt.pace, leasehold._attempt.attempt):
+        monkeypatch.setattr(module, "clock", lambda: now[0])
+    options = {"watch": rate_of(contract), "compare_sparingly": True, "ttl": 600}
+    with stack_of(shop, "django") as stack, client.run("settlement", name, database=stack.database, **options) as run:
+        for _ in range(commits):
+            now[0] += 50 / commits
+            with stack.transaction(run):
+                stack.execute(pay(contract))
+    assert readings[:2] == [0, 0] and readings[-1] == commits and len(readings) == 5
+
+
+@pytest.mark.parametrize("is_found_at_a_commit", [False, True])
+def test_sparingly__change_is_never_unchanged(
+    place, shop, stack, start, contract, name, monkeypatch, is_found_at_a_commit
+):
+    pace = leasehold._attempt.pace.Pace
+    with pytest.raises(leasehold.BasisChanged) as raised, start(compare_sparingly=True) as run:
+        monkeypatch.setattr(pace, "is_spent", True)
+        shop.query(edit(contract))
+        for _ in range(1 + is_found_at_a_commit):
+            with stack.transaction(run):
+                stack.execute(pay(contract))
+            monkeypatch.setattr(pace, "is_spent", False)
+    assert (shop.paid(contract), raised.value.has_finished) == ([71], not is_found_at_a_commit)
+    if is_found_at_a_commit:
+        shop.query(f"UPDATE contract SET rate = 70 WHERE id = {contract}")
+        with pytest.raises(leasehold.BasisChanged, match="earlier attempt"):
+            start()
+    else:
+        assert result_of(place, name, "finished")["basis"] == "changed"
+
+
+@on("postgresql")
+def test_slow_query__reports_progress_and_names_the_remedy_once(client, shop, contract, name, caplog):
+    with stack_of(shop, "django") as stack:
+        with client.run("settlement", name, database=stack.database, watch=SLOW.format(3.5, contract)):
+            for _ in range(3):
+                stack.execute(pay(contract))
+    assert caplog.text.count("compare_sparingly=True") == 1
+    assert "is reading the watched query SELECT rate" in caplog.text and "before the finish, after 3 s" in caplog.text
+
+
 def test_change__after_the_last_commit_is_published(place, shop, start, contract, name):
     with pytest.raises(leasehold.BasisChanged) as raised, start():
         shop.query(edit(contract))

@@ -3,6 +3,7 @@
 
 import contextlib
 import tempfile
+from pathlib import Path
 
 import pytest
 
@@ -28,7 +29,7 @@ EDITS = {
 
 @pytest.fixture(scope="module")
 def app(place):
-    with Application(place, "jdbc") as app:
+    with Application(place, "jdbc", properties={"logging.level.leasehold": "INFO"}) as app:
         yield app
 
 
@@ -97,6 +98,34 @@ def test_edit__that_was_seen_is_not_forgotten_when_it_is_undone(place, app, name
         app.set_rate(name, new)
         app.process.say("go")
     assert (app.answer(number)["error"], app.rates(name), state_of(place, name)) == ("NotCommitted", [], "free")
+
+
+@pytest.fixture
+def slow(rate):
+    """After one comparison, a sparing run has spent its share for 35 seconds."""
+    return rate | {"watch": [rate["watch"][0].replace("rate", "rate, pg_sleep(3.5)::text", 1)]}
+
+
+def test_slow_query__reports_progress_and_names_the_remedy_once(app, name, slow):
+    assert app.call(name, "run(tx(pay) tx(pay) tx(pay))", **slow)["error"] is None
+    said = "".join(line for line in Path(app.process.log).read_text(encoding="utf-8").splitlines() if name in line)
+    assert said.count("compareSparingly") == 1
+    assert "is reading the watched query" in said and "before the finish, after 3 s" in said
+
+
+def test_sparingly__change_after_the_first_commit_is_in_the_result(place, app, name, slow):
+    with app.waiting(name, "run(tx(pay) wait tx(pay))", sparingly=True, **slow) as answer:
+        app.set_rate(name, 10)
+    assert (answer["error"], app.rates(name)) == ("BasisChanged", [10, 70])
+    assert result_of(place, name, "finished")["basis"] == "changed"
+
+
+def test_sparingly__change_that_commits_followed_cannot_be_undone(app, name, slow):
+    with app.waiting(name, "run(tx(pay) wait tx(pay) tx(pay finish))", sparingly=True, **slow) as answer:
+        app.set_rate(name, 10)
+    assert (answer["error"], app.rates(name)) == ("BasisChanged", [10, 70])
+    app.set_rate(name, 70)
+    assert "afresh" in app.call(name, "run(tx(pay))", **slow)["message"]
 
 
 def test_query__that_fails_at_the_finish_leaves_the_basis_unknown(place, app, name, rate):

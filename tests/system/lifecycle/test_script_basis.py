@@ -154,6 +154,12 @@ def test_watch__a_query_that_fails_is_never_unchanged(app):
     assert app.basis() == ["unknown"]
 
 
+def test_watch__that_is_slow_reports_progress(app):
+    sleep = "sleep(3.5)" if "psql" not in app.client else "pg_sleep(3.5)::text"
+    said = app.run("true", *app.watch(f"SELECT {sleep}")).check(YES).err
+    assert "still reading the watched queries, after 3 s" in said and "before the end, after 3 s" in said
+
+
 def test_watch__refuses_what_it_cannot_use(stage, tmp_path):
     ctl, query = Leasectl.of(stage.place), tmp_path / "query.sql"
     words = ["run", "refused", "--watch", query, "--", "echo", "ran"]

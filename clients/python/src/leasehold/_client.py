@@ -96,6 +96,7 @@ class Client:
         require_guarded: bool = False,
         database: Source = None,
         watch: Any = None,
+        compare_sparingly: bool = False,
         ttl: float = 30,
         timeout: float = 3600,
         on_lost: Callable[[Run], object] | None = None,
@@ -110,7 +111,8 @@ class Client:
         `scheduled` says that no person sees a refusal, so that `leasectl stuck` lists it.
         `database` has the guarded rows: a Django alias, a SQLAlchemy engine or a function that opens a connection.
         Without one, Django's default database is used if it has a guard of one of the resources. False prevents that.
-        `watch` is a query, a Watch or a list of them, whose results must not change.
+        `watch` is a query, a Watch or a list of them, whose results must not change. They are read before each
+        commit, or with `compare_sparingly` before the first, at the finish, and for a tenth of the time in between.
         The lease is renewed until the run ends or `timeout` seconds pass without a `check`.
         """
         data = fields(payload=check_payload(payload), again=again or None, require_guarded=require_guarded or None)
@@ -118,7 +120,9 @@ class Client:
         data |= fields(expect_every_ms=millis(expect_every), scheduled=scheduled or None)
         terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database
         basis_of = functools.partial(RunBasis, source, watch)
-        return start_run(self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional)
+        return start_run(
+            self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional, compare_sparingly
+        )
 
     @contextlib.asynccontextmanager
     async def arun(self, kind: str, name: str, resources: Iterable[str] = (), **options: Any) -> AsyncIterator[Run]:
@@ -171,7 +175,7 @@ class Client:
 
         def begin(more: Json, gives_up: Callable[[Json], bool]) -> Run:
             return start_run(
-                self._connect(), kind, label, resources, data | more, wait, terms, basis_of, True, gives_up
+                self._connect(), kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
             )
 
         return call.call(kind, label, plan, source, lambda: self.holder, begin)

@@ -11,6 +11,7 @@ from ._attempt.attempt import Attempt, Phase, Terms
 from ._attempt.checks import Basis
 from ._attempt.ledger import Fact
 from ._attempt.renewals import Renewals
+from ._basis.digest import MIXED
 from ._db import sql
 from ._errors import BasisChanged, LeaseError, LeaseLost, NotCommitted, Unanswered
 from ._lease import Lease
@@ -308,6 +309,9 @@ class Run(Lease):
         attempt = self._attempt
         if verb != "finish" and attempt.ledger.has_left_nothing:
             data = data | {"rolled_back": True}
+        elif verb != "finish" and isinstance(attempt.refusal, BasisChanged) and attempt.pace.has_deferred:
+            with contextlib.suppress(LeaseError):  # commits may have followed the change, so undoing it must not help
+                self._call("renew", {"digest": MIXED, "ttl_ms": millis(attempt.terms.ttl)}, "renewed")
         with self._renewals.link.lock:
             if not self.held:
                 self._renewals.lose(attempt)

@@ -26,6 +26,7 @@ def start(
     terms: Terms,
     basis_of: Callable[[list[str]], RunBasis],
     is_transactional: bool,
+    is_sparing: bool,
     gives_up: Callable[[Json], bool] = lambda _: False,
 ) -> Run:
     """`gives_up` gets each refusal that the start would wait out."""
@@ -49,6 +50,7 @@ def start(
                 link.give_back(grant)
             run = Run(renewals, grant, granted.sent, terms, basis, data)
             attempt = run._attempt
+            attempt.pace.is_sparing = is_sparing
             if is_transactional:
                 attempt.ledger.facts.add(Fact.TRANSACTIONAL)
             renewals.add(attempt, run)
@@ -57,13 +59,11 @@ def start(
         raise
     try:
         run._note(link.result(granted))
-        for part in parts[1:]:
-            run.check()
-            run._call("cover", {"resources": part}, "covered")
         if len(parts) > 1:
-            run._call("begin", {"count": len(names)}, "granted")
+            _cover(run, parts, len(names))
         _refuse_mixture(run)
-        digest = basis.take(attempt, names, until, grant.get("earlier_digest"))
+        with attempt.reporting("pinning its rows"):
+            digest = basis.take(attempt, names, until, grant.get("earlier_digest"))
         run._begin(digest, {one.partition("/")[0] for one in names})
         _refuse_mixture(run)
         run.check()
@@ -77,6 +77,16 @@ def start(
     if run.unguarded:
         log.warning("%s: no guard blocks edits of %s", run, ", ".join(sorted(run.unguarded)))
     return run
+
+
+def _cover(run: Run, parts: list[list[object]], count: int) -> None:
+    """The start has brought the first part."""
+    with run._attempt.activity.reporting("covering its resources"):
+        for number, part in enumerate(parts[1:], 2):
+            run._attempt.activity.text = f"covering its resources, part {number} of {len(parts)}"
+            run.check()
+            run._call("cover", {"resources": part}, "covered")
+        run._call("begin", {"count": count}, "granted")
 
 
 def _refuse_mixture(run: Run) -> None:

@@ -13,8 +13,10 @@ from .._db import gate, sql
 from .._errors import LeaseError, LeaseLost, NotCommitted
 from .._link.link import clock, credentials
 from .._wire import Json
+from .activity import Activity
 from .checks import Basis, Check, Hold, Moment, Route, checks_at, chunk_scope
 from .ledger import Event, Fact, Ledger, Transaction
+from .pace import Pace
 
 TRUSTED = 0.9  # of the TTL; the rest is the margin in which a holder stops
 COMPARE_S, COMPARE_SHARE = 5, 0.1  # comparing the pin is costly beyond this time, plus this share of the attempt's
@@ -52,6 +54,7 @@ class Attempt:
         self.credentials, self.terms = credentials(grant), terms
         self.phase = Phase.STARTING
         self.basis, self.ledger = Basis(), Ledger(self.kind, repr(self))
+        self.pace, self.activity = Pace(repr(self)), Activity(repr(self))
         self.deadline, self.renew_at = asked + terms.ttl * TRUSTED, asked + terms.ttl / 3
         self.progressed = self._began = clock()
         self.pid: int | None = os.getpid()
@@ -154,9 +157,13 @@ class Attempt:
                 self.lose_rows(error)
             raise
 
+    def reporting(self, text: str) -> contextlib.AbstractContextManager[None]:
+        """Encloses a step that may take seconds if there is a basis."""
+        return self.activity.reporting(text) if self.basis.has_content else contextlib.nullcontext()
+
     def verdict(self) -> str | None:
         """The `basis` of the finish. Raises if the attempt must fail instead."""
-        with self.refusing():
+        with self.refusing(), self.reporting("checking its rows before the finish"):
             return self.basis.verdict(checks_at(Moment.FINISH, enclosed=self._watched_in is Phase.ENDING))
 
     @contextlib.contextmanager
@@ -172,13 +179,19 @@ class Attempt:
         costly = self.basis.compare_s > COMPARE_S + COMPARE_SHARE * (clock() - self._began)
         if (scope := chunk_scope.get()) and route.handle is not scope.handle:
             scope.has_other_commits |= has_written
-        deferred = scope is not None and scope.attempt is self and scope.is_deferred
+        if scope is not None and scope.attempt is self:
+            deferred = scope.is_deferred
+        else:
+            deferred = self.pace.is_spent and self.phase < Phase.ENDING
+        self.pace.has_deferred |= deferred and wrote
         checks = checks_at(moment, wrote=wrote, read_only=read_only, costly=costly, deferred=deferred)
         with contextlib.ExitStack() as held:
+            began = clock()
             with self.refusing():
                 held.enter_context(self.basis.checking(checks, moment, route, found, hold))
             if Check.WATCH in checks:
                 self._watched_in = self.phase
+                self.pace.note(clock() - began, self.basis.has_watches)
             if wrote and self.announce:
                 _async.blocking(self._announce)
             self.check_write()

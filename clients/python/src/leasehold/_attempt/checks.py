@@ -91,7 +91,7 @@ class Basis:
     """Whether it has a pin or a watched query."""
     has_content = False
     """Whether it has guarded rows or a watched query, and so a verdict for the finish."""
-    has_pin = False
+    has_pin = has_watches = False
     compare_s = 0.0
     """How long the comparisons of its pin have taken."""
 

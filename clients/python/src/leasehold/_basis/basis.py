@@ -33,7 +33,7 @@ class RunBasis(Basis):
         try:
             queries = watch if isinstance(watch, list | tuple) else [] if watch is None else [watch]
             self._watchers = [Watcher(one, database or None, self._database_of) for one in queries]
-            self.has_content = bool(self._watchers)
+            self.has_content = self.has_watches = bool(self._watchers)
             if database:
                 self._find_pin(database, is_named=True)
             elif database is None and self._types and (default := _frameworks.default_database()):
@@ -85,6 +85,7 @@ class RunBasis(Basis):
         self._attempt = attempt
         pinned = self._rows = self._pin.take(attempt, resources, until) if self._pin else None
         for watcher in self._watchers:
+            attempt.activity.text = f"reading the watched query {watcher}"
             if not watcher.take(max(until, clock() + LAG_S)):
                 raise BasisChanged.of(attempt, f"its replica lags behind the primary, so it did not begin: {watcher}")
         texts = [watcher.text for watcher in self._watchers]

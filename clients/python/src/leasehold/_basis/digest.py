@@ -10,6 +10,7 @@ from .._db import sql
 from .._db.statements import as_subquery
 
 VERSION = "02"
+MIXED = VERSION + "0" * 64  # differs from every other, so that the coordinator remembers a change
 FETCH_ROWS = 1000
 _TEXT_TYPES = (15, 245, 249, 250, 251, 252, 253, 254)  # MySQL's strings, JSON and blobs
 _BINARY = 128  # the flag of such a column whose values are bytes

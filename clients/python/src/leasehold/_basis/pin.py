@@ -96,7 +96,11 @@ class Pin:
         threading.Thread(target=self._keep, args=[deadline], name="leasehold-pin", daemon=True).start()
         self._insist("intact", until, "open_pin", f"{attempt.kind}/{attempt.name}", attempt.holder, _left_ms(deadline))
         self._enter(State.OPEN)
-        parts = [self._insist("pinned", until, "pin_rows", *part) for part in self._parts(resources)]
+        parts = list(self._parts(resources))
+        for number, part in enumerate(parts, 1):
+            attempt.activity.text = f"pinning rows of {part[0]}, part {number} of {len(parts)}"
+            self._insist("pinned", until, "pin_rows", *part)
+        attempt.activity.text = "taking the digest of its pinned rows"
         digest = self._insist("intact", until, "seal_pin", len(parts))
         return digest if self.types else None
 

@@ -67,10 +67,9 @@ class Progress:
 
     last_state = "ended"
 
-    @contextlib.contextmanager
-    def committing(self, scope: ChunkScope, is_last: bool) -> Iterator[None]:
-        """Encloses a chunk's commit, and sets `scope.is_deferred`."""
-        yield
+    def defers(self, is_last: bool) -> bool:
+        """Whether a chunk's commit leaves the comparison to a later one."""
+        return True
 
     def note(self, part: "Part", row: Row) -> None:
         """A chunk has committed."""
@@ -180,7 +179,7 @@ def work_through(part: Part, work: Work, attempt: Attempt, transactions: Transac
     has_written = False
     while not row.has_ended:
         before = row.position or part.start
-        with contextlib.ExitStack() as committing, transaction(transactions, attempt) as (opened, scope):
+        with transaction(transactions, attempt) as (opened, scope):
             record.open_chunk(opened.driver, part._key, row)
             result = call(work, chunk := Chunk(part, json.loads(before), opened.connection), attempt, scope)
             after = before if result is DONE else position_text(result)
@@ -193,5 +192,5 @@ def work_through(part: Part, work: Work, attempt: Attempt, transactions: Transac
                 log.warning("%s: a chunk wrote only in other transactions, so a crash will make it start over", attempt)
             state = progress.last_state if result is DONE else "loose" if is_loose else "working"
             row = record.advance(opened.driver, part._key, row, state, after)
-            committing.enter_context(progress.committing(scope, result is DONE))
+            scope.is_deferred = progress.defers(result is DONE)
         progress.note(part, row)

@@ -5,12 +5,11 @@ import contextvars
 import dataclasses
 import hashlib
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NoReturn
 
 from .. import _frameworks
-from .._attempt.checks import ChunkScope
 from .._errors import BasisChanged, LeaseError, NotCommitted
 from .._link.kafka import log
 from .._link.link import clock
@@ -21,7 +20,6 @@ from .chunks import Chunk, Part, Work
 from .record import PERIOD, TABLE, Record, Row
 from .transactions import Transactions
 
-COMPARE_S, COMPARE_SHARE = 1, 0.1  # comparisons may take this long, plus this share of the attempt's time
 REPORT_S = 5
 PARTS = 1000
 PROGRESS_CHARACTERS = 200
@@ -62,8 +60,7 @@ class Period(chunks.Progress):
         self._run, self._attempt, self._plan, self._transactions = run, run._attempt, plan, transactions
         self._record = Record(f"{run.kind}/{run.name}", run.fence)
         self._rows: dict[str, Row] = {}
-        self._began, self._compared_s, self._report_at = clock(), 0.0, 0.0
-        self._has_deferred, self._is_mixed, self._stop = False, False, threading.Event()
+        self._report_at, self._is_mixed, self._stop = 0.0, False, threading.Event()
         grant = run.kind, run.name, plan.period, run.fence, run.claim_id, run._has_pin
         self._parts = [
             Part(*grant, step, number, plan.counts[step], plan.start)
@@ -91,7 +88,7 @@ class Period(chunks.Progress):
             self._settle()
         except BaseException as error:
             is_changed = isinstance(error, BasisChanged)
-            if is_changed and self._has_deferred:
+            if is_changed and self._attempt.pace.has_deferred:
                 self._spoil()
             is_doomed = self._is_mixed or (self._has_output and not self._is_all_done)
             is_blocked = is_changed and self._plan.discard is None and is_doomed
@@ -101,13 +98,8 @@ class Period(chunks.Progress):
         self._run._finish_checked()
         self._record.mark_finished(self._transactions)
 
-    @contextlib.contextmanager
-    def committing(self, scope: ChunkScope, is_last: bool) -> Iterator[None]:
-        began = clock()
-        scope.is_deferred = not is_last and self._compared_s > COMPARE_S + COMPARE_SHARE * (began - self._began)
-        self._has_deferred |= scope.is_deferred
-        yield
-        self._compared_s += 0 if scope.is_deferred else clock() - began
+    def defers(self, is_last: bool) -> bool:
+        return not is_last and self._attempt.pace.is_spent
 
     def note(self, part: Part, row: Row) -> None:
         self._rows[part._key] = row
@@ -186,7 +178,7 @@ class Period(chunks.Progress):
 
     def _work(self, parts: list[Part], work: Work) -> None:
         if self._plan.dispatch:
-            self._has_deferred = True
+            self._attempt.pace.has_deferred = True
             self._attempt.hand_out()
             self._plan.dispatch(parts)
             self._rows = {key: row for key, row in self._record.read(self._transactions).items() if key != PERIOD}

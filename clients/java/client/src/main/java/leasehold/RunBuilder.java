@@ -50,6 +50,7 @@ public final class RunBuilder {
     private boolean resume;
     private boolean allowsMixing;
     private boolean isTransactional;
+    private boolean isSparing;
     private Consumer<Lease> onLost = lease -> { };
     private Predicate<JsonNode> givesUp = refusal -> false;
 
@@ -91,6 +92,12 @@ public final class RunBuilder {
     /** The same, in any database. */
     public RunBuilder watch(DataSource source, String sql, Object... parameters) {
         watches.add(new Watched(Objects.requireNonNull(source), new Query(sql, parameters.clone())));
+        return this;
+    }
+
+    /** Reads watched queries not before each commit, but before the first, at the end, and for a tenth of the time. */
+    public RunBuilder compareSparingly(boolean sparingly) {
+        isSparing = sparingly;
         return this;
     }
 
@@ -277,8 +284,10 @@ public final class RunBuilder {
         attempt.checks = basis;
         basis.standIn = client.backend.basisOf(run.grant);
         try {
-            cover(attempt, parts);
-            attempt.report(basis.fix(Math.max(0, start.until() - Link.now())));
+            attempt.report(attempt.activity.reporting("pinning its rows", () -> {
+                cover(attempt, parts);
+                return basis.fix(Math.max(0, start.until() - Link.now()));
+            }));
             attempt.check();
         } catch (RuntimeException error) {
             if (error instanceof RefusedException && (options.has("job") || options.has("scheduled"))) {
@@ -299,6 +308,7 @@ public final class RunBuilder {
     private Run take(Command granted, Attempt.Terms terms) {
         Set<String> types = resources.stream().map(resource -> resource.split("/", 2)[0]).collect(Collectors.toSet());
         var attempt = new RunAttempt(renewals, granted, terms, types, isRecurring());
+        attempt.pace.isSparing = isSparing;
         if (isTransactional) {
             attempt.ledger.note(Ledger.Fact.ALL_SEEN);
         }
@@ -326,9 +336,10 @@ public final class RunBuilder {
     }
 
     private void cover(RunAttempt run, List<ArrayNode> parts) {
-        for (ArrayNode part : parts) {
+        for (int i = 0; i < parts.size(); i++) {
+            run.activity.text = "covering its resources, part " + (i + 2) + " of " + (parts.size() + 1);
             run.check();
-            run.call("cover", Wire.object().set("resources", part), "covered");
+            run.call("cover", Wire.object().set("resources", parts.get(i)), "covered");
         }
         if (!parts.isEmpty()) {
             run.call("begin", Wire.object().put("count", resources.size()), "granted");

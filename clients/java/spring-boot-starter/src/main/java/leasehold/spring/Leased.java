@@ -32,6 +32,9 @@ public @interface Leased {
      */
     String[] watch() default {};
 
+    /** Reads watched queries not before each commit, but before the first, at the end, and for a tenth of the time. */
+    boolean compareSparingly() default false;
+
     /** The name of the DataSource bean with the guarded and watched tables; by default, leasehold.database. */
     String database() default "";
 

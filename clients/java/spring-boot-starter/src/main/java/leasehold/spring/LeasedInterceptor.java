@@ -127,7 +127,7 @@ final class LeasedInterceptor implements MethodInterceptor {
                 .transactional(leased.transactional() || isOneTransaction(method, call))
                 .scheduled(isScheduled(method)).waitUpTo(attributes.duration(leased.waitUpTo()))
                 .ttl(attributes.duration(leased.ttl())).timeout(attributes.duration(leased.timeout()))
-                .resources(attributes.names(leased.resources()));
+                .resources(attributes.names(leased.resources())).compareSparingly(leased.compareSparingly());
         if (!leased.expectEvery().isEmpty()) {
             run.expectEvery(attributes.duration(leased.expectEvery()));
         }

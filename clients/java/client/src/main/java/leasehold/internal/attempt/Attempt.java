@@ -58,10 +58,8 @@ public class Attempt {
 
     /** A job's part in the checks of each commit that may have written. */
     public interface Pacing {
-        /** Whether this one leaves the comparisons to a later one. */
-        boolean defers(Collection<Connection> used);
-
-        void compared(long ms);
+        /** Whether this one leaves the comparisons to a later one, given what the pace says. */
+        boolean defers(Collection<Connection> used, boolean isSpent);
     }
 
     private static final int CAUSES = 20; // a chain of causes can be a circle
@@ -69,6 +67,8 @@ public class Attempt {
     public final JsonNode grant;
     public final Terms terms;
     public final Ledger ledger = new Ledger();
+    public final Pace pace = new Pace();
+    public final Activity activity = new Activity(this);
     public volatile Checks checks = new Checks() { };
     /** Gets each connection on which the work may write. */
     public volatile Handler<Connection, SQLException> beforeWrite = connection -> { };
@@ -204,20 +204,23 @@ public class Attempt {
     public Checks.Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Moment.Fact> facts) {
         checkWrite();
         Checks.Verdict verdict;
-        boolean isPaced = pacing != null && facts.contains(Moment.Fact.WROTE);
-        boolean defers = isPaced && pacing.defers(used);
+        boolean wrote = facts.contains(Moment.Fact.WROTE);
+        boolean isJob = wrote && pacing != null;
+        boolean isSpent = wrote && pace.isSpent() && !hasReached(Phase.CLOSING);
+        boolean defers = isJob ? pacing.defers(used, isSpent) : isSpent;
         Set<Moment.Fact> all = new HashSet<>(facts);
         if (defers) {
             all.add(Moment.Fact.DEFERRED);
+            pace.hasDeferred = true;
         }
         long began = Link.now();
         try {
-            verdict = checks.beforeCommit(isPaced ? Moment.TRANSACTION : moment, used, all);
+            verdict = checks.beforeCommit(isJob ? Moment.TRANSACTION : moment, used, all);
         } catch (SQLException error) {
             throw unverified(error);
         }
-        if (isPaced && !defers) {
-            pacing.compared(Link.now() - began);
+        if (wrote && !defers) {
+            pace.note(this, Link.now() - began);
         }
         try {
             checkWrite();

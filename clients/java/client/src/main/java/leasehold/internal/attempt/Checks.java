@@ -33,6 +33,10 @@ public interface Checks {
         return false;
     }
 
+    default boolean haveWatches() {
+        return false;
+    }
+
     /** Whether only the holder can tell if the basis changed. */
     default boolean haveDigest() {
         return false;

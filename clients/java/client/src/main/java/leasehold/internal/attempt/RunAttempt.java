@@ -19,6 +19,7 @@ import leasehold.internal.link.Wire;
 /** An attempt of a run: what it tells the coordinator, and how it ends, as tests/clients/rules/endings.txt decides. */
 public final class RunAttempt extends Attempt {
     private static final long GIVE_BACK_MS = 2000;
+    private static final String MIXED = "02" + "0".repeat(64); // a digest that differs from every other
 
     /** The covered resource types that no guard protects. */
     public final Set<String> unguarded = new ConcurrentSkipListSet<>();
@@ -210,9 +211,18 @@ public final class RunAttempt extends Attempt {
         }
     }
 
+    /** Commits may have followed the change, so undoing it must not let a later attempt continue. */
+    private void reportMixture() {
+        try {
+            call("renew", Wire.object().put("digest", MIXED).put("ttl_ms", terms.ttlMs()), "renewed");
+        } catch (LeaseException refusal) {
+            Link.LOG.debug("{}", refusal.getMessage());
+        }
+    }
+
     private String conclude(Set<Moment.Fact> facts) {
         try {
-            return checks.conclude(facts);
+            return activity.reporting("checking its rows before the finish", () -> checks.conclude(facts));
         } catch (LeaseLostException lost) {
             checkOrAbort();
             throw lost;
@@ -267,6 +277,8 @@ public final class RunAttempt extends Attempt {
         if (!verb.equals("finish")) {
             if (ledger.hasLeftNothing()) {
                 data.put("rolled_back", true);
+            } else if (checks.haveChanged() && pace.hasDeferred) {
+                reportMixture();
             }
             checks.abandon();
         }

@@ -93,6 +93,11 @@ public final class Basis implements Checks {
     }
 
     @Override
+    public boolean haveWatches() {
+        return !watches.isEmpty();
+    }
+
+    @Override
     public boolean haveDigest() {
         return pin != null && !pin.isEmpty() || !watches.isEmpty();
     }
@@ -178,6 +183,7 @@ public final class Basis implements Checks {
     }
 
     private String takeOnceReplicated(Watch watch, long until) {
+        attempt.activity.text = "reading " + watch;
         for (String text = watch.take(); true; text = watch.take()) {
             if (text != null) {
                 return text;

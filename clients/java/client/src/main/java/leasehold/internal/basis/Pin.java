@@ -65,10 +65,13 @@ final class Pin {
                 ArrayNode part = Wire.JSON.createArrayNode();
                 all.subList(at, Math.min(at + IDS, all.size())).forEach(part::add);
                 String json = all.get(0).equals("*") ? null : part.toString();
+                attempt.activity.text = "pinning rows of " + type.getKey()
+                        + (json == null ? "" : ", " + at + " of " + all.size() + " so far");
                 insist("pinned", patienceMs, () -> callOnRows("pin_rows", type.getKey(), json));
             }
         }
         int count = parts;
+        attempt.activity.text = "taking the digest of its pinned rows";
         String digest = insist("intact", patienceMs, () -> callOnRows("seal_pin", count)).detail;
         return isEmpty() ? null : digest;
     }

@@ -45,7 +45,7 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
     /** For another process than the holder's, which reads no watched query. */
     public static <P> void runPart(History history, Lease lease, Attempt attempt, String part, P start,
             JobPeriod.Chunk<P> work) {
-        attempt.pacing = new Pace(true, () -> { });
+        attempt.pacing = new JobCommits(false, () -> { });
         Row first = history.read().get(part);
         if (first == null || first.fence() != lease.fence()) {
             throw history.lost(lease.fence());

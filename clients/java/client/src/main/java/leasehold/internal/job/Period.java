@@ -39,7 +39,6 @@ public final class Period {
     public final Run run;
     public final History history;
     private final RunAttempt attempt;
-    private final Pace pace = new Pace(false, this::noteWriteOutside);
     private final Map<String, Row> parts = new ConcurrentSkipListMap<>();
     private final Set<String> named = ConcurrentHashMap.newKeySet();
     private final Set<String> handedOut = ConcurrentHashMap.newKeySet();
@@ -61,7 +60,8 @@ public final class Period {
         this.run = run;
         this.attempt = attempt;
         this.history = history;
-        attempt.pacing = pace;
+        attempt.pacing = new JobCommits(true, this::noteWriteOutside);
+        attempt.pace.isSparing = true;
     }
 
     /** Null unless the lease is that of a job whose code is running. */
@@ -125,7 +125,7 @@ public final class Period {
     public void handOut(String part) {
         enter(part);
         handedOut.add(part);
-        pace.hasDeferred = true;
+        attempt.pace.hasDeferred = true;
     }
 
     /** Comes before the parts of a step, whose keys end in "/" and their count. */
@@ -199,7 +199,7 @@ public final class Period {
                 run.release();
                 return true;
             }
-            if (hasChanged && pace.hasDeferred && period != null) { // undoing the change must not let it continue
+            if (hasChanged && attempt.pace.hasDeferred && period != null) { // undoing the change must not help
                 update(period.next("mixed", null));
             }
         } catch (RuntimeException second) {

@@ -1,0 +1,32 @@
+package leasehold.internal.attempt;
+
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import leasehold.internal.link.Link;
+
+/** The share of an attempt's time that goes to comparing its basis before commits. Thread-safe. */
+public final class Pace {
+    private static final long LEAST_MS = 1000; // a sparing attempt compares for this long, or a tenth of its time
+    private static final long WARN_MS = 3000;
+
+    public volatile boolean isSparing;
+    /** Whether a commit was not compared, so that it may have followed a change. */
+    public volatile boolean hasDeferred;
+    private final long since = Link.now();
+    private final AtomicLong comparedMs = new AtomicLong();
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+
+    /** Whether the next commit should leave the comparison to a later one. */
+    public boolean isSpent() {
+        return isSparing && comparedMs.get() > Math.max(LEAST_MS, (Link.now() - since) / 10);
+    }
+
+    /** A commit's comparison took this long. */
+    void note(Attempt attempt, long ms) {
+        boolean isMost = comparedMs.addAndGet(ms) > Math.max(WARN_MS, (Link.now() - since) / 2);
+        if (isMost && !isSparing && attempt.checks.haveWatches() && !hasWarned.getAndSet(true)) {
+            Link.LOG.warn("{} spends most of its time reading its watched queries, which it does before each commit. "
+                    + "Use a settlement job, or compareSparingly", attempt);
+        }
+    }
+}

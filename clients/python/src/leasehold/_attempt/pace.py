@@ -1,0 +1,34 @@
+"""The share of an attempt's time that goes to comparing its basis before commits."""
+
+from .._link.kafka import log
+from .._link.link import clock
+
+LEAST_S, SHARE = 1, 0.1  # a sparing attempt compares for this long, or for this share of its time if that is more
+WARN_S = 3
+
+
+class Pace:
+    """Threads may overwrite each other's sums, which only costs a comparison."""
+
+    def __init__(self, label: str) -> None:
+        self.is_sparing = False
+        self.has_deferred = False
+        """Whether a commit was not compared, so that it may have followed a change."""
+        self._label, self._began, self._compared_s, self._has_warned = label, clock(), 0.0, False
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether the next commit should leave the comparison to a later one."""
+        return self.is_sparing and self._compared_s > max(LEAST_S, SHARE * (clock() - self._began))
+
+    def note(self, seconds: float, has_watches: bool) -> None:
+        """A commit's comparison took this long."""
+        self._compared_s += seconds
+        is_most = self._compared_s > max(WARN_S, (clock() - self._began) / 2)
+        if is_most and has_watches and not (self.is_sparing or self._has_warned):
+            self._has_warned = True
+            log.warning(
+                "%s spends most of its time reading its watched queries, which it does before each commit. "
+                "Use Client.settle, or compare_sparingly=True",
+                self._label,
+            )
