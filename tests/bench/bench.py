@@ -14,6 +14,9 @@ import subprocess
 import sys
 import tempfile
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/support"))
+
+import job_costs
 import release
 from kafka import GivenKafka
 from place import Place
@@ -29,6 +32,10 @@ from runs import runs
 
 # name, aim, which way is better, what is measured
 ROWS = [
+    ("settlement_vs_none", 1.5, "lower", "a settlement job of 10^5 contracts, against the same work without Leasehold"),
+    ("settlement_10x_vs_1x", 12, "lower", "the job over 10^6 contracts against 10^5"),
+    ("fenced_bulk_vs_none", 2.5, "lower", "1,000 rows into a fenced table: the worse of PostgreSQL and MySQL"),
+    ("busy_start_s", 5, "lower", "what 50 edits a second add to a start over 20,000 rows"),
     ("runs_alone_vs_etcd", 0.2, "higher", "start-and-end pairs a second on one thread of the Java client, against etcd's mutex"),
     ("runs_parallel_vs_etcd", 0.4, "higher", "the same on 64 threads, each with its own names"),
     ("runs_contended_vs_etcd", 1, "higher", "the same for 8 holders that queue for one name"),
@@ -267,8 +274,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs}
-BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs")      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs} | job_costs.PARTS
+BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", *job_costs.PARTS)      # run only when asked for
 
 
 def show(found):

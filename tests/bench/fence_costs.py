@@ -37,8 +37,16 @@ def measure(bench, database, url, verb):
     return medians
 
 
+def on_postgresql(bench):
+    database = bench.postgres.create_database("lease_app")
+    try:
+        return measure(bench, database, database.uri(), "SELECT")
+    finally:
+        database.drop()
+
+
 def on_mysql(bench, flavor):
-    server = MysqlServer(os.path.join(bench.folder, f"fence-{flavor}"), flavor)
+    server = MysqlServer(os.path.join(bench.folder, f"fence-{flavor}-{uuid.uuid4().hex[:6]}"), flavor)
     try:
         database = server.start().create_database()
         return measure(bench, database, database.url(), "CALL")
@@ -48,9 +56,7 @@ def on_mysql(bench, flavor):
 
 def fence_costs(bench):
     """The rows for MySQL have the worse of the two servers."""
-    database = bench.postgres.create_database("lease_app")
-    postgresql = {"PostgreSQL": measure(bench, database, database.uri(), "SELECT")}
-    database.drop()
+    postgresql = {"PostgreSQL": on_postgresql(bench)}
     mysql = {"MariaDB": on_mysql(bench, MARIADB), f"MySQL {MYSQL}": on_mysql(bench, MYSQL)}
     for prefix, servers in (("", postgresql), ("mysql_", mysql)):
         for name in SIZES:
