@@ -51,6 +51,16 @@ LANGUAGE sql AS $$
 $$;
 GRANT EXECUTE ON FUNCTION lease_guard.admit_fence, lease_guard.note_update TO PUBLIC;
 
+-- CREATE OR REPLACE cannot change a column's collation. The views that depend on these are in later files.
+DO $$
+BEGIN
+  IF EXISTS (SELECT FROM pg_attribute a WHERE a.attrelid = to_regclass('lease_guard.fenced_tables')
+                AND a.attname = 'column_name' AND a.attcollation <> '"default"'::regcollation) THEN
+    DROP VIEW lease_guard.fenced_tables, lease.fenced_table_damage CASCADE;
+  END IF;
+END
+$$;
+
 -- From the catalog, so it follows renames. Clients pin if it has a row with needs_pin.
 CREATE OR REPLACE VIEW lease_guard.fenced_tables AS
   SELECT t.tgrelid::regclass::text AS table_name, a.attname::text COLLATE "default" AS column_name,
