@@ -31,6 +31,8 @@ final class Commits {
     private final Supplier<List<Attempt>> attempts;
     private Dialect dialect;
     private Progress progress = Progress.IDLE;
+    /** Whose write made the progress WROTE. */
+    private Attempt writer;
     /** Whether a statement such as BEGIN or LOCK TABLES may have left a state that a commit of ours would end. */
     private boolean mayHaveState;
 
@@ -56,6 +58,9 @@ final class Commits {
         boolean isAlone = connection.getAutoCommit();
         if (type == StatementType.READ && (isAlone || progress.compareTo(Progress.READ) >= 0)) {
             return call.run();
+        }
+        if (type == StatementType.WRITE && !isAlone && progress == Progress.WROTE) {
+            return writeAgain(call);
         }
         List<Attempt> current = attempts.get();
         if (current.isEmpty()) {
@@ -96,6 +101,17 @@ final class Commits {
         return call.run();
     }
 
+    /** The commit will be checked already, and finding the attempts costs more than inserting a row. */
+    private Object writeAgain(Call<Object, SQLException> call) throws SQLException {
+        try {
+            writer.beforeWrite.handle(connection);
+            return call.run();
+        } catch (SQLException error) {
+            attempts.get().forEach(attempt -> attempt.noteError(error));
+            throw error;
+        }
+    }
+
     private Object executeInTransaction(List<Attempt> current, StatementType type, Call<Object, SQLException> call)
             throws SQLException {
         if (progress.compareTo(Progress.READ) < 0) {
@@ -106,6 +122,7 @@ final class Commits {
             return call.run();
         }
         progress = Progress.WROTE;
+        writer = current.get(0);
         if (type == StatementType.COMMIT) {
             return committing(current, Moment.TRANSACTION, UNSEEN_COMMIT, call);
         }
@@ -170,6 +187,7 @@ final class Commits {
         });
         connection.setAutoCommit(false);
         progress = Progress.WROTE;
+        writer = current.get(0);
         try {
             beginQuietly(current);
             Object result;

@@ -43,9 +43,13 @@ public enum StatementType {
             "delete", "merge", "replace", "execute", "create", "declare", "refresh");
     private static final Set<String> NOT_OF_SESSION = Set.of("statement", "password", "global", "persist", "default");
     private static final Pattern NAME = Pattern.compile("[\"`\\w[^\\x00-\\x7f]]|\\$.");
+    private static final Pattern PLAIN_WRITE = Pattern.compile("(?i)\\s*+(?:insert|update|delete)\\s");
 
     /** The last, in this order, of the statements in the text. */
     public static StatementType of(String sql, Dialect dialect) {
+        if (PLAIN_WRITE.matcher(sql).lookingAt() && sql.indexOf(';') < 0) {
+            return WRITE;
+        }
         return new SqlText(sql, dialect).statements.stream().map(words -> ofOne(words, dialect == Dialect.MYSQL))
                 .max(Comparator.naturalOrder()).orElse(READ);
     }
