@@ -75,6 +75,7 @@ public final class RulesProbe {
         return switch (cells.get(0)) {
             case "known" -> StatementType.KNOWN;
             case "watch" -> Query.POSTGRESQL;
+            case "table" -> leasehold.internal.job.Table.definition(Dialect.valueOf(constant(cells.get(1))));
             case "statement" -> StatementType.of(cells.get(2), Dialect.valueOf(constant(cells.get(1))));
             case "checks" -> Moment.valueOf(constant(cells.get(1))).checks(words(cells.get(2)).stream()
                     .map(fact -> Moment.Fact.valueOf(constant(fact))).collect(Collectors.toSet()));

@@ -8,7 +8,7 @@ import pytest
 from java_client import JAVA
 from kafka import JVM_QUICK
 from processes import run
-from rule_tables import HERE, rows
+from rule_tables import HERE, SERVERS, job_table, rows
 from spring_builds import compile_java, join, kit, libraries, starter
 
 STATEMENTS = [
@@ -22,6 +22,7 @@ ENDINGS = [(way, *row) for row in rows("endings", 4) for way in ("spring", "help
 QUESTIONS = [
     ("known",),
     ("watch",),
+    *(("table", server) for server in SERVERS),
     *(("statement", server, text.replace("⏎", "\n")) for _, server, text in STATEMENTS),
     *(("checks", *row[:-1]) for row in rows("checks", 3)),
     *(("rows", row[1]) for row in rows("digests", 3)),
@@ -73,3 +74,8 @@ def test_digests__of_rows(answers, values, text):
 @pytest.mark.parametrize(("pin", "watched", "earlier", "sent"), DIGESTS)
 def test_digests__that_is_sent(answers, pin, watched, earlier, sent):
     assert answers["digest", pin, watched, earlier] == sent
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_job__creates_the_manuals_table(answers, server):
+    assert answers["table", server].split() == job_table(server)

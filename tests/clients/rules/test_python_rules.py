@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from frameworks import leasehold, sqlalchemy
-from rule_tables import HERE, rows
+from rule_tables import HERE, SERVERS, job_table, rows
 
 checks, unmanaged = leasehold._attempt.checks, leasehold._attempt.unmanaged
 digest, sql, statements = leasehold._basis.digest, leasehold._db.sql, leasehold._db.statements
@@ -180,3 +180,9 @@ def test_package__has_no_import_circle():
                     imports[module].update([target for target in targets if target in files][:1])
     assert "leasehold._attempt.attempt" in imports["leasehold._run"]
     graphlib.TopologicalSorter(imports).prepare()
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_job__creates_the_manuals_table(server, monkeypatch):
+    monkeypatch.setattr(sql, "dialect", lambda _: DIALECTS[server][0])
+    assert leasehold._job.record.definition(None, None).split() == job_table(server)

@@ -67,7 +67,7 @@ public record History(Backend backend, Table table, Transactions transactions, S
         Throwable refusal = null;
         try {
             transact(null, open -> Dialect.query(open.connection(),
-                    statement.append(Table.definition(open.connection())).toString()));
+                    statement.append(Table.definition(Dialect.of(open.connection()))).toString()));
         } catch (LeaseException error) { // another host may have been faster
             Link.LOG.debug("{}", error.getMessage());
             refusal = error.getCause();

@@ -62,8 +62,8 @@ public class Table {
     /** A transaction that has used the methods above has ended on this thread. */
     public void ended(boolean hasCommitted) {}
 
-    static String definition(Connection connection) throws SQLException {
-        boolean isMysql = Dialect.of(connection) == Dialect.MYSQL;
+    public static String definition(Dialect dialect) {
+        boolean isMysql = dialect == Dialect.MYSQL;
         return "CREATE TABLE IF NOT EXISTS " + NAME + " (" + COLUMNS.formatted(isMysql ? "medium" : "") + ")"
                 + (isMysql ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
     }
