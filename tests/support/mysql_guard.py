@@ -37,6 +37,12 @@ SIGNALED = 1644
 _fences = itertools.count(1)
 
 
+def numbers(count, first=1):
+    """A table with the column n."""
+    rows = f"JSON_TABLE(CONCAT('[0', REPEAT(',0', {count - 1}), ']'), '$[*]' COLUMNS (n FOR ORDINALITY))"
+    return f"(SELECT j.n + {first - 1} AS n FROM {rows} j) numbers"
+
+
 def leasectl_for(build, url):
     return Leasectl(os.path.join(build, "coordinator/cli/leasectl"), app_database=url)
 

@@ -43,6 +43,34 @@ bool mysql_table_find_column(const struct mysql_table *table, const char *name, 
     return true;
 }
 
+bool mysql_table_is_named(const struct mysql_table *table, const struct mysql_name *schema,
+                          const struct mysql_name *name) {
+    return strcmp(table->schema.text, schema->text) == 0 && strcmp(table->name.text, name->text) == 0;
+}
+
+bool mysql_table_find_target(const struct mysql_table *target, const struct mysql_foreign_key *foreign_key,
+                             struct mysql_key *ret_key, struct error *error) {
+    *ret_key = (struct mysql_key){.size = foreign_key->key.size};
+    for (size_t part = 0; part < ret_key->size; part++)
+        if (!mysql_table_find_column(target, foreign_key->target_columns[part].text, &ret_key->parts[part], error))
+            return false;
+    return true;
+}
+
+bool mysql_key_has(const struct mysql_key *key, const struct mysql_column *column) {
+    for (size_t i = 0; i < key->size; i++)
+        if (key->parts[i] == column)
+            return true;
+    return false;
+}
+
+bool mysql_key_equals(const struct mysql_key *left, const struct mysql_key *right) {
+    for (size_t i = 0; i < left->size && i < right->size; i++)
+        if (left->parts[i] != right->parts[i])
+            return false;
+    return left->size == right->size;
+}
+
 /* The columns move while they are read, so the primary key is kept as indexes until the end. */
 struct column_reader {
     struct mysql_table *table;
@@ -70,8 +98,14 @@ static void add_column(void *context, const struct app_row *row) {
     };
 }
 
+static enum mysql_action action_of(const struct mysql_name *rule) {
+    return strcmp(rule->text, "CASCADE") == 0    ? MYSQL_CASCADES
+           : strcmp(rule->text, "SET NULL") == 0 ? MYSQL_SETS_NULL
+                                                 : MYSQL_REFUSES;
+}
+
 static void add_foreign_key_part(void *context, const struct app_row *row) {
-    enum { NAME, COLUMN, TARGET_SCHEMA, TARGET_TABLE, TARGET_COLUMN };
+    enum { NAME, COLUMN, TARGET_SCHEMA, TARGET_TABLE, TARGET_COLUMN, DELETE_RULE, UPDATE_RULE };
     struct mysql_table *table = context;
     size_t count = table->foreign_key_count;
     if (count == 0 || strcmp(table->foreign_keys[count - 1].name.text, row->values[NAME]) != 0) {
@@ -80,10 +114,14 @@ static void add_foreign_key_part(void *context, const struct app_row *row) {
             .name = name_of(row->values[NAME]),
             .schema = name_of(row->values[TARGET_SCHEMA]),
             .table = name_of(row->values[TARGET_TABLE]),
+            .delete_rule = name_of(row->values[DELETE_RULE]),
+            .update_rule = name_of(row->values[UPDATE_RULE]),
         };
     }
     struct mysql_foreign_key *foreign_key = &table->foreign_keys[table->foreign_key_count - 1];
     const struct mysql_column *column = find_column(table, row->values[COLUMN]);
+    foreign_key->on_delete = action_of(&foreign_key->delete_rule);
+    foreign_key->on_update = action_of(&foreign_key->update_rule);
     if (column != NULL && foreign_key->key.size < MYSQL_KEY_PARTS_MAX) {
         foreign_key->target_columns[foreign_key->key.size] = name_of(row->values[TARGET_COLUMN]);
         foreign_key->key.parts[foreign_key->key.size++] = column;

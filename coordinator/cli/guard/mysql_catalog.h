@@ -26,10 +26,15 @@ struct mysql_key {
     size_t size;
 };
 
+/* What a foreign key does to its rows when their target is deleted or gets another key. */
+enum mysql_action { MYSQL_REFUSES, MYSQL_CASCADES, MYSQL_SETS_NULL };
+
 struct mysql_foreign_key {
     struct mysql_name name, schema, table; /* the last two are its target */
     struct mysql_key key;
     struct mysql_name target_columns[MYSQL_KEY_PARTS_MAX];
+    enum mysql_action on_delete, on_update;
+    struct mysql_name delete_rule, update_rule; /* as the catalog spells them */
 };
 
 struct mysql_table {
@@ -48,6 +53,15 @@ void mysql_table_release(struct mysql_table *table);
 /* LE020 if there is no such stored column. */
 bool mysql_table_find_column(const struct mysql_table *table, const char *name, const struct mysql_column **ret_column,
                              struct error *error) MUST_USE;
+
+bool mysql_table_is_named(const struct mysql_table *table, const struct mysql_name *schema,
+                          const struct mysql_name *name);
+/* The columns that a foreign key refers to, in its target. */
+bool mysql_table_find_target(const struct mysql_table *target, const struct mysql_foreign_key *foreign_key,
+                             struct mysql_key *ret_key, struct error *error) MUST_USE;
+
+bool mysql_key_has(const struct mysql_key *key, const struct mysql_column *column);
+bool mysql_key_equals(const struct mysql_key *left, const struct mysql_key *right);
 
 /* The text of sql/mysql/<path>. */
 const char *mysql_embedded(const char *path);

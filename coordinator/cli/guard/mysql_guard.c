@@ -226,6 +226,8 @@ enum cli_exit mysql_guard_check(struct cli *cli, const struct output_column *col
         queries[1] = "CALL lease_guard.check_guards()";
     }
     is_ok = is_ok && mysql_session_print(&session, queries, columns, FINDING_COLUMNS, &rows);
+    if (is_ok && session.version > 0 && !is_current)
+        cli_note(cli, "until 'leasectl guard add' upgrades lease_guard, each commit of a run reads all covered rows");
     if (is_ok && rows == 0 && tables + fenced == 0)
         return mysql_session_close(&session, true, app_db_fail_unguarded(cli));
     if (is_ok && rows == 0)

@@ -1,6 +1,7 @@
 /* Resolves tables and links; see mysql_plan.h. */
 #include "coordinator/cli/guard/mysql_plan.h"
 
+#include "coordinator/cli/guard/mysql_cascades.h"
 #include "coordinator/cli/guard/mysql_keys.h"
 
 #include <stdlib.h>
@@ -24,6 +25,66 @@ struct planner {
     size_t relation_count;
     const char *text, *at; /* the argument that is being parsed */
 };
+
+/* ---- tables and columns ---- */
+
+const struct mysql_table *mysql_plan_find_table(const struct mysql_plan *plan, const struct mysql_name *schema,
+                                                const struct mysql_name *name) {
+    for (size_t i = 0; i < plan->table_count; i++)
+        if (mysql_table_is_named(&plan->tables[i], schema, name))
+            return &plan->tables[i];
+    return NULL;
+}
+
+bool mysql_plan_take_table(struct app_db *db, struct mysql_plan *plan, const struct mysql_name *schema,
+                           const struct mysql_name *name, const struct mysql_table **ret_table, struct error *error) {
+    *ret_table = mysql_plan_find_table(plan, schema, name);
+    if (*ret_table != NULL)
+        return true;
+    if (plan->table_count == MYSQL_TABLES_MAX)
+        return error_set(error, ERROR_REJECT, "LE020", "a guard can have at most %d tables", MYSQL_TABLES_MAX);
+    struct mysql_table table = {.schema = *schema, .name = *name};
+    if (!mysql_table_read(db, &table, error)) {
+        mysql_table_release(&table);
+        return false;
+    }
+    *ret_table = mysql_plan_find_table(plan, &table.schema, &table.name); /* the server may fold the name's case */
+    if (*ret_table != NULL) {
+        mysql_table_release(&table);
+        return true;
+    }
+    plan->tables[plan->table_count] = table;
+    *ret_table = &plan->tables[plan->table_count++];
+    return true;
+}
+
+static bool has_column(const struct mysql_table *table, const struct mysql_column *column) {
+    for (size_t i = 0; i < table->column_count; i++)
+        if (&table->columns[i] == column)
+            return true;
+    return false;
+}
+
+const struct mysql_column *mysql_plan_column(const struct mysql_plan *plan, size_t no, size_t index) {
+    const struct mysql_columns *columns = no == 0 ? &plan->columns : &plan->related_columns;
+    for (size_t i = 0; plan->nodes[no].role != MYSQL_CASCADE && i < columns->count; i++)
+        if (has_column(plan->nodes[no].table, columns->items[i]) && index-- == 0)
+            return columns->items[i];
+    return NULL;
+}
+
+bool mysql_plan_has_all_columns(const struct mysql_plan *plan, size_t no) {
+    return no > 0 && plan->nodes[no].role != MYSQL_CASCADE && mysql_plan_column(plan, no, 0) == NULL;
+}
+
+bool mysql_plan_guards(const struct mysql_plan *plan, size_t no, const struct mysql_column *column) {
+    bool is_guarded = mysql_plan_has_all_columns(plan, no) || mysql_key_has(&plan->nodes[no].key, column);
+    for (size_t i = 0; !is_guarded && mysql_plan_column(plan, no, i) != NULL; i++)
+        is_guarded = mysql_plan_column(plan, no, i) == column;
+    for (size_t other = no + 1; !is_guarded && other < plan->node_count; other++)
+        is_guarded = plan->nodes[other].parent == no && mysql_key_has(&plan->nodes[other].parent_key, column);
+    return is_guarded;
+}
 
 /* ---- arguments ---- */
 
@@ -56,10 +117,6 @@ static bool parse_name(struct planner *planner, struct mysql_name *name, struct 
     return (size > 0 && (!is_quoted || skip(planner, '`'))) || refuse_syntax(planner, error);
 }
 
-static bool is_named(const struct mysql_table *table, const struct mysql_name *schema, const struct mysql_name *name) {
-    return strcmp(table->schema.text, schema->text) == 0 && strcmp(table->name.text, name->text) == 0;
-}
-
 static bool parse_qualified(struct planner *planner, const char *database, struct mysql_name *schema,
                             struct mysql_name *name, struct error *error) {
     snprintf(schema->text, sizeof schema->text, "%s", database);
@@ -81,19 +138,9 @@ bool mysql_plan_name_table(const char *text, const char *database, struct mysql_
 }
 
 static bool parse_table(struct planner *planner, const struct mysql_table **ret_table, struct error *error) {
-    struct mysql_plan *plan = planner->plan;
     struct mysql_name schema, name;
-    if (!parse_qualified(planner, plan->database, &schema, &name, error))
-        return false;
-    for (size_t i = 0; i < plan->table_count; i++) {
-        *ret_table = &plan->tables[i];
-        if (is_named(*ret_table, &schema, &name))
-            return true;
-    }
-    struct mysql_table *table = &plan->tables[plan->table_count++];
-    *table = (struct mysql_table){.schema = schema, .name = name};
-    *ret_table = table;
-    return mysql_table_read(planner->db, table, error);
+    return parse_qualified(planner, planner->plan->database, &schema, &name, error) &&
+           mysql_plan_take_table(planner->db, planner->plan, &schema, &name, ret_table, error);
 }
 
 /* After the opening parenthesis. */
@@ -125,14 +172,34 @@ static bool parse_relation(struct planner *planner, enum mysql_role role, struct
             parse_key(planner, relation->other, &relation->other_key, error));
 }
 
-static bool parse_columns(struct planner *planner, struct error *error) {
+static void add_column(struct mysql_columns *columns, const struct mysql_column *column) {
+    columns->items = (const struct mysql_column **)memory_resize((void *)columns->items, columns->count + 1,
+                                                                 sizeof(const struct mysql_column *));
+    columns->items[columns->count++] = column;
+}
+
+/* COLUMN of the root, or [DATABASE.]TABLE.COLUMN of a related table. */
+static bool parse_column(struct planner *planner, struct error *error) {
     struct mysql_plan *plan = planner->plan;
-    struct mysql_name name;
+    const struct mysql_table *table = plan->nodes[0].table;
+    const struct mysql_column *column = NULL;
+    struct mysql_name names[3], database;
+    size_t count = 0;
     do {
-        plan->columns = (const struct mysql_column **)memory_resize((void *)plan->columns, plan->column_count + 1,
-                                                                    sizeof(const struct mysql_column *));
-        if (!parse_name(planner, &name, error) ||
-            !mysql_table_find_column(plan->nodes[0].table, name.text, &plan->columns[plan->column_count++], error))
+        if (!parse_name(planner, &names[count++], error))
+            return false;
+    } while (count < 3 && skip(planner, '.'));
+    snprintf(database.text, sizeof database.text, "%s", count == 3 ? names[0].text : plan->database);
+    if ((count > 1 && !mysql_plan_take_table(planner->db, plan, &database, &names[count - 2], &table, error)) ||
+        !mysql_table_find_column(table, names[count - 1].text, &column, error))
+        return false;
+    add_column(table == plan->nodes[0].table ? &plan->columns : &plan->related_columns, column);
+    return true;
+}
+
+static bool parse_columns(struct planner *planner, struct error *error) {
+    do {
+        if (!parse_column(planner, error))
             return false;
     } while (skip(planner, ','));
     return true;
@@ -166,13 +233,6 @@ static bool parse_option(struct planner *planner, const struct argument_given *g
 }
 
 /* ---- the tree ---- */
-
-static bool is_same_key(const struct mysql_key *left, const struct mysql_key *right) {
-    for (size_t i = 0; i < left->size && i < right->size; i++)
-        if (left->parts[i] != right->parts[i])
-            return false;
-    return left->size == right->size;
-}
 
 static bool has_node(const struct mysql_plan *plan, const struct relation *relation) {
     for (size_t i = 1; i < plan->node_count; i++)
@@ -209,22 +269,22 @@ static bool add_node(struct mysql_plan *plan, struct relation *relation, struct 
     if (!mysql_key_check(&node.key, &node.parent_key, error))
         return error_prefix(error, "cannot link %s to %s", node.table->name.text, parent->table->name.text);
     relation->is_linked = true;
-    bool has_parents_key = is_same_key(&node.parent_key, &parent->key);
+    bool has_parents_key = mysql_key_equals(&node.parent_key, &parent->key);
     node.key_source = has_parents_key ? parent->key_source : plan->node_count;
     node.is_owned = parent->is_owned && (has_parents_key || node.role == MYSQL_CHILD);
     for (size_t i = 1; i < plan->node_count; i++) {
         const struct mysql_node *sibling = &plan->nodes[i];
         if (sibling->parent != node.parent || sibling->role != node.role ||
-            !is_same_key(&sibling->parent_key, &node.parent_key))
+            !mysql_key_equals(&sibling->parent_key, &node.parent_key))
             continue;
-        if (is_same_key(&sibling->key, &node.key))
+        if (mysql_key_equals(&sibling->key, &node.key))
             return true;
         node.key_source = sibling->key_source;
     }
-    if (plan->node_count == MYSQL_NODES_MAX)
+    if (plan->node_count == MYSQL_PATHS_MAX)
         return error_set(error, ERROR_REJECT, "LE020",
                          "there are more than %d paths to the related tables: name the links by their columns",
-                         MYSQL_NODES_MAX - 1);
+                         MYSQL_PATHS_MAX - 1);
     plan->nodes[plan->node_count++] = node;
     return true;
 }
@@ -236,13 +296,11 @@ static bool follow_foreign_keys(struct mysql_plan *plan, size_t parent, struct r
     const struct mysql_table *target = is_child ? plan->nodes[parent].table : relation->table;
     for (size_t i = 0; i < source->foreign_key_count; i++) {
         const struct mysql_foreign_key *foreign_key = &source->foreign_keys[i];
-        if (!is_named(target, &foreign_key->schema, &foreign_key->table))
+        if (!mysql_table_is_named(target, &foreign_key->schema, &foreign_key->table))
             continue;
-        struct mysql_key target_key = {.size = foreign_key->key.size};
-        for (size_t part = 0; part < target_key.size; part++)
-            if (!mysql_table_find_column(target, foreign_key->target_columns[part].text, &target_key.parts[part],
-                                         error))
-                return false;
+        struct mysql_key target_key;
+        if (!mysql_table_find_target(target, foreign_key, &target_key, error))
+            return false;
         const struct mysql_node node = {
             .parent = parent,
             .key = is_child ? foreign_key->key : target_key,
@@ -293,6 +351,20 @@ static bool grow_tree(struct planner *planner, struct error *error) {
     return true;
 }
 
+static bool check_columns(const struct mysql_plan *plan, struct error *error) {
+    for (size_t i = 0; i < plan->related_columns.count; i++) {
+        const struct mysql_column *column = plan->related_columns.items[i];
+        bool is_related = false;
+        for (size_t no = 1; no < plan->node_count; no++)
+            is_related |= has_column(plan->nodes[no].table, column);
+        if (!is_related)
+            return error_set(error, ERROR_REJECT, "LE020",
+                             "column %s is of a table that is not in the guard: add that with --child or --reference",
+                             column->name.text);
+    }
+    return true;
+}
+
 bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const char *database,
                      struct mysql_plan **ret_plan, struct error *error) {
     struct mysql_plan *plan = *ret_plan = memory_alloc(sizeof *plan);
@@ -304,7 +376,7 @@ bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const
     for (size_t i = 0; i < arguments->given_count; i++)
         if (!parse_option(&planner, &arguments->given[i], error))
             return false;
-    return grow_tree(&planner, error);
+    return grow_tree(&planner, error) && check_columns(plan, error) && mysql_cascades_close(db, plan, error);
 }
 
 void mysql_plan_free(struct mysql_plan *plan) {
@@ -312,6 +384,7 @@ void mysql_plan_free(struct mysql_plan *plan) {
         return;
     for (size_t i = 0; i < plan->table_count; i++)
         mysql_table_release(&plan->tables[i]);
-    free((void *)plan->columns);
+    free((void *)plan->columns.items);
+    free((void *)plan->related_columns.items);
     free(plan);
 }

@@ -1,6 +1,7 @@
 /* Assembles scripts from sql/mysql/ and from a plan; see mysql_script.h. */
 #include "coordinator/cli/guard/mysql_script.h"
 
+#include "coordinator/cli/guard/mysql_cascades.h"
 #include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_triggers.h"
 
@@ -9,21 +10,23 @@
 #include <zlib.h>
 
 /* With the versions of the guard that added them and last changed them. An upgrade replaces no other file's procedures:
- * while one is being replaced, calls of it fail. edits.sql must not change, because triggers would then miss edits.
- * setup.sql records the version. The gate has its own, and is as first released. */
+ * while one is being replaced, calls of it fail. edits.sql and table_edits.sql must not change, because triggers would
+ * then miss edits. setup.sql records the version. The gate has its own, and is as first released. */
 static const struct {
     const char *path;
     int added, changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2},  {"guard/scope.sql", 2, 2},  {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 1},
-    {"guard/health.sql", 1, 2},  {"guard/digest.sql", 1, 2}, {"guard/rows.sql", 1, 2},   {"guard/pins.sql", 1, 2},
-    {"guard/purge.sql", 1, 1},   {"guard/calls.sql", 1, 2},  {"guard/fenced.sql", 2, 2}, {"guard/links.sql", 2, 2},
-    {"guard/reports.sql", 2, 2}, {"guard/setup.sql", 1, 2},  {"gate.sql", 1, 0},
+    {"guard/tables.sql", 1, 2},   {"guard/scope.sql", 2, 2},       {"guard/edits.sql", 1, 1},
+    {"guard/slots.sql", 1, 2},    {"guard/table_edits.sql", 2, 2}, {"guard/witness.sql", 2, 2},
+    {"guard/freezing.sql", 2, 2}, {"guard/health.sql", 1, 2},      {"guard/digest.sql", 1, 2},
+    {"guard/rows.sql", 1, 2},     {"guard/pins.sql", 1, 2},        {"guard/purge.sql", 1, 2},
+    {"guard/calls.sql", 1, 2},    {"guard/fenced.sql", 2, 2},      {"guard/links.sql", 2, 2},
+    {"guard/reports.sql", 2, 2},  {"guard/setup.sql", 1, 2},       {"gate.sql", 1, 0},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";
 
-static const char *const role_names[] = {"root", "child", "reference"};
+static const char *const role_names[] = {"root", "child", "reference", "cascade"};
 
 void mysql_script_end_statement(struct buf *script) {
     buf_append_byte(script, '\0');
@@ -138,16 +141,31 @@ static void append_names(const struct mysql_column *const *columns, size_t count
         buf_appendf(text, "%s%s", i > 0 ? ", " : "", columns[i]->name.text);
 }
 
-static void append_protects(const struct mysql_plan *plan, const struct mysql_node *node, struct buf *text) {
-    if (node->role == MYSQL_ROOT) {
-        buf_append_text(text, "DELETE, UPDATE of ");
-        append_names(plan->columns, plan->column_count, text);
-        buf_append_text(text, " and keys");
+static void append_listed(const struct mysql_plan *plan, size_t no, struct buf *text) {
+    const struct mysql_column *column = NULL;
+    for (size_t i = 0; (column = mysql_plan_column(plan, no, i)) != NULL; i++)
+        buf_appendf(text, "%s%s", i > 0 ? ", " : "", column->name.text);
+    buf_append_text(text, mysql_plan_has_all_columns(plan, no)     ? "any column"
+                          : mysql_plan_column(plan, no, 0) != NULL ? " and keys"
+                                                                   : "keys");
+}
+
+static void append_protects(const struct mysql_plan *plan, size_t no, struct buf *text) {
+    const struct mysql_node *node = &plan->nodes[no];
+    const char *parent = plan->nodes[node->parent].table->name.text;
+    if (node->role == MYSQL_CASCADE) {
+        buf_appendf(text, "%s%s%s %s cascade to %s", node->deletes ? "DELETE" : "",
+                    node->deletes && node->updates ? ", " : "", node->updates ? "UPDATE of keys" : "",
+                    node->parent_key.size > 0 ? "that would" : "of any row during any run, which could", parent);
         return;
     }
-    buf_append_text(text, "INSERT, DELETE, UPDATE of any column (");
+    buf_append_text(text, no > 0 ? "INSERT, DELETE, UPDATE of " : "DELETE, UPDATE of ");
+    append_listed(plan, no, text);
+    if (no == 0)
+        return;
+    buf_append_text(text, " (");
     append_names(node->key.parts, node->key.size, text);
-    buf_appendf(text, " = %s.", plan->nodes[node->parent].table->name.text);
+    buf_appendf(text, " = %s.", parent);
     append_names(node->parent_key.parts, node->parent_key.size, text);
     buf_append_byte(text, ')');
 }
@@ -157,23 +175,51 @@ static void append_json_item(const struct mysql_name *name, struct buf *json) {
     buf_json_string(json, name->text, strlen(name->text));
 }
 
-static void append_columns(const struct mysql_plan *plan, size_t no, struct buf *sql) {
-    struct buf names = BUF_INIT, kinds = BUF_INIT;
+/* As two JSON arrays: the node's key, the keys of further nodes and the guarded columns; and the kinds of those keys.
+ */
+static void list_columns(const struct mysql_plan *plan, size_t no, bool has_cascades, struct buf *names,
+                         struct buf *kinds) {
     for (size_t other = no; other < plan->node_count; other++) {
         const struct mysql_node *node = &plan->nodes[other];
         const struct mysql_key *key = other == no ? &node->key : &node->parent_key;
-        for (size_t i = 0; (other == no || node->parent == no) && i < key->size; i++) {
-            append_json_item(&key->parts[i]->name, &names);
-            append_json_item(&key->parts[i]->kind, &kinds);
+        bool is_listed = other == no || (node->parent == no && (has_cascades || node->role != MYSQL_CASCADE));
+        for (size_t i = 0; is_listed && i < key->size; i++) {
+            append_json_item(&key->parts[i]->name, names);
+            append_json_item(&key->parts[i]->kind, kinds);
         }
     }
-    for (size_t i = 0; no == 0 && i < plan->column_count; i++)
-        append_json_item(&plan->columns[i]->name, &names);
-    buf_append_byte(&names, ']');
-    buf_append_byte(&kinds, ']');
+    const struct mysql_column *column = NULL;
+    for (size_t i = 0; (column = mysql_plan_column(plan, no, i)) != NULL; i++)
+        append_json_item(&column->name, names);
+    buf_append_byte(names, ']');
+    buf_append_byte(kinds, ']');
+}
+
+static void append_columns(const struct mysql_plan *plan, size_t no, struct buf *sql) {
+    struct buf names = BUF_INIT, kinds = BUF_INIT;
+    list_columns(plan, no, true, &names, &kinds);
     append_value(&names, sql);
     append_value(&kinds, sql);
     buf_release(&names);
+    buf_release(&kinds);
+}
+
+/* Foreign keys do not affect the digest, so a later attempt compares with an earlier one across their changes. */
+static void add_rule(struct buf *script, const struct mysql_plan *plan, size_t no) {
+    struct buf text = BUF_INIT, kinds = BUF_INIT;
+    buf_append_text(script, "CALL lease_guard.add_node_rule(");
+    mysql_triggers_append_key(plan, plan->database, script);
+    buf_appendf(script, ", %zu, %d", no, mysql_triggers_count(plan, plan->nodes[no].table));
+    if (mysql_plan_has_all_columns(plan, no)) {
+        buf_append_text(script, ", NULL");
+    } else {
+        list_columns(plan, no, false, &text, &kinds);
+        append_value(&text, script);
+    }
+    mysql_cascades_append_closed(plan, no, &text);
+    append_value(&text, script);
+    mysql_script_add(script, ")");
+    buf_release(&text);
     buf_release(&kinds);
 }
 
@@ -183,8 +229,13 @@ static void append_fragments(const struct mysql_node *node, size_t no, struct bu
     bool is_root = node->role == MYSQL_ROOT;
     snprintf(row, sizeof row, "t%zu", no);
     snprintf(parent_row, sizeof parent_row, "t%zu", node->parent);
-    if (node->key_source == no) {
-        mysql_key_append_canonical(is_root ? &node->key : &node->parent_key, no, is_root ? NULL : parent_row, &text);
+    if (!is_root && node->parent_key.size == 0) {
+        buf_append_text(sql, ", NULL, 'false'");
+        return;
+    }
+    if (node->key_source == no || node->role == MYSQL_CASCADE) {
+        mysql_key_append_canonical(is_root ? &node->key : &node->parent_key, node->key_source,
+                                   is_root ? NULL : parent_row, &text);
         append_value(&text, sql);
     } else {
         buf_append_text(sql, ", NULL");
@@ -208,7 +259,7 @@ static void append_node(const struct mysql_plan *plan, size_t no, const char *de
     append_value(&text, sql);
     buf_append_text(&text, node->foreign_key != NULL ? node->foreign_key : "");
     append_value(&text, sql);
-    append_protects(plan, node, &text);
+    append_protects(plan, no, &text);
     append_value(&text, sql);
     mysql_triggers_append_stem(plan, node->table, definition, &text);
     append_value(&text, sql);
@@ -236,6 +287,8 @@ void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[
     struct buf text = BUF_INIT;
     mysql_script_append_nodes(plan, &text);
     mysql_triggers_add(&text, plan, "");
+    for (size_t no = 0; no < plan->node_count; no++)
+        add_rule(&text, plan, no);
     snprintf(ret_definition, MYSQL_DEFINITION_SIZE, "%08lx", checksum(&text));
     buf_release(&text);
 }
@@ -273,6 +326,7 @@ void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, c
         buf_append_text(script, "CALL lease_guard.add_node(");
         append_node(plan, no, definition, script);
         mysql_script_add(script, ")");
+        add_rule(script, plan, no);
     }
     buf_append_text(script, "CALL lease_guard.complete_guard(");
     mysql_triggers_append_key(plan, plan->database, script);

@@ -11,13 +11,14 @@ enum event { EVENT_INSERT, EVENT_UPDATE, EVENT_DELETE, EVENT_COUNT };
 
 static const char *const event_names[] = {"insert", "update", "delete"};
 
-/* The handler keeps the application working when a column was renamed or dropped (1054), or when the table was copied
- * to a server without lease_guard (1049, 1146, 1305) or by a login that may not use it (1142, 1370).
- * The variable that could not be computed is then NULL. */
+/* The handlers keep the application working when a column was renamed or dropped (1054), or when the table was copied
+ * to a server without lease_guard (1049, 1146, 1305) or by a login that may not read its slots (1142, 1370); no pin
+ * passes the guard's probe then. The variable that could not be computed is NULL. */
 static const char declarations[] =
     "  DECLARE v_old, v_new, v_fences mediumblob;\n"
     "  DECLARE v_no, v_is_same int;\n"
-    "  DECLARE CONTINUE HANDLER FOR 1049, 1054, 1142, 1146, 1305, 1370, NOT FOUND BEGIN END;\n";
+    "  DECLARE CONTINUE HANDLER FOR 1049, 1054, 1146, 1305, NOT FOUND BEGIN END;\n"
+    "  DECLARE CONTINUE HANDLER FOR 1142, 1370 IF v_fences <> '' THEN RESIGNAL; END IF;\n";
 
 void mysql_triggers_append_stem(const struct mysql_plan *plan, const struct mysql_table *table, const char *definition,
                                 struct buf *text) {
@@ -31,22 +32,34 @@ void mysql_triggers_append_key(const struct mysql_plan *plan, const char *databa
     buf_append_text(sql, ", 256), 16))");
 }
 
-/* A row with a NULL in its key belongs to no parent, and gets the key ''. */
+/* A row with a NULL in its key belongs to no parent, and gets the key ''. NULL stands for any row. */
 static void append_key(const struct mysql_node *node, const char *variable, const char *row, struct buf *sql) {
+    if (node->role == MYSQL_CASCADE && node->parent_key.size == 0) {
+        buf_appendf(sql, "  SET %s = NULL;\n", variable);
+        return;
+    }
     buf_appendf(sql, "  SET %s = COALESCE(", variable);
     mysql_key_append_canonical(&node->key, node->key_source, row, sql);
     buf_append_text(sql, ", '');\n");
 }
 
 /* No pin has the key '', so it needs a slot only to meet a pin of the whole table. NULL has slot 4096. */
-static void append_lookup(const struct mysql_node *node, const char *variable, struct buf *sql) {
+static void append_lookup(const struct mysql_node *node, const char *variable, const char *row, struct buf *sql) {
     buf_appendf(
         sql,
         "  SET v_no = IF(%s = '', %d, COALESCE(CRC32(%s) %% 4096, 4096));\n"
         "  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
         "  SELECT fences INTO v_fences FROM lease_guard.slot WHERE type = v_type AND no = v_no LOCK IN SHARE MODE;\n"
-        "  IF v_fences <> '' THEN CALL lease_guard.meet(v_type, v_fences, %s, %s); END IF;\n",
-        variable, node->is_owned ? 0 : -1, variable, variable, node->is_owned ? "true" : "false");
+        "  IF v_fences <> '' THEN\n"
+        "    CALL lease_guard.meet(v_type, v_fences, %s, false);\n",
+        variable, node->is_owned ? 0 : -1, variable, variable);
+    if (node->is_owned) {
+        buf_append_text(sql, "    CALL lease_guard.meet_table(v_type, v_fences, ");
+        if (node->key_source == 0)
+            mysql_key_append_id(&node->key, row, sql);
+        buf_append_text(sql, node->key_source == 0 ? ");\n" : "NULL);\n");
+    }
+    buf_append_text(sql, "  END IF;\n");
 }
 
 /* A lookup costs twenty times as much as an edit in bulk. So once a statement has made BULK_LOOKUPS, it locks all
@@ -79,45 +92,49 @@ static void append_is_same(const struct mysql_column *column, struct buf *sql) {
     buf_release(&name);
 }
 
-static bool is_in_key(const struct mysql_key *key, const struct mysql_column *column) {
-    for (size_t i = 0; i < key->size; i++)
-        if (key->parts[i] == column)
+static bool fires(const struct mysql_plan *plan, size_t no, const struct mysql_table *table, enum event event) {
+    const struct mysql_node *node = &plan->nodes[no];
+    if (node->table != table || node->role != MYSQL_CASCADE)
+        return node->table == table;
+    bool updates = node->updates;
+    for (size_t other = no + 1; other < plan->node_count; other++)
+        updates |= plan->nodes[other].parent == no && plan->nodes[other].parent_key.size > 0;
+    return node->key_source == no && (event == EVENT_DELETE ? node->deletes : event == EVENT_UPDATE && updates);
+}
+
+static bool has_trigger(const struct mysql_plan *plan, const struct mysql_table *table, enum event event) {
+    for (size_t no = 0; no < plan->node_count; no++)
+        if (fires(plan, no, table, event))
             return true;
     return false;
 }
 
-static void append_root_is_same(const struct mysql_plan *plan, struct buf *sql) {
-    const struct mysql_node *root = &plan->nodes[0];
-    buf_append_text(sql, "  SET v_is_same = true");
-    for (size_t i = 0; i < plan->column_count; i++)
-        append_is_same(plan->columns[i], sql);
-    for (size_t i = 0; i < root->table->column_count; i++) {
-        const struct mysql_column *column = &root->table->columns[i];
-        bool is_key = is_in_key(&root->key, column);
-        for (size_t no = 1; no < plan->node_count; no++)
-            is_key |= is_in_key(&plan->nodes[no].parent_key, column) && plan->nodes[no].parent == 0;
-        if (is_key)
-            append_is_same(column, sql);
-    }
-    buf_append_text(sql, ";\n");
+int mysql_triggers_count(const struct mysql_plan *plan, const struct mysql_table *table) {
+    int count = 0;
+    for (enum event event = EVENT_INSERT; event < EVENT_COUNT; event++)
+        count += has_trigger(plan, table, event);
+    return count;
 }
 
-/* Any update of a related row counts, because a trigger cannot compare the columns that are added later. */
-static void append_node(const struct mysql_plan *plan, const struct mysql_node *node, enum event event,
-                        const char *mark, struct buf *sql) {
-    bool compares = event == EVENT_UPDATE && node->role == MYSQL_ROOT;
+/* Without a list of columns any update counts, because a trigger cannot compare those that are added later. */
+static void append_node(const struct mysql_plan *plan, size_t no, enum event event, const char *mark, struct buf *sql) {
+    const struct mysql_node *node = &plan->nodes[no];
+    bool compares = event == EVENT_UPDATE && !mysql_plan_has_all_columns(plan, no);
     if (compares) {
-        append_root_is_same(plan, sql);
-        buf_append_text(sql, "  IF v_is_same IS NOT TRUE THEN\n");
+        buf_append_text(sql, "  SET v_is_same = true");
+        for (size_t i = 0; i < node->table->column_count; i++)
+            if (mysql_plan_guards(plan, no, &node->table->columns[i]))
+                append_is_same(&node->table->columns[i], sql);
+        buf_append_text(sql, ";\n  IF v_is_same IS NOT TRUE THEN\n");
     }
     if (event != EVENT_INSERT) {
         append_key(node, "v_old", "OLD", sql);
-        append_lookup(node, "v_old", sql);
+        append_lookup(node, "v_old", "OLD", sql);
     }
-    if (event != EVENT_DELETE) {
+    if (event != EVENT_DELETE && node->role != MYSQL_CASCADE) {
         append_key(node, "v_new", "NEW", sql);
         buf_append_text(sql, event == EVENT_UPDATE ? "  IF v_new <> v_old THEN\n" : "");
-        append_lookup(node, "v_new", sql);
+        append_lookup(node, "v_new", "NEW", sql);
         buf_append_text(sql, event == EVENT_UPDATE ? "  END IF;\n" : "");
     }
     append_bulk_lock(plan, mark, sql);
@@ -145,9 +162,14 @@ static void add_trigger(struct buf *script, const struct mysql_plan *plan, const
     buf_append_text(script, "  DECLARE v_type varbinary(64) DEFAULT ");
     mysql_triggers_append_key(plan, table->schema.text, script);
     buf_appendf(script, ";\n%s", declarations);
-    for (size_t no = 0; no < plan->node_count; no++)
-        if (plan->nodes[no].table == table)
-            append_node(plan, &plan->nodes[no], event, mark.data, script);
+    const char *reset = ""; /* a value that cannot be computed must not be the previous node's */
+    for (size_t no = 0; no < plan->node_count; no++) {
+        if (!fires(plan, no, table, event))
+            continue;
+        buf_append_text(script, reset);
+        append_node(plan, no, event, mark.data, script);
+        reset = "  SET v_old = NULL, v_new = NULL, v_is_same = NULL;\n";
+    }
     buf_append_text(script, "END; END IF; END");
     buf_append_byte(script, '\0');
     buf_release(&name);
@@ -157,5 +179,6 @@ static void add_trigger(struct buf *script, const struct mysql_plan *plan, const
 void mysql_triggers_add(struct buf *script, const struct mysql_plan *plan, const char *definition) {
     for (size_t i = 0; i < plan->table_count; i++)
         for (enum event event = EVENT_INSERT; event < EVENT_COUNT; event++)
-            add_trigger(script, plan, &plan->tables[i], definition, event);
+            if (has_trigger(plan, &plan->tables[i], event))
+                add_trigger(script, plan, &plan->tables[i], definition, event);
 }

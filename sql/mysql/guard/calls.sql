@@ -60,8 +60,8 @@ BEGIN
 
     CASE p_call
       WHEN 'open' THEN CALL begin_pin(p_fence, p_claim_id, p_name, p_text, p_number, v_outcome, v_detail);
-      WHEN 'rows' THEN CALL pin_part(p_fence, p_claim_id, p_name, p_text, v_outcome, v_detail, v_stored);
-      WHEN 'seal' THEN CALL seal(p_fence, p_claim_id, p_number, v_outcome, v_detail);
+      WHEN 'rows' THEN CALL build_pin(p_fence, p_claim_id, p_name, p_text, NULL, v_outcome, v_detail, v_stored);
+      WHEN 'seal' THEN CALL build_pin(p_fence, p_claim_id, NULL, NULL, p_number, v_outcome, v_detail, v_stored);
       WHEN 'extend' THEN CALL renew(p_fence, p_claim_id, p_number, v_outcome, v_detail);
       WHEN 'close' THEN CALL end_pin(p_fence, p_claim_id, v_outcome, v_detail);
       WHEN 'revoke' THEN CALL revoke_run(p_name, v_outcome, v_detail);
@@ -69,7 +69,7 @@ BEGIN
     END CASE;
     COMMIT AND CHAIN;
     -- Purging keeps ahead of pinning, because a call may delete twice as many keys as it stored.
-    IF p_call IN ('rows', 'close', 'revoke') THEN
+    IF p_call IN ('rows', 'close', 'revoke') OR v_stored > 0 THEN
       CALL tidy(5000 + 2 * v_stored);
     END IF;
     COMMIT;
@@ -170,7 +170,7 @@ BEGIN
     SET v_state = 'incomplete', v_detail = 'the pin was not sealed when this transaction began';
   ELSEIF v_state = 'intact' THEN
     IF p_compares THEN
-      CALL find_change(p_fence, v_digest, v_change);
+      CALL check_witnesses(p_fence, v_digest, v_change);
     END IF;
     SET v_state = 'lost';
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */

@@ -1,4 +1,4 @@
--- The digest of the covered values, which reveals changes that fire no trigger: cascades, TRUNCATE and DDL.
+-- The digest of the covered values, which tells attempts apart and reveals changes that fire no trigger.
 -- It sums 128 bits of each row's SHA-256, so it depends neither on the order of rows nor on how they were split.
 
 -- The FROM clause that yields, as t0, the guarded rows of the ids in @lease_guard_ids.
@@ -8,7 +8,7 @@ CREATE PROCEDURE lease_guard.build_roots_sql(p_type varchar(64), p_join text, OU
                 ' `', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '` t0 ON ', on_sql)
     INTO o_sql FROM node WHERE type = p_type AND no = 0 //
 
--- Encodes a node's row without ambiguity, and whatever the session's time zone. A related row has all its columns.
+-- Encodes a node's row without ambiguity, and whatever the session's time zone. p_column_names NULL: all columns.
 DROP PROCEDURE IF EXISTS lease_guard.build_row_sql //
 CREATE PROCEDURE lease_guard.build_row_sql(
   p_schema varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_table varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin,
@@ -23,7 +23,7 @@ CREATE PROCEDURE lease_guard.build_row_sql(
            ', ''-'')' ORDER BY HEX(column_name) SEPARATOR ', '), ')')
     INTO o_sql FROM information_schema.columns
    WHERE table_schema = p_schema AND table_name = p_table
-     AND (p_no > 0 OR JSON_CONTAINS(p_column_names, JSON_QUOTE(CONVERT(column_name USING utf8mb4)))) //
+     AND (p_column_names IS NULL OR JSON_CONTAINS(p_column_names, JSON_QUOTE(CONVERT(column_name USING utf8mb4)))) //
 
 -- The statement that sums a part. A pin keeps it, so a column that is added during the run changes nothing.
 DROP PROCEDURE IF EXISTS lease_guard.build_digest_sql //
@@ -34,7 +34,9 @@ BEGIN
   DECLARE v_schema, v_table, v_names text;
   DECLARE v_from, v_row, v_rows mediumtext;
   DECLARE nodes CURSOR FOR
-    SELECT no, table_schema, table_name, column_names FROM node WHERE type = p_type ORDER BY no;
+    SELECT n.no, n.table_schema, n.table_name, COALESCE(r.digested, IF(n.no = 0, n.column_names, NULL))
+      FROM node n LEFT JOIN node_rule r ON r.type = n.type AND r.no = n.no
+     WHERE n.type = p_type AND n.role <> 'cascade' ORDER BY n.no;
   -- The LIMIT keeps the optimizer from merging the subquery, which would hash each row twice.
   DECLARE EXIT HANDLER FOR NOT FOUND SET o_sql = CONCAT(
     'SELECT COALESCE(SUM(CAST(CONV(LEFT(d.hash, 16), 16, 10) AS UNSIGNED)), 0),',

@@ -20,7 +20,7 @@ DROP PROCEDURE IF EXISTS lease_guard.find_table_damage //
 CREATE PROCEDURE lease_guard.find_table_damage(
   p_schema varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_table varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin,
   p_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_column_names text, p_column_kinds text,
-  p_definer text, OUT o_code text, OUT o_finding text) SQL SECURITY INVOKER
+  p_trigger_count int, p_definer text, OUT o_code text, OUT o_finding text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_engine, v_column, v_kind, v_kinds text;
   DECLARE v_triggers, v_foreign, v_index int DEFAULT 0;
@@ -34,7 +34,7 @@ BEGIN
     SET o_code = 'table_missing', o_finding = 'the table is missing, or the guard''s definer cannot see it';
   ELSEIF v_engine <> 'InnoDB' THEN
     SET o_code = 'not_innodb', o_finding = CONCAT('the table uses ', v_engine, ', not InnoDB');
-  ELSEIF v_triggers < 3 THEN
+  ELSEIF v_triggers < p_trigger_count THEN
     SET o_code = 'trigger_missing', o_finding = 'a trigger is missing, or the guard''s definer cannot see it';
   ELSEIF v_foreign THEN
     -- Such a trigger may lack the privileges to look for pins, and then admits every edit.
@@ -65,11 +65,13 @@ END //
 DROP PROCEDURE IF EXISTS lease_guard.find_damage //
 CREATE PROCEDURE lease_guard.find_damage(p_type varchar(64), OUT o_table text, OUT o_code text, OUT o_finding text)
 BEGIN
-  DECLARE v_schema, v_table, v_triggers, v_names, v_kinds text;
+  DECLARE v_schema, v_table, v_triggers, v_names, v_kinds, v_probe text;
+  DECLARE v_trigger_count int;
   DECLARE v_definer text DEFAULT (SELECT definer FROM home WHERE type = p_type);
   DECLARE v_is_complete boolean;
   DECLARE nodes CURSOR FOR
-    SELECT table_schema, table_name, triggers, column_names, column_kinds FROM node WHERE type = p_type ORDER BY no;
+    SELECT n.table_schema, n.table_name, n.triggers, n.column_names, n.column_kinds, COALESCE(r.trigger_count, 3)
+      FROM node n LEFT JOIN node_rule r ON r.type = n.type AND r.no = n.no WHERE n.type = p_type ORDER BY n.no;
   DECLARE EXIT HANDLER FOR NOT FOUND SET o_table = NULL;
 
   CALL find_server_fault(o_finding);
@@ -79,12 +81,21 @@ BEGIN
     SET o_code = 'unsafe_server';
   ELSEIF NOT v_is_complete THEN
     SET o_code = 'incomplete', o_finding = 'adding or removing the guard was not completed';
+  ELSE
+    BEGIN
+      DECLARE EXIT HANDLER FOR 1045, 1142, 1143, 1146, 1356, 1449
+        SET o_code = 'definer_denied',
+            o_finding = CONCAT(v_definer, ', which the triggers run as, is gone or cannot read lease_guard');
+      CALL build_probe_sql(p_type, v_probe);
+      CALL run_sql(CONCAT('SELECT ', COALESCE(v_probe, 'true'), ' INTO @lease_guard_result'));
+    END;
   END IF;
   OPEN nodes;
   WHILE o_code IS NULL DO
-    FETCH nodes INTO v_schema, v_table, v_triggers, v_names, v_kinds;
+    FETCH nodes INTO v_schema, v_table, v_triggers, v_names, v_kinds, v_trigger_count;
     SET o_table = CONCAT(v_schema, '.', v_table);
-    CALL find_table_damage(v_schema, v_table, v_triggers, v_names, v_kinds, v_definer, o_code, o_finding);
+    CALL find_table_damage(v_schema, v_table, v_triggers, v_names, v_kinds, v_trigger_count, v_definer, o_code,
+                           o_finding);
   END WHILE;
 END //
 
@@ -109,13 +120,20 @@ BEGIN
       SELECT v_type, v_table, v_code, 'true', v_finding,
              CASE v_code WHEN 'unsafe_server' THEN 'use a single primary with row-based logging'
                          WHEN 'not_innodb' THEN CONCAT('ALTER TABLE ', v_table, ' ENGINE = InnoDB')
+                         WHEN 'definer_denied' THEN 'grant it ALL on lease_guard.*, or run ''leasectl guard add'' again'
                          ELSE 'run ''leasectl guard add'' again, with the present names' END;
     ELSE
+      CALL find_bypass(v_key, v_table, v_finding);
+      IF v_finding IS NOT NULL THEN
+        SELECT v_type, v_table, 'cascade_not_guarded', 'false',
+               CONCAT('a cascade through ', v_finding, ' is only detected, so each commit reads all covered rows'),
+               'run ''leasectl guard add'' again between runs, as a login that can see the table that it starts from';
+      END IF;
       SELECT DISTINCT v_type, CONCAT(n.table_schema, '.', n.table_name), 'link_not_indexed', 'false',
              'the link has no index, so a pin reads the table for each row',
              CONCAT('add an index on ', JSON_UNQUOTE(JSON_EXTRACT(n.column_names, '$[0]')))
         FROM node n
-       WHERE n.type = v_key AND n.no > 0 AND n.foreign_key = ''
+       WHERE n.type = v_key AND n.no > 0 AND n.foreign_key = '' AND n.role <> 'cascade'
          AND NOT EXISTS (SELECT 1 FROM information_schema.statistics s
                           WHERE s.table_schema = n.table_schema AND s.table_name = n.table_name
                             AND s.seq_in_index <= n.key_size

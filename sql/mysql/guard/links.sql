@@ -43,11 +43,12 @@ CREATE PROCEDURE lease_guard.report_open_links(p_schema varchar(64))
                 ' and this table, naming the columns if it has one for it already; otherwise: ',
                 'CALL lease_guard.ignore_related(DATABASE(), ', QUOTE(g.type), ', ',
                 QUOTE(TRIM(LEADING CONCAT(g.table_schema, '.') FROM k.far)), ')')
-    FROM guards g JOIN node n ON n.type = g.guard_key JOIN link k ON k.near = CONCAT(n.table_schema, '.', n.table_name)
+    FROM guards g JOIN node n ON n.type = g.guard_key AND n.role <> 'cascade'
+    JOIN link k ON k.near = CONCAT(n.table_schema, '.', n.table_name)
    WHERE (p_schema IS NULL OR g.table_schema = p_schema) AND g.guard_key NOT IN (SELECT type FROM renamed)
      AND NOT EXISTS (SELECT 1 FROM ignored_table i WHERE (i.home, i.type, i.table_name) = (g.table_schema, g.type, k.far))
      AND NOT EXISTS (SELECT 1 FROM node m JOIN node p ON p.type = m.type AND p.no = m.parent   -- followed, or the way back
-                      WHERE m.type = n.type AND m.foreign_key IN (k.name, '')
+                      WHERE m.type = n.type AND m.role <> 'cascade' AND m.foreign_key IN (k.name, '')
                         AND (p.no = n.no AND (m.role = 'child') = k.is_child AND CONCAT(m.table_schema, '.', m.table_name) = k.far
                              OR m.no = n.no AND (m.role = 'child') <> k.is_child
                                 AND CONCAT(p.table_schema, '.', p.table_name) = k.far))

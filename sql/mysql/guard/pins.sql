@@ -104,11 +104,11 @@ BEGIN
   END IF;
 END //
 
--- Outcomes in order: a final state, incomplete, intact with the digest. Locks: the verdict.
+-- Outcomes in order: a final state, incomplete, unknown, intact with the digest. Locks: the slots, then the verdict.
 DROP PROCEDURE IF EXISTS lease_guard.seal //
 CREATE PROCEDURE lease_guard.seal(p_fence bigint, p_claim_id text, p_parts bigint, OUT o_outcome text,
-                                  OUT o_detail text) SQL SECURITY INVOKER
-BEGIN
+                                  OUT o_detail text, INOUT io_stored bigint) SQL SECURITY INVOKER
+this: BEGIN
   DECLARE v_parts int;
   DECLARE v_digest text;
 
@@ -117,6 +117,12 @@ BEGIN
   IF o_outcome = 'intact' AND v_parts <> p_parts THEN
     SET o_outcome = 'incomplete', o_detail = CONCAT(v_parts, ' parts are pinned, not ', p_parts);
   ELSEIF o_outcome = 'intact' AND v_digest IS NULL THEN
+    IF EXISTS (SELECT 1 FROM pending_slots WHERE fence = p_fence AND is_deferred) THEN
+      CALL freeze_parts(p_fence, NULL, o_detail, io_stored);
+      SET o_outcome = 'unknown';
+      IF o_detail IS NOT NULL THEN LEAVE this; END IF;
+    END IF;
+    CALL record_witnesses(p_fence);
     CALL compute_digest(p_fence, v_digest);
     UPDATE verdict SET digest = v_digest WHERE fence = p_fence AND digest IS NULL;
     CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
@@ -177,7 +183,7 @@ BEGIN
 END //
 
 -- Outcomes: unchanged, or another final state. A pin that was never sealed has no basis, so it is lost.
--- Locks: the verdict, so it waits for open results and admitted edits.
+-- Locks: the verdict, so it waits for open results and admitted edits. If the pin expires during the digest, edits wait.
 DROP PROCEDURE IF EXISTS lease_guard.end_pin //
 CREATE PROCEDURE lease_guard.end_pin(p_fence bigint, p_claim_id text, OUT o_outcome text, OUT o_detail text)
 SQL SECURITY INVOKER
@@ -188,10 +194,10 @@ BEGIN
   SELECT COUNT(*) INTO v_is_open FROM verdict WHERE fence = p_fence AND state = 'intact';
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
   IF v_is_open AND o_outcome IN ('intact', 'ended', 'revoked') THEN
+    CALL lock_verdict(p_fence, 'ended');
     IF v_digest IS NOT NULL AND o_outcome <> 'revoked' THEN
       CALL find_change(p_fence, v_digest, v_change);
     END IF;
-    CALL lock_verdict(p_fence, 'ended');
     SELECT COUNT(*) INTO v_is_revoked FROM pin WHERE fence = p_fence AND ending = 'revoked';
     UPDATE verdict
        SET state = CASE WHEN v_is_revoked THEN 'revoked' WHEN v_digest IS NULL THEN 'lost'

@@ -23,6 +23,8 @@ this: BEGIN
   SET io_budget = io_budget - ROW_COUNT();
   IF io_budget > 0 THEN
     DELETE FROM part WHERE fence = p_fence;
+    DELETE FROM pending_slots WHERE fence = p_fence;
+    DELETE FROM witness WHERE fence = p_fence;
     DELETE FROM pinned_type WHERE fence = p_fence;
     DELETE FROM term WHERE fence = p_fence;
     DELETE FROM late_edit WHERE no BETWEEN 64 * p_fence AND 64 * p_fence + 63 ORDER BY no LIMIT 64;

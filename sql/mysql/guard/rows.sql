@@ -1,4 +1,8 @@
--- pin_rows: freezes one part of a pin's rows. The part's ids are in @lease_guard_ids.
+-- pin_rows: adds one part to a pin's rows. The part's ids are in @lease_guard_ids.
+
+-- Of release 0.3.0.
+DROP PROCEDURE IF EXISTS lease_guard.pin_related //
+DROP PROCEDURE IF EXISTS lease_guard.enter_slots //
 
 -- The first id that is not the exact spelling of a row's key, as a resource. The coordinator compares names byte for
 -- byte, so another spelling would not have excluded other runs.
@@ -27,20 +31,6 @@ BEGIN
     CALL find_unknown(v_type, v_id_sql, v_unknown);
   END IF;
   SET o_outcome = CASE WHEN v_id_sql IS NULL THEN 'not_guarded' WHEN v_unknown IS NULL THEN 'found' ELSE 'absent' END;
-END //
-
--- Stores the keys of a query with the columns (k, id), and returns their slots. The caller commits.
-DROP PROCEDURE IF EXISTS lease_guard.store_keys //
-CREATE PROCEDURE lease_guard.store_keys(p_fence bigint, p_type varchar(64), p_keys_sql mediumtext, p_is_root boolean,
-                                        OUT o_slots text, INOUT io_stored bigint) SQL SECURITY INVOKER
-BEGIN
-  CALL run_sql(CONCAT(
-    'INSERT IGNORE INTO pinned_key SELECT ', p_fence, ', UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)),',
-    ' CONCAT(''', SUBSTRING_INDEX(p_type, '@', 1), '/'', s.id), ', p_is_root,
-    ' FROM (', p_keys_sql, ') s WHERE s.k IS NOT NULL'));
-  CALL run_sql(CONCAT('SELECT GROUP_CONCAT(DISTINCT CRC32(s.k) % 4096), COUNT(*)',
-                      ' INTO @lease_guard_result, @lease_guard_count FROM (', p_keys_sql, ') s'));
-  SET o_slots = @lease_guard_result, io_stored = io_stored + @lease_guard_count;
 END //
 
 -- The coordinator knows no conflict between <type>/* and <type>/<id> of a table that it cannot see, so both runs may be
@@ -87,31 +77,9 @@ BEGIN
   END IF;
 END //
 
--- Freezes the related rows, parents first: a node's keys are read from rows that can no longer change.
-DROP PROCEDURE IF EXISTS lease_guard.pin_related //
-CREATE PROCEDURE lease_guard.pin_related(p_fence bigint, p_type varchar(64), p_is_whole boolean, p_queues boolean,
-                                         INOUT io_stored bigint) SQL SECURITY INVOKER
-BEGIN
-  DECLARE v_parent int;
-  DECLARE v_columns_sql, v_rows_sql mediumtext;
-  DECLARE v_slots text;
-  DECLARE nodes CURSOR FOR
-    SELECT n.parent, CONCAT('SELECT ', n.key_sql, ' AS k, ', IF(p_is_whole, '''*''', 'j.id'), ' AS id FROM ') FROM node n
-     WHERE n.type = p_type AND n.no > 0 AND n.key_sql IS NOT NULL AND NOT (p_is_whole AND n.is_owned) ORDER BY n.no;
-  DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
-
-  OPEN nodes;
-  LOOP
-    FETCH nodes INTO v_parent, v_columns_sql;
-    CALL build_rows_sql(p_type, v_parent, p_is_whole, v_rows_sql);
-    CALL store_keys(p_fence, p_type, CONCAT(v_columns_sql, v_rows_sql), false, v_slots, io_stored);
-    COMMIT AND CHAIN;
-    CALL enter_slots(p_type, p_fence, v_slots, p_queues);
-  END LOOP;
-END //
-
 -- Outcomes in order: a final state, not_guarded, unknown, held, stale, pinned. After `busy`, some rows may be frozen
--- already; a repeated call continues. Locks: the guard's row and the rivals' verdicts, then the slots.
+-- already; a repeated call continues. A large pin's rows are frozen only by its seal.
+-- Locks: the guard's row and the rivals' verdicts, then the slots.
 DROP PROCEDURE IF EXISTS lease_guard.pin_part //
 CREATE PROCEDURE lease_guard.pin_part(p_fence bigint, p_claim_id text, p_name text, p_ids longtext,
                                       OUT o_outcome text, OUT o_detail text, INOUT io_stored bigint)
@@ -119,14 +87,13 @@ SQL SECURITY INVOKER
 this: BEGIN
   DECLARE v_hash binary(32) DEFAULT UNHEX(SHA2(CONCAT(p_name, '/', COALESCE(p_ids, '*')), 256));
   DECLARE v_is_whole boolean DEFAULT p_ids IS NULL;
-  DECLARE v_is_done, v_queues boolean;
+  DECLARE v_is_done, v_is_begun, v_defers boolean;
   DECLARE v_higher bigint;
-  DECLARE v_type, v_digest, v_id_sql, v_slots, v_table, v_code text;
+  DECLARE v_type, v_digest, v_id_sql, v_table, v_code text;
   DECLARE v_keys_sql, v_digest_sql mediumtext;
 
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
-  SELECT COUNT(digest_sql) > 0, COALESCE(MAX(begun_at) < UTC_TIMESTAMP(6) - INTERVAL 1 SECOND, false)
-    INTO v_is_done, v_queues FROM part WHERE fence = p_fence AND hash = v_hash;
+  SELECT COUNT(digest_sql) > 0, COUNT(*) > 0 INTO v_is_done, v_is_begun FROM part WHERE fence = p_fence AND hash = v_hash;
   IF o_outcome <> 'intact' OR v_is_done THEN
     SET o_outcome = IF(o_outcome = 'intact', 'pinned', o_outcome);
     LEAVE this;
@@ -137,6 +104,12 @@ this: BEGIN
   SET o_outcome = 'not_guarded';
   CALL find_guard(p_name, v_type, o_detail);
   IF v_type IS NULL THEN LEAVE this; END IF;
+  -- A part of 1,000 ids is seldom the last, and a whole table can have any number of related keys.
+  SELECT COALESCE(JSON_LENGTH(p_ids) >= 1000, EXISTS (SELECT 1 FROM part WHERE fence = p_fence AND hash <> v_hash))
+         OR EXISTS (SELECT 1 FROM pending_slots WHERE fence = p_fence AND is_deferred) INTO v_defers;
+  IF v_defers THEN
+    CALL defer_freezing(p_fence);
+  END IF;
   SELECT MAX(id_sql) INTO v_id_sql FROM guard WHERE type = v_type FOR UPDATE;
   CALL find_damage(v_type, v_table, v_code, o_detail);
   SET o_detail = CONCAT_WS(': ', v_table, o_detail);
@@ -161,25 +134,21 @@ this: BEGIN
     LEAVE this;
   END IF;
 
-  INSERT INTO pinned_type VALUES (p_fence, v_type, v_is_whole, true)
-  ON DUPLICATE KEY UPDATE is_whole = is_whole OR v_is_whole, is_in_slots = true;
+  INSERT INTO pinned_type VALUES (p_fence, v_type, v_is_whole, false)
+  ON DUPLICATE KEY UPDATE is_whole = is_whole OR v_is_whole;
   INSERT IGNORE INTO part VALUES (p_fence, v_hash, v_type, p_ids, UTC_TIMESTAMP(6), NULL);
-  INSERT IGNORE INTO pinned_key
-  VALUES (p_fence, UNHEX(LEFT(SHA2(CONCAT(v_type, '/?'), 256), 32)),
-          CONCAT(SUBSTRING_INDEX(v_type, '@', 1), '/*'), false);
-  CALL store_keys(p_fence, v_type, v_keys_sql, true, v_slots, io_stored);
-  COMMIT AND CHAIN;
-  IF v_is_whole THEN
-    SELECT GROUP_CONCAT(no) INTO v_slots FROM slot WHERE type = CAST(v_type AS BINARY) AND no < 4096;
+  IF NOT EXISTS (SELECT 1 FROM pending_slots WHERE fence = p_fence AND type = v_type) THEN
+    CALL add_pending_slots(p_fence, v_type, IF(v_is_begun, '*', NULL));   -- begun before an upgrade
   END IF;
-  CALL enter_slots(v_type, p_fence, CONCAT_WS(',', v_slots, 4096), v_queues);
-
-  -- An edit that was open until now may have deleted a row.
-  SET o_outcome = 'unknown';
-  CALL find_unknown(v_type, v_id_sql, o_detail);
-  IF o_detail IS NOT NULL THEN LEAVE this; END IF;
-
-  CALL pin_related(p_fence, v_type, v_is_whole, v_queues, io_stored);
+  UPDATE pending_slots SET is_deferred = v_defers WHERE fence = p_fence AND type = v_type;
+  CALL store_keys(p_fence, v_type, 'SELECT ''?'' AS k, ''*'' AS id', false, io_stored);
+  CALL store_keys(p_fence, v_type, v_keys_sql, true, io_stored);
+  COMMIT AND CHAIN;
+  IF NOT v_defers THEN
+    SET o_outcome = 'unknown';
+    CALL freeze_parts(p_fence, v_hash, o_detail, io_stored);
+    IF o_detail IS NOT NULL THEN LEAVE this; END IF;
+  END IF;
   CALL build_digest_sql(v_type, v_is_whole, v_digest_sql);
   UPDATE part SET digest_sql = v_digest_sql WHERE fence = p_fence AND hash = v_hash;
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);

@@ -36,6 +36,7 @@ BEGIN
     CALL end_pins(v_expired, 'changed', CONCAT('the guard of ', p_type, ' was replaced or removed'));
   UNTIL v_expired IS NULL END REPEAT;
   DELETE FROM node WHERE type = v_key;
+  DELETE FROM node_rule WHERE type = v_key;
   COMMIT;
 END //
 
@@ -68,6 +69,11 @@ CREATE PROCEDURE lease_guard.add_node(
   VALUES (p_type, p_no, p_parent, p_role, p_schema, p_table, p_foreign_key, p_protects, p_triggers, p_is_owned,
           p_column_names, p_column_kinds, p_key_size, p_key_sql, p_on_sql) //
 
+DROP PROCEDURE IF EXISTS lease_guard.add_node_rule //
+CREATE PROCEDURE lease_guard.add_node_rule(p_type text, p_no int, p_trigger_count int, p_digested text, p_cascades text)
+SQL SECURITY INVOKER
+  INSERT INTO node_rule VALUES (p_type, p_no, p_trigger_count, p_digested, p_cascades) //
+
 -- Follows the triggers and the nodes. Raises LE020 if the tables are not those that the script was written for.
 DROP PROCEDURE IF EXISTS lease_guard.complete_guard //
 CREATE PROCEDURE lease_guard.complete_guard(p_type varchar(64), p_definition char(8), p_id_sql text)
@@ -89,6 +95,8 @@ BEGIN
     SELECT p_type, j.ord - 1, ''
       FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', 4096), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j;
   END IF;
+  CALL run_sql(CONCAT('CREATE OR REPLACE DEFINER = CURRENT_USER SQL SECURITY DEFINER VIEW lease_guard.probe_',
+                      LEFT(SHA2(p_type, 256), 16), ' AS SELECT no FROM lease_guard.slot'));
   UPDATE guard SET definition = p_definition, id_sql = p_id_sql WHERE type = p_type;
   COMMIT;
   CALL find_damage(p_type, v_table, v_code, v_finding);
@@ -106,6 +114,7 @@ BEGIN
   REPEAT
     SELECT MAX(guard_key) INTO v_key FROM guards
      WHERE type = p_type AND COALESCE(table_schema, p_schema) = p_schema AND NOT guard_key <=> p_kept;
+    CALL run_sql(COALESCE(CONCAT('DROP VIEW IF EXISTS lease_guard.probe_', LEFT(SHA2(v_key, 256), 16)), 'DO 0'));
     DELETE FROM slot WHERE type = CAST(v_key AS BINARY);
     DELETE FROM guard WHERE type = v_key;
     DELETE FROM home WHERE type = v_key;

@@ -26,36 +26,41 @@ BEGIN
 END //
 
 -- Locks each slot once, after the keys were committed. Earlier edits have then ended, and later ones find the keys.
--- Raises a lock timeout if an edit stays open. Polling delays no editor, but overlapping edits can starve it; with
--- p_queues it waits for a slot instead, and that slot's editors wait behind it for up to a second.
-DROP PROCEDURE IF EXISTS lease_guard.enter_slots //
-CREATE PROCEDURE lease_guard.enter_slots(p_type varbinary(64), p_fence bigint, p_slots text, p_queues boolean)
+-- Leaves in io_slots those that edits keep locked for about a second. Polling delays no editor, but overlapping edits
+-- can starve it; with p_queues it waits for a slot instead, and that slot's editors wait behind it.
+DROP PROCEDURE IF EXISTS lease_guard.lock_slots //
+CREATE PROCEDURE lease_guard.lock_slots(p_type varbinary(64), p_fence bigint, INOUT io_slots text, p_queues boolean)
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_rounds_left int DEFAULT IF(p_queues, 200, 10);
+  DECLARE v_until datetime(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL 1 SECOND;
   DECLARE v_no smallint;
+  DECLARE EXIT HANDLER FOR 1205, 1213 ROLLBACK AND CHAIN;
 
-  WHILE p_slots IS NOT NULL DO
-    CALL update_free_slots(p_type, p_fence, true, p_slots);
-    SET v_rounds_left = v_rounds_left - 1, v_no = SUBSTRING_INDEX(p_slots, ',', 1);
-    IF p_slots IS NOT NULL AND v_rounds_left = 0 THEN
-      SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'a transaction that has edited the tables is still open';
-    ELSEIF p_slots IS NOT NULL AND p_queues THEN
+  CALL update_free_slots(p_type, p_fence, true, io_slots);
+  WHILE io_slots IS NOT NULL AND v_rounds_left > 1 AND UTC_TIMESTAMP(6) < v_until DO
+    SET v_rounds_left = v_rounds_left - 1, v_no = SUBSTRING_INDEX(io_slots, ',', 1);
+    IF p_queues THEN
       SELECT MAX(no) INTO v_no FROM slot WHERE type = p_type AND no = v_no FOR UPDATE;
-    ELSEIF p_slots IS NOT NULL THEN
+    ELSE
       DO SLEEP(0.01);
     END IF;
+    CALL update_free_slots(p_type, p_fence, true, io_slots);
   END WHILE;
 END //
 
--- Takes a final pin out of the slots, which returns their edits to the fast path. Locked slots stay for a later call.
+DROP PROCEDURE IF EXISTS lease_guard.find_slots //
+CREATE PROCEDURE lease_guard.find_slots(p_type varchar(64), p_fence bigint, OUT o_slots text) SQL SECURITY INVOKER
+  SELECT GROUP_CONCAT(no) INTO o_slots FROM slot
+   WHERE type = CAST(p_type AS BINARY) AND fences <> '' AND LOCATE(CONCAT(',', p_fence, ','), CONCAT(',', fences)) > 0 //
+
+-- Takes a pin out of the slots, which returns their edits to the fast path. Locked slots stay for a later call.
 DROP PROCEDURE IF EXISTS lease_guard.leave_slots //
 CREATE PROCEDURE lease_guard.leave_slots(p_type varchar(64), p_fence bigint) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_slots text;
 
-  SELECT GROUP_CONCAT(no) INTO v_slots FROM slot
-   WHERE type = CAST(p_type AS BINARY) AND fences <> '' AND LOCATE(CONCAT(',', p_fence, ','), CONCAT(',', fences)) > 0;
+  CALL find_slots(p_type, p_fence, v_slots);
   IF v_slots IS NOT NULL THEN
     CALL update_free_slots(p_type, p_fence, false, v_slots);
   END IF;

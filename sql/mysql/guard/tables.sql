@@ -47,7 +47,7 @@ CREATE TABLE IF NOT EXISTS lease_guard.node (
   type         varchar(64),
   no           int,
   parent       int,
-  role         varchar(9) NOT NULL COMMENT 'root, child or reference',
+  role         varchar(9) NOT NULL COMMENT 'root, child, reference, or cascade: a table whose edits can cascade to the parent',
   table_schema varchar(64) NOT NULL,
   table_name   varchar(64) NOT NULL,
   foreign_key  varchar(64) NOT NULL COMMENT 'empty for the root and for named links',
@@ -60,6 +60,16 @@ CREATE TABLE IF NOT EXISTS lease_guard.node (
   key_sql      text COMMENT 'its key, from the parent or from j.id; NULL if an earlier node has the same',
   on_sql       text NOT NULL COMMENT 'joins it to the parent, or to j',
   joins_sql    mediumtext COMMENT 'all joins from t0 to it',
+  PRIMARY KEY (type, no)
+) ENGINE = InnoDB //
+
+-- More about a node. Those of release 0.3.0 lack it: they have three triggers, and all columns of a related table.
+CREATE TABLE IF NOT EXISTS lease_guard.node_rule (
+  type          varchar(64),
+  no            int,
+  trigger_count int NOT NULL COMMENT 'on its table',
+  digested      text COMMENT 'JSON: the columns of the digest; NULL: all',
+  cascades      text NOT NULL COMMENT 'JSON: the cascading foreign keys of its table that change no covered row unseen',
   PRIMARY KEY (type, no)
 ) ENGINE = InnoDB //
 
@@ -139,7 +149,7 @@ CREATE TABLE IF NOT EXISTS lease_guard.part (
   type       varchar(64) NOT NULL,
   ids        longtext COMMENT 'NULL: the whole table',
   begun_at   datetime(6) NOT NULL,
-  digest_sql mediumtext COMMENT 'NULL until all its rows are frozen',
+  digest_sql mediumtext COMMENT 'NULL until its rows are frozen, or left to the seal',
   PRIMARY KEY (fence, hash)
 ) ENGINE = InnoDB //
 
@@ -150,6 +160,24 @@ CREATE TABLE IF NOT EXISTS lease_guard.pinned_key (
   resource varchar(1400) COMMENT 'on whose behalf',
   is_root  boolean NOT NULL,
   PRIMARY KEY (fence, hash)
+) ENGINE = InnoDB //
+
+-- The slots that a pin has not locked since it stored keys of theirs.
+CREATE TABLE IF NOT EXISTS lease_guard.pending_slots (
+  fence       bigint,
+  type        varchar(64),
+  slots       text,
+  is_deferred boolean NOT NULL COMMENT 'the seal freezes the rows of all types',
+  PRIMARY KEY (fence, type)
+) ENGINE = InnoDB //
+
+-- What a seal has recorded for witness.sql.
+CREATE TABLE IF NOT EXISTS lease_guard.witness (
+  fence         bigint PRIMARY KEY,
+  since         bigint NOT NULL COMMENT 'in Unix time',
+  tables_hash   char(64) COMMENT 'NULL: only the digest can tell',
+  triggers_hash char(64) NOT NULL,
+  rows_sql      mediumtext NOT NULL
 ) ENGINE = InnoDB //
 
 -- ---- views ----

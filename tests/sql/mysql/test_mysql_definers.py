@@ -81,3 +81,20 @@ def test_role__is_refused_before_any_change_and_found_afterwards(bare_shop, owne
     with pytest.raises(pymysql.MySQLError, match="denied"):
         shop.sql(EDIT)
     assert "definer_denied" in shop.findings()
+
+
+def test_triggers__whose_definer_cannot_use_the_guard_fail_pins_or_edits(bare_shop, owner):
+    """The procedures belong to another login, and go on working."""
+    shop = bare_shop
+    shop.leasectl("guard", "fence", "paid").check(YES)
+    owner("guard", "add", *GUARD).check(YES)
+    pin, later = shop.pin().take([1]), shop.pin()
+    shop.sql("REVOKE EXECUTE ON lease_guard.* FROM owner")
+    with pytest.raises(pymysql.MySQLError, match="denied"):
+        shop.session()(EDIT)
+    shop.sql("REVOKE ALL ON lease_guard.* FROM owner")
+    shop.session()(EDIT)
+    assert (pin.verify(shop.sql), pin.close()) == ("changed", "changed")
+    assert (later.open(), later.rows([2]), shop.findings()) == ("intact", "not_guarded", ["definer_denied"])
+    shop.guard()
+    assert_works(shop)

@@ -7,7 +7,8 @@ import re
 import pymysql
 import pytest
 
-from mysql_guard import LEVELS
+from leasectl import DATA
+from mysql_guard import GUARD, LEVELS
 
 FROZEN = [
     "UPDATE contract SET rate = 60 WHERE id = 1",
@@ -17,7 +18,7 @@ FROZEN = [
     "REPLACE INTO contract VALUES (1, 70, NULL, 1)",
     "INSERT INTO contract (id) VALUES (1) ON DUPLICATE KEY UPDATE rate = 1",
     "UPDATE contract c JOIN album a ON a.id = c.album_id SET c.rate = a.price",
-    "INSERT INTO share VALUES (9, 1, 'Cy')",
+    "INSERT INTO share (id, contract_id) VALUES (9, 1)",
     "UPDATE share SET payee = 'ann' WHERE id = 1",
     "UPDATE share SET contract_id = 1 WHERE id = 2",
     "UPDATE share SET contract_id = NULL WHERE id = 1",
@@ -31,9 +32,9 @@ FROZEN = [
 FROZEN_WITH_THE_TABLE = [
     "UPDATE contract SET rate = 60 WHERE id = 2",
     "INSERT INTO contract VALUES (9, 1, NULL, 1)",
-    "INSERT INTO share VALUES (9, 2, 'Cy')",
+    "INSERT INTO share (id, contract_id) VALUES (9, 2)",
     "UPDATE line SET amount = 1 WHERE id = 2",
-    "INSERT INTO share VALUES (9, NULL, 'Cy')",
+    "INSERT INTO share (id) VALUES (9)",
     "INSERT INTO line VALUES (9, NULL, 1)",
     "UPDATE album SET price = 11 WHERE id = 2",
     "DELETE FROM track WHERE id = 2",
@@ -203,15 +204,25 @@ def test_busy_ending__stops_later_commits_and_keeps_the_rows(shop, state, verdic
     assert (pin.close(), shop.sql.tries(EDIT), pin.verify(shop.sql)) == (verdict, True, state)
 
 
-def test_changes_without_a_trigger__are_found_by_the_digest(shop):
-    shop.database.script(
-        "CREATE TABLE payee (name varchar(40) PRIMARY KEY); INSERT INTO payee VALUES ('Ann'), ('Bo');"
-        "ALTER TABLE share ADD FOREIGN KEY (payee) REFERENCES payee (name) ON DELETE CASCADE ON UPDATE CASCADE"
-    )
-    for change in ("UPDATE payee SET name = 'Anne' WHERE name = 'Ann'", "TRUNCATE line", "DELETE FROM payee"):
-        pin = shop.pin().take([1])
-        shop.sql(change)
-        assert (pin.verify(shop.sql, compares=False), pin.verify(shop.sql), pin.close()) == ("intact", *["changed"] * 2)
+def test_rejection__under_a_whole_table_names_the_row_if_the_edit_has_its_key(shop):
+    shop.pin().take(None)
+    edits = "INSERT INTO contract (id) VALUES (9)", "DELETE FROM share WHERE id = 2", "DELETE FROM line"
+    assert [shop.sql.refusal(edit).split()[0] for edit in edits] == ["contract/9", "contract/2", "contract/*"]
+
+
+def test_listed_columns__of_a_related_table_leave_its_others_editable(bare_shop):
+    shop = bare_shop
+    shop.sql("ALTER TABLE share ADD is_paid boolean")
+    lines = shop.guard(*GUARD, "--columns", "share.payee")
+    assert [line["detail"] for line in lines if line["table"].endswith(".share")] == [
+        "INSERT, DELETE, UPDATE of payee and keys (contract_id = contract.id)",
+        "UPDATE of is_paid",
+    ]
+    pin = shop.pin().take([1])
+    assert passing(shop) == FROZEN_WITH_THE_TABLE + FREE
+    shop.sql("UPDATE share SET is_paid = true")
+    assert (pin.verify(shop.sql), pin.close()) == ("intact", "unchanged")
+    assert "not in the guard" in shop.leasectl("guard", "add", *GUARD, "--columns", "payout.amount").check(DATA).err
 
 
 def test_calls__check_their_arguments_and_leave_the_session_as_it_was(shop):
@@ -257,6 +268,8 @@ def test_old_pins__are_purged_behind_a_floor(shop):
         "pinned_type",
         "part",
         "pinned_key",
+        "pending_slots",
+        "witness",
         "slot WHERE fences <> ''",
     ):
         assert shop.sql(f"SELECT * FROM lease_guard.{table}") == []

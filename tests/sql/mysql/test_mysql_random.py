@@ -1,7 +1,7 @@
 # ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 30
 """Random edits of random schemas, in a database with a pin, a guarded one without, and one without a guard.
 
-The guard changes no statement's effect unless it refuses it, it misses no change, and it refuses only an edit of a row
+The guard changes no statement's effect unless it refuses it, it admits no change, and it refuses only an edit of a row
 that links connect to the pinned one. Replay with LEASE_TEST_SEED.
 """
 
@@ -17,6 +17,7 @@ from mysql_guard import SIGNALED, Shop
 TABLES = 5
 IDS = range(1, 7)
 ACTIONS = [None, None, "", "ON DELETE CASCADE ON UPDATE CASCADE", "ON DELETE SET NULL"]  # None: no foreign key
+STRAYS = 2
 
 
 class Schema:
@@ -28,6 +29,10 @@ class Schema:
         self.columns = {table: ["id", "v"] for table in range(TABLES)}
         for n, (parent, is_child, _) in self.links.items():
             self.columns[n if is_child else parent].append(f"k{n}")
+        # Cascading foreign keys that the guard is not told of: from v to any table, or to one outside it.
+        self.columns[TABLES] = ["id", "v"]
+        tables = draw.sample(range(TABLES + 1), draw.randint(0, STRAYS))
+        self.strays = [(one, draw.choice([TABLES, draw.randrange(TABLES)]), draw.choice(ACTIONS[3:])) for one in tables]
 
     def create(self):
         for table, columns in self.columns.items():
@@ -39,16 +44,18 @@ class Schema:
             source, target = (n, parent) if is_child else (parent, n)
             if action is not None:
                 yield f"ALTER TABLE t{source} ADD FOREIGN KEY (k{n}) REFERENCES t{target} (id) {action}"
+        for source, target, action in self.strays:
+            yield f"ALTER TABLE t{source} ADD FOREIGN KEY (v) REFERENCES t{target} (id) {action}"
 
     def guard(self):
         yield from ("t0", "--type", "t", "--columns", "v")
         for n, (parent, is_child, action) in self.links.items():
             named = f"(k{n})=t{parent}(id)" if is_child else f"(id)=t{parent}(k{n})"
-            yield f"--{'child' if is_child else 'reference'}=t{n}{named * (action is None)}"
+            yield f"--{'child' if is_child else 'reference'}=t{n}{named * (action is None or bool(self.strays))}"
 
     def edit(self):
         """A statement, and its row before and after it."""
-        table, row, value = self.draw.randrange(TABLES), self.draw.choice(IDS), self.draw.choice(IDS)
+        table, row, value = self.draw.randrange(TABLES + 1), self.draw.choice(IDS), self.draw.choice(IDS)
         column, values = self.draw.choice(self.columns[table]), self.draw.choices(IDS, k=len(self.columns[table]) - 1)
         update = f"UPDATE t{table} SET {column} = {self.draw.choice([value] * 4 + ['NULL'])} WHERE id = {row}"
         insert = f"INSERT INTO t{table} VALUES ({row}, {', '.join(map(str, values))})"
@@ -76,6 +83,17 @@ class Schema:
                 found[n] = [row for row in rows[n] if row["id"] in ids[n]]
         return {(table, row["id"]): row for table, some in found.items() for row in some}
 
+    def with_sources(self, shop, covered):
+        """Also the rows from which foreign keys lead to these."""
+        keys = [(source, "v", target) for source, target, _ in self.strays]
+        for n, (parent, is_child, action) in self.links.items():
+            keys += [(n, f"k{n}", parent) if is_child else (parent, f"k{n}", n)] * bool(action)
+        rows = {(table, row["id"]): row for table, some in self.rows(shop).items() for row in some}
+        found, count = set(covered), 0
+        while count < (count := len(found)):
+            found |= {(to, rows[one][key]) for one in found & set(rows) for table, key, to in keys if table == one[0]}
+        return found
+
 
 def outcome(shop, statement):
     try:
@@ -92,7 +110,7 @@ def play(schema, pinned, twin, plain, seen):
         return
     assert pin.seal() == "intact"
     first = schema.covered(plain, is_whole)
-    # A cascade fires no trigger, so the frozen rows are known only until the first change.
+    linked = schema.with_sources(plain, first)
     for _ in range(25):
         statement, old, new = schema.edit()
         found = outcome(pinned, statement)
@@ -101,16 +119,16 @@ def play(schema, pinned, twin, plain, seen):
             assert found == outcome(twin, statement) == outcome(plain, statement)
             continue
         seen["refused"] += 1
-        is_intact = schema.covered(plain, is_whole) == first
         for shop in (twin, plain):
             shop.sql("BEGIN")
         assert outcome(twin, statement) == outcome(plain, statement)
-        assert not is_intact or old in first or new in schema.covered(plain, is_whole)
+        assert old in linked or new in schema.covered(plain, is_whole)
         for shop in (twin, plain):
             shop.sql("ROLLBACK")
     assert schema.rows(pinned) == schema.rows(twin) == schema.rows(plain)
-    seen[basis := pin.close()] += 1
-    assert basis == ("unchanged" if schema.covered(plain, is_whole) == first else "changed")
+    assert schema.covered(plain, is_whole) == first
+    assert (pin.verify(pinned.sql), pin.close()) == ("intact", "unchanged")
+    seen["unchanged"] += 1
 
 
 def test_random__the_guard_refuses_what_it_must_and_no_more(any_mysql_server, build):

@@ -1,0 +1,176 @@
+# ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 40
+"""A commit's check of a pin: its cost is constant, and it finds each change that fires no trigger."""
+
+import pytest
+
+from leasectl import NO, YES
+from mysql_guard import GUARD, numbers
+
+LABELS = """
+CREATE TABLE label (id int PRIMARY KEY); INSERT INTO label VALUES (1), (2);
+CREATE TABLE payee (name varchar(40) PRIMARY KEY, memo text, label_id int,
+                    FOREIGN KEY (label_id) REFERENCES label (id) ON DELETE CASCADE);
+INSERT INTO payee VALUES ('Ann', NULL, 1), ('Bo', NULL, 2);
+"""
+CASCADE = "ALTER TABLE share ADD FOREIGN KEY (payee) REFERENCES payee (name) ON DELETE CASCADE ON UPDATE CASCADE"
+
+
+def grow(shop, first, count):
+    rows = numbers(count, first)
+    shop.sql(f"INSERT INTO contract SELECT n, 70, NULL, 1 FROM {rows}")
+    shop.sql(f"INSERT INTO share SELECT n, n, 'Ann' FROM {rows}")
+    shop.sql(f"INSERT INTO line SELECT n, n, 1 FROM {rows}")
+
+
+def cost_of_check(shop, pin):
+    """The rows read and the statements run."""
+    counters = "SHOW SESSION STATUS WHERE variable_name LIKE 'Handler_read%' OR variable_name LIKE 'Com_%'"
+    before = shop.sql(counters)
+    assert pin.verify(shop.sql) == "intact"
+    used = [
+        (name, int(new) - int(old))
+        for (name, old), (_, new) in zip(before, shop.sql(counters), strict=True)
+        if old != new
+    ]
+    return [sum(count for name, count in used if name.startswith(kind)) for kind in ("Handler", "Com")]
+
+
+@pytest.mark.parametrize("is_whole", [False, True])
+def test_check__costs_the_same_for_few_rows_and_many(bare_shop, is_whole):
+    shop, costs = bare_shop, []
+    shop.database.script(LABELS + CASCADE)
+    shop.guard()
+    shop.pins("SET timestamp = UNIX_TIMESTAMP() + 5")  # a table that was just created gets a closer look
+    for first, count in ((10, 30), (40, 3000)):
+        grow(shop, first, count)
+        pin = shop.pin().take(None if is_whole else range(10, first + count))
+        costs.append(min(cost_of_check(shop, pin) for _ in range(2)))
+        assert pin.close() == "unchanged"
+    (rows, statements), (more_rows, more_statements) = costs
+    assert more_rows <= rows + 10 and more_statements == statements and more_rows < 1000
+
+
+def test_harmless_migration__costs_a_session_one_digest(shop):
+    grow(shop, 10, 2000)
+    pin = shop.pin().take(None)
+    shop.sql("ALTER TABLE share ADD pct int")
+    assert cost_of_check(shop, pin)[0] > 6000 and cost_of_check(shop, pin)[0] < 1000
+    shop.sql("TRUNCATE line")
+    assert pin.verify(shop.sql) == "changed"
+
+
+@pytest.mark.parametrize("ids", [[1], None])
+def test_changes_without_a_trigger__fail_the_next_commit(shop, ids):
+    shop.database.script(LABELS + "UPDATE contract SET rate = 70.25")
+    for change in (
+        "TRUNCATE track",
+        "ALTER TABLE contract MODIFY rate decimal(5, 1)",
+        "ALTER TABLE line DROP amount, ADD amount bigint",
+        f"{CASCADE}; UPDATE payee SET name = 'Anne' WHERE name = 'Ann'",
+        "DELETE FROM label",
+    ):
+        pin = shop.pin().take(ids)
+        assert pin.verify(shop.sql) == "intact"
+        shop.database.script(change)
+        assert pin.verify(shop.sql) == pin.close() == "changed", change
+
+
+def test_trigger__that_was_away_for_an_edit_fails_the_next_commit(shop):
+    pin = shop.pin().take([1])
+    name = next(row[0] for row in shop.sql("SHOW TRIGGERS LIKE 'contract'") if row[1] == "UPDATE")
+    text = shop.sql(f"SHOW CREATE TRIGGER {name}")[0][2]
+    for statement in (f"DROP TRIGGER {name}", "UPDATE contract SET rate = 1", text):
+        shop.sql(statement)
+    assert pin.verify(shop.sql) == "changed"
+
+
+def test_truncate__is_found_under_every_kind_of_key(empty_shop):
+    shop = empty_shop
+    kinds = {"varchar(9) CHARACTER SET euckr": "'계''약'", "varbinary(9)": "x'00ff'", "date": "'2026-06-01'"}
+    kinds |= {"decimal(30, 2)": "1234567890123456789012.5", "enum('a', 'b')": "'b'"}
+    shop.sql("CREATE TABLE root (id int PRIMARY KEY, rate int)")
+    shop.sql("INSERT INTO root VALUES (1, 0)")
+    links = []
+    for no, (kind, value) in enumerate(kinds.items()):
+        shop.database.script(f"""
+            ALTER TABLE root ADD k{no} {kind} DEFAULT {value};
+            CREATE TABLE t{no} (`k'``` {kind}, KEY (`k'```)); INSERT INTO t{no} VALUES ({value})""")
+        links += ["--reference", f"t{no}(`k'```)=root(k{no})"]
+    shop.guard("root", "--type", "contract", "--columns", "rate", *links)
+    for no in range(len(kinds)):
+        pin = shop.pin().take([1])
+        shop.sql(
+            shop.sql("SELECT rows_sql FROM lease_guard.witness WHERE fence = %s", pin.fence)[0][0].replace(
+                "FROM probe", "FROM lease_guard.probe"
+            )
+        )
+        assert shop.sql("SELECT @lease_guard_result") == [(1,)]
+        shop.sql(f"TRUNCATE t{no}")
+        assert pin.verify(shop.sql) == pin.close() == "changed"
+
+
+def test_exchanged_partition__fails_the_next_commit(empty_shop):
+    shop = empty_shop
+    shop.database.script("""
+        CREATE TABLE contract (id int PRIMARY KEY, rate int) PARTITION BY HASH (id) PARTITIONS 2;
+        CREATE TABLE next (id int PRIMARY KEY, rate int);
+        INSERT INTO contract VALUES (1, 70), (2, 70); INSERT INTO next VALUES (2, 60)""")
+    assert "partitions" in shop.guard(*GUARD[:5])[-1]["detail"]
+    pin = shop.pin().take([1, 2])
+    shop.sql("ALTER TABLE contract EXCHANGE PARTITION p0 WITH TABLE next")
+    assert pin.verify(shop.sql) == "changed"
+
+
+def test_cascade__is_rejected_where_it_starts_and_only_if_it_would_arrive(shop):
+    shop.database.script(LABELS + CASCADE)
+    found = shop.leasectl("guard", "check", "-o", "json").check(NO).json
+    assert "cascade_not_guarded" in [line["code"] for line in found]
+    before = shop.pin().take([1])
+    assert before.close() == "unchanged"
+
+    shop.guard()
+    assert "cascade_not_guarded" not in shop.findings()
+    pin = shop.pin().take([1])
+    edits = ["DELETE FROM payee WHERE name = '{0}'", "UPDATE payee SET name = 'Cy' WHERE name = '{0}'"]
+    edits += ["DELETE FROM label WHERE id = {1}", "UPDATE payee SET label_id = NULL WHERE name = '{0}'"]
+    for edit in edits:
+        assert shop.sql.refusal(edit.format("Ann", 1)).startswith("contract/1 is in use"), edit
+        assert shop.sql.tries(edit.format("Bo", 2)), edit
+    assert shop.sql.tries("UPDATE payee SET memo = 'seen'") and shop.sql.tries("INSERT INTO label VALUES (3)")
+    assert (pin.digest, pin.close(), len(shop.sql("SHOW TRIGGERS LIKE 'label'"))) == (before.digest, "unchanged", 1)
+    shop.leasectl("guard", "remove", "contract").check(YES)
+    assert shop.sql("SHOW TRIGGERS") == []
+
+
+def test_cascade__that_is_open_when_a_pin_begins_is_followed(bare_shop):
+    shop = bare_shop
+    shop.database.script(LABELS + CASCADE)
+    shop.guard()
+    editor, pin = shop.session().begin(), shop.pin()
+    editor("UPDATE payee SET name = 'Anne' WHERE name = 'Ann'")
+    assert (pin.open(), pin.rows([1])) == ("intact", "busy")
+    editor("COMMIT")
+    assert pin.rows([1]) == "pinned" and not shop.sql.tries("DELETE FROM payee WHERE name = 'Anne'")
+
+
+def test_cascades__through_cycles_second_links_and_shared_columns(empty_shop):
+    shop = empty_shop
+    shop.database.script(f"""
+        CREATE TABLE clerk (id int PRIMARY KEY);
+        CREATE TABLE legacy (id int PRIMARY KEY);
+        CREATE TABLE contract (id int PRIMARY KEY, rate int, up int, clerk int,
+                               FOREIGN KEY (up) REFERENCES contract (id) ON DELETE CASCADE,
+                               FOREIGN KEY (clerk) REFERENCES clerk (id) ON DELETE SET NULL);
+        CREATE TABLE swap (a int, b int, FOREIGN KEY (a) REFERENCES contract (id) ON DELETE CASCADE,
+                           FOREIGN KEY (b) REFERENCES contract (id) ON DELETE CASCADE);
+        CREATE TABLE note (about int, FOREIGN KEY (about) REFERENCES legacy (id) ON UPDATE CASCADE);
+        INSERT INTO clerk VALUES (1); INSERT INTO legacy VALUES (30); INSERT INTO note VALUES (30);
+        INSERT INTO contract SELECT n, 70, IF(n BETWEEN 2 AND 12, n - 1, NULL), 1 FROM {numbers(20)} ORDER BY n;
+        INSERT INTO swap VALUES (12, 19)""")
+    shop.guard(*GUARD[:5], "--child", "swap", "--child", "note(about)")
+    pin = shop.pin().take([12])
+    deletable = [id for id in (1, 11, 19, 20) if shop.sql.tries(f"DELETE FROM contract WHERE id = {id}")]
+    assert deletable == [20] and shop.sql.tries("UPDATE contract SET rate = 1 WHERE id <> 12")
+    assert shop.sql.tries("DELETE FROM clerk") and shop.sql("SHOW TRIGGERS LIKE 'clerk'") == []
+    assert not shop.sql.tries("UPDATE legacy SET id = 12")
+    assert "cascade_not_guarded" not in shop.findings() and pin.close() == "unchanged"
