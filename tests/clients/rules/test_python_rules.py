@@ -34,7 +34,7 @@ def test_statement__known_words_are_those_of_the_table():
     assert statements.KNOWN == known
 
 
-@pytest.mark.parametrize(("moment", "facts", "expected"), [row for row in rows("checks", 3) if row[0] != "chunk"])
+@pytest.mark.parametrize(("moment", "facts", "expected"), rows("checks", 3))
 def test_check(moment, facts, expected):
     found = checks.checks_at(checks.Moment[moment.upper()], **{one.replace("-", "_"): True for one in words(facts)})
     assert [check.name.lower() for check in found] == words(expected)

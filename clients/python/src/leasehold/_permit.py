@@ -45,7 +45,7 @@ class Permit:
         """Whether each resource was admitted, and on PostgreSQL the id of the transaction."""
         driver, label = sql.driver_of(connection), f"{self.kind}/{self.name} (fence {self.fence})"
         sql.require_transaction(driver)
-        if self.has_pin and (cause := pin.verify(driver, self.fence, self.claim_id, False)):
+        if self.has_pin and (cause := pin.verify(driver, self.fence, self.claim_id, True)):
             raise LeaseLost(f"{label} no longer holds its rows: {cause}")
         try:
             with getattr(connection, "wrap_database_errors", contextlib.nullcontext()):  # Django's own classes

@@ -19,7 +19,6 @@ from .ledger import Event, Fact, Ledger, Transaction
 from .pace import Pace
 
 TRUSTED = 0.9  # of the TTL; the rest is the margin in which a holder stops
-COMPARE_S, COMPARE_SHARE = 5, 0.1  # comparing the pin is costly beyond this time, plus this share of the attempt's
 
 
 @dataclass(frozen=True)
@@ -56,7 +55,7 @@ class Attempt:
         self.basis, self.ledger = Basis(), Ledger(self.kind, repr(self))
         self.pace, self.activity = Pace(repr(self)), Activity(repr(self))
         self.deadline, self.renew_at = asked + terms.ttl * TRUSTED, asked + terms.ttl / 3
-        self.progressed = self._began = clock()
+        self.progressed = clock()
         self.pid: int | None = os.getpid()
         self.loss: str | None = None
         """Why the database took its rows away. The lease itself may still be live."""
@@ -176,7 +175,6 @@ class Attempt:
         read_only = found.is_read_only and not wrote
         if hold is not Hold.HERE:  # the statement may commit, and go on in another transaction
             wrote, read_only = True, False
-        costly = self.basis.compare_s > COMPARE_S + COMPARE_SHARE * (clock() - self._began)
         if (scope := chunk_scope.get()) and route.handle is not scope.handle:
             scope.has_other_commits |= has_written
         if scope is not None and scope.attempt is self:
@@ -184,7 +182,7 @@ class Attempt:
         else:
             deferred = self.pace.is_spent and self.phase < Phase.ENDING
         self.pace.has_deferred |= deferred and wrote
-        checks = checks_at(moment, wrote=wrote, read_only=read_only, costly=costly, deferred=deferred)
+        checks = checks_at(moment, wrote=wrote, read_only=read_only, deferred=deferred)
         with contextlib.ExitStack() as held:
             began = clock()
             with self.refusing():

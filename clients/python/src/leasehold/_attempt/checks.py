@@ -30,7 +30,6 @@ def checks_at(
     snapshot: bool = False,
     wrote: bool = False,
     read_only: bool = False,
-    costly: bool = False,
     deferred: bool = False,
     enclosed: bool = False,
 ) -> list[Check]:
@@ -40,9 +39,9 @@ def checks_at(
         return []
     if moment is Moment.BEGIN:
         return [Check.VERIFY] if snapshot else []
-    if not wrote or deferred:
+    if not wrote:
         return [Check.VERIFY]
-    return [Check.WATCH, Check.VERIFY if costly and moment is Moment.STATEMENT else Check.COMPARE]
+    return [Check.COMPARE] if deferred else [Check.WATCH, Check.COMPARE]
 
 
 class Route(NamedTuple):
@@ -92,8 +91,6 @@ class Basis:
     has_content = False
     """Whether it has guarded rows or a watched query, and so a verdict for the finish."""
     has_pin = has_watches = False
-    compare_s = 0.0
-    """How long the comparisons of its pin have taken."""
 
     def check_snapshot(self, route: Route) -> None:
         """For a transaction that began before the run: raises if it would read values from before the grant."""

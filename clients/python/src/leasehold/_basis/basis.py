@@ -124,14 +124,13 @@ class RunBasis(Basis):
             is_here = bool(pin and is_due and hold is Hold.HERE and pin.is_in(route.driver, found))
             if pin and is_here and not found.is_read_only:
                 pin.verify(route.driver, compare)
-            elif pin and Check.WATCH in checks:  # it may have written
+            elif pin and compare:  # it may have written
                 if sql.dialect(route.driver):
                     pin.follow_failover(found)
                 if compare and hold is Hold.VERDICT:
                     with pin.verified(True):
                         compare = False
                 held.enter_context(pin.verified(compare))
-            self.compare_s = pin.compare_s if pin else 0
             yield is_here
 
     def verdict(self, checks: Container[Check]) -> str | None:

@@ -72,7 +72,7 @@ class Pin:
 
     def __init__(self, database: Database, guards: Mapping[str, str], is_stored: bool) -> None:
         """`guards` has the name of each type's guard."""
-        self.types, self._guards, self.compare_s = sorted(guards), guards, 0.0
+        self.types, self._guards = sorted(guards), guards
         self._database, self._description, self._is_stored = database, database.description, is_stored
         self._other_servers: list[object] = []
         self._wake, self._lock = threading.Event(), threading.Lock()
@@ -121,10 +121,7 @@ class Pin:
             self._database.reconnect()
 
     def verify(self, driver: Any, compare: bool) -> None:
-        began = clock()
-        cause = verify(driver, self._attempt.fence, self._attempt.claim_id, compare)
-        self.compare_s += clock() - began if compare else 0
-        if cause:
+        if cause := verify(driver, self._attempt.fence, self._attempt.claim_id, compare):
             raise self.error_of(cause)
 
     def verified(self, compare: bool) -> AbstractContextManager[None]:

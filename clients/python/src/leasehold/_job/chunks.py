@@ -120,8 +120,9 @@ class _Verified(Basis):
         self, checks: Container[Check], moment: Moment, route: Route, found: sql.Description, hold: Hold
     ) -> Iterator[bool]:
         attempt, scope = self._attempt, chunk_scope.get()
-        is_due = scope is not None and scope.handle in (None, route.handle) and Check.VERIFY in checks
-        if is_due and (cause := pin.verify(route.driver, attempt.fence, attempt.claim_id, False)):
+        compare = Check.COMPARE in checks
+        is_due = scope is not None and scope.handle in (None, route.handle) and (compare or Check.VERIFY in checks)
+        if is_due and (cause := pin.verify(route.driver, attempt.fence, attempt.claim_id, compare)):
             raise LeaseLost(f"{attempt} no longer holds its rows: {cause}")
         yield is_due
 

@@ -147,8 +147,8 @@ public final class Transaction {
     }
 
     /**
-     * Call it last before the commit, with the transaction's connections. If it throws, roll back. For one chunk of
-     * many, pinned rows are not compared if that takes too long; the finish does it.
+     * Call it last before the commit, with the transaction's connections. If it throws, roll back. One chunk of
+     * many is checked like any other transaction.
      */
     public void beforeCommit(Collection<Connection> connections, boolean isChunk) {
         if (refusal != null) {
@@ -170,7 +170,7 @@ public final class Transaction {
                     : new NotCommittedException(lease + " was given up after once(), so it rolls back", null);
         }
         verdict.close();
-        verdict = attempt.beforeCommit(isChunk ? Moment.CHUNK : Moment.TRANSACTION, used, facts);
+        verdict = attempt.beforeCommit(Moment.TRANSACTION, used, facts);
         if (facts.contains(Moment.Fact.WROTE) && attempt.ledger.has(Ledger.Fact.REFUSAL)) {
             throw new NotCommittedException(lease + " cannot commit: one of its writes was refused", null);
         }

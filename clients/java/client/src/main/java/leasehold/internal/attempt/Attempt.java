@@ -215,7 +215,7 @@ public class Attempt {
         }
         long began = Link.now();
         try {
-            verdict = checks.beforeCommit(isJob ? Moment.TRANSACTION : moment, used, all);
+            verdict = checks.beforeCommit(moment, used, all);
         } catch (SQLException error) {
             throw unverified(error);
         }

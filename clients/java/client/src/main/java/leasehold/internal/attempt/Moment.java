@@ -5,16 +5,14 @@ import java.util.Set;
 
 /** When a run's pin and watched queries are checked, and how, as tests/clients/rules/checks.txt decides. */
 public enum Moment {
-    BEGIN, TRANSACTION, CHUNK, STATEMENT, FINISH;
+    BEGIN, TRANSACTION, STATEMENT, FINISH;
 
     public enum Fact {
         /** The transaction is PostgreSQL's, above READ COMMITTED. There a first verify fails after a renewal. */
         SNAPSHOT,
         WROTE,
         READ_ONLY,
-        /** Comparing the pin has taken too much of the attempt's time. */
-        COSTLY,
-        /** It is a job's commit, and leaves the comparisons to a later one. */
+        /** The commit leaves the watched queries to a later one. */
         DEFERRED,
         /** The run ended inside a transaction, so the checks of that commit came after all of the work. */
         ENCLOSED,
@@ -32,9 +30,9 @@ public enum Moment {
         if (facts.contains(Fact.READ_ONLY) || this == BEGIN && !facts.contains(Fact.SNAPSHOT)) {
             return List.of();
         }
-        if (this == BEGIN || !facts.contains(Fact.WROTE) || facts.contains(Fact.DEFERRED)) {
+        if (this == BEGIN || !facts.contains(Fact.WROTE)) {
             return List.of(Check.VERIFY);
         }
-        return List.of(Check.WATCH, this != TRANSACTION && facts.contains(Fact.COSTLY) ? Check.VERIFY : Check.COMPARE);
+        return facts.contains(Fact.DEFERRED) ? List.of(Check.COMPARE) : List.of(Check.WATCH, Check.COMPARE);
     }
 }

@@ -3,11 +3,9 @@ package leasehold.internal.basis;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collection;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import leasehold.BasisChangedException;
 import leasehold.LeaseException;
@@ -25,7 +23,6 @@ import leasehold.internal.link.Link;
 public final class Basis implements Checks {
     /** The least time for which a locked row or a lagging replica is waited for. */
     static final long PATIENCE_MS = 5000;
-    private static final long COMPARING_MS = 5000; // and a tenth of the attempt's time
     private static final Set<String> DISOWNED = Set.of("lost", "revoked", "superseded");
 
     /** What a job compares instead of guarded rows, if no database has any. */
@@ -35,8 +32,6 @@ public final class Basis implements Checks {
     private final Verifier verifier;
     private final Pin pin;
     private final List<Watch> watches;
-    private final long since = Link.now();
-    private final AtomicLong comparedMs = new AtomicLong();
     private volatile String pinned;
     private volatile String change;
     private volatile List<Check> lastChecks = List.of();
@@ -116,11 +111,7 @@ public final class Basis implements Checks {
     }
 
     @Override
-    public Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Fact> known) throws SQLException {
-        Set<Fact> facts = new HashSet<>(known);
-        if (comparedMs.get() > COMPARING_MS + (Link.now() - since) / 10) {
-            facts.add(Fact.COSTLY);
-        }
+    public Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Fact> facts) throws SQLException {
         List<Check> checks = moment.checks(facts);
         for (Connection connection : checks.isEmpty() ? List.<Connection>of() : used) {
             afterBegin(connection); // in case its beginning was not seen, and before the announcement renews
@@ -138,10 +129,8 @@ public final class Basis implements Checks {
         }
         Connection own = facts.contains(Fact.COMMITS_ITSELF) ? null : verifier.chooseFrom(used);
         Borrowed other = own == null ? verifier.borrow() : null;
-        long began = Link.now();
         try {
             refuseFor(verifier.verify(own != null ? own : other.connection, checks.contains(Check.COMPARE)));
-            comparedMs.addAndGet(checks.contains(Check.COMPARE) ? Link.now() - began : 0);
             return own != null ? Verdict.NONE : other;
         } catch (SQLException | RuntimeException error) {
             if (other != null) {

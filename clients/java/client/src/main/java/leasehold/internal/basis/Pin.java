@@ -53,10 +53,11 @@ final class Pin {
 
     /** Pins all rows and returns the digest of their values, which is null for an empty pin. Throws the refusal. */
     String take(long patienceMs) {
+        long until = Link.now() + patienceMs;
         keeper = PinKeeper.keep(keepers, guards, this);
         extendedTo = attempt.deadline();
         String holder = attempt.grant.path("holder").asText();
-        insist("intact", patienceMs, () -> call(SILENCE_MS, "open_pin", Wire.label(attempt.grant), holder, timeLeft()));
+        insist("intact", until, () -> call(SILENCE_MS, "open_pin", Wire.label(attempt.grant), holder, timeLeft()));
         state = State.OPEN;
         int parts = 0;
         for (var type : guards.pinned().entrySet()) {
@@ -67,12 +68,12 @@ final class Pin {
                 String json = all.get(0).equals("*") ? null : part.toString();
                 attempt.activity.text = "pinning rows of " + type.getKey()
                         + (json == null ? "" : ", " + at + " of " + all.size() + " so far");
-                insist("pinned", patienceMs, () -> callOnRows("pin_rows", type.getKey(), json));
+                insist("pinned", until, () -> callOnRows("pin_rows", type.getKey(), json));
             }
         }
         int count = parts;
         attempt.activity.text = "taking the digest of its pinned rows";
-        String digest = insist("intact", patienceMs, () -> callOnRows("seal_pin", count)).detail;
+        String digest = insist("intact", until, () -> callOnRows("seal_pin", count)).detail;
         return isEmpty() ? null : digest;
     }
 
@@ -106,7 +107,7 @@ final class Pin {
     /** The keeper's periodic step. False once the pin needs no more of them. */
     boolean tend() {
         try {
-            if (state == State.OPEN && Link.now() >= retryAt) {
+            if ((state == State.OPEN || state == State.CLOSING && !isAbandoned) && Link.now() >= retryAt) {
                 step();
             }
         } catch (RuntimeException error) {
@@ -118,7 +119,7 @@ final class Pin {
 
     private void step() {
         long deadline = attempt.deadline();
-        if (attempt.hold() == Attempt.Hold.REVOKED) { // closing may take long, and the other pins must not wait
+        if (state == State.OPEN && attempt.hold() == Attempt.Hold.REVOKED) { // the other pins must not wait for it
             isAbandoned = true;
             state = State.CLOSING;
             Link.daemon("leasehold-unpin", this::close).start();
@@ -126,9 +127,10 @@ final class Pin {
             // If the connection has gone silent, there must be time to try another before the pin expires.
             long silenceMs = Math.max(LEAST_SILENCE_MS, Math.min(SILENCE_MS, attempt.terms.ttlMs() / 6));
             String outcome = call((int) silenceMs, "extend_pin", timeLeft()).outcome;
-            if (outcome.equals("intact")) {
+            if (!outcome.equals("busy")) {
                 extendedTo = deadline;
-            } else if (!outcome.equals("busy") && state == State.OPEN) {
+            }
+            if (!outcome.equals("intact") && !outcome.equals("busy") && state == State.OPEN) {
                 attempt.disown("its pin is " + outcome);
             }
         }
@@ -155,9 +157,8 @@ final class Pin {
         }
     }
 
-    private Answer insist(String expected, long patienceMs, Supplier<Answer> call) {
-        long until = Link.now() + patienceMs;
-        long busyUntil = Link.now() + Math.max(patienceMs, Basis.PATIENCE_MS);
+    private Answer insist(String expected, long until, Supplier<Answer> call) {
+        long busyUntil = Math.max(until, Link.now() + Basis.PATIENCE_MS);
         long sayAt = Link.now() + SAY_MS;
         while (true) {
             attempt.check();

@@ -44,14 +44,19 @@ public final class PinKeeper {
         });
     }
 
-    /** A call without a limit on silence does not use the kept connection, because the other pins would wait. */
+    /**
+     * A call without a limit on silence does not use the kept connection, because the other pins would wait. Nor does
+     * one that finds it taken for long, as by the digest of a row with many related ones.
+     */
     <T> T call(int silenceMs, Borrowed.Work<T> work) throws SQLException {
-        if (silenceMs == 0) {
+        if (silenceMs == 0 || !takeTurn(silenceMs / 2)) {
             try (Borrowed own = guards.database().connect(guards.server())) {
+                if (silenceMs > 0) {
+                    own.limitSilence(silenceMs);
+                }
                 return work.on(own.connection);
             }
         }
-        turn.lock();
         try {
             reserved = reserved != null ? reserved : guards.database().connect(guards.server());
             reserved.limitSilence(silenceMs);
@@ -67,6 +72,20 @@ public final class PinKeeper {
                 giveBack();
             }
             turn.unlock();
+        }
+    }
+
+    private boolean takeTurn(long waitMs) {
+        boolean wasInterrupted = Thread.interrupted(); // an interrupted holder must still close its pin
+        try {
+            return turn.tryLock(waitMs, TimeUnit.MILLISECONDS);
+        } catch (InterruptedException interruption) {
+            wasInterrupted = true;
+            return false;
+        } finally {
+            if (wasInterrupted) {
+                Thread.currentThread().interrupt();
+            }
         }
     }
 

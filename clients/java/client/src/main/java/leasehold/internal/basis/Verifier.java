@@ -35,7 +35,7 @@ public final class Verifier {
     /** In a database without a guard, only the gate can check a permit. */
     public static void verify(Permit permit, Connection connection) throws SQLException {
         String cause = Guards.existIn(connection)
-                ? verify(connection, permit.fence(), permit.claimId().toString(), false) : null;
+                ? verify(connection, permit.fence(), permit.claimId().toString(), true) : null;
         if (cause != null) {
             throw new LeaseLostException(permit.kind() + "/" + permit.name() + " (fence " + permit.fence()
                     + ") is no longer held: the database says " + cause, null);
