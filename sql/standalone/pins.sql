@@ -55,6 +55,7 @@ BEGIN
   WITH ended AS (UPDATE lease.pin p SET state = p_state WHERE p.fence = ANY (p_fences) AND p.state = 'held' RETURNING p.fence)
   SELECT ARRAY(SELECT fence FROM ended) INTO v_ended;
   DELETE FROM lease.pin_part x WHERE x.fence = ANY (v_ended);
+  DELETE FROM lease.pin_wait x WHERE x.fence = ANY (v_ended);
   RETURN cardinality(v_ended);
 END
 $$;
@@ -68,7 +69,8 @@ LANGUAGE sql AS $$
        WHERE p.since < now() - interval '1 day' AND p.lease_until < now() - interval '1 day'
          AND p.fence <> ALL ((SELECT lease.verifying_fences())::bigint[])
        ORDER BY p.since LIMIT 100 FOR UPDATE SKIP LOCKED))
-    RETURNING d.fence)
+    RETURNING d.fence),
+  waits AS (DELETE FROM lease.pin_wait w WHERE w.fence = ANY (ARRAY(SELECT fence FROM gone)))
   DELETE FROM lease.admitted_edit e WHERE e.fence = ANY (ARRAY(SELECT fence FROM gone))
 $$;
 
@@ -130,10 +132,10 @@ BEGIN
 END
 $$;
 
--- pin_rows. p_seen is what the type means to the caller's session, or NULL if p_name has a schema.
-CREATE OR REPLACE FUNCTION lease_guard.pin_part(p_fence bigint, p_claim_id text, p_name text, p_seen text, p_ids text,
+-- One try of pin_rows, which keeps no lock if it fails.
+CREATE OR REPLACE FUNCTION lease.try_pin_part(p_fence bigint, p_claim_id text, p_name text, p_seen text, p_ids text,
   OUT outcome text, OUT detail text)
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET lock_timeout = '20ms'
+LANGUAGE plpgsql SET lock_timeout = '20ms'
 SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET jit = off AS $$
 DECLARE
   v_ids constant text[] := lease.parse_ids(p_ids);
@@ -179,6 +181,21 @@ EXCEPTION
   WHEN object_in_use OR SQLSTATE 'LE012' OR SQLSTATE 'LE014' THEN
     outcome := CASE SQLSTATE WHEN 'LE012' THEN 'not_guarded' WHEN 'LE014' THEN 'unknown' ELSE 'busy' END;
     detail := SQLERRM;
+END
+$$;
+
+-- pin_rows. p_seen is what the type means to the caller's session, or NULL if p_name has a schema.
+CREATE OR REPLACE FUNCTION lease_guard.pin_part(p_fence bigint, p_claim_id text, p_name text, p_seen text, p_ids text,
+  OUT outcome text, OUT detail text)
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+BEGIN
+  SELECT * INTO outcome, detail FROM lease.try_pin_part(p_fence, p_claim_id, p_name, p_seen, p_ids);
+  IF outcome <> 'busy' THEN
+    RETURN;
+  ELSIF lease.queue_for_edits(p_fence, (lease.find_guard(coalesce(p_seen, p_name))).key) THEN
+    SELECT * INTO outcome, detail FROM lease.try_pin_part(p_fence, p_claim_id, p_name, p_seen, p_ids);
+    PERFORM lease.pause_queuing(p_fence) WHERE outcome = 'busy';
+  END IF;
 END
 $$;
 

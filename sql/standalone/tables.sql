@@ -143,4 +143,12 @@ CREATE TABLE IF NOT EXISTS lease.fenced_table (
   column_name name NOT NULL
 );
 
+-- A pin that open edits have made busy. Unlogged, because a restart loses the pin anyway.
+CREATE UNLOGGED TABLE IF NOT EXISTS lease.pin_wait (
+  fence      bigint PRIMARY KEY,
+  editors    text[] NOT NULL,   -- the virtual ids of the transactions that must end before it queues
+  queue_ms   int NOT NULL DEFAULT 500,
+  not_before timestamptz NOT NULL DEFAULT '-infinity'
+);
+
 CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
