@@ -85,8 +85,8 @@ def test_seal__finds_what_was_edited_after_its_part(shop):
 def test_edit__after_the_expiry_waits_for_a_close_that_is_comparing(shop):
     pin, editor = shop.pin().take([1], ttl_ms=0), shop.session()
     editor("SET innodb_lock_wait_timeout = 60")
-    slow = "UPDATE lease_guard.part SET digest_sql = REPLACE(digest_sql, ' INTO ', ' + GET_LOCK(''digest'', 60) - 1 INTO ')"
-    shop.sql(slow)
+    slow = " + GET_LOCK('digest', 60) - 1 INTO "
+    shop.sql("UPDATE lease_guard.part SET digest_sql = REPLACE(digest_sql, ' INTO ', %s)", slow)
     shop.sql("DO GET_LOCK('digest', 0)")
     running = "SELECT 1 FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND info LIKE %s"
     with ThreadPoolExecutor() as pool:
