@@ -154,6 +154,7 @@ def test_watch__a_query_that_fails_is_never_unchanged(app):
     assert app.basis() == ["unknown"]
 
 
+@pytest.mark.slow
 def test_watch__that_is_slow_reports_progress(app):
     sleep = "sleep(3.5)" if "psql" not in app.client else "pg_sleep(3.5)::text"
     said = app.run("true", *app.watch(f"SELECT {sleep}")).check(YES).err
