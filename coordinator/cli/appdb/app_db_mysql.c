@@ -96,7 +96,7 @@ static bool connect_to(struct app_mysql *mysql, const struct app_url *url, struc
         return error_set(error, ERROR_FATAL, "app_db_url", "ssl-mode requires TLS, but the server does not offer it");
     /* The commands of `leasectl run` must not inherit the session. */
     (void)fcntl(mysql_get_socket(mysql->connection), F_SETFD, FD_CLOEXEC);
-    return app_mysql_query(mysql, "SET autocommit = 1", NULL, error);
+    return app_mysql_query(mysql, "SET autocommit = 1, @lease_guard_database = DATABASE()", NULL, error);
 }
 
 bool app_mysql_open(const char *url, int deadline_ms, struct app_mysql **ret_mysql, struct error *error) {

@@ -103,7 +103,7 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
                 "(@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
                 "    AND SYSDATE(6) < CAST(@lease_guard_until AS DATETIME(6))) IS NOT TRUE\n"
                 "    AND NOT @lease_guard_restoring <=> 1 THEN\n"
-                "  CALL lease_guard.admit_fence(NEW.%s);\n"
+                "  CALL lease_guard.admit_fence(NEW.%s, DATABASE());\n"
                 "  SET @lease_guard_fence = NEW.%s, @lease_guard_began = NULLIF(@@timestamp, FLOOR(@@timestamp)),\n"
                 "      @lease_guard_until = SYSDATE(6) + INTERVAL 2000 MICROSECOND;\n"
                 "END IF; END",

@@ -16,12 +16,16 @@ static const struct {
     const char *path;
     int added, changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2},   {"guard/scope.sql", 2, 2},       {"guard/edits.sql", 1, 1},
-    {"guard/slots.sql", 1, 2},    {"guard/table_edits.sql", 2, 2}, {"guard/witness.sql", 2, 2},
-    {"guard/freezing.sql", 2, 2}, {"guard/health.sql", 1, 2},      {"guard/digest.sql", 1, 2},
-    {"guard/rows.sql", 1, 2},     {"guard/pins.sql", 1, 2},        {"guard/purge.sql", 1, 2},
-    {"guard/calls.sql", 1, 2},    {"guard/fenced.sql", 2, 2},      {"guard/links.sql", 2, 2},
-    {"guard/reports.sql", 2, 2},  {"guard/setup.sql", 1, 2},       {"gate.sql", 1, 0},
+    {"guard/tables.sql", 1, 2},      {"guard/scope.sql", 2, 2},
+    {"guard/edits.sql", 1, 1},       {"guard/slots.sql", 1, 2},
+    {"guard/table_edits.sql", 2, 2}, {"guard/witness.sql", 2, 2},
+    {"guard/freezing.sql", 2, 2},    {"guard/homes.sql", 2, 2},
+    {"guard/prepared.sql", 2, 2},    {"guard/health.sql", 1, 2},
+    {"guard/digest.sql", 1, 2},      {"guard/rows.sql", 1, 2},
+    {"guard/pins.sql", 1, 2},        {"guard/purge.sql", 1, 2},
+    {"guard/calls.sql", 1, 2},       {"guard/fenced.sql", 2, 2},
+    {"guard/links.sql", 2, 2},       {"guard/reports.sql", 2, 2},
+    {"guard/setup.sql", 1, 2},       {"gate.sql", 1, 0},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";

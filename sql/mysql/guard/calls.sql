@@ -58,6 +58,9 @@ BEGIN
       RESIGNAL;
     END;
 
+    IF p_call <> 'open' THEN
+      CALL find_pin(p_fence, p_claim_id, NULL);
+    END IF;
     CASE p_call
       WHEN 'open' THEN CALL begin_pin(p_fence, p_claim_id, p_name, p_text, p_number, v_outcome, v_detail);
       WHEN 'rows' THEN CALL build_pin(p_fence, p_claim_id, p_name, p_text, NULL, v_outcome, v_detail, v_stored);
@@ -163,6 +166,7 @@ BEGIN
   END;
   CALL require_grant(p_fence, p_claim_id);
   CALL require_argument(p_compares IS NOT NULL, 'compare is true or false');
+  CALL find_pin(p_fence, p_claim_id, NULL);
 
   -- A snapshot that does not show the seal may have shown rows from before they were frozen.
   CALL read_verdict(p_fence, p_claim_id, v_state, v_detail, v_digest);
@@ -193,4 +197,5 @@ BEGIN
     SET v_message = LEFT(CONCAT_WS(': ', v_state, v_detail), 128);
     SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_message;
   END IF;
+  CALL outlast_prepare(p_fence);
 END //

@@ -47,8 +47,9 @@ CREATE PROCEDURE lease_guard.forget_fenced_table(p_schema varchar(64), p_table v
 -- verify for a trigger, which may neither set a savepoint nor roll back. It raises the same errors and takes the same
 -- locks. The expiry is judged by the real time, because a statement's clock stands still and a session can set it.
 DROP PROCEDURE IF EXISTS lease_guard.admit_fence //
-CREATE PROCEDURE lease_guard.admit_fence(p_fence bigint) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.admit_fence(p_fence bigint, p_database varchar(64)) SQL SECURITY INVOKER
 this: BEGIN
+  DECLARE v_pin bigint DEFAULT IF(p_fence < 9007199254740992, p_fence, -1);
   DECLARE v_claim_id, v_state, v_detail, v_digest text;
   DECLARE v_zone varchar(64) DEFAULT @@time_zone;
   DECLARE v_now, v_until datetime(6);
@@ -57,9 +58,10 @@ this: BEGIN
 
   -- The clients' test kits pin nothing.
   IF @lease_guard_test_kit = 1 AND p_fence > 0 THEN LEAVE this; END IF;
+  CALL find_pin(v_pin, NULL, p_database);
   /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-  SELECT p.claim_id INTO v_claim_id FROM pin p WHERE p.fence = p_fence;
-  CALL read_verdict(p_fence, v_claim_id, v_state, v_detail, v_digest);
+  SELECT p.claim_id INTO v_claim_id FROM pin p WHERE p.fence = v_pin;
+  CALL read_verdict(v_pin, v_claim_id, v_state, v_detail, v_digest);
   IF p_fence IS NULL THEN
     SET v_detail = 'a row of a fenced table has no fence';
   ELSEIF v_claim_id IS NULL THEN
@@ -70,22 +72,22 @@ this: BEGIN
     SET v_state = 'lost';
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT locked.state, locked.detail INTO v_state, v_detail FROM verdict locked
-     WHERE locked.fence = p_fence LOCK IN SHARE MODE;
+     WHERE locked.fence = v_pin LOCK IN SHARE MODE;
     SET time_zone = '+00:00';
     SET v_now = SYSDATE(6);
     SET time_zone = v_zone;
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT t.until INTO v_until FROM term t FORCE INDEX (PRIMARY)
-     WHERE t.fence = p_fence AND t.until > v_now LIMIT 1 LOCK IN SHARE MODE;
+     WHERE t.fence = v_pin AND t.until > v_now LIMIT 1 LOCK IN SHARE MODE;
     IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
       -- An ending that this transaction has held up is newer than its snapshot, and is why the renewals stopped.
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
       SELECT COALESCE(latest.ending, 'expired'), IF(latest.ending IS NULL, 'the pin was not extended in time', NULL)
-        INTO v_state, v_detail FROM pin latest WHERE latest.fence = p_fence LOCK IN SHARE MODE;
+        INTO v_state, v_detail FROM pin latest WHERE latest.fence = v_pin LOCK IN SHARE MODE;
     ELSEIF v_state = 'intact' THEN
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
       SELECT MAX(e.detail) INTO v_detail
-        FROM (SELECT l.detail FROM late_edit l WHERE l.no > 64 * p_fence ORDER BY l.no LIMIT 63 LOCK IN SHARE MODE) e;
+        FROM (SELECT l.detail FROM late_edit l WHERE l.no > 64 * v_pin ORDER BY l.no LIMIT 63 LOCK IN SHARE MODE) e;
       SET v_state = IF(v_detail IS NULL, 'intact', 'changed');
     END IF;
   END IF;
@@ -93,6 +95,7 @@ this: BEGIN
     SET v_message = LEFT(CONCAT(v_state, ': ', CONCAT_WS(', ', CONCAT('fence ', p_fence), v_detail)), 128);
     SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_message;
   END IF;
+  CALL outlast_prepare(v_pin);
 END //
 
 -- For leasectl: with p_lists the lines of `guard ls`, and otherwise the findings, in the columns of check_guards.

@@ -41,7 +41,7 @@ BEGIN
 
   WHILE p_fences <> '' DO
     SET v_fence = SUBSTRING_INDEX(p_fences, ',', 1), p_fences = SUBSTRING(p_fences, LENGTH(v_fence) + 2);
-    SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = v_fence FOR UPDATE SKIP LOCKED;
+    CALL try_verdict(v_fence, v_is_locked);
     IF NOT v_is_locked THEN
       SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'a transaction that has verified or met an earlier pin is still open';
     END IF;
@@ -69,38 +69,40 @@ CREATE PROCEDURE lease_guard.begin_pin(p_fence bigint, p_claim_id text, p_run va
                                        p_ttl_ms bigint, OUT o_outcome text, OUT o_detail text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_until datetime(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL p_ttl_ms * 1000 MICROSECOND;
-  DECLARE v_floor, v_highest bigint;
-  DECLARE v_is_taken boolean;
+  DECLARE v_floor bigint;
+  DECLARE v_pin bigint DEFAULT p_fence;
+  DECLARE v_home varchar(64);
   DECLARE v_state, v_detail, v_digest, v_earlier, v_server text;
 
   SELECT fence INTO v_floor FROM fence_floor WHERE singleton = true FOR UPDATE;
   IF v_floor IS NULL THEN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_guard.fence_floor is empty: run leasectl guard add again';
   END IF;
-  CALL read_verdict(p_fence, p_claim_id, v_state, v_detail, v_digest);
-  SELECT COUNT(*) INTO v_is_taken FROM pin WHERE fence = p_fence;
-  SELECT MAX(fence) INTO v_highest FROM pin WHERE run = p_run;
-  SET o_detail = CASE WHEN v_state = 'intact' THEN NULL
-                      WHEN v_is_taken THEN CONCAT('fence ', p_fence, ' was used before')
-                      WHEN v_highest > p_fence THEN CONCAT('the run has the higher fence ', v_highest)
-                      WHEN v_floor >= p_fence THEN CONCAT('pins up to fence ', v_floor, ' were purged') END;
+  CALL find_pin(v_pin, p_claim_id, NULL);
+  CALL read_verdict(v_pin, p_claim_id, v_state, v_detail, v_digest);
+  IF v_state <> 'intact' THEN
+    CALL read_home(v_home);
+    CALL number_pin(p_fence, p_claim_id, p_run, v_home, v_pin, o_detail);
+  END IF;
   SET o_outcome = IF(o_detail IS NULL, 'intact', 'stale');
-  IF o_outcome = 'intact' AND NOT v_is_taken THEN
-    SELECT GROUP_CONCAT(p.fence) INTO v_earlier FROM pin p JOIN verdict v ON v.fence = p.fence
-     WHERE p.run = p_run AND v.ended_at IS NULL;
+  IF o_outcome = 'intact' AND v_state <> 'intact' THEN
+    SELECT GROUP_CONCAT(p.fence) INTO v_earlier
+      FROM pin p JOIN verdict v ON v.fence = p.fence LEFT JOIN pin_home h ON h.fence = p.fence
+     WHERE p.run = p_run AND v.ended_at IS NULL AND (h.home <> v_home) IS NOT TRUE;
     CALL end_pins(v_earlier, 'superseded', CONCAT('by fence ', p_fence));
     CALL read_server(v_server);
     IF @@innodb_flush_log_at_trx_commit NOT IN (1, 3) OR @@log_bin AND @@sync_binlog <> 1 THEN
       SET v_server = CONCAT(v_server, '@', UUID_SHORT() >> 24);
     END IF;
-    INSERT INTO pin VALUES (p_fence, LOWER(p_claim_id), p_run, p_holder, v_server, NULL);
-    INSERT INTO verdict (fence, state) VALUES (p_fence, 'intact');
+    INSERT INTO pin_home VALUES (v_pin, v_home);
+    INSERT INTO pin VALUES (v_pin, LOWER(p_claim_id), p_run, p_holder, v_server, NULL);
+    INSERT INTO verdict (fence, state) VALUES (v_pin, 'intact');
     INSERT INTO late_edit (no)
-    SELECT 64 * p_fence + j.ord - 1
+    SELECT 64 * v_pin + j.ord - 1
       FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', 63), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j;
-    INSERT INTO term (fence, until) VALUES (p_fence, '1000-01-01'), (p_fence, '9999-12-31');
-    CALL add_term(p_fence, v_until);
-    INSERT INTO pinned_key VALUES (p_fence, REPEAT(0x00, 16), NULL, false), (p_fence, REPEAT(0xFF, 16), NULL, false);
+    INSERT INTO term (fence, until) VALUES (v_pin, '1000-01-01'), (v_pin, '9999-12-31');
+    CALL add_term(v_pin, v_until);
+    INSERT INTO pinned_key VALUES (v_pin, REPEAT(0x00, 16), NULL, false), (v_pin, REPEAT(0xFF, 16), NULL, false);
   END IF;
 END //
 
@@ -170,15 +172,18 @@ CREATE PROCEDURE lease_guard.lock_verdict(p_fence bigint, p_ending text) SQL SEC
 BEGIN
   DECLARE v_is_locked boolean;
 
-  SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = p_fence FOR UPDATE SKIP LOCKED;
+  CALL try_verdict(p_fence, v_is_locked);
   IF NOT v_is_locked THEN
     UPDATE pin SET ending = IF(ending = 'revoked', ending, p_ending) WHERE fence = p_fence;
     COMMIT AND CHAIN;
     BEGIN
-      DECLARE EXIT HANDLER FOR 1205, 1213
-        SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'an open transaction is in the way; later ones are refused';
+      DECLARE EXIT HANDLER FOR 1205, 1213 SET v_is_locked = false;
       SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = p_fence FOR UPDATE;
+      CALL try_verdict(p_fence, v_is_locked);
     END;
+  END IF;
+  IF NOT v_is_locked THEN
+    SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'an open transaction is in the way; later ones are refused';
   END IF;
 END //
 
@@ -210,15 +215,14 @@ BEGIN
   SET o_outcome = IF(o_outcome = 'ended', 'unchanged', o_outcome);
 END //
 
--- Outcomes: revoked, none. Locks: the verdict, so it waits for open results. A run has at most one intact pin.
+-- Outcomes: revoked, none. Locks: the verdict, so it waits for open results.
 DROP PROCEDURE IF EXISTS lease_guard.revoke_run //
 CREATE PROCEDURE lease_guard.revoke_run(p_run varbinary(1300), OUT o_outcome text, OUT o_detail text)
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_fence bigint;
 
-  SELECT MAX(p.fence) INTO v_fence FROM pin p JOIN verdict v ON v.fence = p.fence
-   WHERE p.run = p_run AND v.state = 'intact';
+  CALL find_run(p_run, v_fence);
   IF v_fence IS NOT NULL THEN
     CALL lock_verdict(v_fence, 'revoked');
   END IF;

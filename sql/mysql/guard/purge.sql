@@ -14,7 +14,7 @@ this: BEGIN
     UPDATE pinned_type SET is_in_slots = true WHERE fence = p_fence;
     LEAVE this;
   END IF;
-  UPDATE fence_floor SET fence = GREATEST(fence, p_fence) WHERE singleton = true;
+  CALL raise_floor(p_fence);
   COMMIT AND CHAIN;
   SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = p_fence FOR UPDATE SKIP LOCKED;
   IF NOT v_is_locked THEN LEAVE this; END IF;
@@ -29,6 +29,7 @@ this: BEGIN
     DELETE FROM term WHERE fence = p_fence;
     DELETE FROM late_edit WHERE no BETWEEN 64 * p_fence AND 64 * p_fence + 63 ORDER BY no LIMIT 64;
     DELETE FROM verdict WHERE fence = p_fence;
+    DELETE FROM pin_home WHERE fence = p_fence;
     DELETE FROM pin WHERE fence = p_fence;
   END IF;
 END //

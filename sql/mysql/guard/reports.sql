@@ -45,7 +45,7 @@ BEGIN
       LEAVE pins;
     ELSEIF v_free = 0 THEN
       CALL name_verifier(v_session, v_remedy);
-      SELECT p.run, p.holder, p.fence, v_session, v_remedy FROM intact_pins p WHERE p.fence = v_fence;
+      SELECT p.run, p.holder, p.fence % 9007199254740992 AS fence, v_session, v_remedy FROM intact_pins p WHERE p.fence = v_fence;
     END IF;
   END LOOP;
 END //
@@ -53,9 +53,15 @@ END //
 -- The first edits that were admitted after a pin of the run had expired, and the changes that ended its pins.
 DROP PROCEDURE IF EXISTS lease_guard.find_late_edits //
 CREATE PROCEDURE lease_guard.find_late_edits(p_run varbinary(1300))
-  SELECT e.detail FROM pin p JOIN late_edit e ON e.no BETWEEN 64 * p.fence AND 64 * p.fence + 63
-   WHERE p.run = p_run AND e.detail IS NOT NULL
+BEGIN
+  DECLARE v_home varchar(64);
+
+  CALL read_home(v_home);
+  WITH own AS (SELECT p.fence FROM pin p LEFT JOIN pin_home h ON h.fence = p.fence
+                WHERE p.run = p_run AND (h.home <> v_home) IS NOT TRUE)
+  SELECT e.detail FROM own p JOIN late_edit e ON e.no BETWEEN 64 * p.fence AND 64 * p.fence + 63
+   WHERE e.detail IS NOT NULL
   UNION
-  SELECT v.detail FROM pin p JOIN verdict v ON v.fence = p.fence
-   WHERE p.run = p_run AND v.state = 'changed' AND v.detail IS NOT NULL
-  LIMIT 20 //
+  SELECT v.detail FROM own p JOIN verdict v ON v.fence = p.fence WHERE v.state = 'changed' AND v.detail IS NOT NULL
+  LIMIT 20;
+END //

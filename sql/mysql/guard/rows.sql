@@ -46,7 +46,7 @@ BEGIN
     FROM intact_pins p STRAIGHT_JOIN pinned_type t ON t.fence = p.fence AND t.type = p_type
    WHERE p.fence <> p_fence AND t.is_whole <> p_is_whole;
   IF o_holder IS NULL THEN
-    CALL end_pins(v_expired, 'superseded', CONCAT('by fence ', p_fence));
+    CALL end_pins(v_expired, 'superseded', CONCAT('by fence ', p_fence % 9007199254740992));
   END IF;
 END //
 
@@ -55,24 +55,25 @@ DROP PROCEDURE IF EXISTS lease_guard.meet_rivals //
 CREATE PROCEDURE lease_guard.meet_rivals(p_fence bigint, p_type varchar(64), p_keys_sql mediumtext,
                                          OUT o_higher bigint) SQL SECURITY INVOKER
 BEGIN
+  DECLARE v_granted bigint DEFAULT p_fence % 9007199254740992;
   DECLARE v_candidates mediumtext;
 
   SELECT GROUP_CONCAT(c.fence) INTO v_candidates
-    FROM (SELECT fence FROM pinned_type WHERE type = p_type AND fence > p_fence
+    FROM (SELECT fence FROM pinned_type WHERE type = p_type AND fence > v_granted AND fence % 9007199254740992 > v_granted
           UNION ALL
           SELECT v.fence FROM verdict v STRAIGHT_JOIN pinned_type t ON t.fence = v.fence AND t.type = p_type
-           WHERE v.ended_at IS NULL AND v.fence < p_fence) c;
+           WHERE v.ended_at IS NULL AND v.fence % 9007199254740992 < v_granted) c;
   IF v_candidates IS NOT NULL THEN
     CALL run_sql(CONCAT(
-      'SELECT MAX(k.fence), GROUP_CONCAT(DISTINCT k.fence) INTO @lease_guard_high, @lease_guard_result',
+      'SELECT MAX(k.fence % 9007199254740992), GROUP_CONCAT(DISTINCT k.fence) INTO @lease_guard_high, @lease_guard_result',
       ' FROM (SELECT UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)) AS hash FROM (', p_keys_sql, ') s',
       ' LIMIT 10000) h STRAIGHT_JOIN JSON_TABLE(''[', v_candidates, ']'',',
       ' ''$[*]'' COLUMNS (fence bigint PATH ''$'')) c',
       ' STRAIGHT_JOIN pinned_key k ON k.fence = c.fence AND k.hash = h.hash'));
-    IF @lease_guard_high > p_fence THEN
+    IF @lease_guard_high > v_granted THEN
       SET o_higher = @lease_guard_high;
     ELSE
-      CALL end_pins(@lease_guard_result, 'superseded', CONCAT('by fence ', p_fence));
+      CALL end_pins(@lease_guard_result, 'superseded', CONCAT('by fence ', v_granted));
     END IF;
   END IF;
 END //

@@ -87,7 +87,7 @@ CREATE TABLE IF NOT EXISTS lease_guard.slot (
 
 -- ---- pins ----
 
--- The highest purged fence. open_pin locks this row.
+-- The highest purged fence of the pins without a home. open_pin locks this row.
 CREATE TABLE IF NOT EXISTS lease_guard.fence_floor (singleton boolean PRIMARY KEY, fence bigint NOT NULL)
 ENGINE = InnoDB //
 INSERT IGNORE INTO lease_guard.fence_floor VALUES (true, 0) //
@@ -102,6 +102,14 @@ CREATE TABLE IF NOT EXISTS lease_guard.pin (
   ending   varchar(10) COMMENT 'revoked or ended',
   KEY (run)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
+-- Databases can serve separate coordinators, whose fences and run names have nothing to do with each other. A pin's home
+-- is the database that its holder connects to. Without one, it competes with all of the server's pins.
+-- If a pin of another home has the fence, a multiple of 2^53 is added to it, in this and all other tables.
+CREATE TABLE IF NOT EXISTS lease_guard.pin_home (fence bigint PRIMARY KEY, home varchar(64)) ENGINE = InnoDB //
+
+CREATE TABLE IF NOT EXISTS lease_guard.home_floor (home varchar(64) PRIMARY KEY, fence bigint NOT NULL)
+ENGINE = InnoDB //
 
 -- Whatever ends a pin updates this row, and verify share-locks it. Every state but intact is final.
 CREATE TABLE IF NOT EXISTS lease_guard.verdict (
@@ -205,7 +213,7 @@ SELECT p.fence, CONVERT(p.run USING utf8mb4) COLLATE utf8mb4_bin AS run, p.holde
 
 -- A run that pins no rows, for the sake of a fenced table, has one row without a resource.
 CREATE OR REPLACE VIEW lease_guard.pinned AS
-SELECT k.resource, p.run, p.holder, p.fence, p.until,
+SELECT k.resource, p.run, p.holder, p.fence % 9007199254740992 AS fence, p.until,
        (SELECT MAX(g.name) FROM lease_guard.pinned_type t JOIN lease_guard.guards g ON g.guard_key = t.type
          WHERE t.fence = p.fence AND g.type = SUBSTRING_INDEX(k.resource, '/', 1)) AS guard
   FROM lease_guard.intact_pins p STRAIGHT_JOIN lease_guard.pinned_key k ON k.fence = p.fence

@@ -1,6 +1,7 @@
 # ctest: LABEL mariadb,slow TIMEOUT 900 TAKES 40
 """A commit's check of a pin: its cost is constant, and it finds each change that fires no trigger."""
 
+import pymysql
 import pytest
 
 from leasectl import NO, YES
@@ -174,3 +175,24 @@ def test_cascades__through_cycles_second_links_and_shared_columns(empty_shop):
     assert shop.sql.tries("DELETE FROM clerk") and shop.sql("SHOW TRIGGERS LIKE 'clerk'") == []
     assert not shop.sql.tries("UPDATE legacy SET id = 12")
     assert "cascade_not_guarded" not in shop.findings() and pin.close() == "unchanged"
+
+
+@pytest.mark.parametrize("is_fenced", [False, True])
+def test_prepared_result__holds_up_endings_and_late_edits(shop, is_fenced):
+    shop.sql("CREATE TABLE paid (fence bigint)")
+    if is_fenced:
+        shop.leasectl("guard", "fence", "paid").check(YES)
+    pin, results, editor, successor = shop.pin().take([1]), shop.session(), shop.session(), shop.pin()
+    results("XA START 'r'")
+    assert is_fenced or pin.verify(results) == "intact"
+    for statement in (f"INSERT INTO paid VALUES ({pin.fence})", "XA END 'r'", "XA PREPARE 'r'"):
+        results(statement)
+    try:
+        editor("SET innodb_lock_wait_timeout = 1, timestamp = UNIX_TIMESTAMP() + 3000")  # to it, the pin has expired
+        with pytest.raises(pymysql.MySQLError, match="Lock wait"):
+            editor("UPDATE contract SET rate = 60 WHERE id = 1")
+        assert (pin.extend(700_000), successor.open(), successor.rows([1])) == ("intact", "intact", "busy")
+        assert shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run)[0][0] == "busy"
+    finally:
+        results("XA COMMIT 'r'")
+    assert shop.pins("CALL lease_guard.revoke_pin(%s)", pin.run) == [("revoked", "1")]

@@ -145,3 +145,28 @@ def test_shared_table__serves_each_databases_guard(shop, twin):
     assert (shop.sql.tries(price.format(2)), pin.close()) == (False, "unchanged")
     twin.leasectl("guard", "remove", "contract").check(YES)
     assert shop.sql("SHOW TRIGGERS") == []
+
+
+@pytest.mark.slow
+def test_separate_coordinators__may_use_the_same_fences_and_run_names(shop, twin):
+    twin.guard()
+    for one in (shop, twin):
+        one.sql("CREATE TABLE paid (fence bigint)")
+        one.leasectl("guard", "fence", "paid").check(YES)
+        one.pins("SET @lease_guard_database = DATABASE()")
+    first, second = (one.pin(run="settlement/june", fence=7).take([1], name_in(one)) for one in (shop, twin))
+    assert (first.verify(shop.sql), second.verify(twin.sql)) == ("intact", "intact")
+    assert shop.sql("SELECT fence FROM lease_guard.pinned") == [(7,), (7,)]
+    assert twin.pin(fence=7).open() == "stale"
+    assert "several databases" in shop.sql.refusal("CALL lease_guard.revoke_pin('settlement/june')")
+    twin.sql("INSERT INTO paid VALUES (7)")
+
+    successor = twin.pin(fence=900).take([1], name_in(twin))
+    assert (second.extend(), first.extend()) == ("superseded", "intact")
+    assert twin.sql.refusal("INSERT INTO paid VALUES (7)") and not shop.sql.refusal("INSERT INTO paid VALUES (7)")
+    assert twin.pins("CALL lease_guard.revoke_pin('settlement/june')") == [("none", None)]
+    assert (successor.close(), shop.sql.tries(EDIT), twin.sql.tries(EDIT)) == ("unchanged", False, True)
+
+    twin.pins("SET timestamp = UNIX_TIMESTAMP() + 4000")
+    twin.pins("CALL lease_guard.revoke_pin('nobody')")
+    assert (twin.pin(fence=8).open(), shop.pin(fence=8).open()) == ("stale", "intact")

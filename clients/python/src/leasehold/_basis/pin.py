@@ -207,6 +207,8 @@ class Pin:
 
         def send(driver: Any) -> tuple[Any, ...]:
             if sql.dialect(driver) == sql.MYSQL:
+                if routine == "open_pin":  # a procedure cannot see it
+                    sql.rows(driver, "SET @lease_guard_database = DATABASE()")
                 return sql.select(driver, f"CALL {call}", *values)
             if self._description.sees_commits:  # one statement, so a paused holder keeps no lock
                 return sql.select(driver, f"SELECT * FROM {call}", *values)

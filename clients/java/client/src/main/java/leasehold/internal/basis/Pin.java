@@ -199,8 +199,12 @@ final class Pin {
     private Answer call(int silenceMs, String routine, Object... more) {
         Object[] arguments = Stream.concat(Stream.of(attempt.fence(), attempt.claimId()), Stream.of(more)).toArray();
         try {
-            List<String> row = keeper.call(silenceMs,
-                    connection -> Dialect.call(connection, "lease_guard." + routine, arguments).get(0));
+            List<String> row = keeper.call(silenceMs, connection -> {
+                if (guards.dialect() == Dialect.MYSQL && routine.equals("open_pin")) { // a procedure cannot see it
+                    Dialect.query(connection, "SET @lease_guard_database = DATABASE()");
+                }
+                return Dialect.call(connection, "lease_guard." + routine, arguments).get(0);
+            });
             return new Answer(row.get(0), row.get(1));
         } catch (SQLException error) {
             throw new LeaseException(attempt + ": lease_guard." + routine + " failed: " + error.getMessage(), error);
