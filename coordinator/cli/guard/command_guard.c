@@ -77,22 +77,22 @@ static void show_progress(void *cli, const char *text) {
     cli_note(cli, "%s", text);
 }
 
-static bool warn_of_subscribers(struct cli *cli, struct db *db, struct error *error) {
+static bool mind_subscribers(struct cli *cli, struct db *db, struct error *error) {
+    static const char advice[] = "a publication FOR ALL TABLES will include the guard's tables. A subscriber stops "
+                                 "until it has them too, so run this command there first";
     struct db_result *rows = NULL;
-    if (!db_query_text(db, "SELECT 1 FROM pg_catalog.pg_publication WHERE puballtables", NULL, &rows, error))
-        return false;
-    if (db_rows(rows) > 0)
-        cli_note(cli, "a publication FOR ALL TABLES will include the guard's tables. A subscriber stops until it has "
-                      "them too, so run this command there first");
+    bool is_ok =
+        db_query_text(db, embedded_query("guard_subscribers"), NULL, &rows, error) &&
+        (db_rows(rows) == 0 || guard_sql_mind_readers(cli, strcmp(db_text(rows, 0, 0, NULL), "0") != 0, advice, error));
     db_result_free(rows);
-    return true;
+    return is_ok;
 }
 
 /* A dry run's installation is rolled back. Any other commits first, so that its locks do not last. */
 static bool install(struct cli *cli, struct db *db, bool is_dry, struct error *error) {
     struct buf sql = BUF_INIT;
     bool is_ok = guard_sql_install(&sql, db, error) &&
-                 (sql.size == 0 || (warn_of_subscribers(cli, db, error) && db_execute(db, buf_text(&sql), error))) &&
+                 (sql.size == 0 || (mind_subscribers(cli, db, error) && db_execute(db, buf_text(&sql), error))) &&
                  (is_dry || (db_commit(db, error) == COMMIT_DONE && db_begin(db, error)));
     buf_release(&sql);
     return is_ok;
@@ -159,7 +159,7 @@ static enum cli_exit refuse_take_over(struct cli *cli) {
 }
 
 /* Only runs pin. Without the coordinator's database, only the built-in kinds are known. */
-static void warn_of_items(struct cli *cli, const char *type) {
+static bool is_covered_by_items(struct cli *cli, const char *type) {
     struct db *db = NULL;
     struct db_result *kinds = NULL;
     struct buf sql = BUF_INIT;
@@ -168,17 +168,20 @@ static void warn_of_items(struct cli *cli, const char *type) {
     guard_sql_literal(&sql, type);
     bool is_read = cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, &unread) &&
                    db_query_text(db, buf_text(&sql), NULL, &kinds, &unread);
-    if (is_read ? db_rows(kinds) > 0 : strcmp(type, "file") == 0)
-        cli_note(cli, "items cover the type %s, but their leases block no edit here: this guard serves only runs",
-                 type);
+    bool is_covered = is_read ? db_rows(kinds) > 0 : strcmp(type, "file") == 0;
     db_result_free(kinds);
     db_free(db);
     buf_release(&sql);
+    return is_covered;
 }
 
 static enum cli_exit run_add(struct cli *cli) {
-    if (cli->options.app_database != NULL && arguments_has(&cli->arguments, "type"))
-        warn_of_items(cli, arguments_text(&cli->arguments, "type"));
+    if (cli->options.app_database != NULL && arguments_has(&cli->arguments, "type") &&
+        !arguments_has(&cli->arguments, "runs-only") &&
+        is_covered_by_items(cli, arguments_text(&cli->arguments, "type")))
+        return cli_fail(cli, CLI_DATA, "choose another type, or add --runs-only if only runs need the guard",
+                        "items cover the type %s, and their leases would block no edit in this database",
+                        arguments_text(&cli->arguments, "type"));
     if (mysql_guard_applies(cli))
         return mysql_guard_add(cli, protection_columns);
     const struct arguments *arguments = &cli->arguments;
@@ -311,17 +314,20 @@ static enum cli_exit run_remove(struct cli *cli) {
 }
 
 #define TAKE_OVER {"take-over", 0, NULL, "MySQL: make the triggers and procedures run as this login"}
+#define REPLICAS_READY {"replicas-ready", 0, NULL, "install although changes are replicated; see docs/dba.md"}
 
 static const struct argument_option no_options[] = {{0}};
 static const struct argument_option add_options[] = {
     {"type", 0, "TYPE", "the resource type: a row is covered as TYPE/ID"},
-    {"columns", 0, "A,B", "the columns that runs read"},
+    {"columns", 0, "A,B", "the columns that runs read; on MySQL also TABLE.COLUMN of related tables"},
     {"query", 0, "FILE", "guard the columns and tables that these SELECT statements read; repeatable"},
     {"child", 0, "TABLE", "also guard a table with a foreign key to it or to another child; repeatable"},
     {"reference", 0, "TABLE", "also guard a table that one of these refers to; repeatable"},
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
     {"label", 0, "TEXT", "what error messages call a row"},
+    {"runs-only", 0, NULL, "guard a type that items cover, although only runs block edits"},
     TAKE_OVER,
+    REPLICAS_READY,
     {"dry-run", 0, NULL, "show what would be protected, and change nothing"},
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
@@ -334,6 +340,7 @@ static const struct argument_option check_options[] = {
 static const struct argument_option fence_options[] = {
     {"column", 0, "COLUMN", "the bigint column that holds the fence (default: " GUARD_FENCE_COLUMN ")"},
     TAKE_OVER,
+    REPLICAS_READY,
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
 };

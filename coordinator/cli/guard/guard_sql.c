@@ -1,5 +1,6 @@
 #include "coordinator/cli/guard/guard_sql.h"
 
+#include "coordinator/cli/commands.h"
 #include "coordinator/report/embedded.h"
 
 #include <assert.h>
@@ -128,6 +129,20 @@ bool guard_sql_add(struct buf *sql, const struct arguments *arguments, struct er
     bool is_ok = !has_query || append_reads(sql, arguments, error);
     buf_append_byte(sql, ')');
     return is_ok;
+}
+
+bool guard_sql_mind_readers(struct cli *cli, bool has_readers, const char *advice, struct error *error) {
+    const struct arguments *arguments = &cli->arguments;
+    if (arguments_has(arguments, "replicas-ready"))
+        return true;
+    if (has_readers && !arguments_has(arguments, "print-sql") &&
+        !(cli->command == &command_guard_add && arguments_has(arguments, "dry-run")))
+        return error_set(error, ERROR_REJECT, "LE020",
+                         "nothing was changed, because this server's changes are replicated: %s. When the readers are "
+                         "ready, add --replicas-ready",
+                         advice);
+    cli_note(cli, "%s", advice);
+    return true;
 }
 
 const char *guard_sql_fence_column(const struct arguments *arguments) {

@@ -12,6 +12,10 @@
 /* The value of --column, or its default. */
 const char *guard_sql_fence_column(const struct arguments *arguments);
 
+/* For an installation that can stop readers of the database's changes. If there are any, it is LE020 without
+ * --replicas-ready. Otherwise, and for a command that changes nothing, it prints the advice. */
+bool guard_sql_mind_readers(struct cli *cli, bool has_readers, const char *advice, struct error *error) MUST_USE;
+
 void guard_sql_literal(struct buf *sql, const char *text);
 
 /* Append calls of lease.add_guard and lease.query_findings. They fail if the file of --query cannot be read. */

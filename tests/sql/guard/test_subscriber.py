@@ -9,7 +9,7 @@ import pytest
 import label
 import rules
 from contracts import run_over
-from leasectl import YES
+from leasectl import DATA, YES
 from mysql_guard import leasectl_for
 from postgres import Postgres, program_folder
 from system import temporary_folder
@@ -56,7 +56,8 @@ def test_subscriber__of_all_tables_is_warned_of_and_goes_on_with_its_own_guard(b
         copy.query("CREATE SUBSCRIPTION s CONNECTION %s PUBLICATION p WITH (create_slot = false)", (source.conninfo,))
         add = ("guard", "add", "deal", "--type", "deal", "--columns", "rate")
         assert "run this command there first" in leasectl_for(build, source.uri())(*add, "--dry-run").check(YES).err
-        for database in (copy, source):
-            leasectl_for(build, database.uri())(*add).check(YES)
+        assert "--replicas-ready" in leasectl_for(build, source.uri())(*add).check(DATA).err
+        leasectl_for(build, copy.uri())(*add).check(YES)
+        leasectl_for(build, source.uri())(*add, "--replicas-ready").check(YES)
         source.query("INSERT INTO deal VALUES (1, 70); UPDATE deal SET rate = 60")
         rules.eventually(lambda: copy.query("SELECT rate FROM deal") == [(60,)], 60, "the writes arrive")
