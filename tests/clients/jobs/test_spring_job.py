@@ -20,6 +20,7 @@ def check(place, request, postgres, shop, boot, classes=tuple(TESTS)):
     request.addfinalizer(metadata.drop)
     environment = {"DATABASE": shop.jdbc_url, "BATCH_DATABASE": jdbc_url(metadata.conninfo)}
     environment |= {"APP_DATABASE": shop.url or place.database.uri(), "LEASECTL": str(place.program("leasectl"))}
+    environment["HAS_PINS"] = str(shop.url is not None)
     assert junit(boot, classes, environment | place.environment()) == sum(map(TESTS.get, classes))
 
 

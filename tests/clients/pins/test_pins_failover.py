@@ -22,6 +22,7 @@ from system import temporary_folder
 from waiting import eventually
 
 CONTRACT = 10
+DURABLE = "--sync-binlog=1"  # not MariaDB's default, with which a restart loses the pins
 
 
 class PostgresqlPair:
@@ -41,7 +42,7 @@ class PostgresqlPair:
 class MysqlPair:
     def __init__(self, servers):
         self.primary, self.replica = (
-            servers.enter_context(running_server(chosen_flavor(), "--log-bin=log", f"--server-id={id}"))
+            servers.enter_context(running_server(chosen_flavor(), "--log-bin=log", DURABLE, f"--server-id={id}"))
             for id in (1, 2)
         )
         self.replica.query("ALTER USER %s IDENTIFIED BY %s", (self.replica.user, self.primary.password))

@@ -372,7 +372,7 @@ class JobTest extends Books {
     void aRunPinsInTheOnlyDataSourceUnlessItOptsOut() throws SQLException {
         client.run("settlement", name).resources("contract/*").execute(held ->
                 assertNotNull(assertThrows(DataAccessException.class, () -> setRate(60))));
-        if (!System.getenv("APP_DATABASE").isEmpty()) {
+        if (System.getenv("HAS_PINS").equals("True")) {
             client.run("settlement", name + "-edit").resources("contract/1").database((DataSource) null)
                     .execute(held -> setRate(60));
         }
