@@ -159,7 +159,7 @@ static enum cli_exit refuse_take_over(struct cli *cli) {
 }
 
 /* Only runs pin. Without the coordinator's database, only the built-in kinds are known. */
-static bool is_covered_by_items(struct cli *cli, const char *type) {
+static void warn_of_items(struct cli *cli, const char *type) {
     struct db *db = NULL;
     struct db_result *kinds = NULL;
     struct buf sql = BUF_INIT;
@@ -168,20 +168,17 @@ static bool is_covered_by_items(struct cli *cli, const char *type) {
     guard_sql_literal(&sql, type);
     bool is_read = cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, &unread) &&
                    db_query_text(db, buf_text(&sql), NULL, &kinds, &unread);
-    bool is_covered = is_read ? db_rows(kinds) > 0 : strcmp(type, "file") == 0;
+    if (is_read ? db_rows(kinds) > 0 : strcmp(type, "file") == 0)
+        cli_note(cli, "items cover the type %s, but their leases block no edit here: this guard serves only runs",
+                 type);
     db_result_free(kinds);
     db_free(db);
     buf_release(&sql);
-    return is_covered;
 }
 
 static enum cli_exit run_add(struct cli *cli) {
-    if (cli->options.app_database != NULL && arguments_has(&cli->arguments, "type") &&
-        !arguments_has(&cli->arguments, "runs-only") &&
-        is_covered_by_items(cli, arguments_text(&cli->arguments, "type")))
-        return cli_fail(cli, CLI_DATA, "choose another type, or add --runs-only if only runs need the guard",
-                        "items cover the type %s, and their leases would block no edit in this database",
-                        arguments_text(&cli->arguments, "type"));
+    if (cli->options.app_database != NULL && arguments_has(&cli->arguments, "type"))
+        warn_of_items(cli, arguments_text(&cli->arguments, "type"));
     if (mysql_guard_applies(cli))
         return mysql_guard_add(cli, protection_columns);
     const struct arguments *arguments = &cli->arguments;
@@ -314,7 +311,7 @@ static enum cli_exit run_remove(struct cli *cli) {
 }
 
 #define TAKE_OVER {"take-over", 0, NULL, "MySQL: make the triggers and procedures run as this login"}
-#define REPLICAS_READY {"replicas-ready", 0, NULL, "install although changes are replicated; see docs/dba.md"}
+#define REPLICAS_READY {"replicas-ready", 0, NULL, "PostgreSQL: install although all tables are published"}
 
 static const struct argument_option no_options[] = {{0}};
 static const struct argument_option add_options[] = {
@@ -325,7 +322,6 @@ static const struct argument_option add_options[] = {
     {"reference", 0, "TABLE", "also guard a table that one of these refers to; repeatable"},
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
     {"label", 0, "TEXT", "what error messages call a row"},
-    {"runs-only", 0, NULL, "guard a type that items cover, although only runs block edits"},
     TAKE_OVER,
     REPLICAS_READY,
     {"dry-run", 0, NULL, "show what would be protected, and change nothing"},

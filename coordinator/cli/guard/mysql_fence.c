@@ -138,7 +138,7 @@ enum cli_exit mysql_fence_add(struct cli *cli) {
     bool prints = arguments_has(&cli->arguments, "print-sql");
     struct fence fence = {.session = {.cli = cli}};
     long is_in_place = 0;
-    bool is_ok = open_fence(&fence) && find_column(&fence) && mysql_session_mind_replicas(&fence.session);
+    bool is_ok = open_fence(&fence) && find_column(&fence) && mysql_session_warn_of_replicas(&fence.session);
     name_triggers(&fence);
     if (is_ok && !prints) /* even DDL that changes nothing waits for the table */
         is_ok = mysql_session_upgrade(&fence.session) &&

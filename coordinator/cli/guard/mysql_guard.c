@@ -107,8 +107,8 @@ static bool print_protection(struct mysql_session *session, const struct mysql_p
 }
 
 enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *columns) {
-    static const char *const taken[] = {"type",      "columns",        "child",     "reference", "dry-run", "print-sql",
-                                        "take-over", "replicas-ready", "runs-only", "output",    "time"};
+    static const char *const taken[] = {"type",      "columns",   "child",  "reference", "dry-run",
+                                        "print-sql", "take-over", "output", "time"};
     const struct arguments *arguments = &cli->arguments;
     for (size_t i = 0; i < arguments->given_count; i++) {
         bool is_taken = false;
@@ -125,7 +125,7 @@ enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *colum
     size_t rows = 0;
     bool is_ok = check_type(&session, arguments_text(arguments, "type")) && mysql_session_open(&session) &&
                  mysql_plan_make(session.db, arguments, session.database.text, &plan, &session.error) &&
-                 mysql_session_mind_replicas(&session) && (is_dry || add_guard(&session, plan)) &&
+                 mysql_session_warn_of_replicas(&session) && (is_dry || add_guard(&session, plan)) &&
                  (prints || print_protection(&session, plan, columns, &rows));
     if (is_ok && is_dry)
         cli_note(cli, "dry run: nothing was changed");

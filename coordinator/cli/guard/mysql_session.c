@@ -2,7 +2,6 @@
 #include "coordinator/cli/guard/mysql_session.h"
 
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_script.h"
 
@@ -168,18 +167,16 @@ bool mysql_session_replaces_triggers(const struct mysql_session *session) {
     return session->has_broken_triggers || takes_over(session);
 }
 
-/* A replica's filter cannot be seen from here. MySQL lists the log's readers only to a login with PROCESS. */
-bool mysql_session_mind_replicas(struct mysql_session *session) {
-    static const char advice[] =
-        "this creates the databases lease_guard and lease_gate, which stops a replica whose replicate-wild-do-table "
-        "lacks lease\\_guard.% and lease\\_gate.%, and Debezium 3.1. A printed script also stops a replica whose "
-        "replicate-do-db lacks them";
-    long has_log = 0, readers = 0;
-    if (!session->has_tables &&
-        !(mysql_session_query_number(session, "SELECT @@log_bin", NULL, &has_log) &&
-          mysql_session_query_number(session, mysql_embedded("queries/log_readers.sql"), NULL, &readers)))
+bool mysql_session_warn_of_replicas(struct mysql_session *session) {
+    long has_log = 0;
+    if (!session->has_tables && !mysql_session_query_number(session, "SELECT @@log_bin", NULL, &has_log))
         return false;
-    return !has_log || guard_sql_mind_readers(session->cli, readers > 0, advice, &session->error);
+    if (has_log)
+        cli_note(session->cli,
+                 "this creates the databases lease_guard and lease_gate. A replica with replicate-wild-do-table, "
+                 "or for a printed script with replicate-do-db, stops unless its filter includes them first. "
+                 "Debezium 3.1 stops too");
+    return true;
 }
 
 bool mysql_session_deliver(struct mysql_session *session, const char *action, const char *name,

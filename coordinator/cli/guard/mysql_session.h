@@ -44,8 +44,8 @@ bool mysql_session_find_drops(struct mysql_session *session, const char *sql, co
 
 /* Whether triggers that look intact must be created again, for another definer. */
 bool mysql_session_replaces_triggers(const struct mysql_session *session);
-/* Before the first installation on a server with a binary log, calls guard_sql_mind_readers. */
-bool mysql_session_mind_replicas(struct mysql_session *session) MUST_USE;
+/* Before the first installation on a server with a binary log, says what its readers need. */
+bool mysql_session_warn_of_replicas(struct mysql_session *session) MUST_USE;
 
 /* Installs or upgrades the guard and the gate. They become the login's with --take-over, or if their definer is gone.
  */

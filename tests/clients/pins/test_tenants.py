@@ -80,10 +80,10 @@ def test_hold__is_refused_where_it_would_block_no_edit(tenants):
     ctl(*hold, "--force").check(YES)
 
 
-def test_add__refuses_a_type_whose_items_take_no_pin(tenants):
-    ctl, words = tenants[2].become_default().ctl, (*GUARD[:4], "file", *GUARD[5:], "--dry-run")
-    assert "would block no edit" in ctl(*words).check(DATA).err
-    ctl(*words, "--runs-only").check(YES)
+def test_add__says_that_items_take_no_pin(tenants):
+    ctl = tenants[2].become_default().ctl
+    notes = [ctl(*GUARD[:4], type, *GUARD[5:], "--dry-run").check(YES).err for type in ("file", "contract")]
+    assert ["serves only runs" in note for note in notes] == [True, False]
 
 
 def test_leasectl__asks_and_removes_in_the_logins_own(tenants):

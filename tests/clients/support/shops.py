@@ -37,19 +37,7 @@ class Shop:
     def guard(self, place):
         """The one command for the database, once for each guarded table."""
         where = ["--app-database", self.url] if self.url else []
-        place.ctl(
-            "guard",
-            "add",
-            "contract",
-            "--type",
-            "contract",
-            "--columns",
-            "rate",
-            "--child",
-            "share",
-            *where,
-            "--replicas-ready",
-        )
+        place.ctl("guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share", *where)
         place.ctl("guard", "add", "album", "--type", "album", "--columns", "price", *where)
         return self
 

@@ -24,7 +24,7 @@ def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
         database = primary.create_database()
         database.script(SCHEMA)
         shop = Shop(database, build)
-        shop.guard(*GUARD, "--replicas-ready")
+        shop.guard()
         pin, late = shop.pin().take([1]), shop.pin().take([2], ttl_ms=0)
         shop.sql("UPDATE contract SET rate = 50 WHERE id = 2")
         shop.sql("CALL lease_gate.require('r', %s, %s, 'e')", late.fence, late.claim_id)
@@ -68,10 +68,7 @@ def test_replica__of_one_database_goes_on(build):
             follow(replica, primary)
             shop.database.script(SCHEMA)
             assert "replicate-wild-do-table" in shop.leasectl("guard", "add", *GUARD, "--dry-run").check(YES).err
-            eventually(lambda: replica.query("SHOW DATABASES LIKE %s", (shop.database.name,)), 60, "it is connected")
-            assert "--replicas-ready" in shop.leasectl("guard", "add", *GUARD).check(DATA).err
-            assert shop.sql("SHOW DATABASES LIKE 'lease%'") == []
-            shop.guard(*GUARD, "--replicas-ready")
+            shop.guard()
             assert shop.pin().take([1]).close() == "unchanged"
             shop.sql(EDIT)
             shop.sql("CREATE TABLE marker (id int)")
