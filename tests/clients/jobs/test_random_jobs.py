@@ -51,7 +51,7 @@ class Site:
         """Returns once a month is partly paid. Each fault gets a new month."""
         if self.months:
             eventually(lambda: self.is_finished(self.months[-1]), LIMIT_S, "the month finishes")
-        self.months.append(month := f"month-{len(self.months)}")
+        self.months.append(month := f"{self.shop.dialect}-{len(self.months)}")  # the tests share a coordinator
         self.shop.query(f"INSERT INTO calendar VALUES ('{month}')")
         count = self.random.randint(1, CONTRACTS // 3)
         query = f"SELECT count(*) FROM settled WHERE job = '{month}'"
