@@ -49,6 +49,7 @@ extern const struct cli_command command_kind_ls;
 extern const struct cli_command command_kind_set;
 extern const struct cli_command command_guard_add;
 extern const struct cli_command command_guard_fence;
+extern const struct cli_command command_guard_grant;
 extern const struct cli_command command_guard_ls;
 extern const struct cli_command command_guard_check;
 extern const struct cli_command command_guard_convert;

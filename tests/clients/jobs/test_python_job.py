@@ -3,15 +3,17 @@
 
 import contextlib
 import dataclasses
+import functools
 import json
 import re
 import secrets
+import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
-from maven import snippets
+from leasectl import DATA, PERMISSION, YES, Leasectl
 from royalties import CONTRACTS, Royalties, execute, royalty_shop
 from services import result_of, state_of
 from shops import Shop
@@ -388,7 +390,7 @@ def test_login_without_privileges__is_told_what_to_grant(job, stack):
 
     job.shop.query(f"CREATE ROLE {login}")
     try:
-        with pytest.raises(leasehold.LeaseError, match="grant this login .*CREATE TABLE IF NOT EXISTS") as refusal:
+        with pytest.raises(leasehold.LeaseError, match="leasectl guard grant.*CREATE TABLE IF NOT EXISTS") as refusal:
             job(database=connect)
         job.shop.query(str(refusal.value).partition("on it: ")[2] + f"; GRANT ALL ON leasehold_job TO {login}")
         with pytest.raises(leasehold.LeaseError, match="GRANT USAGE ON SCHEMA lease_guard"):
@@ -397,18 +399,23 @@ def test_login_without_privileges__is_told_what_to_grant(job, stack):
         job.shop.query(f"DROP OWNED BY {login}; DROP ROLE {login}")
 
 
-def test_script_for_another_login__is_all_that_it_needs(job, stack):
+@pytest.mark.parametrize("how", ["run", "printed"])
+def test_guard_grant__is_all_that_another_login_needs(job, stack, place, how):
     only(stack, "Django")
-    login, is_mysql = f"settler_{secrets.token_hex(4)}", job.shop.dialect == "mysql"
-    script = snippets("jobs.md", "sql")[is_mysql].replace("TO app", f"TO {login}").split(";")[:-1]
-    own = [f"GRANT SELECT ON {table} TO {login}" for table in ("contract", "share")]
-    own += [f"GRANT INSERT ON settled TO {login}", "DROP TABLE IF EXISTS leasehold_job"]
-    password = "IDENTIFIED BY" if is_mysql else "PASSWORD"
-    for statement in [f"CREATE USER {login} {password} 'secret'", *own, *script]:
-        job.shop.query(statement)
-    theirs = Shop(job.shop.dialect, job.shop.login | {"user": login, "password": "secret"}, None)
+    shop, is_mysql, name = job.shop, job.shop.dialect == "mysql", f"Set`t\"ler {secrets.token_hex(4)}"
+    login = f"'{name}'" if is_mysql else '"' + name.replace('"', '""') + '"'
+    grant = functools.partial(Leasectl.of(place, app_database=shop.url), "guard", "grant", name + "@%" * is_mysql)
+    assert "the login must exist" in grant().check(DATA).err
+    shop.query(f"CREATE USER {login} {'IDENTIFIED BY' if is_mysql else 'PASSWORD'} 'secret'")
     try:
-        with stack_of(theirs, "driver") as driver:
+        for privilege in ("SELECT ON contract", "SELECT ON share", "INSERT ON settled"):
+            shop.query(f"GRANT {privilege} TO {login}")
+        shop.query("DROP TABLE IF EXISTS leasehold_job")
+        for statement in grant(*["--print-sql"] * (how == "printed")).check(YES).out.split(";")[:-1]:
+            shop.query(statement)
+        with stack_of(Shop(shop.dialect, shop.login | {"user": name, "password": "secret"}, None), "driver") as driver:
             assert (job(database=driver.database), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
+        url = re.sub("//.*@", f"//{urllib.parse.quote(name)}:secret@", shop.url)
+        Leasectl.of(place, app_database=url)("guard", "grant", "root" if is_mysql else "pg_monitor").check(PERMISSION)
     finally:
-        job.shop.query(f"DROP USER {login}" if is_mysql else f"DROP OWNED BY {login}; DROP ROLE {login}")
+        shop.query(f"DROP USER {login}" if is_mysql else f"DROP OWNED BY {login}; DROP ROLE {login}")

@@ -15,6 +15,6 @@ def rows(table, columns):
 
 
 def job_table(server):
-    """The words of the manual's definition of leasehold_job."""
-    manual = (HERE.parents[2] / "docs/jobs.md").read_text(encoding="utf-8")
-    return re.findall("CREATE TABLE[^;]*", manual)[SERVERS.index(server)].split()
+    """The words of leasectl's definition of leasehold_job."""
+    path = HERE.parents[2] / f"coordinator/report/queries/job_table{'_mysql' * (server == 'mysql')}.sql"
+    return re.sub("--.*", "", path.read_text(encoding="utf-8")).split()

@@ -13,7 +13,7 @@ COMMANDS = [
     "stuck", "jobs", "workers", "top", "lag", "stats", "doctor",
     "cases", "resolve", "release", "extend", "hold", "leave",
     "dlq ls", "dlq show", "dlq replay", "dlq drop",
-    "guard add", "guard fence", "guard ls", "guard check", "guard convert", "guard remove",
+    "guard add", "guard fence", "guard grant", "guard ls", "guard check", "guard convert", "guard remove",
     "migrate", "topics", "kind add", "kind ls", "kind set", "config show", "completion",
     "accept", "restore", "jump",
 ]

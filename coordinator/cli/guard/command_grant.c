@@ -1,0 +1,125 @@
+/* leasectl guard grant: prepares an application's database for a login that settles and does not own the tables. */
+#include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/pins.h"
+#include "coordinator/report/embedded.h"
+
+#include <string.h>
+
+/* Without that mode, MariaDB would create a misspelled account, with no password. */
+#define MYSQL_GRANT "/*M! SET STATEMENT sql_mode = 'NO_AUTO_CREATE_USER' FOR */ GRANT "
+
+/* The login follows each. */
+static const char *const grants[][2] = {
+    [APP_POSTGRESQL] = {"GRANT USAGE ON SCHEMA lease_guard TO ",
+                        "GRANT SELECT, INSERT, UPDATE, DELETE ON leasehold_job TO "},
+    [APP_MYSQL] = {MYSQL_GRANT "SELECT, EXECUTE ON lease_guard.* TO ",
+                   MYSQL_GRANT "SELECT, INSERT, UPDATE, DELETE ON leasehold_job TO "},
+};
+
+enum { STATEMENTS = 3 };
+
+static void append_login(enum app_dialect dialect, const char *login, struct buf *sql) {
+    const char *at = dialect == APP_MYSQL ? strrchr(login, '@') : NULL;
+    char quote = dialect == APP_MYSQL ? '`' : '"';
+    buf_append_byte(sql, quote);
+    for (const char *next = login; *next != '\0'; next++) {
+        if (*next == quote || next == at)
+            buf_append_byte(sql, quote);
+        buf_append_byte(sql, *next);
+        if (next == at)
+            buf_append_byte(sql, quote);
+    }
+    buf_append_byte(sql, quote);
+}
+
+static void write_statements(enum app_dialect dialect, const char *login, struct buf statements[STATEMENTS]) {
+    const char *table = embedded_query(dialect == APP_MYSQL ? "job_table_mysql" : "job_table");
+    buf_append(&statements[0], table, strlen(table) - strlen("\n"));
+    for (size_t i = 1; i < STATEMENTS; i++) {
+        buf_append_text(&statements[i], grants[dialect][i - 1]);
+        append_login(dialect, login, &statements[i]);
+    }
+}
+
+/* PostgreSQL only warns of a grant by a login that uses the object and does not own it. */
+static bool check_granted(struct db *db, const char *login, struct error *error) {
+    struct buf sql = BUF_INIT;
+    struct db_result *rows = NULL;
+    buf_append_text(&sql, "SELECT FROM (VALUES (");
+    guard_sql_literal(&sql, login);
+    buf_append_text(&sql, ")) v (login) WHERE has_schema_privilege(login, 'lease_guard', 'USAGE') "
+                          "AND has_table_privilege(login, 'leasehold_job', 'UPDATE')");
+    bool is_ok = db_query_text(db, buf_text(&sql), NULL, &rows, error) &&
+                 (db_rows(rows) > 0 ||
+                  error_set(error, ERROR_REJECT, "42501", "only the owner of lease_guard and leasehold_job can grant"));
+    db_result_free(rows);
+    buf_release(&sql);
+    return is_ok;
+}
+
+/* The table goes where the clients look for it: into the first schema of the database's search path. */
+static bool execute(struct app_db *db, const char *login, struct buf statements[STATEMENTS], struct error *error) {
+    struct db *postgresql = app_db_get_postgresql(db);
+    bool is_ok = postgresql == NULL ||
+                 (db_begin(postgresql, error) && db_execute(postgresql, "SET LOCAL search_path TO DEFAULT", error));
+    for (size_t i = 0; is_ok && i < STATEMENTS; i++)
+        is_ok = app_db_query(db, buf_text(&statements[i]), NULL, 0, NULL, error);
+    return is_ok && (postgresql == NULL || (check_granted(postgresql, login, error) && db_commit(postgresql, error) == COMMIT_DONE));
+}
+
+static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS]) {
+    struct error error;
+    struct app_db *db = NULL;
+    bool has_guard = false;
+    bool is_ready =
+        app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) && pins_has_guard(db, &has_guard, &error);
+    bool is_granted = is_ready && has_guard && execute(db, cli->arguments.words[0], statements, &error);
+    app_db_free(db);
+    if (is_ready && !has_guard)
+        return app_db_fail_unguarded(cli);
+    if (is_ready && !is_granted && error.kind != ERROR_RETRY)
+        return cli_fail(cli, strcmp(error.code, "42501") == 0 ? CLI_PERMISSION : CLI_DATA,
+                        "the login must exist, and yours must be allowed to create a table and to grant; "
+                        "--print-sql prints the statements for a DBA",
+                        "%s", error.message);
+    if (!is_granted)
+        return app_db_fail(cli, &error);
+    cli_note(cli, "%s may run jobs in this database", cli->arguments.words[0]);
+    return CLI_YES;
+}
+
+static enum cli_exit run(struct cli *cli) {
+    if (cli->options.app_database == NULL)
+        return cli_fail(cli, CLI_USAGE, "see 'leasectl guard grant --help'", "--app-database is required");
+    struct buf statements[STATEMENTS] = {BUF_INIT, BUF_INIT, BUF_INIT};
+    write_statements(app_db_dialect_of(cli->options.app_database), cli->arguments.words[0], statements);
+    bool prints = arguments_has(&cli->arguments, "print-sql");
+    enum cli_exit code = prints ? CLI_YES : grant(cli, statements);
+    for (size_t i = 0; i < STATEMENTS; i++) {
+        if (prints)
+            fprintf(cli->out, "%s;\n", buf_text(&statements[i]));
+        buf_release(&statements[i]);
+    }
+    return code;
+}
+
+static const struct argument_option options[] = {
+    {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
+    {0},
+};
+
+const struct cli_command command_guard_grant = {
+    .name = "guard grant",
+    .usage = "LOGIN",
+    .summary = "let another login run jobs in an application's database",
+    .help = "Creates the table leasehold_job in --app-database, and lets the login use it and the guard. Run it\n"
+            "after 'leasectl guard add', as the tables' owner; on MySQL and MariaDB, that needs the grant option,\n"
+            "and the login is USER or USER@HOST. It grants nothing on the application's own tables.\n",
+    .examples = "$ leasectl guard grant app\n  the login app can settle, and use 'who' and 'cancel'\n",
+    .options = options,
+    .words_least = 1,
+    .words_most = 1,
+    .run = run,
+};
