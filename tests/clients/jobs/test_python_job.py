@@ -267,7 +267,8 @@ def test_chunk_that_rolls_back__does_not_advance(job, stack):
     assert (job(), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 
-def test_output_in_other_transactions__starts_over_after_a_failure(job, stack, caplog):
+@pytest.mark.parametrize("position", [0, 20])
+def test_output_in_other_transactions__starts_over_after_a_failure(job, stack, caplog, position):
     with stack_of(job.shop, "django") as second:
 
         def pay(chunk):
@@ -276,8 +277,8 @@ def test_output_in_other_transactions__starts_over_after_a_failure(job, stack, c
             chunk._has_lent = False
             return result
 
-        job.fail_at(20, pay)
-        assert "wrote only in other transactions" in caplog.text and job.paid()[0] == 30
+        job.fail_at(position, pay)
+        assert "wrote only in other transactions" in caplog.text and job.paid()[0] == position + 10
         assert (job(pay, discard=job.discard), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
 
 

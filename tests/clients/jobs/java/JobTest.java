@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import javax.sql.DataSource;
 import leasehold.BasisChangedException;
+import leasehold.Handler;
 import leasehold.HeldException;
 import leasehold.JobCall;
 import leasehold.JobOutcome;
@@ -260,14 +261,34 @@ class JobTest extends Books {
     }
 
     @Test
+    void outputWithoutChunksIsNotRepeatedAfterAFailure() {
+        Handler<JobPeriod, Exception> code = job -> {
+            royalties.page(0, 3).forEach(one -> royalties.apart(() -> royalties.pay(name, one, job.fence())));
+            throw new ArithmeticException();
+        };
+        assertThrows(ArithmeticException.class, () -> royalties.settle(name, code));
+        assertSays("stuck", assertThrows(LeaseException.class, () -> royalties.settle(name, code)));
+        assertEquals(3, count());
+    }
+
+    @Test
     void outputInOtherTransactionsStartsOverAfterAFailure() throws Exception {
-        failAt(20);
+        failInOtherTransactions(20);
+    }
+
+    @Test
+    void outputInOtherTransactionsStartsOverAfterAFailureInTheFirstChunk() throws Exception {
+        failInOtherTransactions(0);
+    }
+
+    private void failInOtherTransactions(int position) throws Exception {
+        failAt(position);
         assertThrows(ArithmeticException.class, () -> royalties.settle(name, job -> job.inChunks(0, after -> {
             royalties.page(after, size).forEach(one -> royalties.apart(() -> royalties.pay(name, one, job.fence())));
             hook(after);
             return after + size;
         })));
-        assertEquals(30, count());
+        assertEquals(position + 10, count());
         assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payOrStartOver));
         assertAllPaidAt(70);
     }
