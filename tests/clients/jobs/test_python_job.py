@@ -273,9 +273,10 @@ def test_output_in_other_transactions__starts_over_after_a_failure(job, stack, c
 
         def pay(chunk):
             chunk._connection = second.connection
-            result = job.pay(chunk)
-            chunk._has_lent = False
-            return result
+            try:
+                return job.pay(chunk)
+            finally:
+                chunk._has_lent = False
 
         job.fail_at(position, pay)
         assert "wrote only in other transactions" in caplog.text and job.paid()[0] == position + 10

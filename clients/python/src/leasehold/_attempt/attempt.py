@@ -176,7 +176,7 @@ class Attempt:
         if hold is not Hold.HERE:  # the statement may commit, and go on in another transaction
             wrote, read_only = True, False
         if (scope := chunk_scope.get()) and route.handle is not scope.handle:
-            scope.has_other_commits |= has_written
+            scope.other_commits += has_written
         if scope is not None and scope.attempt is self:
             deferred = scope.is_deferred
         else:

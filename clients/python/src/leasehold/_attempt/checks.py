@@ -64,7 +64,7 @@ class ChunkScope:
     """That of the job's transaction."""
     is_deferred: bool = True
     """Whether commits leave the comparison to a later one. It stays true for other transactions than the job's."""
-    has_other_commits: bool = False
+    other_commits: int = 0
     others: dict[object, Callable[[], object]] = field(default_factory=dict)
     """The other sessions and connections that it has used, and whether each has writes that are not committed."""
 

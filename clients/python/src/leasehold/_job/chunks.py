@@ -24,6 +24,7 @@ from .record import Record, Row
 from .transactions import Open, Transactions, stand_in
 
 POSITION_BYTES = 10000
+AUDIT_COMMITS = 1  # a chunk that commits more often elsewhere, and writes nothing itself, has its output there
 
 
 class Done(enum.Enum):
@@ -177,21 +178,44 @@ def work_through(part: Part, work: Work, attempt: Attempt, transactions: Transac
     record = part._record
     if (row := record.read(transactions).get(part._key)) is None:
         raise LeaseLost(f"{attempt} has no record of its part {part._key!r}: it started over, or has another database")
-    has_written = False
+    has_written, is_seen = False, transactions.sees_writes
     while not row.has_ended:
-        before = row.position or part.start
-        with transaction(transactions, attempt) as (opened, scope):
-            record.open_chunk(opened.driver, part._key, row)
-            result = call(work, chunk := Chunk(part, json.loads(before), opened.connection), attempt, scope)
-            after = before if result is DONE else position_text(result)
-            if result is not DONE and after == before:
-                raise ValueError(f"a chunk returned the position {after} that it began at; return DONE to end")
-            own, is_seen = managed.joined(opened.handle).get(attempt), transactions.sees_writes
-            has_written |= bool(own and own.has_written) if is_seen else chunk._has_lent
-            is_loose = not has_written and (scope.has_other_commits or not is_seen or row.state == "loose")
-            if is_loose and row.state != "loose" and result is not DONE:
-                log.warning("%s: a chunk wrote only in other transactions, so a crash will make it start over", attempt)
-            state = progress.last_state if result is DONE else "loose" if is_loose else "working"
-            row = record.advance(opened.driver, part._key, row, state, after)
-            scope.is_deferred = progress.defers(result is DONE)
-        progress.note(part, row)
+        before, is_torn = row.position or part.start, False
+        try:
+            with transaction(transactions, attempt) as (opened, scope):
+                record.open_chunk(opened.driver, part._key, row)
+                chunk = Chunk(part, json.loads(before), opened.connection)
+                try:
+                    result = call(work, chunk, attempt, scope)
+                finally:
+                    own = managed.joined(opened.handle).get(attempt)
+                    has_written |= bool(own and own.has_written) if is_seen else chunk._has_lent
+                    is_torn = not has_written and scope.other_commits > AUDIT_COMMITS
+                is_loose = not has_written and (scope.other_commits > 0 or not is_seen or row.state == "loose")
+                if is_loose and row.state != "loose" and result is not DONE:
+                    log.warning("%s: a chunk wrote only in other transactions, so a crash will make it start over", attempt)
+                state = progress.last_state if result is DONE else "loose" if is_loose else "working"
+                advanced = record.advance(opened.driver, part._key, row, state, _position_after(before, result))
+                scope.is_deferred = progress.defers(result is DONE)
+        except BaseException:
+            if is_torn:
+                _record_tear(part, row, attempt, transactions)
+            raise
+        progress.note(part, row := advanced)
+
+
+def _position_after(before: str, result: Any) -> str:
+    after = before if result is DONE else position_text(result)
+    if result is not DONE and after == before:
+        raise ValueError(f"a chunk returned the position {after} that it began at; return DONE to end")
+    return after
+
+
+def _record_tear(part: Part, row: Row, attempt: Attempt, transactions: Transactions) -> None:
+    log.warning("%s: a chunk wrote only in other transactions and then failed, so it must start over", attempt)
+    try:
+        with transactions.begin() as (_, driver, _):
+            part._record.update_period(driver)  # refused if there is a successor
+            part._record.open_chunk(driver, part._key, row)
+    except Exception as error:
+        log.warning("could not record that %s must start over: %s", attempt, error)

@@ -147,8 +147,8 @@ public final class Transaction {
     }
 
     /**
-     * Call it last before the commit, with the transaction's connections. If it throws, roll back. One chunk of
-     * many is checked like any other transaction.
+     * Call it last before the commit, with the transaction's connections. If it throws, roll back. {@code isChunk}
+     * has no effect.
      */
     public void beforeCommit(Collection<Connection> connections, boolean isChunk) {
         if (refusal != null) {

@@ -71,7 +71,7 @@ final class Participant implements TransactionSynchronization {
             transaction.assumeLateWrites();
         }
         try {
-            transaction.beforeCommit(SpringTransactions.connections(), isChunk());
+            transaction.beforeCommit(SpringTransactions.connections(), false);
         } catch (LeaseException refusal) {
             if (SpringTransactions.HAS_BATCH) {
                 Execution.stopStep();

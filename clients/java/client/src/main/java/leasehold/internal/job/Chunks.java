@@ -12,6 +12,8 @@ import leasehold.internal.link.Wire;
 
 /** The loop of one part: each call of the user's function commits together with the position that it returns. */
 public final class Chunks<P> {
+    /** Code that commits more often elsewhere, and writes nothing in a chunk, is taken to have its output there. */
+    static final int AUDIT_COMMITS = 1;
     private static final int POSITION_BYTES = 10000;
     private static final ThreadLocal<Scope> SCOPE = new ThreadLocal<>();
 
@@ -19,7 +21,7 @@ public final class Chunks<P> {
     static final class Scope {
         Connection connection;
         boolean hasLentConnection;
-        boolean hasOtherCommits;
+        int otherCommits;
         /** Whether the user's code has returned, and the next commit is the job's own. */
         boolean isClosing;
         boolean mustCompare;
@@ -36,6 +38,7 @@ public final class Chunks<P> {
     private final Chunk<P> work;
     private Row row;
     private boolean hasWritten;
+    private boolean isTorn;
 
     Chunks(History history, Lease lease, String part, P start, Chunk<P> work) {
         this.history = history;
@@ -86,29 +89,54 @@ public final class Chunks<P> {
     void run(Row first, String lastState, Consumer<Row> committed) {
         for (row = first; !row.hasEnded(); committed.accept(row)) {
             Row[] next = {null};
-            transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, lastState));
+            isTorn = false;
+            try {
+                transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, lastState));
+            } catch (RuntimeException | Error error) {
+                recordTear(error);
+                throw error;
+            }
             row = next[0];
         }
     }
 
+    private void recordTear(Throwable failure) {
+        if (isTorn) {
+            Link.LOG.warn("{}: a chunk wrote only in other transactions and then failed, so it must start over", lease);
+            try {
+                history.transact(null, open -> history.add(open.connection(), mark(), Row.of(row.fence(), 1, "torn")));
+            } catch (RuntimeException error) {
+                failure.addSuppressed(error);
+            }
+        }
+    }
+
+    /** The key of a row that remains only if the user's code commits by itself, and then fails. */
+    private String mark() {
+        return part + " @" + row.fence() + "." + row.commits();
+    }
+
     private Row chunk(Transactions.Open open, Scope scope, String lastState) throws Exception {
-        // This row remains only if the user's code commits by itself, and then fails.
-        String mark = part + " @" + row.fence() + "." + row.commits();
-        history.table().insert(open.connection(), history.run(), mark, Row.of(row.fence(), 1, "torn"));
+        history.table().insert(open.connection(), history.run(), mark(), Row.of(row.fence(), 1, "torn"));
         String before = row.position() != null ? row.position() : textOf(start);
-        P result = work.call(positionOf(before));
-        open.flush();
+        P result;
+        try {
+            result = work.call(positionOf(before));
+            open.flush();
+        } finally {
+            hasWritten |= open.hasWrites();
+            isTorn = !hasWritten && scope.otherCommits > AUDIT_COMMITS;
+        }
         String after = result == null ? before : textOf(result);
         if (result != null && after.equals(before)) {
             throw new IllegalStateException("a chunk returned the position " + after + " that it began at; return null "
                     + "to end");
         }
-        hasWritten |= open.hasWrites();
-        boolean isLoose = !hasWritten && (scope.hasOtherCommits || !open.seesOthers() || row.is("loose"));
+        boolean isLoose = !hasWritten && (scope.otherCommits > 0 || !open.seesOthers() || row.is("loose"));
         if (isLoose && !row.is("loose") && result != null) {
             Link.LOG.warn("{}: a chunk wrote only in other transactions, so a crash will make it start over", lease);
         }
-        if (!history.table().delete(open.connection(), history.run(), mark)) {
+        if (!history.table().delete(open.connection(), history.run(), mark())) {
             throw new NotCommittedException(lease + ": a chunk went on after its transaction had rolled back", null);
         }
         scope.mustCompare = result == null;

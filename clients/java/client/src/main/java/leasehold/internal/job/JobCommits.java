@@ -13,7 +13,7 @@ record JobCommits(boolean canCompare, Runnable onWriteOutside) implements Attemp
         boolean isOwn = scope != null && scope.isClosing;
         if (!isOwn && (used.isEmpty() || used.stream().anyMatch(Interceptor::mayHaveWritten))) {
             if (scope != null) {
-                scope.hasOtherCommits = true;
+                scope.otherCommits++;
             } else {
                 onWriteOutside.run();
             }

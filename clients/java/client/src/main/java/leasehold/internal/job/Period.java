@@ -34,6 +34,8 @@ public final class Period {
     private static final long REPORT_MS = 5000;
     private static final int PROGRESS_CHARACTERS = 200;
     private static final int PART_BYTES = 120;
+    private static final String NO_CHUNK = "it committed writes but no chunk, so a later call could repeat them. Write "
+            + "the output in inChunks or step, and write nothing before an early return. Then see leasectl stuck";
     private static final Map<Lease, Period> WORKING = new ConcurrentHashMap<>();
 
     public final Run run;
@@ -44,6 +46,7 @@ public final class Period {
     private final Set<String> handedOut = ConcurrentHashMap.newKeySet();
     private final Map<String, Items> writers = new ConcurrentHashMap<>();
     private final AtomicLong looseCommits = new AtomicLong();
+    private final AtomicLong commitsOutside = new AtomicLong();
     private Row period;
     private String basis;
     /** Why committed chunks cannot be continued, or null. If all their parts are done, the period may still finish. */
@@ -52,7 +55,6 @@ public final class Period {
     private volatile boolean isBlocked;
     private volatile boolean mustRepeat;
     private volatile boolean hasLaunched;
-    private volatile boolean hasWritesOutside;
     private volatile boolean hasLooseOutput;
     private volatile long reportAt;
 
@@ -171,7 +173,7 @@ public final class Period {
         if (isBlocked) {
             throw blocked();
         }
-        if (named.isEmpty() && !hasLooseOutput && (hasWritesOutside || !hasLaunched)) {
+        if (named.isEmpty() && !hasLooseOutput && (commitsOutside.get() > 0 || !hasLaunched)) {
             return endWithoutChunks();
         }
         requireAllWork();
@@ -198,6 +200,10 @@ public final class Period {
             if (mustRepeat) {
                 run.release();
                 return true;
+            }
+            if (named.isEmpty() && !hasLaunched && commitsOutside.get() > Chunks.AUDIT_COMMITS) {
+                failForGood(NO_CHUNK, "outside_chunks");
+                return false;
             }
             if (hasChanged && attempt.pace.hasDeferred && period != null) { // undoing the change must not help
                 update(period.next("mixed", null));
@@ -234,10 +240,9 @@ public final class Period {
     }
 
     private void noteWriteOutside() {
-        if (!hasWritesOutside && !hasLaunched) {
+        if (commitsOutside.getAndIncrement() == 0 && !hasLaunched) {
             Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
         }
-        hasWritesOutside = true;
     }
 
     private synchronized Row enter(String part) {
@@ -340,14 +345,12 @@ public final class Period {
 
     /** Code that only looked, and returned, is not ready. Code that wrote would write again at each call. */
     private JobOutcome endWithoutChunks() {
-        if (!hasWritesOutside) {
+        if (commitsOutside.get() == 0) {
             run.release();
             return JobOutcome.NOT_READY;
         }
-        String cause = "it committed writes but no chunk, so a later call could repeat them. Write the output in "
-                + "inChunks or step, and write nothing before an early return. Then see leasectl stuck";
-        failForGood(cause, "outside_chunks");
-        throw new IllegalStateException(run + " has failed: " + cause);
+        failForGood(NO_CHUNK, "outside_chunks");
+        throw new IllegalStateException(run + " has failed: " + NO_CHUNK);
     }
 
     /** The table says so too, because the coordinator forgets a failed run after 30 days. */
