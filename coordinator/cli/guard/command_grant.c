@@ -66,7 +66,8 @@ static bool execute(struct app_db *db, const char *login, struct buf statements[
                  (db_begin(postgresql, error) && db_execute(postgresql, "SET LOCAL search_path TO DEFAULT", error));
     for (size_t i = 0; is_ok && i < STATEMENTS; i++)
         is_ok = app_db_query(db, buf_text(&statements[i]), NULL, 0, NULL, error);
-    return is_ok && (postgresql == NULL || (check_granted(postgresql, login, error) && db_commit(postgresql, error) == COMMIT_DONE));
+    return is_ok && (postgresql == NULL ||
+                     (check_granted(postgresql, login, error) && db_commit(postgresql, error) == COMMIT_DONE));
 }
 
 static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS]) {

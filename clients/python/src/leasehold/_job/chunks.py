@@ -193,7 +193,9 @@ def work_through(part: Part, work: Work, attempt: Attempt, transactions: Transac
                     is_torn = not has_written and scope.other_commits > AUDIT_COMMITS
                 is_loose = not has_written and (scope.other_commits > 0 or not is_seen or row.state == "loose")
                 if is_loose and row.state != "loose" and result is not DONE:
-                    log.warning("%s: a chunk wrote only in other transactions, so a crash will make it start over", attempt)
+                    log.warning(
+                        "%s: a chunk wrote only in other transactions, so a crash will make it start over", attempt
+                    )
                 state = progress.last_state if result is DONE else "loose" if is_loose else "working"
                 advanced = record.advance(opened.driver, part._key, row, state, _position_after(before, result))
                 scope.is_deferred = progress.defers(result is DONE)

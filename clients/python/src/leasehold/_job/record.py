@@ -73,8 +73,9 @@ class Record:
             return self.read(transactions) or None
         except Exception as error:
             raise LeaseError(
-                f"{self._run} cannot use the table {TABLE}: {cause or sql.message_of(error)}. Run 'leasectl guard grant' for "
-                f"this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: {statement}"
+                f"{self._run} cannot use the table {TABLE}: {cause or sql.message_of(error)}. Run 'leasectl guard "
+                "grant' for this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: "
+                f"{statement}"
             ) from error
 
     def take_over(self, transactions: Transactions) -> dict[str, Row]:

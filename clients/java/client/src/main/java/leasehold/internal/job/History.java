@@ -78,7 +78,8 @@ public record History(Backend backend, Table table, Transactions transactions, S
         } catch (LeaseException error) {
             throw new LeaseException(run + " cannot use the table " + Table.NAME + ": "
                     + (refusal != null ? refusal : error.getCause()).getMessage() + ". Run 'leasectl guard grant' for "
-                    + "this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: " + statement, error.getCause());
+                    + "this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: " + statement,
+                    error.getCause());
         }
     }
 
