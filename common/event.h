@@ -118,6 +118,7 @@ struct command_item {
     const char *why;  /* fail: its reason */
     int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result; request: payload */
+    int64_t serial;      /* request; 0 if absent */
 
     char token[LEASE_TOKEN_TEXT_SIZE]; /* private, as a command's */
 };
@@ -167,6 +168,7 @@ struct command {
     int retry;              /* fail: likewise */
     int again;              /* start, request: 0 or 1; -1 if absent */
     int bundles;            /* claim: likewise */
+    int verbatim;           /* bulk request: likewise */
     int recurring, afresh;  /* start: likewise */
     int rolled_back;        /* fail, release: likewise */
     int committing;         /* renew: likewise */

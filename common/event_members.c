@@ -550,9 +550,10 @@ static const struct members cancel_of_edit = {ROWS(cancel_members), NULL};
 
 static const struct member many_members[] = {HOLDER, ITEMS};
 static const struct member renew_many_members[] = {HOLDER, ITEMS, TTL};
-static const struct member request_many_members[] = {ITEMS, DELAY, AGAIN};
+static const struct member request_many_members[] = {ITEMS, DELAY, AGAIN, {"verbatim", read_boolean, false, AT(verbatim), 0, 0}};
 static const struct member request_item[] = {
     {"lease", read_id, true, ITEM_AT(lease), 0, 0}, {"payload", read_object, false, ITEM_AT(payload), 0, 0},
+    {"serial", read_integer, false, ITEM_AT(serial), 1, LEASE_FENCE_MAX},
 };
 static const struct member plain_item[] = {ITEM};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};

@@ -83,11 +83,30 @@ static void put_item_texts(struct buf *json, const struct command *command, bool
     buf_append_byte(json, ']');
 }
 
+static void put_serials(struct buf *json, const struct command *command) {
+    bool has_any = false;
+    for (size_t i = 0; i < command->item_count; i++)
+        has_any |= command->items[i].serial > 0;
+    if (!has_any)
+        return;
+    json_text_put_name(json, "serials");
+    for (size_t i = 0; i < command->item_count; i++) {
+        buf_append_byte(json, i == 0 ? '[' : ',');
+        if (command->items[i].serial > 0)
+            buf_append_number(json, command->items[i].serial);
+        else
+            buf_append_text(json, "null");
+    }
+    buf_append_byte(json, ']');
+}
+
 static void put_data(struct buf *json, const struct command *command) {
     put_bytes(json, "digest", command->digest, sizeof command->digest);
     if (is_bulk_request(command)) {
         put_item_texts(json, command, false);
         put_item_texts(json, command, true);
+        put_serials(json, command);
+        put_boolean(json, "verbatim", command->verbatim);
     } else if (command->item_count > 0) {
         put_number(json, "items", (int64_t)command->item_count);
     }

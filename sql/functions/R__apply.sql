@@ -47,6 +47,9 @@ BEGIN
   done := lease.deduplicate(done.inputs);
   v_inputs := done.inputs;
   v_keys := done.keys;
+  IF v_batch.has_bulk THEN
+    v_inputs := lease.sort_serials(v_batch, v_inputs, p_at);
+  END IF;
   IF v_batch.has_bulk OR v_batch.bundling IS NOT NULL THEN
     routed := lease.route_items(v_batch, v_inputs, v_keys, p_at);
     v_batch := routed.batch;
@@ -74,6 +77,9 @@ BEGIN
   v_results := decided.results;
   IF v_batch.bundling IS NOT NULL THEN
     v_later := lease.settle_bundles(v_batch, v_inputs, v_slots, v_leases, v_results);
+  END IF;
+  IF v_batch.has_bulk THEN
+    PERFORM lease.note_begun(v_inputs, v_results);
   END IF;
   IF v_batch.heads <> '{}' THEN
     v_results := lease.summarize_items(v_batch, v_inputs, v_results);

@@ -37,7 +37,10 @@ BEGIN
            DELETE FROM lease.bundled_item b
             USING (SELECT coalesce(i.name, g.lease) AS name, CASE WHEN g.items IS NOT NULL THEN g.lease END AS bundle
                      FROM gone g LEFT JOIN LATERAL lease.items_of(g.payload) i ON true WHERE k.bundle_max IS NOT NULL) m
-            WHERE b.lease = m.name AND b.kind = k.kind AND b.bundle IS NOT DISTINCT FROM m.bundle),
+            WHERE b.lease = m.name AND b.kind = k.kind AND b.bundle IS NOT DISTINCT FROM m.bundle RETURNING b.lease),
+         serials AS (
+           DELETE FROM lease.item_serial s
+            USING (SELECT g.lease FROM gone g UNION ALL SELECT m.lease FROM members m) n WHERE s.lease = n.lease AND s.kind = k.kind),
          names AS (
            INSERT INTO lease.purged_name (kind, lease, fence)
            SELECT k.kind, g.lease, coalesce(g.fence, lease.last_fence()) FROM gone g WHERE (SELECT s.expire_state FROM lease.setting s)

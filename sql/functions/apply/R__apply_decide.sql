@@ -61,7 +61,7 @@ BEGIN
       END IF;
       c.generation := coalesce(c.generation, (v_first ->> c.kind)::int);
     ELSIF v_usual = 'final' AND c.command IN ('start', 'request') AND (l.health).code IS DISTINCT FROM 'starting_over'
-          AND (c.again OR c.recurring OR c.replay = 'due' AND c.generation > coalesce(l.generation, 1)) THEN
+          AND (c.again OR c.recurring OR c.serial IS NOT NULL OR c.replay = 'due' AND c.generation > coalesce(l.generation, 1)) THEN
       v_usual := lease.usual_outcome(k.mode, 'absent', c.command, false);
     END IF;
     d := CASE
@@ -188,7 +188,7 @@ BEGIN
         p_results[i] := NULL;
       END IF;
     END LOOP;
-    p_results[v_head].payload := '[' || array_to_string(v_items, ',') || ']';
+    p_results[v_head].payload := '[' || array_to_string(v_items || p_inputs[v_head].known, ',') || ']';
   END LOOP;
   RETURN p_results;
 END

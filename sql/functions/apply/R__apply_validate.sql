@@ -112,9 +112,11 @@ LANGUAGE sql IMMUTABLE AS $$ SELECT starts_with(p_name, '~bundle/') $$;
 
 -- Whether a lease may be created under the name. A decomposed name would be a second lease that looks like the first.
 -- Composing it here is not safe: an item's name can select the file to delete, and the producer waits for the name that it sent.
-CREATE OR REPLACE FUNCTION lease.is_new_name(p_name text, p_has_bundles boolean) RETURNS boolean
+-- A store's keys are verbatim: there the two forms are different objects.
+DROP FUNCTION IF EXISTS lease.is_new_name(text, boolean);
+CREATE OR REPLACE FUNCTION lease.is_new_name(p_name text, p_has_bundles boolean, p_is_verbatim boolean DEFAULT false) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$
-  SELECT p_name IS NFC NORMALIZED AND (p_has_bundles AND lease.is_bundle(p_name)) IS NOT TRUE
+  SELECT (p_is_verbatim IS TRUE OR p_name IS NFC NORMALIZED) AND (p_has_bundles AND lease.is_bundle(p_name)) IS NOT TRUE
 $$;
 
 CREATE OR REPLACE FUNCTION lease.refuse_name(c lease.input) RETURNS lease.input

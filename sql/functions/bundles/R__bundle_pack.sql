@@ -34,8 +34,9 @@ $$;
 
 -- Puts the new names, except p_skip, into bundles. The newest bundle is filled up first, unless it has been granted or
 -- comes from a split. Returns the positions of the names that it took.
+DROP FUNCTION IF EXISTS lease.pack_items(lease.kind, text[], text[], text[], timestamptz);
 CREATE OR REPLACE FUNCTION lease.pack_items(k lease.kind, p_names text[], p_payloads text[], p_skip text[], p_at timestamptz,
-  OUT taken int[], OUT events lease.decision[])
+  p_is_verbatim boolean DEFAULT false, OUT taken int[], OUT events lease.decision[])
 LANGUAGE plpgsql AS $$
 DECLARE
   bytes_max constant int := 190000;   -- with the item that crosses it, a bundle stays below 256 KiB
@@ -62,7 +63,7 @@ BEGIN
            SELECT DISTINCT ON (1) u.name COLLATE "C" AS name, u.no::int,
                   concat('{"lease":', to_json(u.name), ',"payload":' || u.payload, '}') AS item
              FROM unnest(p_names, p_payloads) WITH ORDINALITY u (name, payload, no)
-            WHERE lease.is_new_name(u.name, true) AND u.name <> ALL (p_skip)
+            WHERE lease.is_new_name(u.name, true, p_is_verbatim) AND u.name <> ALL (p_skip)
               AND (SELECT true FROM lease.bundled_item b WHERE b.lease = u.name AND b.kind = k.kind) IS NULL
               AND (SELECT true FROM lease.lease l WHERE l.lease = u.name AND l.kind = k.kind) IS NULL
             ORDER BY 1, 2),
@@ -122,11 +123,14 @@ BEGIN
   END IF;
   FOREACH i IN ARRAY v_bulk LOOP
     c := inputs[i];
-    packed := lease.pack_items(k, c.names, c.payloads, v_skip, p_at);
+    packed := lease.pack_items(k, c.names, c.payloads, v_skip, p_at, c.verbatim);
     events := events || packed.events;
     c.bundled := cardinality(packed.taken);
-    SELECT coalesce(array_agg(u.name), '{}'), array_agg(u.payload) INTO c.names, c.payloads
-      FROM unnest(c.names, c.payloads) WITH ORDINALITY u (name, payload, no)
+    PERFORM lease.note_serials(array_agg(k.kind), array_agg(u.name), array_agg(u.serial))
+       FROM unnest(c.names, c.serials) WITH ORDINALITY u (name, serial, no)
+      WHERE c.serials IS NOT NULL AND u.no IN (SELECT unnest(packed.taken)) HAVING count(*) > 0;
+    SELECT coalesce(array_agg(u.name), '{}'), array_agg(u.payload), array_agg(u.serial) INTO c.names, c.payloads, c.serials
+      FROM unnest(c.names, c.payloads, c.serials) WITH ORDINALITY u (name, payload, serial, no)
      WHERE c.bundled < cardinality(c.names) AND u.no NOT IN (SELECT unnest(packed.taken));
     inputs[i] := c;
   END LOOP;

@@ -45,7 +45,7 @@ $$;
 CREATE OR REPLACE FUNCTION lease.in_bundles(p_inputs lease.input[])
 RETURNS TABLE (ord int, kind text, subject text, command text, again boolean, bundle text, state text)
 LANGUAGE sql STABLE AS $$
-  SELECT c.ordinality::int, c.kind, c.subject, c.command, c.again, b.bundle,
+  SELECT c.ordinality::int, c.kind, c.subject, c.command, c.again OR c.serial IS NOT NULL, b.bundle,
          (SELECT l.state FROM lease.lease l WHERE l.kind = c.kind AND l.lease = b.bundle)
     FROM unnest(p_inputs) WITH ORDINALITY c,
          LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = c.subject AND x.kind = c.kind LIMIT 1) b

@@ -25,6 +25,7 @@ DECLARE
   c lease.input;
   v_names text[];
   v_payloads text[];
+  v_serials bigint[];
   v_positions int[];   -- where each of p_inputs is now
   v_name text;
   v_item int;
@@ -36,9 +37,11 @@ BEGIN
     v_positions := v_positions || n;
     v_names := CASE WHEN c.refusal IS NULL AND c.repeat IS NULL THEN c.names END;
     v_payloads := c.payloads;
+    v_serials := c.serials;
     c.items := CASE WHEN c.names IS NULL THEN c.items ELSE coalesce(cardinality(v_names), 0) END;
     c.names := NULL;
     c.payloads := NULL;
+    c.serials := NULL;
     c.original_ord := v_positions[c.original_ord];
     inputs[n] := c;
     keys[n] := p_keys[cardinality(v_positions)];
@@ -46,6 +49,7 @@ BEGIN
       batch.heads := batch.heads || n;
     END IF;
     c.items := NULL;
+    c.known := NULL;
     c.is_item := true;
     v_item := 0;
     FOREACH v_name IN ARRAY coalesce(v_names, '{}') LOOP
@@ -53,7 +57,8 @@ BEGIN
       v_item := v_item + 1;
       c.subject := v_name;
       c.payload := v_payloads[v_item];
-      inputs[n] := CASE WHEN lease.is_new_name(v_name, c.kind = ANY (batch.bundling)) THEN c ELSE lease.refuse_name(c) END;
+      c.serial := v_serials[v_item];
+      inputs[n] := CASE WHEN lease.is_new_name(v_name, c.kind = ANY (batch.bundling), c.verbatim) THEN c ELSE lease.refuse_name(c) END;
     END LOOP;
   END LOOP;
 END
