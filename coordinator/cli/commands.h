@@ -30,6 +30,8 @@ extern const struct cli_command command_revoke;
 extern const struct cli_command command_extend;
 extern const struct cli_command command_hold;
 extern const struct cli_command command_request;
+extern const struct cli_command command_outbox_install;
+extern const struct cli_command command_outbox_forward;
 extern const struct cli_command command_retry;
 extern const struct cli_command command_cancel;
 extern const struct cli_command command_pause;

@@ -7,7 +7,7 @@
 --
 -- Load it again to upgrade; what the gate remembers stays. An older file refuses to replace a newer one. Two roles get the
 -- rights, made here if the loader may do so: lease_gate_user (the effects) and lease_gate_keeper (floors, purge). To have others
--- instead: SET lease_gate.user = 'app'; SET lease_gate.keeper = 'ops' in the session that loads.
+-- instead: SET "lease_gate.user" = 'app'; SET "lease_gate.keeper" = 'ops' in the session that loads.
 --
 -- WHAT IT IS FOR
 --

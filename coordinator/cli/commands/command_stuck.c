@@ -2,8 +2,10 @@
 #include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
+#include "coordinator/cli/outbox/outbox_db.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 static const struct argument_option options[] = {
     {"limit", 'n', "N", "maximum number of rows (100)"},
@@ -11,7 +13,7 @@ static const struct argument_option options[] = {
 };
 
 enum { PROBLEM, SUBJECT, SINCE, AGE, DETAIL, COMMAND, COLUMNS };
-enum { APP_ROWS_MAX = 5 }; /* as for each problem of the coordinator */
+enum { OF_A_PROBLEM_MAX = 5, APP_ROWS_MAX = 25 }; /* as for each problem of the coordinator */
 
 /* The problems in the application's database. The texts are owned. */
 struct app_problems {
@@ -19,9 +21,12 @@ struct app_problems {
     size_t count;
 };
 
-static void add_problem(struct app_problems *problems, const char *problem, const char *subject, const char *detail,
-                        const char *command) {
-    if (problems->count == APP_ROWS_MAX)
+static void add_problem(void *context, const char *problem, const char *subject, const char *detail, const char *command) {
+    struct app_problems *problems = context;
+    size_t alike = 0;
+    for (size_t i = 0; i < problems->count; i++)
+        alike += strcmp(problems->values[COLUMNS * i + PROBLEM], problem) == 0;
+    if (alike == OF_A_PROBLEM_MAX || problems->count == APP_ROWS_MAX)
         return;
     char **row = problems->values + COLUMNS * problems->count++;
     row[PROBLEM] = memory_copy_text(problem);
@@ -45,6 +50,8 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
     if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) ||
         !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
         add_problem(problems, "not_visible", "app_database", error.message, "leasectl guard check");
+    if (db != NULL && !outbox_db_find_problems(db, add_problem, problems, &error))
+        add_problem(problems, "not_visible", "outbox", error.message, "leasectl outbox install --help");
     app_db_free(db);
 }
 
@@ -74,6 +81,9 @@ const struct cli_command command_stuck = {
         "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
         "  open_result           a run that is over, but whose open transaction blocks edits; see --app-database\n"
+        "  no_forwarder          an outbox that no forwarder has served for 1 min; this and the next two need --app-database\n"
+        "  outbox_backlog        a row of the outbox that has been due for 5 min\n"
+        "  outbox_refused        rows of the outbox that the coordinator refused, or whose kind has no topic\n"
         "  paused                a kind that an operator has paused\n"
         "  no_worker             items that have been ready for 1 min while no worker claims their kind\n"
         "  old_transaction       open for 5 min, which blocks vacuum and slows decisions; also prepared_transaction\n"
@@ -91,7 +101,7 @@ const struct cli_command command_stuck = {
         "  not_visible           checks that your role lacks a privilege for\n"
         "\n"
         "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT or GRANT in\n"
-        "an SQL client. With --app-database, open results there are listed first.\n",
+        "an SQL client. With --app-database, the problems there are listed first.\n",
     .examples =
         "$ leasectl stuck\n"
         "  lists current problems\n"

@@ -189,6 +189,10 @@ static const char *gate_text(void) {
     return embedded_sql[i].text;
 }
 
+bool guard_sql_has_gate(struct db *db, bool *ret_has_gate, struct error *error) {
+    return is_loaded(db, "lease_gate", gate_text(), ret_has_gate, error);
+}
+
 bool guard_sql_install(struct buf *sql, struct db *db, struct error *error) {
     bool has_guard = false, has_gate = false;
     if (db != NULL && !(is_loaded(db, "lease_guard", embedded_standalone[0].text, &has_guard, error) &&

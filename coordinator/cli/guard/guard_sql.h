@@ -25,6 +25,8 @@ bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments
 /* Appends the call of lease.fence_table. */
 void guard_sql_fence(struct buf *sql, const struct arguments *arguments);
 
+bool guard_sql_has_gate(struct db *db, bool *ret_has_gate, struct error *error) MUST_USE;
+
 /* Appends what loads the standalone guard and the gate. With `db`, it leaves out what that database has already. */
 bool guard_sql_install(struct buf *sql, struct db *db, struct error *error) MUST_USE;
 

@@ -113,6 +113,10 @@ void mysql_script_install(struct buf *script, int from_version, bool takes_over)
         install_file(script, installed_files[i].path, installed_files[i].changed > from_version, takes_over);
 }
 
+void mysql_script_install_missing(struct buf *script, const char *path) {
+    install_file(script, path, false, false);
+}
+
 size_t mysql_script_count_procedures(int version) {
     struct buf script = BUF_INIT;
     size_t count = 0;

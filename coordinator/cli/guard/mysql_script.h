@@ -33,6 +33,8 @@ void mysql_script_try_reading(struct buf *script, const char *database, const st
  * refuses to run on an older one. With `takes_over` it also replaces those that run as their definer; triggers call
  * none. */
 void mysql_script_install(struct buf *script, int from_version, bool takes_over);
+/* Creates what is missing of one file of sql/mysql/. */
+void mysql_script_install_missing(struct buf *script, const char *path);
 /* The number of procedures in that version of the guard, with the gate's. */
 size_t mysql_script_count_procedures(int version);
 

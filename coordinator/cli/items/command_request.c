@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/items/item_file.h"
+#include "coordinator/cli/items/item_message.h"
 #include "coordinator/cli/items/item_spool.h"
 #include "coordinator/cli/messages/tally.h"
 #include "coordinator/cli/messages/word.h"
@@ -12,9 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-/* The limits of a message, less room for its envelope. */
-enum { BYTES_MAX = EVENT_VALUE_MAX - 2048, ELEMENTS_MAX = EVENT_ELEMENTS_MAX - 100 };
 
 static const struct argument_option options[] = {
     {"again", 0, NULL, "start a new generation of names that have ended"},
@@ -41,8 +39,8 @@ struct request {
     int64_t delay_ms;
 
     /* The message being filled. */
-    struct buf data;
-    size_t count, elements;
+    struct item_message message;
+    size_t count;
     char *names[LEASE_ITEMS_MAX];
     size_t lines[LEASE_ITEMS_MAX];
 };
@@ -90,23 +88,16 @@ static bool count_result(void *context, const struct document *result, struct er
 static bool flush(struct request *request, struct error *error) {
     if (request->count == 0)
         return true;
-    buf_appendf(&request->data, "],\"again\":%s,\"delay_ms\":%lld}",
-                arguments_has(&request->cli->arguments, "again") ? "true" : "false", (long long)request->delay_ms);
-    bool is_ok = exchange_send(request->exchange, request->subject, buf_text(&request->data), error) &&
-                 exchange_drain(request->exchange, error);
+    char members[80];
+    snprintf(members, sizeof members, "\"again\":%s,\"delay_ms\":%lld",
+             arguments_has(&request->cli->arguments, "again") ? "true" : "false", (long long)request->delay_ms);
+    bool is_ok =
+        exchange_send(request->exchange, request->subject, item_message_close(&request->message, members), error) &&
+        exchange_drain(request->exchange, error);
     while (request->count > 0)
         free(request->names[--request->count]);
-    request->elements = 0;
-    buf_reset(&request->data);
+    item_message_release(&request->message);
     return is_ok || error_prefix(error, "stopped at line %zu", request->lines[0]);
-}
-
-/* An upper bound for an item with this payload: punctuation in strings counts too. */
-static size_t count_elements(const char *payload) {
-    size_t count = 4;
-    for (; *payload != '\0'; payload++)
-        count += *payload == '{' || *payload == '[' ? 2 : (size_t)(*payload == ',');
-    return count;
 }
 
 static bool add_item(void *context, const struct item *item, struct error *error) {
@@ -115,18 +106,9 @@ static bool add_item(void *context, const struct item *item, struct error *error
         output_row(&request->listing, (const char *const[]){item->name, *item->payload ? item->payload : NULL});
         return true;
     }
-    size_t elements = count_elements(item->payload);
-    size_t bytes = buf_json_string_size(item->name) + strlen(item->payload);
-    bool is_full = request->count == LEASE_ITEMS_MAX || request->data.size + bytes > BYTES_MAX ||
-                   request->elements + elements > ELEMENTS_MAX;
-    if (is_full && !flush(request, error))
-        return false;
-    buf_append_text(&request->data, request->count == 0 ? "{\"items\":[{\"lease\":" : ",{\"lease\":");
-    buf_json_string(&request->data, item->name, strlen(item->name));
-    if (*item->payload != '\0')
-        buf_appendf(&request->data, ",\"payload\":%s", item->payload);
-    buf_append_byte(&request->data, '}');
-    request->elements += elements;
+    while (!item_message_add(&request->message, item->name, item->payload, 0))
+        if (!flush(request, error))
+            return false;
     request->lines[request->count] = item->line;
     request->names[request->count++] = memory_copy_text(item->name);
     return true;
@@ -256,7 +238,7 @@ static enum cli_exit run(struct cli *cli) {
         code = arguments_has(&cli->arguments, "dry-run") ? list_all(&request) : send_all(&request, wait_ms);
     else
         code = cli_fail_usage(cli, &error);
-    buf_release(&request.data);
+    item_message_release(&request.message);
     item_spool_release(&request.spool);
     item_file_release(&request.file);
     close(descriptor);

@@ -3,8 +3,8 @@
 
 #include "common/config_text.h"
 #include "common/event_text.h"
+#include "coordinator/cli/items/item_message.h"
 #include "coordinator/cli/items/item_row.h"
-#include "coordinator/compose/compose.h"
 #include "coordinator/report/text.h"
 
 #include <ctype.h>
@@ -116,42 +116,8 @@ static bool parse_name(struct item_file *file, const char *text, struct error *e
 
 /* ---- JSON ---- */
 
-/* One invalid item would make the coordinator refuse its whole message, so each goes through the same decoder first. */
-static bool decode_alone(const char *item, struct command *ret_command) {
-    const struct event_limits limits = event_limits_default();
-    struct buf data = BUF_INIT;
-    buf_appendf(&data, "{\"again\":false,\"delay_ms\":0,\"items\":[%s]}", item);
-    struct compose compose = {
-        .type = "any.request", .subject = "s", .source = "s", .id = "1", .data_json = buf_text(&data)};
-    compose_finish(&compose);
-    const struct message message = {.topic = "any.events",
-                                    .value = compose.value.data,
-                                    .value_size = compose.value.size,
-                                    .headers = compose.headers,
-                                    .header_count = compose.header_count};
-    bool is_accepted = event_decode(&message, &limits, ret_command);
-    compose_release(&compose);
-    buf_release(&data);
-    return is_accepted;
-}
-
 static bool parse_json(struct item_file *file, const char *text, struct error *error) {
-    static const char form[] = "expected one {\"lease\": NAME, \"payload\": {...}} per line";
-    struct command command;
-    bool is_valid = decode_alone(text, &command) && command.item_count == 1;
-    if (is_valid) {
-        buf_append_text(&file->name, command.items[0].lease);
-        buf_append_text(&file->payload, command.items[0].payload ? command.items[0].payload : "");
-    } else if (command.verdict == EVENT_MALFORMED && command.field != NULL) {
-        const char *dot = strchr(command.field, '.'); /* after items[0] */
-        error_set(error, ERROR_REJECT, "line", "%s: %s; %s", dot ? dot + 1 : "item", event_reason_name(command.reason),
-                  command.detail ? command.detail : form);
-    } else {
-        error_set(error, ERROR_REJECT, "line", "%s; %s",
-                  event_reason_name(command.verdict == EVENT_ACCEPTED ? EVENT_TOO_MANY : command.reason), form);
-    }
-    command_release(&command);
-    return is_valid;
+    return item_message_parse(text, &file->name, &file->payload, error);
 }
 
 /* ---- tables ---- */

@@ -16,6 +16,7 @@ struct exchange {
     struct exchange_options options;
     struct kafka_producer *producer;
     struct watch *watch;
+    const char *prefix;
     struct buf type, topic;
     char id[COMPOSE_ID_SIZE];        /* of the window; a message's id is this and its position */
     char *subjects[EXCHANGE_WINDOW]; /* NULL once answered */
@@ -34,18 +35,30 @@ void exchange_free(struct exchange *exchange) {
     free(exchange);
 }
 
+static bool name_topic(struct exchange *exchange, const char *kind, struct error *error) {
+    buf_reset(&exchange->type);
+    buf_reset(&exchange->topic);
+    buf_appendf(&exchange->type, "%s.%s", kind, lease_command_name(exchange->options.command));
+    buf_append_text(&exchange->topic, exchange->prefix);
+    return compose_topic(buf_text(&exchange->type), &exchange->topic) ||
+           error_set(error, ERROR_REJECT, "usage", "invalid kind '%s'", kind);
+}
+
+bool exchange_set_kind(struct exchange *exchange, const char *kind, struct error *error) {
+    int32_t partitions = 0;
+    return name_topic(exchange, kind, error) &&
+           kafka_producer_partition_count(exchange->producer, buf_text(&exchange->topic), BROKER_MS, &partitions, error);
+}
+
 static bool connect_kafka(struct cli *cli, struct exchange *exchange, struct error *error) {
     static const enum topic_id topics[] = {TOPIC_RESULTS, TOPIC_DEAD_LETTERS};
     struct kafka_settings settings;
     const struct kafka_producer_options options = {
         .settings = &settings, .linger_ms = LINGER_MS, .delivery_ms = BROKER_MS};
-    int32_t partitions = 0;
-    buf_append_text(&exchange->topic, cli_topic_prefix(cli));
-    if (!compose_topic(buf_text(&exchange->type), &exchange->topic))
-        return error_set(error, ERROR_REJECT, "usage", "invalid kind '%s'", exchange->options.kind);
-    return cli_get_kafka(cli, &settings, error) && kafka_producer_new(&options, &exchange->producer, error) &&
-           kafka_producer_partition_count(exchange->producer, buf_text(&exchange->topic), BROKER_MS, &partitions,
-                                          error) &&
+    const char *kind = exchange->options.kind;
+    return (kind == NULL || name_topic(exchange, kind, error)) && cli_get_kafka(cli, &settings, error) &&
+           kafka_producer_new(&options, &exchange->producer, error) &&
+           (kind == NULL || exchange_set_kind(exchange, kind, error)) &&
            watch_open(cli, topics, sizeof topics / sizeof topics[0], WATCH_END, &exchange->watch, error) &&
            watch_catch_up(exchange->watch, BROKER_MS, error);
 }
@@ -54,7 +67,7 @@ bool exchange_open(struct cli *cli, const struct exchange_options *options, stru
                    struct error *error) {
     struct exchange *exchange = memory_alloc(sizeof *exchange);
     exchange->options = *options;
-    buf_appendf(&exchange->type, "%s.%s", options->kind, lease_command_name(options->command));
+    exchange->prefix = cli_topic_prefix(cli);
     if (!connect_kafka(cli, exchange, error)) {
         exchange_free(exchange);
         return false;
@@ -123,5 +136,15 @@ bool exchange_drain(struct exchange *exchange, struct error *error) {
             return false;
     }
     exchange->sent = exchange->answered = 0;
+    return true;
+}
+
+bool exchange_idle(struct exchange *exchange, int ms, struct error *error) {
+    int64_t until_us = clock_monotonic_us() + ms * INT64_C(1000);
+    for (; ms > 0; ms = (int)((until_us - clock_monotonic_us()) / 1000)) {
+        struct watch_record record;
+        if (watch_next(exchange->watch, ms, &record, error) == WATCH_ERROR && error->kind != ERROR_RETRY)
+            return false;
+    }
     return true;
 }

@@ -16,7 +16,7 @@ struct exchange;
 typedef bool exchange_result_fn(void *context, const struct document *result, struct error *error);
 
 struct exchange_options {
-    const char *kind;
+    const char *kind; /* NULL: exchange_set_kind follows */
     enum lease_command command;
     int64_t wait_ms; /* for the results of one window */
     exchange_result_fn *on_result;
@@ -26,6 +26,11 @@ struct exchange_options {
 bool exchange_open(struct cli *cli, const struct exchange_options *options, struct exchange **ret_exchange,
                    struct error *error) MUST_USE;
 void exchange_free(struct exchange *exchange); /* NULL allowed */
+
+/* For the next commands, between windows. Fails unless the kind's topic exists. */
+bool exchange_set_kind(struct exchange *exchange, const char *kind, struct error *error) MUST_USE;
+/* Between windows, passes over other senders' results for that long, so that they do not pile up. */
+bool exchange_idle(struct exchange *exchange, int ms, struct error *error) MUST_USE;
 
 /* Sends one command, and drains the window if that fills it. */
 bool exchange_send(struct exchange *exchange, const char *subject, const char *data_json, struct error *error) MUST_USE;

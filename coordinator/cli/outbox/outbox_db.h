@@ -1,0 +1,26 @@
+/* The outbox in the application's database, in either dialect. The routines are in outbox.sql of sql/gate/
+ * and sql/mysql/. */
+#ifndef LEASE_CLI_OUTBOX_DB_H
+#define LEASE_CLI_OUTBOX_DB_H
+
+#include "coordinator/cli/appdb/app_db.h"
+
+/* The columns of `take` and of `status`. */
+enum { OUTBOX_NAME, OUTBOX_SERIAL, OUTBOX_PAYLOAD, OUTBOX_WAS_REFUSED };
+enum { OUTBOX_KIND, OUTBOX_LATE_MS, OUTBOX_SENT, OUTBOX_REFUSED, OUTBOX_EXAMPLE, OUTBOX_REFUSAL };
+
+/* The most rows of a kind that are in progress. The others can still be withdrawn, and cost no repeats. */
+enum { OUTBOX_WINDOW = 20000 };
+
+/* `parameters` ends with NULL. Rows that `reader` has received count only if the call succeeds. The error's code is
+ * no_outbox if none is installed. */
+bool outbox_db_call(struct app_db *db, const char *routine, const char *const *parameters,
+                    const struct app_reader *reader, struct error *error) MUST_USE;
+
+typedef void outbox_problem_fn(void *context, const char *problem, const char *subject, const char *detail,
+                               const char *command);
+
+/* Reports what `leasectl stuck` lists. A database without an outbox has no problem. */
+bool outbox_db_find_problems(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) MUST_USE;
+
+#endif

@@ -1,0 +1,126 @@
+"""An application's database with an outbox, on either server, and its forwarders."""
+
+import contextlib
+import json
+import re
+import secrets
+import urllib.error
+import urllib.request
+
+import pytest
+
+from processes import Child
+from waiting import eventually
+
+SERVERS = ["postgresql", "mariadb", pytest.param("mysql", marks=pytest.mark.slow)]
+
+
+class Session:
+    """One connection, in a transaction until `commit` or `rollback`."""
+
+    def __init__(self, app):
+        self.app, self.connection = app, app.database.connect()
+        if app.is_mysql:
+            self.connection.autocommit(False)
+        else:
+            self.connection.autocommit = False
+        self.commit, self.rollback = self.connection.commit, self.connection.rollback
+
+    def query(self, sql, *parameters):
+        with self.connection.cursor() as cursor:
+            cursor.execute(sql, parameters or None)
+            rows = list(cursor.fetchall()) if cursor.description else []
+            while self.app.is_mysql and cursor.nextset():
+                rows += cursor.fetchall()
+        return [tuple(value.decode() if isinstance(value, bytes) else value for value in row) for row in rows]
+
+    def call(self, routine, *arguments):
+        prefix = "CALL leasehold_outbox_" if self.app.is_mysql else "SELECT * FROM lease_outbox."
+        rows = self.query(f"{prefix}{routine}({', '.join(['%s'] * len(arguments))})", *arguments)
+        self.commit()
+        return rows
+
+    def enqueue(self, kind, key, payload=None, delay=None):
+        payload = json.dumps(payload) if isinstance(payload, dict) else payload
+        if self.app.is_mysql:
+            self.query("CALL leasehold_enqueue(%s, %s, %s, %s)", kind, key, payload, delay)
+        else:
+            self.query("SELECT lease_outbox.enqueue(%s, %s, %s, %s * interval '1 s')", kind, key, payload, delay)
+        return self
+
+    def withdraw(self, kind, key):
+        routine = "CALL leasehold_withdraw" if self.app.is_mysql else "SELECT lease_outbox.withdraw"
+        return self.query(f"{routine}(%s, %s)", kind, key)[0][0]
+
+
+class App:
+    def __init__(self, database, is_mysql):
+        self.database, self.is_mysql = database, is_mysql
+        self.url = database.url() if is_mysql else database.uri()
+        self.table = self.table_of(is_mysql)
+        self.heartbeats = "leasehold_forwarder" if is_mysql else "lease_outbox.forwarder"
+        self.ending = contextlib.ExitStack()
+
+    @staticmethod
+    def table_of(is_mysql):
+        return "leasehold_outbox" if is_mysql else "lease_outbox.item"
+
+    def session(self):
+        session = Session(self)
+        self.ending.callback(session.connection.close)
+        return session
+
+    def query(self, sql, *parameters):
+        session = Session(self)
+        with contextlib.closing(session.connection):
+            rows = session.query(sql, *parameters)
+            session.commit()
+        return rows
+
+    def keys(self, where="true"):
+        return sorted(name for (name,) in self.query(f"SELECT name FROM {self.table} WHERE {where}"))
+
+    def make_due(self, where="true"):
+        self.query(f"UPDATE {self.table} SET due_at = '2020-01-01' WHERE {where}")
+
+    def forwarder(self, place, **settings):
+        """Started, with no access to the coordinator's database."""
+        settings = {"app_database": self.url, "forwarder_http": "127.0.0.1:0", "database": None} | settings
+        forwarder = Forwarder(place, place.environment(**settings))
+        self.ending.callback(forwarder.kill)
+        forwarder.start()
+        return forwarder
+
+
+class Forwarder(Child):
+    def __init__(self, place, environment):
+        log = f"{place.folder}/forwarder-{secrets.token_hex(3)}.log"
+        super().__init__("forwarder", [*place.command("leasectl"), "outbox", "forward"], log, environment)
+
+    def port(self):
+        return eventually(lambda: re.findall(r"port=(\d+)", self.log_tail(10000)))[-1]
+
+    def get(self, path):
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        try:
+            with opener.open(f"http://127.0.0.1:{self.port()}{path}", timeout=20) as reply:
+                return reply.status, reply.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+
+    def metric(self, series):
+        found = re.search(rf"^{re.escape(series)} (\S+)$", self.get("/metrics")[1], re.MULTILINE)
+        return float(found[1]) if found else None
+
+
+@contextlib.contextmanager
+def app_on(server, request, leasectl=None):
+    """With `leasectl`, the outbox is installed."""
+    is_mysql = server != "postgresql"
+    database = request.getfixturevalue(f"{server}_server" if is_mysql else "postgres").create_database("app")
+    app = App(database, is_mysql)
+    with app.ending:
+        app.ending.callback(database.drop)
+        if leasectl:
+            leasectl("outbox", "install", "--app-database", app.url).check(0)
+        yield app

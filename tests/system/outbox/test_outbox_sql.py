@@ -1,0 +1,235 @@
+# ctest: LABEL sql,mariadb TIMEOUT 600 TAKES 8
+"""The outbox's routines on each server, without a forwarder."""
+
+import json
+import subprocess
+import unicodedata
+
+import psycopg2
+import pymysql
+import pytest
+
+from leasectl import CONFIGURATION, Leasectl
+from outboxes import SERVERS, App, app_on
+from rules import Meanwhile
+from waiting import eventually
+
+ERRORS = (psycopg2.Error, pymysql.Error)
+COMPOSED = "계약서.pdf"
+DECOMPOSED = unicodedata.normalize("NFD", COMPOSED)
+
+
+@pytest.fixture(scope="module")
+def leasectl(build):
+    return Leasectl(f"{build}/coordinator/cli/leasectl")
+
+
+@pytest.fixture(scope="module", params=SERVERS)
+def installed(request, leasectl):
+    with app_on(request.param, request, leasectl) as app:
+        yield app
+
+
+@pytest.fixture
+def app(installed):
+    app = App(installed.database, installed.is_mysql)
+    with app.ending:
+        yield app
+    app.query(f"DELETE FROM {app.table}")
+
+
+def take(app, window=100, limit=10):
+    rows = app.session().call("take", "files", limit, window)
+    return {name: (serial, payload and json.loads(payload)) for name, serial, payload, _ in rows}
+
+
+def settle(app, name, serial, **answer):
+    app.session().call("settle", "files", json.dumps([{"name": name, "serial": serial, "ended": False} | answer]))
+
+
+def is_blocked(app):
+    if app.is_mysql:
+        return app.query(
+            "SELECT 1 FROM information_schema.processlist WHERE info LIKE 'INSERT INTO leasehold_outbox%'"
+        )
+    return app.query("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()")
+
+
+def test_enqueue__replaces_delay_and_payload_and_follows_the_transaction(app):
+    one = app.session()
+    one.enqueue("files", "rolled back").rollback()
+    one.enqueue("files", "kept", {"n": 1}).enqueue("files", "kept", {"n": 2}, delay=400 * 86400).commit()
+    one.enqueue("files", "due", {"n": 1}, delay=60).enqueue("files", "due").commit()
+    assert [(name, payload) for name, (_, payload) in take(app).items()] == [("due", None)]
+    app.make_due("name = 'kept'")
+    assert take(app)["kept"][1] == {"n": 2}
+
+
+def test_keys__differ_by_any_byte(app):
+    keys = [COMPOSED, DECOMPOSED, "a", "A", "a ", "😀'\"\\$1", "가" * 400]
+    one = app.session()
+    for key in keys:
+        one.enqueue("files", key, {"key": key})
+    one.commit()
+    taken = take(app)
+    assert {name: payload["key"] for name, (_, payload) in taken.items()} == {key: key for key in keys}
+    for key in keys[1:]:
+        settle(app, key, taken[key][0], ended=True)
+    assert app.keys() == [COMPOSED]
+
+
+def test_withdraw__answers_for_each_stage(app):
+    one = app.session()
+    assert one.withdraw("files", "a") == "none"
+    assert one.enqueue("files", "a").withdraw("files", "a") == "withdrawn"
+    one.enqueue("files", "a").commit()
+    assert one.withdraw("files", "a") == "withdrawn"
+    assert take(app) == {}, "its withdrawal is open"
+    one.rollback()
+    serial, _ = take(app)["a"]
+    assert one.withdraw("files", "a") == "too_late"
+    one.commit()
+    settle(app, "a", serial, ended=True)
+    assert one.withdraw("files", "a") == "none"
+    one.commit()
+    assert app.keys() == []
+
+
+def test_withdraw__waits_for_an_uncommitted_enqueue(app):
+    first, second = app.session().enqueue("files", "a"), app.session()
+    withdrawing = Meanwhile(second.withdraw, "files", "a")
+    eventually(lambda: is_blocked(app))
+    first.commit()
+    assert withdrawing.end() == "withdrawn"
+
+
+def test_withdraw__is_not_misled_by_an_old_snapshot(app):
+    old = app.session()
+    old.query("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+    assert old.query(f"SELECT count(*) FROM {app.table}") == [(0,)]
+    app.session().enqueue("files", "a").commit()
+    assert take(app)
+    if app.is_mysql:
+        assert old.withdraw("files", "a") == "too_late"
+    else:
+        with pytest.raises(psycopg2.errors.SerializationFailure):
+            old.withdraw("files", "a")
+
+
+def test_withdraw__of_missing_keys_blocks_no_neighbor(app):
+    first, second = app.session(), app.session()
+    assert first.withdraw("files", "a") == second.withdraw("files", "b") == "none"
+    first.enqueue("files", "a")
+    second.enqueue("files", "b").commit()
+    assert list(take(app)) == ["b"]
+
+
+def test_a_key_enqueued_after_it_was_sent__is_new_work_when_the_first_has_ended(app):
+    one = app.session()
+    one.enqueue("files", "a", {"n": 1}).commit()
+    first = take(app)["a"]
+    one.enqueue("files", "a", {"n": 2}).enqueue("files", "a", {"n": 3}).commit()
+    assert one.withdraw("files", "a") == "too_late"
+    settle(app, "a", first[0], ended=True)  # passes over the locked row
+    one.commit()
+    app.make_due()
+    assert take(app) == {"a": first}
+    settle(app, "a", first[0], ended=True)
+    second = take(app)["a"]
+    assert second[0] > first[0] and second[1] == {"n": 3}
+    settle(app, "a", first[0], ended=True)  # a forwarder that was paused
+    assert app.keys() == ["a"]
+
+
+def test_take__keeps_to_the_window_and_still_repeats(app):
+    one = app.session()
+    for key in "abcde":
+        one.enqueue("files", key).commit()
+    sent = take(app, window=3)
+    assert list(sent) == ["a", "b", "c"] and take(app, window=3) == {}
+    app.make_due("serial IS NOT NULL")
+    assert take(app, window=3) == sent
+    assert one.withdraw("files", "d") == "withdrawn"
+
+
+def test_resolve__acts_only_on_a_refused_row(app):
+    one = app.session()
+    one.enqueue("files", "a").enqueue("files", "b").commit()
+    sent = take(app)
+    assert not one.call("resolve", "files", "a", "discard")[0][0]
+    for key in "ab":
+        settle(app, key, sent[key][0], refusal="거부")
+    assert one.call("status")[1][2:5] == (2, 2, "a: 거부")
+    assert one.call("resolve", "files", "a", "discard")[0][0] and one.call("resolve", "files", "b", "resend")[0][0]
+    assert one.withdraw("files", "b") == "too_late"
+    one.commit()
+    assert app.keys() == ["b"] and take(app)["b"][0] > sent["b"][0]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "cause"),
+    [
+        (("Files", "a"), "the kind must"),
+        (("files\n", "a"), "the kind must"),
+        ((None, "a"), "the kind must"),
+        (("files", ""), "1 to 1200 bytes"),
+        (("files", None), "1 to 1200 bytes"),
+        (("files", "가" * 401), "1 to 1200 bytes"),
+        (("files", "a\nb"), "control characters"),
+        (("files", "a\x85"), "control characters"),
+        (("files", "~bundle/1"), "reserved"),
+        (("files", "a", "[]"), "JSON object"),
+        (("files", "a", {"a": "x" * 65536}), "the limit is 65536"),
+        (("files", "a", '{"a":' * 17 + "1" + "}" * 17), "16 levels"),
+        (("files", "a", None, -1), "the delay must"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_enqueue__refuses_invalid_input(app, arguments, cause):
+    with pytest.raises(ERRORS, match=cause):
+        app.session().enqueue(*arguments)
+
+
+def test_install__again_keeps_the_rows_and_waits_for_no_transaction(app, leasectl):
+    one = app.session()
+    one.enqueue("files", "a").commit()
+    one.enqueue("files", "open")
+    leasectl("outbox", "install", "--app-database", app.url).check(0)
+    assert app.keys() == ["a"]
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_printed_sql__installs_outbox_and_gate_in_one_database(request, leasectl, server):
+    dialect = "postgresql" if server == "postgresql" else "mysql"
+    script = leasectl("outbox", "install", f"--print-sql={dialect}").check(0).out
+    with app_on(server, request) as app, app_on(server, request) as neighbor:
+        if app.is_mysql:
+            host = app.database.server
+            host.query("DROP DATABASE IF EXISTS lease_gate")
+            host.query(f"ALTER DATABASE {app.database.name} CHARACTER SET latin1")
+            client = [host.client_program(), "--no-defaults", "-h127.0.0.1", f"-P{host.port}", f"-u{host.user}"]
+            subprocess.run([*client, f"-p{host.password}", app.database.name], input=script.encode(), check=True)
+            gate = "CALL lease_gate.admit"
+        else:
+            app.query(script)
+            gate = "SELECT lease_gate.admit"
+        assert app.query(f"{gate}('r', 1, '0b7e7a5c-0000-0000-0000-000000000000', NULL)") == [("admit",)]
+        app.session().enqueue("files", DECOMPOSED, {"이름": "😀"}).commit()
+        assert take(app)[DECOMPOSED][1] == {"이름": "😀"}
+        with pytest.raises(ERRORS, match="does not exist"):
+            neighbor.session().enqueue("files", "a")
+
+
+def test_install__needs_a_database(leasectl):
+    assert "--app-database" in leasectl("outbox", "install").check(CONFIGURATION).err
+
+
+def test_roles__the_application_enqueues_and_the_keeper_forwards(request, leasectl):
+    with app_on("postgresql", request, leasectl) as app:
+        user, keeper = (app.database.connect(app.database.login(f"lease_gate_{role}")) for role in ("user", "keeper"))
+        enqueue, forward = "SELECT lease_outbox.enqueue('files', 'a')", "SELECT lease_outbox.take('files', 1, 1)"
+        for allowed, denied, statement in (user, keeper, enqueue), (keeper, user, forward):
+            allowed.cursor().execute(statement)
+            with pytest.raises(psycopg2.errors.InsufficientPrivilege):
+                denied.cursor().execute(statement)
+        assert app.keys("serial IS NOT NULL") == ["a"]
