@@ -8,6 +8,7 @@
 #   workers    a worker that removes files, one that delivers messages, and what their effects land in
 #   examples   a producer that asks for a delivery every two seconds, and a reader of the answers (examples/)
 #   royalties  the Spring example on localhost:8080, with a MySQL of its own (examples/spring)
+#   outbox     a forwarder, on localhost:9467, for the database whose URL you put in deploy/secrets/app_database
 #   metrics    Prometheus on localhost:9090, Grafana on localhost:3000 (admin, deploy/secrets/grafana_password)
 #
 # From the host: PostgreSQL on localhost:5432, Kafka on localhost:9092, the coordinators' /metrics, /livez and /readyz
@@ -100,6 +101,7 @@ services:
       - coordinator-secrets:/shared/coordinator
       - file-server-secrets:/shared/file-server
       - file-worker-secrets:/shared/file-worker
+      - forwarder-secrets:/shared/forwarder
       - grafana-secrets:/shared/grafana
       - mysql-secrets:/shared/mysql
       - royalties-guard-secrets:/shared/royalties-guard
@@ -241,6 +243,27 @@ services:
       init: {condition: service_completed_successfully}
       kafka: {condition: service_healthy}
 
+  # Install the outbox first: docker compose run --rm forwarder leasectl outbox install
+  forwarder:
+    <<: *worker
+    profiles: [outbox]
+    command: [leasectl, outbox, forward]
+    environment:
+      <<: *worker-environment
+      LEASE_APP_DATABASE_FILE: /run/secrets/app_database
+      LEASE_FORWARDER_HTTP: 0.0.0.0:9464
+    volumes: ["forwarder-secrets:/run/secrets"]
+    ports: ["127.0.0.1:${LEASE_PORT_FORWARDER:-9467}:9464"]
+    depends_on:
+      init: {condition: service_completed_successfully}
+      kafka: {condition: service_healthy}
+    healthcheck:
+      test: [CMD, lease-ready]
+      interval: 2s
+      timeout: 5s
+      retries: 5
+      start_period: 120s
+
   # Takes the deliveries in, unless another receiver is named above.
   inbox:
     <<: *example
@@ -377,6 +400,7 @@ volumes:
   coordinator-secrets:
   file-server-secrets:
   file-worker-secrets:
+  forwarder-secrets:
   grafana-secrets:
   mysql-secrets:
   royalties-guard-secrets:

@@ -52,6 +52,7 @@ function(service component ACCOUNT UNIT RUNNING)
 endfunction()
 service(coordinator leasehold lease-coordinator.service lease-coordinator.service coordinator.conf)
 service(worker lease-worker lease-worker@.service lease-worker@*.service worker-cleanup.conf worker-delivery.conf)
+service(tools lease-forwarder lease-forwarder@.service lease-forwarder@*.service forwarder-app.conf)
 
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/sql/gate ${PROJECT_SOURCE_DIR}/sql/fileserver ${PROJECT_SOURCE_DIR}/sql/royalty
   DESTINATION share/leasehold/sql COMPONENT tools)
@@ -86,6 +87,7 @@ set(CPACK_DEBIAN_AUDIT_PACKAGE_RECOMMENDS "default-jre-headless | java17-runtime
 set(CPACK_DEBIAN_COORDINATOR_PACKAGE_DEPENDS adduser)
 set(CPACK_DEBIAN_COORDINATOR_PACKAGE_RECOMMENDS "leasehold-tools (= ${PROJECT_VERSION})")
 set(CPACK_DEBIAN_WORKER_PACKAGE_DEPENDS adduser)
+set(CPACK_DEBIAN_TOOLS_PACKAGE_DEPENDS adduser)
 # The libraries are those that lease-worker.pc requires.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
   "liblease-worker0 (= ${PROJECT_VERSION}), librdkafka-dev (>= 2.0.2), libjansson-dev (>= 2.14), libssl-dev")

@@ -9,3 +9,6 @@ scrape_configs:
   - job_name: leasehold
     static_configs:
       - targets: ["coordinator-1:9464", "coordinator-2:9464"]
+  # With the profile `outbox`. Give each application's forwarders a job of their own.
+  # - job_name: leasehold-forwarder
+  #   static_configs: [{targets: ["forwarder:9464"]}]

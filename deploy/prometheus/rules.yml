@@ -174,6 +174,31 @@ groups:
           summary: No worker has claimed {{ $labels.kind }} items for {{ $value | humanizeDuration }}
           description: Items have been ready for more than five minutes, and no worker claims or holds any of their kind.
           runbook: Start a worker of that kind, or check its log. "leasectl ls --state ready" lists the items.
+      - alert: LeaseholdForwarderStopped
+        # A forwarder that is gone exports nothing, so its job counts as 0 for a week.
+        expr: max by (job) (lease_outbox_up or 0 * max_over_time(lease_outbox_up[7d])) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No forwarder of {{ $labels.job }} is working
+          description: No forwarder of a scrape job has worked for five minutes. Rows wait in the outbox.
+          runbook: Start one, or check its log.
+      - alert: LeaseholdOutboxBacklog
+        expr: max by (job, kind) (lease_outbox_late_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.kind }} rows have been due for {{ $value | humanizeDuration }}'
+          description: An unsent row has been due for more than five minutes.
+          runbook: '"leasectl stuck --app-database URL" gives the cause.'
+      - alert: LeaseholdOutboxRefused
+        expr: max by (job, kind) (lease_outbox_rows_refused) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.kind }} rows are refused'
+          description: Rows are refused, or their kind has no topic.
+          runbook: '"leasectl stuck --app-database URL" gives the cause.'
       - alert: LeaseholdStartsWait
         expr: max(lease_starts_waiting_seconds) > 3600
         for: 5m

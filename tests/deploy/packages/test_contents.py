@@ -28,7 +28,7 @@ EXPECTED = {
     "liblease-worker-dev": ({"/usr/include/lease_worker.h", "*/liblease-worker.so", "*/liblease-worker.a", "*/pkgconfig/lease-worker.pc",
                              "*/cmake/lease-worker/lease-worker-config.cmake"}, {"liblease-worker0", "librdkafka-dev", "libjansson-dev", "libssl-dev"}),
 }
-UNITS = {"leasehold-coordinator": "lease-coordinator.service", "leasehold-worker": "lease-worker@.service"}
+UNITS = {"leasehold-coordinator": "lease-coordinator.service", "leasehold-worker": "lease-worker@.service", "leasehold-tools": "lease-forwarder@.service"}
 MOST_EXPOSURE = 20      # tenths, of systemd's own scale to 10
 
 

@@ -6,6 +6,8 @@ import re
 import pytest
 import yaml
 from load import Load
+from leasectl import Leasectl
+from outboxes import app_on
 from prometheus import DASHBOARD, RULES, Prometheus, promtool
 from waiting import eventually
 
@@ -13,12 +15,16 @@ ROUND = 200      # messages between two looks
 
 
 @pytest.fixture
-def watched(small_place):
-    """A coordinator at work and the Prometheus that watches it."""
+def watched(request, small_place):
+    """A coordinator and a forwarder at work, and the Prometheus that watches them."""
     coordinator = small_place.coordinator(survey_interval_ms=1000).start()
-    prometheus = Prometheus(small_place.folder, [coordinator.port]).start()
-    yield coordinator, prometheus, Load(small_place, seed=1)
-    prometheus.child.stop()
+    with app_on("postgresql", request, Leasectl.of(small_place)) as app:
+        app.session().enqueue("delivery", "later", delay=3600).commit()
+        forwarder = app.forwarder(small_place)
+        prometheus = Prometheus(small_place.folder, [coordinator.port, forwarder.port()]).start()
+        yield coordinator, prometheus, Load(small_place, seed=1)
+        prometheus.child.stop()
+        assert promtool("check", "metrics", text=forwarder.get("/metrics")[1]) == (0, "")
 
 
 def of_rules():
