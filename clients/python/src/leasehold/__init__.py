@@ -4,11 +4,12 @@ from ._basis.watch import Watch
 from ._batch import Batch, Entry
 from ._client import Client
 from ._enqueue import aenqueue, enqueue
-from ._errors import BasisChanged, Final, Held, LeaseError, LeaseLost, NotCommitted, Refused, Unanswered
+from ._errors import BasisChanged, Final, Held, LeaseError, LeaseLost, NotCommitted, Refused, TooLate, Unanswered
 from ._item import Item
 from ._job.call import Outcome
 from ._job.chunks import DONE, Chunk, Part
 from ._lease import Lease
+from ._outbox import Outbox
 from ._permit import Permit
 from ._results import Position, Result, Results
 from ._row_leased import RowLeased
@@ -29,6 +30,7 @@ __all__ = [
     "LeaseError",
     "LeaseLost",
     "NotCommitted",
+    "Outbox",
     "Outcome",
     "Part",
     "Permit",
@@ -38,6 +40,7 @@ __all__ = [
     "Results",
     "RowLeased",
     "Run",
+    "TooLate",
     "Unanswered",
     "Watch",
     "Worker",

@@ -36,6 +36,12 @@ async def aenqueue(
 def _store(
     connection: sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
 ) -> None:
+    advice = "enqueue needs a connection to the coordinator's database; in the application's, use leasehold.Outbox"
     if sql.dialect(sql.driver_of(connection)) == sql.MYSQL:
-        raise ValueError("enqueue needs a connection to the coordinator's database; from MySQL, use Client.request")
-    sql.select(connection, _ENQUEUE, kind, name, text, delay, again)
+        raise ValueError(advice)
+    try:
+        sql.select(connection, _ENQUEUE, kind, name, text, delay, again)
+    except Exception as error:
+        if sql.is_missing_routine(error):
+            raise ValueError(advice) from error
+        raise

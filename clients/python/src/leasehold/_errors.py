@@ -21,6 +21,10 @@ class NotCommitted(LeaseError):
     """The work's transaction did not commit, so the attempt has failed instead of finishing."""
 
 
+class TooLate(LeaseError):
+    """An outbox's row cannot be withdrawn, because its work may have begun or ended. Roll back."""
+
+
 class Rollback(Exception):
     """Ends a handler that gave up an item after `once`, so that the gate's record is not committed alone."""
 

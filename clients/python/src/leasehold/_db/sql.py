@@ -181,9 +181,13 @@ def set_autocommit(driver: Any, is_on: bool) -> None:
         driver.autocommit = is_on
 
 
-def require_transaction(driver: Any) -> None:
+def require_transaction(driver: Any, rule: str = "the gate must share a transaction with the effect") -> None:
     if is_autocommit(driver) and status(driver) not in (OPEN, ABORTED):
-        raise ValueError("the gate must share a transaction with the effect, but autocommit is on")
+        raise ValueError(f"{rule}, but autocommit is on")
+
+
+def is_missing_routine(error: BaseException) -> bool:
+    return sqlstate(error) in ("3F000", "42883") or number_of(error) == 1305
 
 
 def is_refusal(error: BaseException) -> bool:

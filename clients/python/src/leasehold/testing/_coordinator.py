@@ -3,16 +3,29 @@
 import itertools
 import math
 import threading
+import unicodedata
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 
+from .._item import DELAY_MAX_S
 from .._link.link import clock
 from .._wire import Json, fields
 
 FINAL = ("finished", "failed", "dead", "cancelled")
 BACKOFF_S = 0.05
+
+
+def find_fault(verb: str, name: str, data: Json) -> Json | None:
+    """The refusal of a command that passes the client's own checks, and not the coordinator's."""
+    if not 0 <= data.get("delay_ms", 0) <= DELAY_MAX_S * 1000:
+        reason, field, detail = "out_of_range", "delay_ms", "must be between 0 and 30 days"
+    elif verb in ("start", "request") and not (data.get("verbatim") or unicodedata.is_normalized("NFC", name)):
+        reason, field, detail = "not_allowed_characters", "subject", "must be in Unicode normalization form NFC"
+    else:
+        return None
+    return {"outcome": "malformed", "reason": reason, "field": field, "detail": detail}
 
 
 @dataclass
@@ -57,6 +70,7 @@ class Coordinator:
         self.lock = threading.RLock()
         self.records: dict[tuple[str, str], Record] = {}
         self.results: list[Json] = []
+        self.covers = {"cleanup": "file"}
         self._attempts_max, self._publish = attempts, publish
         self._fences = itertools.count(1)
         self._claims: dict[str, Asker] = {}
@@ -66,7 +80,9 @@ class Coordinator:
         command = {"id": command_id, "type": f"{kind}.{verb}"}
         with self.lock:
             self._reap()
-            if verb in ("claim", "start"):
+            if fault := find_fault(verb, "" if "items" in data else subject, data):
+                answer = fault
+            elif verb in ("claim", "start"):
                 asker = Asker(kind, subject, data, command, clock() + data.get("wait_ms", 0) / 1000)
                 answer = self._claim(asker) if verb == "claim" else self._start(asker)
             elif "items" in data:
@@ -94,11 +110,18 @@ class Coordinator:
                     self._serve(claim)
 
     def ready(self, kind: str) -> list[Record]:
-        return [record for record in self.records.values() if (record.kind, record.state) == (kind, "ready")]
+        """Without the items whose resource a run covers."""
+        waiting = [record for record in self.records.values() if (record.kind, record.state) == (kind, "ready")]
+        return [record for record in waiting if kind not in self.covers or not self._conflict(self._own(record), record)]
+
+    def _own(self, item: Record) -> list[str]:
+        return [f"{self.covers[item.kind]}/{item.name}"] if item.kind in self.covers else []
 
     def grant(self, record: Record, holder: str, ttl_ms: float) -> Json:
         record.state, record._since = "held", clock()
         record.attempt += 1
+        if record.is_item:
+            record.resources = self._own(record)
         record._due = -math.inf
         self._extend(record, ttl_ms)
         record._grant = fields(kind=record.kind, lease=record.name, holder=holder, fence=next(self._fences))
@@ -131,7 +154,7 @@ class Coordinator:
         record._due = clock() + BACKOFF_S * has_failed
 
     def _one_of(self, kind: str, verb: str, data: Json, item: Json) -> Json:
-        answer = self._decide(kind, verb, item["lease"], data | item)
+        answer = find_fault(verb, item["lease"], data) or self._decide(kind, verb, item["lease"], data | item)
         if verb != "renew":
             self._report(kind, item["lease"], answer, {})
         return {"lease": item["lease"], "outcome": answer["outcome"]}
@@ -263,7 +286,7 @@ class Coordinator:
 
     def _finish(self, record: Record, data: Json) -> Json:
         record.state, record.result = "finished", data.get("result")
-        basis = self._basis(record)["basis"] if record.resources or "basis" in data else None
+        basis = self._basis(record)["basis"] if (record.resources and not record.is_item) or "basis" in data else None
         return fields(outcome="finished", result=record.result, basis=basis)
 
     def _fail(self, record: Record, data: Json) -> Json:

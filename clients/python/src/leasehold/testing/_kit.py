@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 from unittest import mock
 
-from .. import _async, _client, _enqueue
+from .. import _async, _client, _enqueue, _outbox
 from .._attempt import block, managed
 from .._attempt.attempt import Attempt, Terms
 from .._attempt.renewals import Renewals
@@ -26,9 +26,10 @@ from .._run import Run, Runs
 from .._wire import Json, check_name, check_payload, fields, millis
 from . import _fences
 from ._basis import LocalBasis
-from ._coordinator import Coordinator, Record
+from ._coordinator import Coordinator, Record, find_fault
 from ._effects import Effects
 from ._jobs import Jobs
+from ._outbox import Outboxes
 from ._transport import LocalLink, LocalResults, Transport
 
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ class Kit:
         self._connections: dict[Client, Runs | None] = {}  # what each had before
         self._attempts: dict[tuple[str, str], tuple[Attempt, Renewals | None]] = {}
         self._enqueued: dict[Item, tuple[str, str, Json]] = {}
+        self._outboxes = Outboxes(self._coordinator, self._carry)
         self._jobs, self._edits = Jobs(self.expire), Counter[tuple[str, str]]()
         self._numbers = itertools.count(1)
         self._patches = contextlib.ExitStack()
@@ -80,6 +82,7 @@ class Kit:
             _client: {"RunBasis": functools.partial(LocalBasis, self._edits)},
             gate: {"require": effects.require, "recorded": effects.recorded},
             _enqueue: {"_store": self._enqueue},
+            _outbox: {"store": self._outboxes.store, "remove": self._outboxes.remove},
             managed: {"test_connections": [], "executing": _fences.executing},
             block: {"transaction": _fences.transaction},
         }
@@ -136,6 +139,14 @@ class Kit:
             raise ValueError(f"chunks must be 1 or more, not {chunks}")
         self._jobs.crashes[kind, name] = chunks
 
+    def covers(self, kind: str, resource_type: str) -> None:
+        """As `leasectl kind set KIND --covers TYPE`. The kind cleanup covers file from the start."""
+        self._coordinator.covers[kind] = resource_type
+
+    def forward(self, kind: str) -> None:
+        """Sends the kind's rows from the outbox whatever their delay, so that they can no longer be withdrawn."""
+        self._tick(kind)
+
     def inside(self, connection: sql.Connection) -> None:
         """Names a connection whose transaction the test will roll back. Its savepoints then count as transactions.
 
@@ -190,7 +201,7 @@ class Kit:
         return item, grants
 
     def _work(self, kind: str, handle: Handler, batches: bool) -> Counter[str]:
-        self._tick()
+        self._tick(kind)
         ready, outcomes = self._coordinator.ready(kind), Counter[str]()
         for part in [ready] if batches else [[record] for record in ready]:
             if not (waiting := [record for record in part if record.state == "ready"]):
@@ -228,17 +239,23 @@ class Kit:
     def _enqueue(
         self, connection: sql.Connection, kind: str, name: str, text: str | None, delay: float | None, again: bool
     ) -> None:
+        data = fields(payload=text and json.loads(text), delay_ms=millis(delay), again=again)
+        if fault := find_fault("request", check_name(name), data):
+            raise ValueError(f"cannot enqueue: {fault['field']}: {fault['detail']}")
+        self._enqueued[self._carry(connection)] = kind, name, data
+
+    def _carry(self, connection: sql.Connection) -> Item:
         """An item that nobody sees records an effect in the transaction, and so learns whether that commits."""
         grant = fields(kind="enqueue", lease=str(next(self._numbers)), holder="", fence=1, claim_id="", token="")
         carrier = Item(grant, clock(), _DAY)
         carrier._attempt.ledger.unmanaged.must_have_ended = True
         with contextlib.suppress(ValueError):  # autocommit, or a transaction whose end the client cannot see
             carrier.once(connection, "enqueue")
-        data = fields(payload=text and json.loads(text), delay_ms=millis(delay), again=again)
-        self._enqueued[carrier] = kind, check_name(name), data
+        return carrier
 
-    def _tick(self) -> None:
+    def _tick(self, due_kind: str | None = None) -> None:
         with self._coordinator.lock:
+            self._outboxes.tick(due_kind)
             for carrier, (kind, name, data) in list(self._enqueued.items()):
                 if not carrier._attempt.ledger.objection():
                     del self._enqueued[carrier]

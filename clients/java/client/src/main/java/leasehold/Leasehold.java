@@ -146,6 +146,10 @@ public final class Leasehold implements AutoCloseable {
         return new Pool(this, kind, Wire.object());
     }
 
+    public Outbox outbox(String kind) {
+        return new Outbox(this, kind);
+    }
+
     /** Cancels an item or run, so that its holder becomes stale. Throws FinalException if it has ended. */
     public void cancel(String kind, String name, String reason) {
         JsonNode data = Wire.object().put("actor", holder()).put("reason", Wire.reason(reason, Wire.REASON_CHARACTERS));

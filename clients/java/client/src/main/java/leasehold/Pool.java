@@ -8,6 +8,7 @@ import java.sql.SQLException;
 import java.sql.Types;
 import java.time.Duration;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
@@ -85,6 +86,7 @@ public final class Pool {
     public void enqueue(Connection connection, String name, Object payload) throws SQLException {
         if (client.backend.isInProcess()) {
             JsonNode data = field(payload).setAll(options);
+            client.backend.checkRequest(name, data);
             client.backend.afterCommit(() -> client.link().call(kind, "request", name, data, "requested"));
             return;
         }
@@ -95,6 +97,12 @@ public final class Pool {
             query.setObject(4, options.path("delay_ms").numberValue(), Types.BIGINT);
             query.setBoolean(5, options.has("again"));
             query.execute();
+        } catch (SQLException error) {
+            if (!List.of("3F000", "42883", "42000").contains(String.valueOf(error.getSQLState()))) {
+                throw error;
+            }
+            throw new SQLException("enqueue needs a connection to the coordinator's database; in the application's, "
+                    + "use Leasehold.outbox", error.getSQLState(), error);
         }
     }
 

@@ -3,8 +3,11 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.text.Normalizer;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -29,6 +32,8 @@ final class Decisions {
     }
 
     final Map<String, LeaseRow> rows = new LinkedHashMap<>();
+    /** The type of resource that the items of a kind cover. */
+    final Map<String, String> covers = new HashMap<>(Map.of("cleanup", "file"));
     private final Map<String, Demand> demands = new HashMap<>();
     private final Consumer<ObjectNode> grants;
     private long lastFence;
@@ -38,7 +43,7 @@ final class Decisions {
     }
 
     ObjectNode decide(String kind, String verb, String subject, JsonNode data, Command command) {
-        if (!data.has("items")) {
+        if (!data.has("items") || findFault(verb, "", data) != null) {
             return decideOne(kind, verb, subject, data, command);
         }
         ObjectNode result = answer(kind, subject, "answered");
@@ -50,13 +55,27 @@ final class Decisions {
         return result;
     }
 
+    /** The refusal of a command that passes the client's own checks and not the coordinator's, or null. */
+    static ObjectNode findFault(String verb, String name, JsonNode data) {
+        long delayMs = data.path("delay_ms").asLong();
+        if (delayMs < 0 || delayMs > Duration.ofDays(30).toMillis()) {
+            return Wire.object().put("reason", "out_of_range").put("field", "delay_ms")
+                    .put("detail", "the delay must be between 0 and 30 days");
+        }
+        if (List.of("start", "request").contains(verb) && !Normalizer.isNormalized(name, Normalizer.Form.NFC)) {
+            return Wire.object().put("reason", "not_allowed_characters").put("field", "subject")
+                    .put("detail", "the name must be in Unicode normalization form NFC");
+        }
+        return null;
+    }
+
     /** Expires leases, and hands ready items to the workers that wait. */
     void advanceTime() {
         for (LeaseRow row : rows.values()) {
             if (row.is("held") && Link.now() >= row.until) {
                 lapse(row);
             }
-            if (row.is("ready") && Link.now() >= row.readyAt) {
+            if (row.is("ready") && Link.now() >= row.readyAt && !isPutOff(row)) {
                 offer(row);
             }
         }
@@ -64,6 +83,17 @@ final class Decisions {
 
     LeaseRow obtain(String kind, String name, boolean isItem) {
         return rows.computeIfAbsent(kind + "/" + name, key -> new LeaseRow(kind, name, isItem));
+    }
+
+    /** Whether a run has the resource that the item covers. */
+    boolean isPutOff(LeaseRow item) {
+        ObjectNode data = Wire.object();
+        resourcesOf(item).forEach(data.putArray("resources")::add);
+        return covers.containsKey(item.kind) && conflict(item, data) != null;
+    }
+
+    private List<String> resourcesOf(LeaseRow item) {
+        return covers.containsKey(item.kind) ? List.of(covers.get(item.kind) + "/" + item.name) : List.of();
     }
 
     void lapse(LeaseRow row) {
@@ -77,6 +107,7 @@ final class Decisions {
         row.fence = ++lastFence;
         row.claimId = UUID.randomUUID();
         row.attempt++;
+        row.resources.addAll(row.isItem ? resourcesOf(row) : List.of());
         row.hasLapsed = false;
         row.grantedAt = Link.now();
         row.until = row.grantedAt + ttlMs;
@@ -91,6 +122,10 @@ final class Decisions {
 
     private ObjectNode decideOne(String kind, String verb, String subject, JsonNode data, Command command) {
         String label = kind + "/" + subject;
+        ObjectNode fault = findFault(verb, subject, data);
+        if (fault != null) {
+            return answer(kind, subject, "malformed").setAll(fault);
+        }
         return switch (verb) {
             case "start" -> start(obtain(kind, subject, false), data, command);
             case "request" -> request(obtain(kind, subject, true), data, command.traceparent);
@@ -145,7 +180,7 @@ final class Decisions {
         return null;
     }
 
-    private ObjectNode request(LeaseRow row, JsonNode data, String traceparent) {
+    ObjectNode request(LeaseRow row, JsonNode data, String traceparent) {
         if (row.is("held") || row.isFinal() && !data.has("again")) {
             return row.answer(row.is("held") ? "held" : "final");
         }

@@ -21,6 +21,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.Table;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
@@ -36,6 +37,7 @@ final class InProcess implements Backend {
     /** The newest grant of each lease, and how to take it from its holder. */
     final Map<String, Runnable> losses = new ConcurrentHashMap<>();
     volatile TestLeasehold.Transactions transactions = new TestLeasehold.Transactions() { };
+    final MemoryOutbox outbox = new MemoryOutbox(this);
     final MemoryTable jobs = new MemoryTable();
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
     final Map<String, Integer> edits = new ConcurrentHashMap<>();
@@ -134,6 +136,19 @@ final class InProcess implements Backend {
     }
 
     @Override
+    public void checkRequest(String name, JsonNode data) throws SQLException {
+        JsonNode fault = Decisions.findFault("request", Wire.checkName(name, Wire.NAME_BYTES), data);
+        if (fault != null) {
+            throw new SQLException("cannot enqueue: " + fault.get("detail").asText(), "22023");
+        }
+    }
+
+    @Override
+    public OutboxTable outboxTable() {
+        return outbox;
+    }
+
+    @Override
     public Table jobTable() {
         return jobs;
     }
@@ -164,6 +179,7 @@ final class InProcess implements Backend {
         gated.clear();
         effects.clear();
         jobs.clear();
+        outbox.clear();
         edits.clear();
         crashes.clear();
     }
@@ -188,6 +204,7 @@ final class InProcess implements Backend {
 
     private List<JsonNode> receive(BlockingQueue<JsonNode> inbox) {
         synchronized (this) {
+            outbox.forward(null);
             decisions.advanceTime();
         }
         List<JsonNode> records = new ArrayList<>();

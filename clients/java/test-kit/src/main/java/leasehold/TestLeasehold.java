@@ -28,6 +28,11 @@ public final class TestLeasehold implements AutoCloseable {
         default void afterCommit(Runnable action) {
             action.run();
         }
+
+        /** The action learns whether it has committed. */
+        default void afterCompletion(Consumer<Boolean> action) {
+            afterCommit(() -> action.accept(true));
+        }
     }
 
     private static final long DAY_MS = TimeUnit.DAYS.toMillis(1);
@@ -75,6 +80,9 @@ public final class TestLeasehold implements AutoCloseable {
             LeaseRow row = backend.decisions.obtain(kind, name, true);
             if (!row.is("ready")) {
                 throw new IllegalStateException(kind + "/" + name + " is " + row.state);
+            }
+            if (backend.decisions.isPutOff(row)) {
+                throw new IllegalStateException(kind + "/" + name + " is not granted while a run has its resource");
             }
             row.payload = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
             var terms = new Attempt.Terms(DAY_MS, DAY_MS, lease -> { });
@@ -139,9 +147,24 @@ public final class TestLeasehold implements AutoCloseable {
         backend.crashes.put(kind + "/" + name, new AtomicInteger(chunks));
     }
 
+    /** As {@code leasectl kind set KIND --covers TYPE}. The kind cleanup covers file from the start. */
+    public void covers(String kind, String type) {
+        synchronized (backend) {
+            backend.decisions.covers.put(kind, type);
+        }
+    }
+
+    /** Sends the kind's rows from the outbox whatever their delay, so that they can no longer be withdrawn. */
+    public void forward(String kind) {
+        synchronized (backend) {
+            backend.outbox.forward(kind);
+        }
+    }
+
     /** One of free, ready, held, finished, failed, dead and cancelled. Null for a name that was never used. */
     public String state(String kind, String name) {
         synchronized (backend) {
+            backend.outbox.forward(null);
             LeaseRow row = backend.decisions.rows.get(kind + "/" + name);
             return row == null ? null : row.state;
         }

@@ -1,5 +1,6 @@
 package leasehold.spring;
 
+import java.sql.Connection;
 import java.util.List;
 import javax.sql.DataSource;
 import leasehold.Run;
@@ -20,6 +21,12 @@ record ApplicationBeans(ListableBeanFactory beans, boolean hasDefault, String ma
     @Override
     public DataSource defaultDatabase() {
         return hasDefault ? Databases.usual(beans) : null;
+    }
+
+    @Override
+    public Connection currentConnection() {
+        List<Connection> bound = SpringTransactions.LISTENER.isOpen(null) ? SpringTransactions.connections() : List.of();
+        return bound.size() == 1 ? bound.get(0) : null;
     }
 
     @Override

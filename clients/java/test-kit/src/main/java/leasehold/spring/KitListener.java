@@ -2,6 +2,7 @@ package leasehold.spring;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.function.Consumer;
 import leasehold.TestLeasehold;
 import org.springframework.test.context.TestContext;
 import org.springframework.test.context.TestContextAnnotationUtils;
@@ -39,14 +40,30 @@ final class KitListener extends AbstractTestExecutionListener implements TestLea
 
     @Override
     public void afterCommit(Runnable action) {
+        afterCompletion(hasCommitted -> {
+            if (hasCommitted) {
+                action.run();
+            }
+        });
+    }
+
+    @Override
+    public void afterCompletion(Consumer<Boolean> action) {
         if (isTests() || !SpringTransactions.LISTENER.isOpen(null)) {
-            action.run();
+            action.accept(true);
             return;
         }
         TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
             @Override
             public void afterCommit() {
-                action.run();
+                action.accept(true);
+            }
+
+            @Override
+            public void afterCompletion(int status) {
+                if (status != STATUS_COMMITTED) {
+                    action.accept(false);
+                }
             }
         });
     }

@@ -1,5 +1,6 @@
 package leasehold.internal.job;
 
+import java.sql.Connection;
 import javax.sql.DataSource;
 import leasehold.Run;
 import leasehold.RunBuilder;
@@ -8,6 +9,11 @@ import leasehold.RunBuilder;
 public interface Application {
     /** The database that the application means if it names none, or null. */
     default DataSource defaultDatabase() {
+        return null;
+    }
+
+    /** That of the thread's transaction. Null if there is none, or several. */
+    default Connection currentConnection() {
         return null;
     }
 

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.Table;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 
@@ -64,9 +65,16 @@ public interface Backend {
 
     default void committed(Set<Pass> passes) {}
 
+    /** Throws as the database would for an invalid request. */
+    default void checkRequest(String name, JsonNode data) throws SQLException {}
+
     /** Runs the action when the thread's transaction has committed. */
     default void afterCommit(Runnable action) {
         throw new UnsupportedOperationException();
+    }
+
+    default OutboxTable outboxTable() {
+        return new OutboxTable();
     }
 
     default Table jobTable() {

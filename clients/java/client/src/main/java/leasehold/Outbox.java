@@ -1,0 +1,103 @@
+package leasehold;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import leasehold.internal.link.Wire;
+
+/**
+ * Requests items of one pool kind if the application's transaction commits, through the outbox in its own database.
+ * The key becomes the item's name. The forms without a connection use the thread's Spring transaction. Immutable.
+ */
+public final class Outbox {
+    private static final Duration DELAY_MAX = Duration.ofDays(365_000);
+
+    private final Leasehold client;
+    private final String kind;
+
+    private interface Call<T> {
+        T on(Connection connection) throws SQLException;
+    }
+
+    Outbox(Leasehold client, String kind) {
+        if (!kind.matches("[a-z][a-z0-9_-]{0,31}")) {
+            throw new IllegalArgumentException(
+                    "invalid kind '" + kind + "': use 1 to 32 lower-case letters, digits, _ or -, a letter first");
+        }
+        this.client = client;
+        this.kind = kind;
+    }
+
+    /**
+     * Replaces a waiting row with this key, delay and payload included. After one that was sent, it is new work. The
+     * payload is null or maps to a JSON object.
+     */
+    public void enqueue(Connection connection, String key, Object payload, Duration delay) throws SQLException {
+        if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
+            throw new IllegalArgumentException("the delay must be between 0 and 1000 years, not " + delay);
+        }
+        JsonNode json = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
+        check(connection, key);
+        client.backend.outboxTable().store(connection, kind, key, json, delay);
+    }
+
+    public void enqueue(String key, Object payload, Duration delay) {
+        inTransaction(connection -> {
+            enqueue(connection, key, payload, delay);
+            return null;
+        });
+    }
+
+    /** Removes the waiting row. Throws TooLateException if there is none, because its work may have begun or ended. */
+    public void withdraw(Connection connection, String key) throws SQLException {
+        if (!withdrawIfPresent(connection, key)) {
+            throw new TooLateException(kind + "/" + key + " cannot be withdrawn: it has ended, or was never enqueued");
+        }
+    }
+
+    public void withdraw(String key) {
+        inTransaction(connection -> {
+            withdraw(connection, key);
+            return null;
+        });
+    }
+
+    /** Returns false if there is no row. Throws TooLateException while its work may be in progress. */
+    public boolean withdrawIfPresent(Connection connection, String key) throws SQLException {
+        check(connection, key);
+        String verdict = client.backend.outboxTable().remove(connection, kind, key);
+        if (verdict.equals("too_late")) {
+            throw new TooLateException(kind + "/" + key + " cannot be withdrawn: its work may have begun");
+        }
+        return verdict.equals("withdrawn");
+    }
+
+    public boolean withdrawIfPresent(String key) {
+        return inTransaction(connection -> withdrawIfPresent(connection, key));
+    }
+
+    private static void check(Connection connection, String key) throws SQLException {
+        if (Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/")) {
+            throw new IllegalArgumentException("invalid key '" + key + "': keys that begin with ~bundle/ are reserved");
+        }
+        if (connection.getAutoCommit()) {
+            throw new IllegalStateException(
+                    "the outbox must share a transaction with the change, but autocommit is on");
+        }
+    }
+
+    /** The exception is unchecked, because Spring would commit after a checked one. */
+    private <T> T inTransaction(Call<T> call) {
+        Connection connection = client.application.currentConnection();
+        if (connection == null) {
+            throw new IllegalStateException("the outbox must share a transaction with the change: call it in a Spring "
+                    + "transaction on one DataSource, or pass the connection");
+        }
+        try {
+            return call.on(connection);
+        } catch (SQLException error) {
+            throw new LeaseException("the outbox of " + kind + " failed: " + error.getMessage(), error);
+        }
+    }
+}
