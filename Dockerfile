@@ -12,7 +12,7 @@ FROM debian:trixie-slim AS builder
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
       gcc libc6-dev cmake make pkg-config \
-      libpq-dev libmariadb-dev librdkafka-dev libjansson-dev libinih-dev libcsv-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev uthash-dev zlib1g-dev \
+      libpq-dev libmariadb-dev librdkafka-dev libjansson-dev libinih-dev libcsv-dev libutf8proc-dev libmicrohttpd-dev libcurl4-openssl-dev libssl-dev uthash-dev zlib1g-dev \
  && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .
@@ -25,7 +25,7 @@ RUN cmake -S . -B /build -DCMAKE_BUILD_TYPE=RelWithDebInfo -DLEASE_CRASH_POINTS=
 FROM debian:trixie-slim
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      ca-certificates libpq5 libmariadb3 librdkafka1 libjansson4 libinih1 libcsv3 libmicrohttpd12t64 libcurl4t64 libssl3t64 zlib1g \
+      ca-certificates libpq5 libmariadb3 librdkafka1 libjansson4 libinih1 libcsv3 libutf8proc3 libmicrohttpd12t64 libcurl4t64 libssl3t64 zlib1g \
  && rm -rf /var/lib/apt/lists/* /var/cache/debconf/* /var/log/*.log /var/log/apt
 COPY --from=builder /out/lease-coordinator /out/leasectl /out/lease-worker /out/lease-royalty /usr/local/bin/
 COPY deploy/lease-ready /usr/local/bin/

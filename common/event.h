@@ -114,7 +114,7 @@ struct command_item {
     int64_t fence;
     struct claim_id claim_id;
     bool token_fits; /* false until command_check_token */
-    int64_t delay_ms; /* fail */
+    int64_t delay_ms; /* fail, release */
     const char *why;  /* fail: its reason */
     int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result; request: payload */
@@ -154,7 +154,7 @@ struct command {
     int64_t ttl_ms;
     int64_t count;        /* begin */
     int64_t credit_total; /* claim */
-    int64_t delay_ms;     /* request, fail */
+    int64_t delay_ms;     /* request, fail, release */
     int64_t refresh;
     int64_t wait_ms;
     int64_t park_ms;        /* edit */

@@ -386,7 +386,7 @@ static const struct member fail_members[] = {
     GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
     ROLLED_BACK, PROGRESS, {"code", read_failure, false, AT(code), 0, 0},
 };
-static const struct member release_members[] = {GRANT, ROLLED_BACK};
+static const struct member release_members[] = {GRANT, ROLLED_BACK, DELAY};
 /* Who and why are only looked at: they travel with the rest in the payload. */
 static const struct member resolve_members[] = {
     {"actor", read_id, true, AT(payload), 0, 0},
@@ -556,6 +556,7 @@ static const struct member request_item[] = {
     {"serial", read_integer, false, ITEM_AT(serial), 1, LEASE_FENCE_MAX},
 };
 static const struct member plain_item[] = {ITEM};
+static const struct member release_item[] = {ITEM, {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX}};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
 static const struct member fail_item[] = {
     ITEM,
@@ -574,7 +575,7 @@ static const struct many many_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RENEW] = {{ROWS(renew_many_members), finish_many}, {ROWS(plain_item), NULL}},
     [LEASE_COMMAND_FINISH] = {{ROWS(many_members), finish_many}, {ROWS(finish_item), NULL}},
     [LEASE_COMMAND_FAIL] = {{ROWS(many_members), finish_many}, {ROWS(fail_item), finish_failed_item}},
-    [LEASE_COMMAND_RELEASE] = {{ROWS(many_members), finish_many}, {ROWS(plain_item), NULL}},
+    [LEASE_COMMAND_RELEASE] = {{ROWS(many_members), finish_many}, {ROWS(release_item), NULL}},
 };
 enum { MEMBERS_MAX = 20 };
 

@@ -33,6 +33,21 @@ CREATE TABLE lease.basis_grant (
 );
 CREATE INDEX basis_grant_by_lease ON lease.basis_grant USING btree (lease, kind);
 
+-- What each kind's rate, budget and brake have counted.
+CREATE TABLE lease.brake (
+  kind text COLLATE "C" NOT NULL,
+  failures bigint NOT NULL DEFAULT 0,
+  braked_at timestamp with time zone,
+  probes integer NOT NULL DEFAULT 0,
+  probe_at timestamp with time zone,
+  granted bigint NOT NULL DEFAULT 0,
+  begun bigint NOT NULL DEFAULT 0,
+  budget_from bigint NOT NULL DEFAULT 0,
+  is_spent boolean NOT NULL DEFAULT false,
+  CONSTRAINT brake_kind_fkey FOREIGN KEY (kind) REFERENCES lease.kind(kind) ON UPDATE CASCADE ON DELETE CASCADE,
+  CONSTRAINT brake_pkey PRIMARY KEY (kind)
+);
+
 -- Items that have joined a waiting bundle and are not in its payload yet.
 CREATE TABLE lease.bundle_tail (
   kind text COLLATE "C" NOT NULL,
@@ -269,6 +284,14 @@ CREATE TABLE lease.import_progress (
   CONSTRAINT import_progress_pkey PRIMARY KEY (source, kind)
 );
 
+-- The serial of the last request with one that began the item. Purged with the item.
+CREATE TABLE lease.item_serial (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  serial bigint NOT NULL,
+  CONSTRAINT item_serial_pkey PRIMARY KEY (lease, kind)
+);
+
 -- Jobs of which some period must finish regularly. A row outlasts the periods.
 CREATE TABLE lease.job (
   kind text COLLATE "C" NOT NULL,
@@ -352,7 +375,13 @@ CREATE TABLE lease.kind (
   max_held integer,   -- The most items or runs that are held at once. NULL: no cap.
   capped_after bigint,   -- The journal number after which max_held has its value.
   rerun boolean,   -- pool: a request with again is never dropped. false: turned off, but reruns may be pending.
+  rate integer,   -- pool: the most items granted in any second.
+  budget integer,   -- pool: more first grants of items within budget_ms pause the kind.
+  budget_ms bigint NOT NULL DEFAULT 3600000,
+  brake_after integer,   -- pool: failures in a row after which only probes are granted. 0: never. NULL: 10 with bundles, else 0.
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
+  CONSTRAINT brakes_admit_work CHECK (rate > 0 AND budget > 0 AND brake_after >= 0),
+  CONSTRAINT budget_has_interval CHECK (budget_ms >= 1000 AND budget_ms <= '2592000000'::bigint),
   CONSTRAINT cap_admits_work CHECK (max_held IS NULL OR max_held > 0 AND mode <> 'edit'::text),
   CONSTRAINT item_is_put_off_for_a_while CHECK (covers IS NULL OR backoff_base_ms > 0),
   CONSTRAINT kind_attempts_max_check CHECK (attempts_max > 0),
@@ -363,6 +392,7 @@ CREATE TABLE lease.kind (
   CONSTRAINT kind_pkey PRIMARY KEY (kind),
   CONSTRAINT kind_ttl_ms_check CHECK (ttl_ms > 0),
   CONSTRAINT only_items_cover_by_name CHECK (covers IS NULL OR mode = 'pool'::text),
+  CONSTRAINT only_items_have_brakes CHECK (mode = 'pool'::text OR ROW(rate, budget, brake_after) IS NULL),
   CONSTRAINT only_items_rerun CHECK (rerun IS NOT TRUE OR mode = 'pool'::text),
   CONSTRAINT only_runs_are_by_operators CHECK (mode = 'run'::text OR NOT by_operators),
   CONSTRAINT only_runs_finish_after_a_step CHECK (finish_after IS NULL OR mode = 'run'::text),
@@ -409,6 +439,7 @@ CREATE TABLE lease.lease (
   evidence lease.evidence,
   health lease.health,
   dismissed_at timestamp with time zone,   -- of a dead item or a failed run: when an operator dismissed it
+  moved_out integer,   -- of a finished bundle: how many of its items have their own leases now
   CONSTRAINT ended_lease_has_end CHECK (state = ANY ( CASE WHEN ended_at IS NULL THEN '{free,ready,held}'::text[] ELSE '{finished,failed,dead,cancelled}'::text[] END)) NOT VALID,
   CONSTRAINT granted_lease_has_fence CHECK (state <> 'held'::text OR claim_id IS NULL OR fence IS NOT NULL),
   CONSTRAINT held_lease_has_holder CHECK (state <> 'held'::text OR holder IS NOT NULL),
@@ -422,6 +453,7 @@ CREATE INDEX lease_by_state ON lease.lease USING btree (state, kind, lease);
 CREATE INDEX lease_case ON lease.lease USING btree (since) WHERE state = 'held'::text AND (claim_id IS NULL OR check_at IS NULL) OR state = 'free'::text AND claim_id IS NOT NULL;
 CREATE INDEX lease_dead ON lease.lease USING btree (ended_at) WHERE state = 'dead'::text;
 CREATE INDEX lease_ended ON lease.lease USING btree (kind, ended_at) WHERE ended_at IS NOT NULL;
+CREATE INDEX lease_expired ON lease.lease USING btree (kind, ready_at, lease) WHERE state = 'ready'::text AND claim_id IS NOT NULL;
 CREATE INDEX lease_free ON lease.lease USING btree (kind, freed_at) WHERE state = 'free'::text;
 CREATE INDEX lease_job ON lease.lease USING btree (kind) WHERE (health).failed_at IS NOT NULL OR (health).expect_every_ms IS NOT NULL OR (health).unfinished_since IS NOT NULL OR (health).job IS NOT NULL;
 CREATE INDEX lease_over_rows ON lease.lease USING btree (fence) WHERE (guarded OR covering IS NOT NULL) AND (state = 'held'::text OR state = 'free'::text AND claim_id IS NOT NULL AND NOT overtaken);
@@ -672,6 +704,16 @@ CREATE TABLE lease.side_row (
   CONSTRAINT side_row_pkey PRIMARY KEY (id, type)
 );
 
+-- The totals of lease.brake before each grant, for as long as a rate or a budget looks back.
+CREATE TABLE lease.spending (
+  kind text COLLATE "C" NOT NULL,
+  at timestamp with time zone NOT NULL,
+  granted bigint NOT NULL,
+  begun bigint NOT NULL,
+  CONSTRAINT spending_kind_fkey FOREIGN KEY (kind) REFERENCES lease.brake(kind) ON UPDATE CASCADE ON DELETE CASCADE,
+  CONSTRAINT spending_pkey PRIMARY KEY (kind, at, granted)
+);
+
 -- What lease.stamping_token mixes in. For lease_owner alone.
 CREATE TABLE lease.stamping_secret (
   is_only boolean NOT NULL DEFAULT true,
@@ -772,7 +814,9 @@ CREATE TYPE lease.batch AS (
   has_recovered boolean,
   capped_pools text[],
   capped_runs text[],
-  has_reruns boolean
+  has_reruns boolean,
+  braking text[],
+  has_budgets boolean
 );
 
 CREATE TYPE lease.decision AS (
@@ -881,7 +925,11 @@ CREATE TYPE lease.input AS (
   scheduled boolean,
   progress text,
   code text,
-  start_over boolean
+  start_over boolean,
+  verbatim boolean,
+  serials bigint[],
+  serial bigint,
+  known text[]
 );
 
 CREATE TYPE lease.named_link AS (

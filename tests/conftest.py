@@ -3,6 +3,7 @@
 import skips
 from fixtures import *  # noqa: F403
 from mysql_fixtures import *  # noqa: F403
+from store_fixtures import *  # noqa: F403
 
 
 def pytest_configure(config):

@@ -217,6 +217,7 @@ LEASE_API int64_t lease_item_remaining_ms(struct lease_item *item);
 LEASE_API bool lease_item_finish(struct lease_item *item, const char *result);
 LEASE_API void lease_item_fail(struct lease_item *item, const char *reason, bool retry, int64_t delay_ms);
 LEASE_API void lease_item_release(struct lease_item *item); /* somebody else shall have it; burns no attempt */
+LEASE_API void lease_item_later(struct lease_item *item, int64_t delay_ms); /* the same after a delay, as when the target is busy */
 
 /* In the batch handler's thread: the entry at `index` failed. Many different reasons in one batch are shortened. */
 LEASE_API void lease_item_fail_entry(struct lease_item *item, size_t index, const char *reason, bool retry);

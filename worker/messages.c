@@ -122,12 +122,12 @@ static void put_words(struct buf *data, const struct messages_words *words) {
         buf_append_text(data, ",\"result\":");
         buf_append_text(data, words->result);
     }
-    if (!words->reason)
-        return;
-    buf_append_byte(data, ',');
-    put_text(data, "reason", words->reason);
-    buf_append_text(data, words->retry ? ",\"retry\":true" : ",\"retry\":false");
-    if (words->delay_ms >= 0)
+    if (words->reason) {
+        buf_append_byte(data, ',');
+        put_text(data, "reason", words->reason);
+        buf_append_text(data, words->retry ? ",\"retry\":true" : ",\"retry\":false");
+    }
+    if (words->delay_ms >= (words->reason ? 0 : 1))
         put_number(data, "delay_ms", words->delay_ms);
 }
 

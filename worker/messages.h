@@ -53,7 +53,7 @@ struct messages_words {
     const char *result; /* finish: JSON */
     const char *reason; /* fail */
     bool retry;         /* fail, with reason */
-    int64_t delay_ms;   /* fail, with reason */
+    int64_t delay_ms;   /* fail, with reason; release */
     const char *digest; /* renew of a run */
     bool committing;    /* likewise */
     const char *basis;  /* finish of a run */

@@ -357,3 +357,7 @@ void lease_item_fail(struct lease_item *item, const char *reason, bool retry, in
 void lease_item_release(struct lease_item *item) {
     decide(item, ITEM_RELEASE, NULL, 0, false, -1);
 }
+
+void lease_item_later(struct lease_item *item, int64_t delay_ms) {
+    decide(item, ITEM_RELEASE, NULL, 0, false, delay_ms > LEASE_DELAY_MS_MAX ? LEASE_DELAY_MS_MAX : delay_ms < 1 ? 1 : delay_ms);
+}

@@ -26,8 +26,9 @@ static struct messages_words words_of(const struct lease_item *item, enum lease_
     if (command == LEASE_COMMAND_FAIL) {
         words.reason = item->words;
         words.retry = item->retry;
-        words.delay_ms = item->delay_ms;
     }
+    if (command == LEASE_COMMAND_FAIL || command == LEASE_COMMAND_RELEASE)
+        words.delay_ms = item->delay_ms;
     return words;
 }
 

@@ -4,8 +4,9 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 add_executable(leasectl ${sources})
 target_link_libraries(leasectl PRIVATE lease_report lease_compose lease_coordinator_core lease_worker_core m) # witness, options, migration
 require_libraries(LEASE_MARIADB "libmariadb>=3.3")
+require_libraries(LEASE_UTF8PROC libutf8proc)
 find_library(LEASE_CSV csv REQUIRED) # has no pkg-config file
-target_link_libraries(leasectl PRIVATE PkgConfig::LEASE_MARIADB ${LEASE_CSV})
+target_link_libraries(leasectl PRIVATE PkgConfig::LEASE_MARIADB PkgConfig::LEASE_UTF8PROC ${LEASE_CSV})
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME tools)
 install(TARGETS leasectl)
 

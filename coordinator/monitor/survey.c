@@ -35,6 +35,9 @@ enum survey_row {
     RUN_PROGRESS,
     ITEMS_UNCLAIMED_AGE,
     ITEMS_DIED,
+    ITEMS_DEAD,
+    BRAKED,
+    OVER_BUDGET,
     LEASES,
     HORIZON_AGE,
     HORIZON,
@@ -69,6 +72,9 @@ static const struct metric_row rows[ROWS] = {
     [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds", .type = METRIC_GAUGE, .labels = {"kind"}, .per_unit = MS,
                              .help = "How long items have been ready while no worker claims or holds any of their kind"},
     [ITEMS_DIED] = {.name = "lease_items_died", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Items that used up their attempts within the last hour and are not dismissed"},
+    [ITEMS_DEAD] = {.name = "lease_items_dead", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "The same at any time, up to 100000 in all"},
+    [BRAKED] = {.name = "lease_kind_braked", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "1 while only probes are granted"},
+    [OVER_BUDGET] = {.name = "lease_kind_over_budget", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "1 while the budget has paused the kind"},
     [LEASES] = {.name = "lease_leases", .type = METRIC_GAUGE, .labels = {"kind", "condition"}, .help = "Leases, by kind and condition"},
     [HORIZON_AGE] = {.name = "lease_database_horizon_seconds", .type = METRIC_GAUGE, .per_unit = MS,
                      .help = "Seconds that the same transaction has been seen holding back vacuum; 0 if none"},
@@ -86,7 +92,7 @@ struct part {
     bool looks_at_everything;
 };
 static const struct part parts[PARTS] = {
-    [STATE] = {"state", "SELECT metric, first_label, second_label, value FROM lease.watched_state", UNPUBLISHED, ITEMS_DIED, false},
+    [STATE] = {"state", "SELECT metric, first_label, second_label, value FROM lease.watched_state", UNPUBLISHED, OVER_BUDGET, false},
     [VACUUM] = {"horizon", "SELECT 'lease_database_horizon_transactions', NULL, NULL, transactions, xid FROM lease.vacuum_horizon", HORIZON_AGE, HORIZON, false},
     [ALL_LEASES] = {"leases", "SELECT metric, first_label, second_label, value FROM lease.watched_leases", LEASES, LEASES, true},
 };

@@ -160,12 +160,27 @@ groups:
           description: A job or a recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started.
           runbook: '"leasectl jobs" shows its last success. Check its scheduler, or use "leasectl retire" if the job is gone for good.'
       - alert: LeaseholdItemsDie
-        expr: max by (kind) (lease_items_died) > 0
+        expr: max by (kind) (lease_items_dead) > 0
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.kind }} items have used all their attempts'
-          description: In the last hour, items failed or expired as often as their kind allows. They are not retried automatically.
+          description: Items failed or expired as often as their kind allows. They stay until you retry or dismiss them.
           runbook: '"leasectl ls --state dead" lists them, and "leasectl timeline KIND/ITEM" shows each attempt.'
+      - alert: LeaseholdBudgetSpent
+        expr: max by (kind) (lease_kind_over_budget) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.kind }} is paused by its budget'
+          description: A kind got more new items than its budget, and is paused.
+          runbook: Check them with "leasectl ls --state ready" before you resume it.
+      - alert: LeaseholdKindBraked
+        expr: max by (kind) (lease_kind_braked) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: All {{ $labels.kind }} items fail
+          description: A kind's items have all failed for 15 minutes.
+          runbook: The workers' log gives the cause.
       - alert: LeaseholdNoWorker
         expr: max by (kind) (lease_items_unclaimed_seconds) > 300
         for: 5m

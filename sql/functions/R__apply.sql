@@ -101,12 +101,18 @@ BEGIN
 
   PERFORM pg_advisory_xact_lock(1279611205, 1);   -- the journal: one transaction at a time from here
   PERFORM lease.rewind_scans(v_leases, v_events || v_later);
+  IF v_batch.braking IS NOT NULL THEN
+    PERFORM lease.note_failures(v_batch, v_inputs, v_results);
+  END IF;
   IF v_matched <> '{}' THEN
     v_grants := lease.match_demand(v_batch, v_matched, p_at);
     v_results := lease.answer_claims(v_batch, v_inputs, v_results, v_grants);
   END IF;
   RETURN QUERY SELECT * FROM lease.append_journal(v_batch, v_events, v_inputs, v_results, decided.endings,
                                                   decided.ending_ords, v_later, v_grants, p_at);
+  IF v_batch.has_budgets AND v_matched <> '{}' THEN
+    PERFORM lease.pause_spent(p_at);
+  END IF;
 
   -- Triggers or types of a user's table may have run. The rest of the transaction is read-only.
   IF v_batch.guards IS NOT NULL OR v_batch.commands && '{edit,unpark}' THEN

@@ -39,6 +39,8 @@ BEGIN
   DELETE FROM lease.relay_progress p WHERE p.no < (SELECT max(x.no) FROM lease.relay_progress x) - 10;
   -- An outage matters for two TTLs, and a TTL is at most a day.
   DELETE FROM lease.outage o WHERE o.until < v_now - interval '3 days';
+  DELETE FROM lease.spending s USING lease.kind k
+   WHERE s.kind = k.kind AND s.at < v_now - interval '1 minute' - CASE WHEN k.budget IS NULL THEN 0 ELSE k.budget_ms END * interval '1 ms';
   -- An act on a dead letter goes with the letter.
   DELETE FROM lease.letter_act a WHERE a.is_noted AND a.number < (SELECT min(p.from_number) FROM lease.journal_partition p);
   -- What is in other hands now is dealt with the next time.

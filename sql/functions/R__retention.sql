@@ -5,6 +5,7 @@ SET LOCAL ROLE lease_owner;
 
 -- Deletes leases that have been ended or free for keep_final, up to about p_limit items. True if more may be due.
 -- A run that is expected to succeed stays until it is retired, and one with unfinished work until it is dismissed.
+-- So does a dead item, which may be the only record of its work.
 CREATE OR REPLACE FUNCTION lease.purge_leases(p_limit int, p_at timestamptz) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -23,6 +24,7 @@ BEGIN
     WITH due AS (
            SELECT q.lease, sum(coalesce(q.items, 1)) OVER (ROWS UNBOUNDED PRECEDING) - coalesce(q.items, 1) AS before
              FROM (SELECT x.lease, x.items FROM lease.lease x WHERE x.kind = k.kind AND x.ended_at < p_at - k.keep_final
+                      AND (x.state <> 'dead' OR x.dismissed_at IS NOT NULL)
                       AND (x.health).expect_every_ms IS NULL AND (x.health).unfinished_since IS NULL
                     ORDER BY x.ended_at LIMIT p_limit FOR UPDATE SKIP LOCKED) q
            UNION ALL

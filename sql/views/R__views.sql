@@ -4,7 +4,14 @@ SET LOCAL ROLE lease_owner;
 
 CREATE OR REPLACE VIEW lease.kinds AS
   SELECT kind, mode, ttl_ms, ttl_max_ms, attempts_max, backoff_base_ms, backoff_max_ms, keep_final, summary, covers, finish_after, by_operators, require_guarded,
-         is_paused, bundle_max, max_held, capped_after, rerun IS TRUE AS rerun FROM lease.kind;
+         is_paused, bundle_max, max_held, capped_after, rerun IS TRUE AS rerun, rate, budget, budget_ms,
+         coalesce(brake_after, CASE WHEN bundle_max IS NULL THEN 0 ELSE 10 END) AS brake_after FROM lease.kind;
+
+CREATE OR REPLACE VIEW lease.brakes AS
+  SELECT b.kind, b.failures, b.braked_at, CASE WHEN b.braked_at IS NOT NULL THEN b.probe_at END AS probe_at, b.is_spent AS is_over_budget,
+         b.braked_at IS NOT NULL AND EXISTS (SELECT FROM lease.lease l WHERE l.state IN ('ready', 'held') AND l.kind = b.kind) AS is_braked
+    FROM lease.brake b JOIN lease.kind k USING (kind) WHERE k.mode = 'pool';
+GRANT SELECT ON lease.brakes TO lease_coordinator, lease_reader;
 
 CREATE OR REPLACE VIEW lease.outcomes AS
   SELECT precedence, outcome, is_refusal, meaning FROM lease.outcome;

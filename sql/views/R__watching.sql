@@ -12,8 +12,8 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   ), cases AS MATERIALIZED (
     SELECT what, count(*) AS value FROM lease.open_cases GROUP BY what
   ), died AS MATERIALIZED (
-    SELECT kind, count(*) AS value FROM lease.lease WHERE state = 'dead' AND ended_at > statement_timestamp() - interval '1 hour'
-       AND dismissed_at IS NULL GROUP BY kind
+    SELECT kind, count(*) FILTER (WHERE ended_at > statement_timestamp() - interval '1 hour') AS value, count(*) AS total
+      FROM (SELECT kind, ended_at FROM lease.lease WHERE state = 'dead' AND dismissed_at IS NULL ORDER BY ended_at DESC LIMIT 100000) d GROUP BY kind
   ), jobs AS MATERIALIZED (
     SELECT kind, count(failed_at) AS failed, count(*) FILTER (WHERE is_overdue) AS overdue FROM lease.jobs GROUP BY kind
   ), named AS MATERIALIZED (   -- the oldest 100 of each problem, which bounds the series
@@ -48,7 +48,10 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   UNION ALL
   SELECT DISTINCT 'lease_run_progress_info', run, progress, 1 FROM named WHERE progress <> ''
   UNION ALL
-  SELECT 'lease_items_died', k.kind, NULL, coalesce(n.value, 0) FROM lease.kind k LEFT JOIN died n USING (kind) WHERE k.mode = 'pool';
+  SELECT m.metric, b.kind, NULL, coalesce(m.value, 0)
+    FROM lease.brakes b LEFT JOIN died n USING (kind),
+         LATERAL (VALUES ('lease_items_died', n.value), ('lease_items_dead', n.total), ('lease_kind_braked', b.is_braked::int),
+                         ('lease_kind_over_budget', b.is_over_budget::int)) m (metric, value);
 COMMENT ON VIEW lease.watched_state IS 'Queue and case figures for /metrics, polled every few seconds.';
 
 -- Looks at every lease: asked so rarely that it takes a hundredth of one connection's time.

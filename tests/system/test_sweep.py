@@ -1,55 +1,15 @@
 # ctest: LABEL examples,slow TIMEOUT 900 TAKES 40
 """examples/python/sweep.py against a real S3-compatible server."""
 
-import importlib
+import re
 import sys
+import unicodedata
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote_plus
 
-import pytest
-
-import conda
-from cache import cached
 from pages import ROOT
-from processes import Child, free_port, run
+from processes import Child
 from waiting import eventually
-
-BOTO3 = "boto3==1.40.0"
-SETTINGS = {
-    "AWS_ACCESS_KEY_ID": "sweep",
-    "AWS_SECRET_ACCESS_KEY": "sweep-secret",
-    "AWS_DEFAULT_REGION": "us-east-1",
-    "AWS_EC2_METADATA_DISABLED": "true",
-    "no_proxy": "127.0.0.1",
-}
-
-
-@pytest.fixture
-def boto3(monkeypatch):
-    def install(folder):
-        run([sys.executable, "-m", "venv", folder])
-        run([folder / "bin/pip", "install", "--target", folder / "packages", BOTO3])
-
-    packages = str(cached(BOTO3.replace("==", "-"), install) / "packages")
-    for name, value in {**SETTINGS, "PYTHONPATH": packages}.items():
-        monkeypatch.setenv(name, value)
-    monkeypatch.syspath_prepend(packages)
-    return importlib.import_module("boto3")
-
-
-@pytest.fixture
-def store(boto3, tmp_path):
-    weed = conda.environment("seaweedfs", "seaweedfs=4.18", alternative="leave this test out") / "bin/weed"
-    parts = ("master", "volume", "filer", "s3")
-    ports = {f"{part}.port{suffix}": free_port() for part in parts for suffix in ("", ".grpc")}
-    command = [weed, "server", "-s3", "-dir=.", "-ip=127.0.0.1", "-master.telemetry=false", "-s3.port.iceberg=0"]
-    command += ["-master.volumeSizeLimitMB=8", "-volume.max=30", "-filer.localSocket=filer", "-s3.localSocket=s3"]
-    command += [f"-{name}={port}" for name, port in ports.items()]
-    server = Child("SeaweedFS", command, tmp_path / "server.log", cwd=tmp_path).start()
-    try:
-        eventually(lambda: server.must_run() or (tmp_path / "s3").exists(), 120, "the S3 server listens")
-        yield boto3.client("s3", endpoint_url=f"http://127.0.0.1:{ports['s3.port']}")
-    finally:
-        server.kill()
 
 
 def test_sweep__deletes_the_requested_objects_in_bundles(small_place, store, folder):
@@ -94,3 +54,22 @@ def test_sweep__deletes_the_named_version_and_hides_nothing(small_place, store, 
     left = store.list_object_versions(Bucket="archive")
     assert sorted(one["VersionId"] for one in left["Versions"]) == sorted([new, bare]) and "DeleteMarkers" not in left
     assert result == {"finished": ["a"], "failed": ["b"]}
+
+
+def test_inventory__deletes_every_version_and_undeletes_nothing(small_place, store, folder):
+    place, key = small_place, unicodedata.normalize("NFD", "계약서 1.pdf")
+    store.create_bucket(Bucket="archive")
+    store.put_bucket_versioning(Bucket="archive", VersioningConfiguration={"Status": "Enabled"})
+    versions = [store.put_object(Bucket="archive", Key=key, Body=b"x")["VersionId"] for _ in range(2)]
+    versions.append(store.delete_object(Bucket="archive", Key=key)["VersionId"])
+    (folder / "inventory.csv").write_text("".join(f'"archive","{quote_plus(key)}","{one}"\n' for one in versions[::-1]))
+    place.database.query("UPDATE lease.kind SET bundle_max = 100 WHERE kind = 'delivery'")
+    place.coordinator().start()
+    command = [ROOT / "examples/python/sweep.py", "delivery", "archive", "--endpoint", store.meta.endpoint_url]
+    sweep = Child("sweep", [sys.executable, *command], folder / "sweep.log", env=place.environment()).start()
+    try:
+        options = re.search(r"inventory\.csv\.gz (.*)", (ROOT / "docs/operations.md").read_text())[1].split()
+        place.ctl("request", "delivery", folder / "inventory.csv", *options, "--until-done")
+    finally:
+        sweep.stop()
+    assert not {"Versions", "DeleteMarkers"} & set(store.list_object_versions(Bucket="archive"))

@@ -3,8 +3,9 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/items/item_file.h"
+#include "coordinator/cli/items/item_group.h"
 #include "coordinator/cli/items/item_message.h"
-#include "coordinator/cli/items/item_spool.h"
+#include "coordinator/cli/items/item_wait.h"
 #include "coordinator/cli/messages/tally.h"
 #include "coordinator/cli/messages/word.h"
 
@@ -12,17 +13,21 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const struct argument_option options[] = {
     {"again", 0, NULL, "start a new generation of names that have ended"},
     {"delay", 0, "DURATION", "make the items ready after this time, up to 30 days"},
     {"dry-run", 0, NULL, "list the names and payloads; send nothing"},
+    {"until-done", 0, NULL, "wait until the items have ended, and list those that did not finish"},
     {"format", 0, "names|jsonl|csv|tsv", "the input's format (default: detected)"},
     {"null", '0', NULL, "the input is names that end in NUL, as from find -print0"},
     {"column", 0, "TITLE|NUMBER", "table: the column of names; a number, from 1, if there is no header"},
     {"payload", 0, "COLUMNS", "table: [FIELD=]COLUMN,... or '' (default: all others with a title)"},
-    {"url-decode", 0, NULL, "the names are URL-encoded, as in an S3 inventory"},
+    {"group", 0, NULL, "join the rows of a name, such as its versions, into the payload {\"rows\": [...]}"},
+    {"url-decode", 0, NULL, "the names are URL-encoded, as in an S3 inventory; implies --verbatim"},
+    {"verbatim", 0, NULL, "accept names that are not in Unicode form NFC"},
     {"encoding", 0, "NAME", "the input's encoding (default: UTF-8, UTF-16 or CP949, detected)"},
     WORD_WAIT,
     {0},
@@ -31,32 +36,19 @@ static const struct argument_option options[] = {
 struct request {
     struct cli *cli;
     struct item_file file;
-    struct item_spool spool;
-    struct exchange *exchange; /* NULL in a dry run */
-    struct output listing;     /* of a dry run */
+    bool is_regular_file;
+    struct item_groups groups;
+    struct item_spool spool, sent; /* `sent` only with --until-done */
+    struct exchange *exchange;     /* NULL in a dry run */
+    struct output listing;         /* of a dry run */
     struct tally tally;
     char subject[COMPOSE_ID_SIZE];
     int64_t delay_ms;
 
     /* The message being filled. */
     struct item_message message;
-    size_t count;
-    char *names[LEASE_ITEMS_MAX];
-    size_t lines[LEASE_ITEMS_MAX];
+    size_t first_line;
 };
-
-/* The result lists items in the order sent, without those that went into bundles. */
-static bool count_item(struct request *request, const struct document *item, size_t *position, struct error *error) {
-    const char *name = document_text(item, "lease"), *reason = document_text(item, "reason");
-    while (name != NULL && *position < request->count && strcmp(request->names[*position], name) != 0)
-        ++*position;
-    if (reason != NULL && *position < request->count)
-        cli_note(request->cli,
-                 "line %zu: %s; a name must be in Unicode form NFC (composed) and not start with ~bundle/",
-                 request->lines[*position], reason);
-    ++*position;
-    return tally_add_named(&request->tally, document_text(item, "outcome"), error);
-}
 
 static bool refuse(const struct document *result, struct error *error) {
     const char *reason = document_text(result, "reason");
@@ -69,7 +61,6 @@ static bool refuse(const struct document *result, struct error *error) {
 static bool count_result(void *context, const struct document *result, struct error *error) {
     struct request *request = context;
     int64_t bundled = 0;
-    size_t position = 0;
     if (strcmp(document_text(result, "outcome"), lease_outcome_name(LEASE_OUTCOME_ANSWERED)) != 0)
         return refuse(result, error);
     if (document_number(result, "count", &bundled))
@@ -79,25 +70,24 @@ static bool count_result(void *context, const struct document *result, struct er
         struct document *item = document_element(result, "items", i);
         if (item == NULL)
             break;
-        is_ok = count_item(request, item, &position, error);
+        is_ok = tally_add_named(&request->tally, document_text(item, "outcome"), error);
         document_free(item);
     }
     return is_ok;
 }
 
 static bool flush(struct request *request, struct error *error) {
-    if (request->count == 0)
+    if (request->message.count == 0)
         return true;
     char members[80];
-    snprintf(members, sizeof members, "\"again\":%s,\"delay_ms\":%lld",
-             arguments_has(&request->cli->arguments, "again") ? "true" : "false", (long long)request->delay_ms);
+    snprintf(members, sizeof members, "\"again\":%s,\"delay_ms\":%lld%s",
+             arguments_has(&request->cli->arguments, "again") ? "true" : "false", (long long)request->delay_ms,
+             request->file.is_verbatim ? ",\"verbatim\":true" : "");
     bool is_ok =
         exchange_send(request->exchange, request->subject, item_message_close(&request->message, members), error) &&
         exchange_drain(request->exchange, error);
-    while (request->count > 0)
-        free(request->names[--request->count]);
     item_message_release(&request->message);
-    return is_ok || error_prefix(error, "stopped at line %zu", request->lines[0]);
+    return is_ok || error_prefix(error, "stopped at line %zu", request->first_line);
 }
 
 static bool add_item(void *context, const struct item *item, struct error *error) {
@@ -109,15 +99,37 @@ static bool add_item(void *context, const struct item *item, struct error *error
     while (!item_message_add(&request->message, item->name, item->payload, 0))
         if (!flush(request, error))
             return false;
-    request->lines[request->count] = item->line;
-    request->names[request->count++] = memory_copy_text(item->name);
-    return true;
+    if (request->message.count == 1)
+        request->first_line = item->line;
+    return !arguments_has(&request->cli->arguments, "until-done") ||
+           item_spool_add(&request->sent, &(struct item){item->line, item->name, ""}, error);
+}
+
+/* Whether the input is checked to its end before any of it is sent. A stream of JSON may never end. */
+static bool is_held_back(const struct request *request) {
+    const struct item_file *file = &request->file;
+    return file->table != NULL || file->is_grouped || (file->format == ITEM_JSON && request->is_regular_file);
 }
 
 static bool take_item(struct request *request, struct error *error) {
     const struct item_file *file = &request->file;
     const struct item item = {file->number, buf_text(&file->name), buf_text(&file->payload)};
-    return file->table != NULL ? item_spool_add(&request->spool, &item, error) : add_item(request, &item, error);
+    if (!file->is_grouped)
+        return is_held_back(request) ? item_spool_add(&request->spool, &item, error) : add_item(request, &item, error);
+    item_groups_add(&request->groups, &item);
+    return true;
+}
+
+/* Deleting only some versions of a key can bring back an older one, so a name gets all its rows or none. */
+static bool send_held_back(struct request *request, struct error *error) {
+    if (request->file.has_conflict && is_held_back(request))
+        return error_set(error, ERROR_REJECT, "line",
+                         "nothing was requested: a name has several payloads; --group makes them one item");
+    if (request->file.is_grouped && request->tally.total > 0)
+        return error_set(error, ERROR_REJECT, "line", "nothing was requested: with --group, every line must be valid");
+    if (!item_groups_close(&request->groups, &request->spool, error))
+        return error_prefix(error, "nothing was requested");
+    return item_spool_replay(&request->spool, add_item, request, error) && flush(request, error);
 }
 
 static bool send_file(struct request *request, struct error *error) {
@@ -131,10 +143,10 @@ static bool send_file(struct request *request, struct error *error) {
             is_ok = flush(request, error);
             break;
         case ITEM_END:
-            return item_spool_replay(&request->spool, add_item, request, error) && flush(request, error);
+            return send_held_back(request, error);
         case ITEM_ERROR:
             return flush(request, error) &&
-                   error_prefix(error, request->file.table != NULL ? "nothing was requested" : "stopped");
+                   error_prefix(error, is_held_back(request) ? "nothing was requested" : "stopped");
         case ITEM_INVALID:
             cli_note(request->cli, "line %zu: %s", request->file.number, error->message);
             tally_add(&request->tally, LEASE_OUTCOME_MALFORMED, 1);
@@ -168,6 +180,8 @@ static bool read_options(struct request *request, struct error *error) {
     file->columns.column = arguments_text(arguments, "column");
     file->columns.payload = arguments_text(arguments, "payload");
     file->is_url_encoded = arguments_has(arguments, "url-decode");
+    file->is_verbatim = file->is_url_encoded || arguments_has(arguments, "verbatim");
+    file->is_grouped = arguments_has(arguments, "group");
     if (!read_format(arguments, file, error))
         return false;
     bool has_columns = file->columns.column != NULL || file->columns.payload != NULL;
@@ -189,6 +203,22 @@ static enum cli_exit summarize(const struct tally *tally) {
     return tally->counts[LEASE_OUTCOME_MALFORMED] > 0 ? CLI_DATA : code;
 }
 
+static enum cli_exit await_all(struct request *request) {
+    struct error error;
+    size_t failed = 0;
+    if (!item_wait(request->cli, request->cli->arguments.words[0], &request->sent, &failed, &error))
+        return cli_fail_with(request->cli, &error);
+    return request->tally.counts[LEASE_OUTCOME_MALFORMED] > 0 ? CLI_DATA : failed > 0 ? CLI_NO : CLI_YES;
+}
+
+/* Before anything is sent. */
+static bool can_wait(struct cli *cli, struct error *error) {
+    struct db *db = NULL;
+    bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) && db_execute(db, "SELECT FROM lease.kinds", error);
+    db_free(db);
+    return is_ok;
+}
+
 static enum cli_exit send_all(struct request *request, int64_t wait_ms) {
     struct cli *cli = request->cli;
     const struct exchange_options settings = {.kind = cli->arguments.words[0],
@@ -198,11 +228,15 @@ static enum cli_exit send_all(struct request *request, int64_t wait_ms) {
                                               .context = request};
     struct error error;
     compose_make_id(request->subject);
-    bool is_ok = exchange_open(cli, &settings, &request->exchange, &error) && send_file(request, &error);
+    bool waits = arguments_has(&cli->arguments, "until-done");
+    bool is_ok = (!waits || can_wait(cli, &error)) && exchange_open(cli, &settings, &request->exchange, &error) &&
+                 send_file(request, &error);
+    exchange_free(request->exchange);
     if (is_ok && request->tally.total == 0)
         cli_note(cli, "the input has no items");
+    if (is_ok && waits)
+        return await_all(request);
     enum cli_exit code = summarize(&request->tally);
-    exchange_free(request->exchange);
     return is_ok ? code : cli_fail_with(cli, &error);
 }
 
@@ -233,13 +267,17 @@ static enum cli_exit run(struct cli *cli) {
     int descriptor = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
     if (descriptor < 0)
         return cli_fail(cli, CLI_DATA, NULL, "cannot open %s: %s", path, strerror(errno));
+    struct stat status;
+    request.is_regular_file = fstat(descriptor, &status) == 0 && S_ISREG(status.st_mode);
     event_prepare();
     if (item_text_open(cli, descriptor, arguments_text(&cli->arguments, "encoding"), &request.file.source, &error))
         code = arguments_has(&cli->arguments, "dry-run") ? list_all(&request) : send_all(&request, wait_ms);
     else
         code = cli_fail_usage(cli, &error);
     item_message_release(&request.message);
+    item_groups_release(&request.groups);
     item_spool_release(&request.spool);
+    item_spool_release(&request.sent);
     item_file_release(&request.file);
     close(descriptor);
     return code;
@@ -249,22 +287,25 @@ const struct cli_command command_request = {
     .name = "request",
     .usage = "KIND [FILE|-] [--dry-run] [--column TITLE] [--again] [--delay DURATION]",
     .summary = "add items to a pool from a file or standard input",
-    .help = "Reads one name per line; or one JSON object per line, such as {\"lease\": \"logs/a.gz\", \"payload\":\n"
-            "{\"version\": \"7\"}}; or a CSV or TSV table. The input may be gzipped. Prints a count by outcome.\n"
-            "\n"
-            "An invalid line, or a second payload for a name, is reported with its number and counted as `malformed`;\n"
-            "the others are still sent. A table whose rows do not fit its columns is refused before anything is sent.\n"
-            "Names with surrounding white space, or that start with { \" # ` or //, need --format names.\n"
-            "A name is one item, so sending a file twice is safe unless you use --again.\n"
-            "\n"
-            "Exit code 65 if a line was invalid, otherwise 1 if an item was refused because it is being worked on\n"
-            "(`held`) or has ended (`final`). Needs write access to the kind's topic.\n",
-    .examples = "$ leasectl request cleanup expired-files.txt\n"
-                "  requests a cleanup for each line\n"
-                "$ leasectl request cleanup inventory.csv.gz --column 2 --url-decode --payload version=3 --dry-run\n"
-                "  shows the items that an S3 inventory would give\n"
-                "$ leasectl request delivery --again --delay 1h < messages.jsonl\n"
-                "  delivers the messages again in an hour\n",
+    .help =
+        "Reads one name per line; or one JSON object per line, such as {\"lease\": \"logs/a.gz\", \"payload\":\n"
+        "{\"version\": \"7\"}}; or a CSV or TSV table. The input may be gzipped. Prints a count by outcome.\n"
+        "\n"
+        "An invalid line is reported with its number and counted as `malformed`; the others are still sent. Nothing\n"
+        "is sent of a table whose rows do not fit its columns, or of a table or file with two payloads for a name.\n"
+        "Names with surrounding white space, or that start with { \" # ` or //, need --format names.\n"
+        "A name is one item, so sending a file twice is safe unless you use --again.\n"
+        "\n"
+        "Exit code 65 if a line was invalid, otherwise 1 if an item was refused because it is being worked on\n"
+        "(`held`) or has ended (`final`). Needs write access to the kind's topic. With --until-done, 1 means that\n"
+        "an item did not finish. That also needs the role lease_reader, and can be interrupted and repeated.\n",
+    .examples =
+        "$ leasectl request cleanup expired-files.txt\n"
+        "  requests a cleanup for each line\n"
+        "$ leasectl request cleanup inventory.csv.gz --column 2 --url-decode --payload version=3 --group --dry-run\n"
+        "  shows the items that an S3 inventory would give\n"
+        "$ leasectl request delivery --again --delay 1h < messages.jsonl\n"
+        "  delivers the messages again in an hour\n",
     .options = options,
     .words_least = 1,
     .words_most = 2,

@@ -10,6 +10,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utf8proc.h>
 
 enum { LINE_BYTES_MAX = ITEM_ROW_BYTES_MAX, SAMPLE_SIZE = 65536 };
 
@@ -252,11 +253,25 @@ static enum item_event parse_line(struct item_file *file, struct error *error) {
 
 /* The pool would keep the first payload and answer `requested` to both. */
 static bool check_repeat(struct item_file *file, struct error *error) {
-    bool has_payloads = file->table != NULL || file->format == ITEM_JSON;
+    bool has_payloads = (file->table != NULL || file->format == ITEM_JSON) && !file->is_grouped;
     size_t first = has_payloads ? item_seen_add(&file->seen, &file->name, &file->payload, file->number) : 0;
+    file->has_conflict |= first > 0;
     return first == 0 || error_set(error, ERROR_REJECT, "line",
                                    "line %zu has the same name with another payload, and a name is one item: '%s'",
                                    first, file->name.data);
+}
+
+/* The coordinator's rules for a new name, so that a dry run gives its verdict. */
+static bool check_new_name(const struct item_file *file, struct error *error) {
+    const char *name = file->name.data;
+    if (strncmp(name, "~bundle/", strlen("~bundle/")) == 0)
+        return error_set(error, ERROR_REJECT, "line", "names that begin with ~bundle/ are reserved");
+    char *composed = file->is_verbatim ? NULL : memory_or_exit(utf8proc_NFC((const utf8proc_uint8_t *)name));
+    bool is_composed = composed == NULL || strcmp(composed, name) == 0;
+    free(composed);
+    return is_composed ||
+           error_set(error, ERROR_REJECT, "line",
+                     "the name is not in Unicode form NFC (composed); if it is stored so, use --verbatim");
 }
 
 static enum item_event read_item(struct item_file *file, struct error *error) {
@@ -271,7 +286,7 @@ static enum item_event read_item(struct item_file *file, struct error *error) {
     buf_reset(&file->line);
     if (event == ITEM_ERROR)
         error_prefix(error, "line %zu", file->number);
-    return event == ITEM_READ && !check_repeat(file, error) ? ITEM_INVALID : event;
+    return event == ITEM_READ && !(check_new_name(file, error) && check_repeat(file, error)) ? ITEM_INVALID : event;
 }
 
 enum item_event item_file_next(struct item_file *file, struct error *error) {

@@ -24,10 +24,13 @@ struct item_file {
     enum item_format format;
     struct item_table_options columns;
     bool is_url_encoded;
+    bool is_verbatim; /* names need not be in NFC */
+    bool is_grouped;  /* a name may have several payloads */
 
     size_t number;            /* of the last line */
     struct buf name, payload; /* of the last item; the payload is JSON, or empty */
     struct item_table *table; /* if the input is one */
+    bool has_conflict;        /* a name came with a second payload */
 
     struct buf text, line;
     size_t at; /* in text */

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 static bool fail(struct error *error) {
-    return error_set(error, ERROR_FATAL, "spool", "cannot keep the table in a temporary file (see TMPDIR): %s",
+    return error_set(error, ERROR_FATAL, "spool", "cannot keep the items in a temporary file (see TMPDIR): %s",
                      strerror(errno));
 }
 

@@ -47,7 +47,8 @@ static bool name_topic(struct exchange *exchange, const char *kind, struct error
 bool exchange_set_kind(struct exchange *exchange, const char *kind, struct error *error) {
     int32_t partitions = 0;
     return name_topic(exchange, kind, error) &&
-           kafka_producer_partition_count(exchange->producer, buf_text(&exchange->topic), BROKER_MS, &partitions, error);
+           kafka_producer_partition_count(exchange->producer, buf_text(&exchange->topic), BROKER_MS, &partitions,
+                                          error);
 }
 
 static bool connect_kafka(struct cli *cli, struct exchange *exchange, struct error *error) {

@@ -39,7 +39,8 @@ static bool connect_all(struct forwarder *forwarder, struct error *error) {
                                              .on_result = outbox_round_take_result,
                                              .context = &forwarder->round};
     struct cli *cli = forwarder->cli;
-    if (forwarder->db == NULL && !app_db_open_setting(&cli->options, "app_database", CLI_QUERY_MS, &forwarder->db, error))
+    if (forwarder->db == NULL &&
+        !app_db_open_setting(&cli->options, "app_database", CLI_QUERY_MS, &forwarder->db, error))
         return false;
     return forwarder->exchange != NULL || exchange_open(cli, &options, &forwarder->exchange, error);
 }
@@ -160,7 +161,8 @@ static enum cli_exit run(struct cli *cli) {
         return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
     process_prepare();
     event_prepare();
-    if (!cli_get_kafka(cli, &kafka, &error) || !outbox_watch_start(cli->options.forwarder_http, &forwarder.watch, &error))
+    if (!cli_get_kafka(cli, &kafka, &error) ||
+        !outbox_watch_start(cli->options.forwarder_http, &forwarder.watch, &error))
         return cli_fail_with(cli, &error);
     log_init(&forwarder.log, STDERR_FILENO, LOG_FORMAT_LOGFMT, LOG_INFO);
     uint16_t port = outbox_watch_port(forwarder.watch);
@@ -178,9 +180,10 @@ const struct cli_command command_outbox_forward = {
     .name = "outbox forward",
     .usage = "--app-database URL [--forwarder-http ADDRESS]",
     .summary = "request the outbox's due rows as items, until stopped",
-    .help = "A row stays until its item has finished, or was cancelled or dismissed. Several forwarders may run, and any\n"
-            "may be killed. Needs a worker's Kafka ACLs, with read access to lease.dead-letters and the coordinators'\n"
-            "group, and on PostgreSQL the role lease_gate_keeper.\n",
+    .help =
+        "A row stays until its item has finished, or was cancelled or dismissed. Several forwarders may run, and any\n"
+        "may be killed. Needs a worker's Kafka ACLs, with read access to lease.dead-letters and the coordinators'\n"
+        "group, and on PostgreSQL the role lease_gate_keeper.\n",
     .examples = "$ leasectl outbox forward --app-database mysql://shop@db/shop --forwarder-http 127.0.0.1:9467\n"
                 "  forwards, and serves /metrics, /livez and /readyz\n",
     .options = (const struct argument_option[]){{0}},

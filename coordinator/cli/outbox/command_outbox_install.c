@@ -95,9 +95,10 @@ const struct cli_command command_outbox_install = {
     .name = "outbox install",
     .usage = "--app-database URL [--print-sql]",
     .summary = "install the outbox and the gate in the application's database",
-    .help = "Repeating it keeps all rows. On PostgreSQL, connect as the database's owner. On MySQL and MariaDB, the login\n"
-            "needs ALL on the application's database and on lease_gate.*, which replicas must not filter out. Dump\n"
-            "with --routines, or run this again after a restore.\n",
+    .help =
+        "Repeating it keeps all rows. On PostgreSQL, connect as the database's owner. On MySQL and MariaDB, the login\n"
+        "needs ALL on the application's database and on lease_gate.*, which replicas must not filter out. Dump\n"
+        "with --routines, or run this again after a restore.\n",
     .examples = "$ leasectl outbox install --app-database postgresql://owner@db/shop\n"
                 "  installs both\n"
                 "$ leasectl outbox install --print-sql=mysql > V7__outbox.sql\n"

@@ -57,7 +57,8 @@ static void take_item(struct outbox_round *round, const struct document *item) {
     const struct outbox_row key = {.name = (char *)document_text(item, "lease")};
     if (key.name == NULL || outcome == NULL)
         return;
-    struct outbox_row *row = bsearch(&key, round->rows + round->first, round->end - round->first, sizeof key, compare_rows);
+    struct outbox_row *row =
+        bsearch(&key, round->rows + round->first, round->end - round->first, sizeof key, compare_rows);
     if (row == NULL || row->refusal != NULL)
         return;
     if (strcmp(outcome, "final") == 0)
@@ -91,7 +92,8 @@ static bool settle(struct outbox_round *round, struct app_db *db, const char *ki
         round->ended += row->has_ended;
         buf_append_text(&answers, answers.size == 0 ? "[{\"name\":" : ",{\"name\":");
         buf_json_string(&answers, row->name, strlen(row->name));
-        buf_appendf(&answers, ",\"serial\":%lld,\"ended\":%s", (long long)row->serial, row->has_ended ? "true" : "false");
+        buf_appendf(&answers, ",\"serial\":%lld,\"ended\":%s", (long long)row->serial,
+                    row->has_ended ? "true" : "false");
         if (row->refusal != NULL) {
             buf_append_text(&answers, ",\"refusal\":");
             buf_json_string(&answers, row->refusal, strlen(row->refusal));

@@ -22,9 +22,13 @@ static const struct metric_row counter_rows[COUNTERS] = {
 
 enum { LATE, IN_PROGRESS, REFUSED, GAUGES };
 static const struct metric_row gauge_rows[GAUGES] = {
-    [LATE] = {"lease_outbox_late_seconds", "How long the earliest unsent row has been due", METRIC_GAUGE, {"kind"}, 1000},
+    [LATE] =
+        {"lease_outbox_late_seconds", "How long the earliest unsent row has been due", METRIC_GAUGE, {"kind"}, 1000},
     [IN_PROGRESS] = {"lease_outbox_rows_in_progress", "Rows that were sent and have not ended", METRIC_GAUGE, {"kind"}},
-    [REFUSED] = {"lease_outbox_rows_refused", "Refused rows; at least 1 if the kind has no topic", METRIC_GAUGE, {"kind"}},
+    [REFUSED] = {"lease_outbox_rows_refused",
+                 "Refused rows; at least 1 if the kind has no topic",
+                 METRIC_GAUGE,
+                 {"kind"}},
 };
 
 struct outbox_watch {

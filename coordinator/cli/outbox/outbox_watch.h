@@ -8,7 +8,7 @@ struct outbox_watch;
 
 /* Serves nothing if `address` is NULL. */
 bool outbox_watch_start(const char *address, struct outbox_watch **ret_watch, struct error *error) MUST_USE;
-void outbox_watch_free(struct outbox_watch *watch); /* NULL allowed */
+void outbox_watch_free(struct outbox_watch *watch);           /* NULL allowed */
 uint16_t outbox_watch_port(const struct outbox_watch *watch); /* 0 if it serves nothing */
 
 /* After each step of the forwarder. */

@@ -1,4 +1,4 @@
--- $1 limit. How many leases are how, by kind.
+-- $1 limit. How many runs or items are how, by kind.
 SELECT kind,
        sum(count) FILTER (WHERE condition = 'held'),
        sum(count) FILTER (WHERE condition = 'lapsed'),
@@ -12,7 +12,7 @@ SELECT kind,
        sum(count) FILTER (WHERE condition = 'cancelled'),
        CASE WHEN bool_or(condition = 'paused') THEN 'true' END,
        string_agg(condition, ', ' ORDER BY condition) FILTER (WHERE is_estimate)
-  FROM (SELECT kind, condition, is_estimate, count FROM lease.lease_counts
+  FROM (SELECT kind, condition, is_estimate, items AS count FROM lease.lease_counts WHERE items > 0
         UNION ALL
         SELECT kind, 'paused', false, 0 FROM lease.kinds WHERE is_paused) AS counted
  GROUP BY kind

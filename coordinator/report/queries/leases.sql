@@ -30,6 +30,8 @@ SELECT l.kind || '/' || l.name,
                 CROSS JOIN LATERAL (   -- the first names of the kind, and no more
                       SELECT i.lease, i.bundle FROM lease.bundled_items AS i
                        WHERE i.kind = k.kind AND i.lease >= $6 AND i.lease < $6 || chr(1114111) AND i.bundle IS NOT NULL
+                         AND (SELECT true FROM lease.leases AS y   -- asked once, before any item is read
+                               WHERE y.state = s.state AND y.kind = k.kind AND y.lease > '~bundle/' AND y.lease < '~bundle0' LIMIT 1)
                          AND i.lease > CASE WHEN k.kind = split_part($7, '/', 1) THEN substr($7, strpos($7, '/') + 1) ELSE '' END
                          AND (SELECT y.state = coalesce($2, CASE WHEN $3 IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' ELSE $3 END, y.state)
                                      AND y.condition = coalesce($3, y.condition) AND ($4::text IS NULL OR y.holder = $4)
@@ -38,8 +40,6 @@ SELECT l.kind || '/' || l.name,
                  JOIN lease.leases AS x ON x.kind = k.kind AND x.lease = b.bundle
                 WHERE $6::text IS NOT NULL AND k.bundle_max IS NOT NULL AND k.kind = coalesce($1, k.kind)
                   AND ($7::text IS NULL OR k.kind >= split_part($7, '/', 1) COLLATE "C")
-                  AND EXISTS (SELECT FROM lease.leases AS y
-                               WHERE y.state = s.state AND y.kind = k.kind AND y.lease > '~bundle/' AND y.lease < '~bundle0')
                   AND s.state IN ('ready', 'held', 'finished')) AS q
         -- A state that was asked for is repeated here, so that the planner knows how rare it is.
         WHERE q.state = coalesce($2::text, CASE WHEN $3::text IN ('held', 'covering', 'lapsed', 'unfenced') THEN 'held' ELSE $3 END, s.state)

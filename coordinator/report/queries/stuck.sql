@@ -35,6 +35,10 @@ SELECT q.problem,
        LEFT JOIN LATERAL (SELECT at, operator FROM lease.timeline WHERE kind = k.kind AND subject = k.kind AND event = 'paused' ORDER BY number DESC LIMIT 1) AS t ON true
       WHERE k.is_paused ORDER BY k.kind LIMIT 6)
     UNION ALL
+    (SELECT 3.45, 'braked', kind, braked_at, format('%s grants in a row have failed, so only one lease at a time is tried until one finishes', failures),
+            format('leasectl ls --state ready --kind %s', kind), 'SELECT * FROM lease.brakes'
+       FROM lease.brakes WHERE is_braked ORDER BY braked_at LIMIT 6)
+    UNION ALL
     (SELECT 3.5, problem, subject, since, 'items are ready, but no worker claims them: start one, or check its log',
             format('leasectl ls --state ready --kind %s', subject), 'leasectl ls --state ready'
        FROM lease.stalls WHERE problem = 'no_worker' AND since < statement_timestamp() - interval '1 minute' ORDER BY since LIMIT 6)
@@ -121,11 +125,11 @@ SELECT q.problem,
        FROM (SELECT * FROM lease.dead_letters ORDER BY number DESC LIMIT 1000) AS last
       WHERE state = 'open' AND at > statement_timestamp() - interval '1 day' GROUP BY origin_topic, reason ORDER BY min(at) LIMIT 6)
     UNION ALL
-    (SELECT 12, 'dead', kind, min(ended_at), format('%s died, most recently %s/%s; ''leasectl show'' gives the errors', CASE count(*) WHEN 1 THEN 'an item' ELSE count(*) || ' items' END, kind,
+    (SELECT 12, 'dead', kind, min(ended_at), format('%s died, most recently %s/%s; ''leasectl show'' gives the errors', CASE count(*) WHEN 1 THEN 'an item' WHEN 1000 THEN '1000 or more items' ELSE count(*) || ' items' END, kind,
                                                    (array_agg(lease ORDER BY ended_at DESC))[1]),
             format('leasectl retry --kind %s --dry-run', kind), 'leasectl ls --state dead'
-       FROM (SELECT * FROM lease.leases WHERE state = 'dead' AND ended_at > statement_timestamp() - interval '1 day' AND dismissed_at IS NULL
-              ORDER BY ended_at DESC LIMIT 1000) AS last
+       FROM (SELECT l.* FROM lease.kinds AS k,   -- a thousand of each kind, so that none hides another
+                    LATERAL (SELECT * FROM lease.leases WHERE state = 'dead' AND kind = k.kind AND dismissed_at IS NULL LIMIT 1000) AS l) AS last
       GROUP BY kind ORDER BY min(ended_at) LIMIT 6)
     UNION ALL
     -- What was not looked at is told, too.

@@ -3,11 +3,12 @@ SET LOCAL ROLE lease_owner;
 -- A kind's max_held. A lease counts until the journal has its end or expiry, so the cap holds at every journal number.
 -- Items are counted under the journal's lock, and runs under lease.lock_capped_runs.
 
--- Locks: the deduplication slot, to wait for batches that know another cap.
+-- Locks: the deduplication slot, to wait for batches that know another cap, rate, budget or brake.
 CREATE OR REPLACE FUNCTION lease.note_cap() RETURNS trigger
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
-  IF NEW.max_held IS DISTINCT FROM OLD.max_held THEN
+  IF (NEW.max_held, NEW.rate, NEW.budget, NEW.brake_after) IS DISTINCT FROM (OLD.max_held, OLD.rate, OLD.budget, OLD.brake_after)
+     OR NEW.budget_ms <> OLD.budget_ms THEN
     PERFORM pg_advisory_xact_lock(1279611205, 2);
     NEW.capped_after := (SELECT coalesce(max(j.number), 0) FROM lease.journal j);
   END IF;

@@ -99,7 +99,7 @@ BEGIN
            check_at = u.check_at, ended_at = u.ended_at, freed_at = u.freed_at, must_split = u.must_split,
            payload = CASE WHEN l.items IS NULL OR u.payload IS NULL THEN u.payload ELSE l.payload END,
            require_guarded = u.require_guarded, guarded_types = u.guarded_types, unguarded_types = u.unguarded_types,
-           evidence = u.evidence, health = u.health, dismissed_at = u.dismissed_at
+           evidence = u.evidence, health = u.health, dismissed_at = u.dismissed_at, moved_out = u.moved_out
       FROM unnest(v_changed) u
      WHERE l.kind = u.kind AND l.lease = u.lease;
   END IF;

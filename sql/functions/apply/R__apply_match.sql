@@ -28,20 +28,29 @@ DECLARE
   bundles_max constant int := 32;
   v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   v_room int;
+  v_at timestamptz;
   k lease.kind;
 BEGIN
   FOREACH k IN ARRAY p_batch.kinds LOOP
     IF k.mode = 'pool' AND k.kind = ANY (p_kinds) AND cardinality(v_grants) < grants_max THEN
       v_room := least(grants_max - cardinality(v_grants), CASE WHEN k.bundle_max IS NOT NULL THEN bundles_max END);
-      v_grants := v_grants || lease.match_kind(k, v_room, coalesce(p_at, clock_timestamp()));
+      v_at := coalesce(p_at, clock_timestamp());
+      IF k.bundle_max IS NULL AND (SELECT l.ready_at <= v_at FROM lease.lease l WHERE l.kind = k.kind AND l.state = 'ready' AND l.claim_id IS NOT NULL
+                                    ORDER BY l.ready_at LIMIT 1) THEN
+        v_grants := v_grants || lease.match_kind(k, v_room, v_at, true);
+        v_room := grants_max - cardinality(v_grants);
+      END IF;
+      v_grants := v_grants || lease.match_kind(k, v_room, v_at, false);
     END IF;
   END LOOP;
   RETURN v_grants;
 END
 $$;
 
+-- Grants a suspect (see lease.suspect_from) to each worker that holds none, or else the other items.
 -- The kind is read again, so that no grant follows a pause in the journal.
-CREATE OR REPLACE FUNCTION lease.match_kind(k lease.kind, p_room int, p_at timestamptz) RETURNS lease.pool_grant[]
+DROP FUNCTION IF EXISTS lease.match_kind(lease.kind, int, timestamptz);
+CREATE OR REPLACE FUNCTION lease.match_kind(k lease.kind, p_room int, p_at timestamptz, p_suspects boolean) RETURNS lease.pool_grant[]
 LANGUAGE plpgsql AS $$
 DECLARE
   v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
@@ -49,7 +58,9 @@ DECLARE
   v_free text[];
   v_items text[];
   v_wanted int;
-  v_item_room int;   -- under the cap; p_room counts leases
+  v_item_room int;   -- under the cap and the rate; p_room counts leases
+  v_count int;
+  allowed record;
   demand lease.demand;
   fitting record;
 BEGIN
@@ -64,40 +75,52 @@ BEGIN
   END IF;
   IF k.max_held IS NOT NULL THEN
     v_item_room := lease.room_of(k);
-    p_room := least(p_room, v_item_room);
   END IF;
-  IF k.covers IS NOT NULL THEN   -- one search for all workers
+  IF lease.has_brakes(k) THEN
+    allowed := lease.brake_room(k, v_first, p_at);
+    v_first := allowed.first;
+    v_item_room := least(v_item_room, allowed.items);
+    p_room := least(p_room, allowed.leases);
+  END IF;
+  p_room := least(p_room, v_item_room);
+  IF k.covers IS NOT NULL AND NOT p_suspects THEN   -- one search for all workers
     SELECT least(coalesce(sum(q.credit), 0), p_room)::int INTO v_wanted
       FROM (SELECT d.credit_total - d.granted_total AS credit FROM lease.demand d
              WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k.kind AND d.open_until >= p_at
              ORDER BY d.ticket LIMIT p_room FOR NO KEY UPDATE SKIP LOCKED) q;
-    v_free := lease.free_items(k.kind, k.covers, v_wanted, k.backoff_base_ms, v_first, p_at);
+    v_free := lease.free_items(k, false, v_wanted, v_first, p_at);
   END IF;
   FOR demand IN
     SELECT * FROM lease.demand d
      WHERE d.credit_total > d.granted_total AND NOT d.is_over AND d.kind = k.kind AND d.open_until >= p_at
+       AND (NOT p_suspects OR (SELECT true FROM lease.lease l WHERE l.holder = d.worker AND l.state = 'held'
+                                  AND (l.kind = k.kind AND l.attempt > lease.suspect_from(k)) IS TRUE LIMIT 1) IS NULL)
      ORDER BY d.ticket LIMIT p_room FOR NO KEY UPDATE SKIP LOCKED
   LOOP
-    v_wanted := least(demand.credit_total - demand.granted_total, p_room - cardinality(v_grants))::int;
-    IF k.covers IS NOT NULL THEN
+    v_wanted := least(demand.credit_total - demand.granted_total, p_room - cardinality(v_grants), CASE WHEN p_suspects THEN 1 END)::int;
+    IF k.covers IS NOT NULL AND p_suspects THEN
+      v_items := lease.free_items(k, true, v_wanted, v_first, p_at);
+    ELSIF k.covers IS NOT NULL THEN
       v_items := v_free[cardinality(v_grants) + 1 : cardinality(v_grants) + v_wanted];
     ELSIF k.bundle_max IS NOT NULL THEN
-      v_items := lease.ready_for_batch_worker(demand, v_wanted, k.max_held, v_first, p_at);
-      IF k.max_held IS NOT NULL THEN
+      v_items := lease.ready_for_batch_worker(demand, v_wanted, lease.size_max(k), v_first, p_at);
+      IF v_item_room IS NOT NULL THEN
         fitting := lease.first_that_fit(k.kind, v_items, v_item_room);
         v_items := fitting.names;
         v_item_room := v_item_room - fitting.items;
       END IF;
       PERFORM lease.seal_bundles(k.kind, v_items);
     ELSE
-      v_items := ARRAY(SELECT l.lease FROM lease.lease l
-                        WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN v_first AND p_at
-                        ORDER BY l.ready_at, l.lease LIMIT v_wanted FOR NO KEY UPDATE SKIP LOCKED);
+      v_items := lease.ready_items(k, p_suspects, v_wanted, v_first, p_at);
+    END IF;
+    v_count := cardinality(v_items);
+    IF v_count > 0 AND lease.has_brakes(k) THEN
+      v_items := lease.spend(k, v_items, p_at);
     END IF;
     IF cardinality(v_items) > 0 THEN
       v_grants := v_grants || lease.grant_items(k, demand, v_items, p_at);
     END IF;
-    EXIT WHEN cardinality(v_items) < v_wanted AND k.bundle_max IS NULL OR cardinality(v_grants) = p_room;
+    EXIT WHEN cardinality(v_items) < CASE WHEN k.bundle_max IS NULL THEN v_wanted ELSE v_count END OR cardinality(v_grants) = p_room;
   END LOOP;
   RETURN v_grants;
 END
@@ -133,11 +156,12 @@ $$;
 
 -- Which items of a kind that covers resources, ready from p_first to p_cut, may be granted now, in their order, at most p_limit: those whose resource nobody
 -- live covers. Part of the matching of lease.apply, under the journal's lock; items and resources stay locked. An item whose
--- resource is covered, in other hands, or waited for by a start in line, is put off by p_backoff_ms and burns no attempt; whoever covered the resource
+-- resource is covered, in other hands, or waited for by a start in line, is put off by k.backoff_base_ms and burns no attempt; whoever covered the resource
 -- of one that is granted, and lapsed, is marked overtaken. It looks at an item once, and at no more than looked_max, since everybody waits for it.
 -- Locks: items, resources, leases behind stamps, all SKIP LOCKED; a resource that is named for the first time with lock_timeout 1 ms,
 -- since whoever names it in this moment may be waiting for the lock that we hold.
-CREATE OR REPLACE FUNCTION lease.free_items(p_kind text, p_covers text, p_limit int, p_backoff_ms bigint, p_first timestamptz, p_cut timestamptz) RETURNS text[]
+DROP FUNCTION IF EXISTS lease.free_items(text, text, int, bigint, timestamptz, timestamptz);
+CREATE OR REPLACE FUNCTION lease.free_items(k lease.kind, p_suspects boolean, p_limit int, p_first timestamptz, p_cut timestamptz) RETURNS text[]
 LANGUAGE plpgsql AS $$
 #variable_conflict use_column
 DECLARE
@@ -146,16 +170,13 @@ DECLARE
   v_free text[] := '{}'::text[]; v_seen text[] := '{}'::text[]; v_items text[]; v_good text[]; v_taken text[]; v_late bigint[]; v_lock_timeout constant text := current_setting('lock_timeout');
 BEGIN
   WHILE cardinality(v_free) < p_limit AND cardinality(v_seen) < looked_max LOOP
-    SELECT array_agg(q.lease) INTO v_items
-      FROM (SELECT l.lease FROM lease.lease l
-             WHERE l.kind = p_kind AND l.state = 'ready' AND l.ready_at BETWEEN p_first AND p_cut AND l.lease <> ALL (v_seen)
-             ORDER BY l.ready_at, l.lease LIMIT greatest(p_limit - cardinality(v_free), chunk_min) FOR NO KEY UPDATE SKIP LOCKED) q;
-    EXIT WHEN v_items IS NULL;
+    v_items := lease.ready_items(k, p_suspects, greatest(p_limit - cardinality(v_free), chunk_min), p_first, p_cut, v_seen);
+    EXIT WHEN v_items = '{}';
     v_seen := v_seen || v_items;
     BEGIN
       PERFORM set_config('lock_timeout', '1ms', true);
       INSERT INTO lease.resource (resource)
-      SELECT p_covers || '/' || u FROM unnest(v_items) u WHERE NOT EXISTS (SELECT FROM lease.resource x WHERE x.resource = p_covers || '/' || u) ORDER BY 1
+      SELECT k.covers || '/' || u FROM unnest(v_items) u WHERE NOT EXISTS (SELECT FROM lease.resource x WHERE x.resource = k.covers || '/' || u) ORDER BY 1
       ON CONFLICT DO NOTHING;
     EXCEPTION WHEN lock_not_available THEN
       NULL;   -- the ones that are there can be granted nevertheless
@@ -164,31 +185,31 @@ BEGIN
 
     -- late: of lapsed runs and items, whose last holder might still finish.
     WITH stamp AS MATERIALIZED (
-           SELECT x.resource, x.fence FROM lease.resource x JOIN unnest(v_items) u ON x.resource = p_covers || '/' || u
+           SELECT x.resource, x.fence FROM lease.resource x JOIN unnest(v_items) u ON x.resource = k.covers || '/' || u
             FOR NO KEY UPDATE OF x SKIP LOCKED),
          late AS MATERIALIZED (
            SELECT l.kind, l.lease, l.fence FROM lease.lease l
             WHERE l.fence = ANY (ARRAY(SELECT fence FROM stamp))   -- IS TRUE keeps the planner from scanning the index on state
               AND (l.state IN ('free', 'ready') AND l.claim_id IS NOT NULL AND NOT l.overtaken) IS TRUE
-              AND NOT (l.kind = p_kind AND l.lease = ANY (v_items))
+              AND NOT (l.kind = k.kind AND l.lease = ANY (v_items))
             FOR NO KEY UPDATE SKIP LOCKED)
     SELECT array_agg(i.lease ORDER BY i.no), (SELECT array_agg(fence) FROM late) INTO v_good, v_late
       FROM unnest(v_items) WITH ORDINALITY AS i (lease, no)
-      JOIN stamp s ON s.resource = p_covers || '/' || i.lease
+      JOIN stamp s ON s.resource = k.covers || '/' || i.lease
      WHERE (s.fence IS NULL OR s.fence IN (SELECT fence FROM late)
             OR (SELECT true FROM lease.lease x   -- a look by key each
-                 WHERE x.fence = s.fence AND NOT (x.kind = p_kind AND x.lease = i.lease)
+                 WHERE x.fence = s.fence AND NOT (x.kind = k.kind AND x.lease = i.lease)
                    AND (x.state = 'held' OR x.state IN ('free', 'ready') AND x.claim_id IS NOT NULL AND NOT x.overtaken) IS TRUE) IS NULL)
        AND NOT EXISTS (SELECT FROM lease.waiting_for f JOIN lease.waiter w ON w.ticket = f.ticket WHERE f.resource = s.resource AND w.open_until >= p_cut);
     v_taken := coalesce(v_good[1 : p_limit - cardinality(v_free)], '{}');
     v_free := v_free || v_taken;
     -- After this those do not finish any more; but only whose resource is really given to somebody else.
     UPDATE lease.lease l SET overtaken = true
-     WHERE v_late IS NOT NULL AND l.fence IN (SELECT x.fence FROM unnest(v_taken) u JOIN lease.resource x ON x.resource = p_covers || '/' || u WHERE x.fence = ANY (v_late));
+     WHERE v_late IS NOT NULL AND l.fence IN (SELECT x.fence FROM unnest(v_taken) u JOIN lease.resource x ON x.resource = k.covers || '/' || u WHERE x.fence = ANY (v_late));
     CONTINUE WHEN cardinality(v_good) = cardinality(v_items);
     UPDATE lease.lease l
-       SET ready_at = p_cut + p_backoff_ms * interval '1 ms', check_at = p_cut + p_backoff_ms * interval '1 ms'
-     WHERE l.kind = p_kind AND l.lease = ANY (v_items) AND l.lease <> ALL (coalesce(v_good, '{}'));
+       SET ready_at = p_cut + k.backoff_base_ms * interval '1 ms', check_at = p_cut + k.backoff_base_ms * interval '1 ms'
+     WHERE l.kind = k.kind AND l.lease = ANY (v_items) AND l.lease <> ALL (coalesce(v_good, '{}'));
   END LOOP;
   RETURN v_free;
 END

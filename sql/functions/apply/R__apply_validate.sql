@@ -15,14 +15,15 @@ DECLARE
   is_same_server boolean;
 BEGIN
   PERFORM pg_advisory_xact_lock_shared(1279611205, 2);
-  SELECT s.dedup_slot, EXISTS (SELECT FROM lease.waiter) OR EXISTS (SELECT FROM lease.parked_edit), q.kinds, q.names, q.has_reruns,
+  SELECT s.dedup_slot, EXISTS (SELECT FROM lease.waiter) OR EXISTS (SELECT FROM lease.parked_edit), q.kinds, q.names, q.has_reruns, q.has_budgets,
          EXISTS (SELECT FROM lease.recovered), (SELECT jsonb_object_agg(x.command, x.modes) FROM lease.command x),
          id.system_identifier = w.system_identifier AND id.timeline = w.timeline,
          ARRAY(SELECT json_populate_recordset(NULL::lease.input, p_commands))
-    INTO STRICT batch.dedup_slot, batch.has_queue, batch.kinds, batch.kind_names, batch.has_reruns, batch.has_recovered,
+    INTO STRICT batch.dedup_slot, batch.has_queue, batch.kinds, batch.kind_names, batch.has_reruns, batch.has_budgets, batch.has_recovered,
                 v_modes, is_same_server, inputs
     FROM lease.setting s, lease.identity id, lease.this_server w,
-         (SELECT array_agg(o.x) AS kinds, array_agg(o.kind) AS names, count((o.x).rerun) > 0 AS has_reruns
+         (SELECT array_agg(o.x) AS kinds, array_agg(o.kind) AS names, count((o.x).rerun) > 0 AS has_reruns,
+                 count((o.x).budget) > 0 AS has_budgets
             FROM (SELECT x, x.kind FROM lease.kind x ORDER BY x.kind) o) q;
   IF NOT is_same_server THEN
     PERFORM lease.assert_server();
@@ -40,6 +41,9 @@ BEGIN
       k := batch.kinds[array_position(batch.kind_names, c.kind)];
       IF k.bundle_max IS NOT NULL AND array_position(batch.bundling, k.kind) IS NULL THEN
         batch.bundling := batch.bundling || k.kind;
+      END IF;
+      IF lease.has_brakes(k) AND array_position(batch.braking, k.kind) IS NULL THEN
+        batch.braking := batch.braking || k.kind;
       END IF;
       IF k.max_held IS NOT NULL AND k.mode = 'pool' AND array_position(batch.capped_pools, k.kind) IS NULL THEN
         batch.capped_pools := batch.capped_pools || k.kind;

@@ -48,7 +48,7 @@ DECLARE
   d lease.decision;
 BEGIN
   taken := '{}';
-  k.bundle_max := least(k.bundle_max, k.max_held);
+  k.bundle_max := least(k.bundle_max, lease.size_max(k));
   v_like.kind := k.kind;
   v_like.generation := (SELECT p.generation + 1 FROM lease.purged_generation p WHERE p.kind = k.kind);
   SELECT * INTO v_open

@@ -58,6 +58,7 @@ CREATE OR REPLACE FUNCTION lease.extract_items(p_kind text, p_bundle text, p_nam
 RETURNS lease.decision[] LANGUAGE plpgsql AS $$
 DECLARE
   l lease.lease;
+  v_count int;
 BEGIN
   PERFORM FROM lease.lease x WHERE x.kind = p_kind AND x.lease = p_bundle FOR NO KEY UPDATE;
   PERFORM lease.seal_bundles(p_kind, ARRAY[p_bundle]);
@@ -67,6 +68,8 @@ BEGIN
   END IF;
   INSERT INTO lease.lease (kind, lease, state, attempt, ended_at, generation)
   SELECT DISTINCT p_kind, u, l.state, l.attempt, l.ended_at, l.generation FROM unnest(p_names) u;
+  GET DIAGNOSTICS v_count = ROW_COUNT;
+  UPDATE lease.lease x SET moved_out = coalesce(x.moved_out, 0) + v_count WHERE x.kind = p_kind AND x.lease = p_bundle;
   PERFORM lease.move_items(p_kind, p_names, NULL);
   RETURN NULL;
 END

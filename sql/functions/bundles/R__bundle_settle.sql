@@ -41,6 +41,7 @@ BEGIN
   END IF;
   l.attempt := l.attempt + (l.state <> 'held')::int;   -- its expiry had returned the attempt
   l := lease.in_state(l, 'finished', p_at);
+  l.moved_out := cardinality(v_failed);
   r := lease.applied(l, 'finished', p_changes_lease => true);
   SELECT concat('{"finished":[', string_agg((i.item -> 'lease')::text, ',') FILTER (WHERE i.no <> ALL (v_failed)),
                 '],"failed":[', string_agg((i.item -> 'lease')::text, ',') FILTER (WHERE i.no = ANY (v_failed)), ']}')

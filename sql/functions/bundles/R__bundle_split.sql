@@ -96,7 +96,7 @@ $$;
 
 CREATE OR REPLACE FUNCTION lease.bundle_parts() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 10';
 
--- Splits a bundle that is next in the queue and larger than the kind's cap. Its parts are enough to fill the cap.
+-- Splits a bundle that is next in the queue and larger than the kind's cap, rate or budget. Its parts are enough to fill that.
 CREATE OR REPLACE FUNCTION lease.split_for_cap(k lease.kind, p_at timestamptz) RETURNS lease.decision[]
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -108,14 +108,14 @@ BEGIN
            SELECT q.lease FROM (SELECT y.lease, y.items, y.ready_at FROM lease.lease y
                                  WHERE y.kind = k.kind AND y.state = 'ready' AND y.items IS NOT NULL AND (y.must_split IS TRUE) = false
                                  ORDER BY y.ready_at, y.lease LIMIT look_max) q
-            WHERE q.items > k.max_held ORDER BY q.ready_at, q.lease LIMIT 1)
+            WHERE q.items > lease.size_max(k) ORDER BY q.ready_at, q.lease LIMIT 1)
      FOR NO KEY UPDATE SKIP LOCKED;
   IF NOT FOUND THEN
     RETURN NULL;
   END IF;
   l.payload := lease.whole_payload(l);
   PERFORM lease.seal_bundles(k.kind, ARRAY[l.lease]);
-  RETURN lease.replace_bundle(l, '{}', p_at, (l.items - 1) / k.max_held + 1);
+  RETURN lease.replace_bundle(l, '{}', p_at, (l.items - 1) / lease.size_max(k) + 1);
 END
 $$;
 
@@ -127,6 +127,7 @@ DECLARE
   split_max constant int := 10;   -- of a kind in one transaction; each can move 1,000 items
   v_events lease.decision[];
   v_kind text;
+  v_settings lease.kind;
   l lease.lease;
 BEGIN
   FOREACH v_kind IN ARRAY p_batch.bundling LOOP
@@ -142,8 +143,9 @@ BEGIN
     LOOP
       v_events := v_events || lease.replace_bundle(l, '{}', p_batch.at);
     END LOOP;
-    IF v_kind = ANY (p_batch.capped_pools) THEN
-      v_events := v_events || lease.split_for_cap(p_batch.kinds[array_position(p_batch.kind_names, v_kind)], p_batch.at);
+    v_settings := p_batch.kinds[array_position(p_batch.kind_names, v_kind)];
+    IF lease.size_max(v_settings) IS NOT NULL THEN
+      v_events := v_events || lease.split_for_cap(v_settings, p_batch.at);
     END IF;
   END LOOP;
   RETURN v_events;

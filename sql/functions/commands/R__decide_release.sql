@@ -1,6 +1,6 @@
 SET LOCAL ROLE lease_owner;
 
--- Returns the grant without using an attempt.
+-- Returns the grant without using an attempt. An item waits for delay_ms, and a bundle stays whole.
 CREATE OR REPLACE FUNCTION lease.decide_release(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
 RETURNS lease.decision LANGUAGE plpgsql AS $$
 BEGIN
@@ -8,7 +8,8 @@ BEGIN
     l := lease.discount_attempt(l);
   END IF;
   l.attempt := l.attempt - 1;
-  RETURN lease.end_grant(lease.in_state(l, CASE k.mode WHEN 'pool' THEN 'ready' ELSE 'free' END, p_at), 'released');
+  l := lease.in_state(l, CASE k.mode WHEN 'pool' THEN 'ready' ELSE 'free' END, p_at, p_at + c.delay_ms * interval '1 ms');
+  RETURN lease.end_grant(l, 'released');
 END
 $$;
 

@@ -12,10 +12,25 @@ from pages import ROOT, cell, compare, table
 from waiting import eventually
 
 
-@pytest.mark.parametrize("program", ["lease-coordinator", "leasectl", "lease-worker", "lease-royalty"])
+PROGRAMS = ["lease-coordinator", "lease-worker", "lease-royalty"]
+SETTING = re.compile(r"^  (-\S+).*\n        .*\n        \(.*\)\n", re.M)
+
+
+def help_of(place, program):
+    said = subprocess.run([place.program(program), "--help"], stdout=subprocess.PIPE, text=True, check=True)
+    return said.stdout.split("Settings, for every command:")[0]      # leasectl's are the coordinator's
+
+
+@pytest.mark.parametrize("program", [*PROGRAMS, "leasectl"])
 def test_configuration__is_what_the_program_prints(bare_place, program):
-    said = subprocess.run([bare_place.program(program), "--help"], stdout=subprocess.PIPE, text=True, check=True)
-    text = said.stdout.split("Settings, for every command:")[0]      # leasectl's are the coordinator's
+    """The page says once what a setting's variable is called, and describes a setting that programs share once."""
+    text = help_of(bare_place, program)
+    if program in PROGRAMS:
+        earlier = "".join(help_of(bare_place, other) for other in PROGRAMS[:PROGRAMS.index(program)])
+        shared = [found[1] for found in SETTING.finditer(text) if found[0] in earlier]
+        text = SETTING.sub(lambda found: "" if found[0] in earlier else found[0], text)
+        text = re.sub(r"(; |(?<=\())not set by default(?=;)|(; |: )?LEASE_[A-Z_]+(?=[;)])", "", text)
+        text = text.replace("(; ", "(").replace("        ()\n", "") + (f"  As above: {', '.join(shared)}" if shared else "")
     compare("cli.md" if program == "leasectl" else "configuration.md", program, "```\n" + text.rstrip() + "\n```\n")
 
 
@@ -23,7 +38,8 @@ def test_metrics__are_those_that_a_coordinator_shows(small_place):
     coordinator = small_place.coordinator().start()
     eventually(lambda: coordinator.metric("lease_leases") is not None, 120, "it has asked the database, too")
     told = re.findall(r"^# HELP (\S+) (.*)\n# TYPE \S+ (\S+)$", coordinator.get("/metrics")[1], re.M)
-    compare("monitoring.md", "metrics", table("| Metric | Type | Meaning |", [(f"`{name}`", kind, cell(text)) for name, text, kind in told]))
+    compare("monitoring.md", "metrics", table("| Metric | Meaning |", [(f"`{name}`", cell(text) + " (histogram)" * (kind == "histogram")) for name, text, kind in told]))
+    assert all((kind == "counter") == name.endswith("_total") for name, _, kind in told)
 
 
 def outcomes_of(database, command, mode):
@@ -59,13 +75,14 @@ def test_tables_of_the_database__are_told(bare_place):
 
 def test_topics__are_those_on_the_broker(bare_place):
     topics = bare_place.ctl_json("topics", ok=(0, 1))
-    rows = [(f"`{topic['topic'][len(bare_place.prefix):]}`", str(topic["partitions"]), topic["cleanup_policy"],
-             cell(topic["key"]), cell(topic["contents"])) for topic in topics]
-    compare("events.md", "topics", table("| Topic | Partitions | Cleanup policy | Key | Contents |", rows))
+    rows = [(f"`{topic['topic'][len(bare_place.prefix):]}`" + f", {topic['partitions']} partitions" * (topic["partitions"] != 12)
+             + f", `{topic['cleanup_policy']}`" * (topic["cleanup_policy"] != "delete"),
+             cell(re.sub(r"^subject \(the lease.*", "subject", topic["key"])), cell(topic["contents"])) for topic in topics]
+    compare("events.md", "topics", table("| Topic | Key | Contents |", rows))
 
 
 def test_alerts__are_those_of_the_rules():
     groups = yaml.safe_load((ROOT / "deploy" / "prometheus" / "rules.yml").read_text(encoding="utf-8"))["groups"]
-    rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"].split("{{")[0]), cell(re.sub(r'"(leasectl [^"]*)"', r"`\1`", rule["annotations"]["runbook"])))
+    rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"].split("{{")[0]))
             for group in groups for rule in group["rules"] if "alert" in rule]
-    compare("monitoring.md", "alerts", table("| Alert | Severity | Meaning | Action |", rows))
+    compare("monitoring.md", "alerts", table("| Alert | Severity | Meaning |", rows))

@@ -9,6 +9,7 @@ from pages import PAGES, ROOT, blocks, cell, compare, table
 
 WIDTH = 150
 COMMON = ("number", "outcome", "kind", "lease", "command", "origin")
+LEASE = "`fence`, `claim_id`, `holder`, `since`, `until`, `remaining_ms`, `state`"
 GRANT = ("holder", "fence", "claim_id", "token")
 
 
@@ -26,6 +27,8 @@ def merged(schema, documents):
 def form(schema, documents):
     """What a value must be, in a few words."""
     part = merged(schema, documents)
+    if len(part.get("enum", ())) > 20:
+        return "[outcome](#outcomes), `dead` or `imported`"
     if "enum" in part:
         return ", ".join(f"`{value}`" for value in part["enum"])
     if "anyOf" in part:
@@ -68,10 +71,9 @@ def test_reference__of_commands(schemas):
         event = examples.shown(command)
         assert schemas.error("event.json", event) is None
         one = schema["oneOf"][0] if "oneOf" in schema else schema
-        many = " One message may name [many items](#many-items-in-one-message)." if "oneOf" in schema and "items" in schema["oneOf"][1]["properties"] else ""
         data = {name: value for name, value in event["data"].items() if name not in GRANT or "token" not in event["data"]}
         example = f"\n```json\n{as_json(data)}```\n" if data and command not in ("retry", "resume", "dismiss", "retire") else ""
-        parts.append(f"### {command}\n\n{schema['description']}{many}\n\n{members(one, schemas.documents, told, command)}{example}")
+        parts.append(f"### {command}\n\n{schema['description']}\n\n{members(one, schemas.documents, told, command)}{example}")
     compare("events.md", "commands", "\n".join(parts))
 
 
@@ -82,14 +84,16 @@ def record(probe, event, kind):
 
 def test_reference__of_results(schemas, probe):
     parts = [members(schemas.documents["result.json"], schemas.documents)]
-    rows = []
+    events = {}
     for event in records.ROWS:
         value = record(probe, event, "result")
         assert schemas.error("result.json", value) is None
         if event == "granted":
             parts.append(f"```json\n{as_json(value)}```\n")
         else:
-            rows.append((f"`{event}`", ", ".join(f"`{name}`" for name in value if name not in COMMON)))
+            names = ", ".join(f"`{name}`" for name in value if name not in COMMON)
+            events.setdefault(names.replace(LEASE, "*the lease*"), []).append(f"`{event}`")
+    rows = [(", ".join(alike), names) for names, alike in events.items()]
     parts.append(table("| Outcome | Further fields of a typical result |", rows))
     compare("events.md", "results", "\n".join(parts))
 

@@ -95,6 +95,7 @@ class Soak(Storm):
         self.place.database.query("UPDATE lease.kind SET attempts_max = 1000, backoff_base_ms = 50, backoff_max_ms = 500 WHERE kind IN ('cleanup', 'delivery')")
         self.place.database.query("UPDATE lease.kind SET max_held = %s, rerun = true WHERE kind = 'delivery'", (CREDIT * 3 // 2,))
         self.place.database.query("UPDATE lease.kind SET max_held = 2 WHERE kind = 'share-ratio'")
+        self.place.database.query("UPDATE lease.kind SET rate = 200, budget = 1000000, brake_after = 10 WHERE kind IN ('cleanup', 'delivery')")
         for account in range(20):
             self.files.open_account(f"a{account}")
             self.files.keep_folder(f"a{account}")

@@ -224,6 +224,10 @@ static bool compare_journal(struct run *run, const struct model_message *message
         run->last_number = row->number;
         struct number_of_answer key = {row->number, 0};
         struct number_of_answer *found = due ? bsearch(&key, numbers, due, sizeof *numbers, by_number) : NULL;
+        if (!found && strcmp(row->event, "paused") == 0) {
+            if (!model_is_paused(run->model, kind_number(run, row->kind))) is_same = differ(run, -1, "the budget of %s is spent, but not in the model", row->kind);
+            continue;
+        }
         if (!found) {
             is_same = compare_lease_row(run, row, member_of(messages, count, row), -1);
             continue;

@@ -125,6 +125,10 @@ static void insert_kinds(PGconn *connection, const struct model_kind *kinds, int
         append(&text, "UPDATE lease.kind SET max_held = nullif(%d, 0), rerun = nullif(%s, false) WHERE kind = '%s'",
                kind->max_held, kind->rerun ? "true" : "false", kind->name);
         run(connection, text.bytes);
+        text.length = 0;
+        append(&text, "UPDATE lease.kind SET rate = nullif(%d, 0), budget = nullif(%d, 0), budget_ms = greatest(%lld, 1000), brake_after = nullif(%d, 0) "
+               "WHERE kind = '%s'", kind->rate, kind->budget, (long long)kind->budget_ms, kind->brake_after, kind->name);
+        run(connection, text.bytes);
         for (int step = 1; step <= kind->steps; step++) {
             text.length = 0;
             append(&text, "INSERT INTO lease.step (kind, step, after) VALUES ('%s', '%s', nullif('%s', ''))", kind->name, name_step(step),

@@ -30,6 +30,8 @@ static const struct model_kind kinds[] = {
     {.name = "export", .mode = MODE_RUN, .ttl_default_ms = 3000, .ttl_max_ms = 20000, .max_held = 6},
     {.name = "index", .mode = MODE_POOL, .ttl_default_ms = 2000, .ttl_max_ms = 20000, .attempts_max = 2, .backoff_base_ms = 100,
      .backoff_max_ms = 1000, .max_held = 8, .rerun = true},
+    {.name = "sweep", .mode = MODE_POOL, .ttl_default_ms = 2000, .ttl_max_ms = 20000, .attempts_max = 4, .backoff_base_ms = 200,
+     .backoff_max_ms = 2000, .rate = 4, .budget = 15, .budget_ms = 60000, .brake_after = 2},
 };
 
 struct options {

@@ -13,7 +13,15 @@ const char *const model_command_names[COMMAND_COUNT] = {
     "start", "cover", "begin", "renew", "advance", "finish", "fail", "release", "request", "claim", "resolve", "cancel", "retry", "pause", "resume", "dismiss", "retire"};
 const char *const model_state_names[STATE_COUNT] = {"absent", "free", "ready", "held", "finished", "failed", "dead", "cancelled"};
 
+struct brake {
+    int failures, probes;
+    bool is_on;
+    int64_t probe_at;
+    int64_t resumed_after; /* the last fence before the last resume */
+};
+
 struct model {
+    struct brake brakes[32]; /* for each kind */
     const struct model_kind *kinds;
     int kind_count, leases_per_kind, workers;
     int64_t message_count;
@@ -219,7 +227,7 @@ static int64_t draw_fence(struct model *model, int kind, int number, int holder)
         model->grants = or_die(realloc(model->grants, (size_t)model->grants_room * sizeof *model->grants));
     }
     assert(!is_final(lease) && fence > lease->last_grant);
-    model->grants[fence] = (struct model_grant){kind, number, holder, lease->last_grant};
+    model->grants[fence] = (struct model_grant){kind, number, holder, lease->last_grant, model->at, false, false};
     lease->grant_count++;
     lease->last_grant = fence;
     return fence;
@@ -229,6 +237,8 @@ static void grant(struct model *model, int kind, int number, int holder, int64_t
     struct model_lease *lease = lease_of(model, kind, number);
     assert(lease->state != STATE_HELD);
     int64_t fence = draw_fence(model, kind, number, holder);
+    model->grants[fence].is_of_pool = model->kinds[kind].mode == MODE_POOL;
+    model->grants[fence].is_first = lease->since == 0;
     lease->state = STATE_HELD;
     lease->has_grant = true;
     lease->holder = holder;
@@ -343,6 +353,23 @@ static void forget_grant(struct model_lease *lease) {
     lease->has_lapsed = false;
     lease->is_overtaken = false;
     lease->is_covering = false;
+}
+
+static void await_probe(struct model *model, int kind) {
+    struct brake *brake = &model->brakes[kind];
+    int64_t wait_us = backoff_us(&model->kinds[kind], ++brake->probes);
+    brake->probe_at = model->at + (wait_us < 60000000 ? wait_us : 60000000);
+}
+
+static void note_failure(struct model *model, int kind) {
+    struct brake *brake = &model->brakes[kind];
+    if (model->kinds[kind].brake_after == 0 || ++brake->failures < model->kinds[kind].brake_after || brake->is_on) return;
+    brake->is_on = true;
+    await_probe(model, kind);
+}
+
+static void release_brake(struct model *model, int kind) {
+    model->brakes[kind] = (struct brake){.resumed_after = model->brakes[kind].resumed_after};
 }
 
 static void fail(struct model *model, const struct model_kind *kind, struct model_lease *lease, const struct model_message *message) {
@@ -465,6 +492,7 @@ static enum model_outcome from_holder(struct model *model, const struct model_me
         if (lease->is_overtaken) return OUTCOME_STALE;
         if (lease->is_covering) return OUTCOME_INCOMPLETE;
         finish(model, lease);
+        release_brake(model, message->kind);
         return OUTCOME_FINISHED;
     }
     switch (message->command) {
@@ -475,9 +503,19 @@ static enum model_outcome from_holder(struct model *model, const struct model_me
     case COMMAND_FINISH:
         if (lease->is_covering) return OUTCOME_INCOMPLETE;
         finish(model, lease);
+        release_brake(model, message->kind);
         return OUTCOME_FINISHED;
-    case COMMAND_FAIL: fail(model, kind, lease, message); return OUTCOME_FAILED;
-    case COMMAND_RELEASE: release(model, kind, lease); return OUTCOME_RELEASED;
+    case COMMAND_FAIL:
+        fail(model, kind, lease, message);
+        if (message->flag) note_failure(model, message->kind);
+        return OUTCOME_FAILED;
+    case COMMAND_RELEASE:
+        release(model, kind, lease);
+        if (message->amount > 0) {
+            lease->ready_at += message->amount * 1000;
+            note_failure(model, message->kind);
+        }
+        return OUTCOME_RELEASED;
     default: break;
     }
     abort();
@@ -587,12 +625,22 @@ static void claim(struct model *model, const struct model_message *message) {
     demand->is_asked = true;
 }
 
+static bool is_ready(const struct model *model, const struct model_lease *lease) {
+    return lease->state == STATE_READY && lease->ready_at <= model->at && !lease->is_unseen;
+}
+
+/* An item that has expired in this attempt or a later one is a suspect. */
+static int suspect_from(const struct model_kind *kind) {
+    return kind->attempts_max >= 5 ? 3 : kind->attempts_max == 4 ? 2 : 1;
+}
+
 /* Oldest first; of equals the one whose name comes first. */
-static struct model_lease *next_ready(struct model *model, int kind, int *ret_lease) {
+static struct model_lease *next_ready(struct model *model, int kind, bool suspects, int64_t from, int *ret_lease) {
     struct model_lease *best = NULL;
     for (int number = 0; number < model->leases_per_kind; number++) {
         struct model_lease *lease = lease_of(model, kind, number);
-        if (lease->state != STATE_READY || lease->ready_at > model->at || lease->is_unseen) continue;
+        if (!is_ready(model, lease) || lease->ready_at < from) continue;
+        if (suspects != (lease->has_grant && lease->attempt >= suspect_from(&model->kinds[kind]))) continue;
         if (best && best->ready_at <= lease->ready_at) continue;
         best = lease;
         *ret_lease = number;
@@ -600,15 +648,71 @@ static struct model_lease *next_ready(struct model *model, int kind, int *ret_le
     return best;
 }
 
-static struct model_demand *next_demand(struct model *model, int kind, int *ret_worker) {
+/* Where a probe begins to look: at the oldest of the items with the fewest attempts. */
+static int64_t probe_from(const struct model *model, int kind) {
+    const struct model_lease *best = NULL;
+    for (int number = 0; number < model->leases_per_kind; number++) {
+        const struct model_lease *lease = lease_of(model, kind, number);
+        if (is_ready(model, lease) && (!best || lease->attempt < best->attempt || (lease->attempt == best->attempt && lease->ready_at < best->ready_at)))
+            best = lease;
+    }
+    return best ? best->ready_at : 0;
+}
+
+static bool may_hold_suspect(const struct model *model, int kind, int worker) {
+    for (int number = 0; number < model->leases_per_kind; number++) {
+        const struct model_lease *lease = lease_of(model, kind, number);
+        int attempt = lease->is_unseen && lease->state == STATE_READY && lease->ready_at == lease->until ? lease->attempt + 1 : lease->attempt;
+        if ((lease->state == STATE_HELD || lease->is_unseen) && lease->has_grant && lease->holder == worker && attempt > suspect_from(&model->kinds[kind]))
+            return true;
+    }
+    return false;
+}
+
+static struct model_demand *next_demand(struct model *model, int kind, bool suspects, int *ret_worker) {
     struct model_demand *best = NULL;
     for (int worker = 0; worker < model->workers; worker++) {
         struct model_demand *demand = &model->demands[kind * model->workers + worker];
         if (!model_demand_is_open(demand, model->at) || (best && best->opened < demand->opened)) continue;
+        if (suspects && may_hold_suspect(model, kind, worker)) continue;
         best = demand;
         *ret_worker = worker;
     }
     return best;
+}
+
+/* The items of a kind that were granted in the last ms, under a higher fence than `after`. */
+static int count_grants(const struct model *model, int kind, int64_t ms, int64_t after, bool only_first) {
+    int count = 0;
+    for (int64_t fence = model->fence_last; fence > after && model->grants[fence].at > model->at - ms * 1000; fence--)
+        count += model->grants[fence].kind == kind && model->grants[fence].is_of_pool && (model->grants[fence].is_first || !only_first);
+    return count;
+}
+
+/* Hands out suspects, or the other items, and returns how many. */
+static int hand_out(struct model *model, int kind, bool suspects, int most) {
+    const struct model_kind *rules = &model->kinds[kind];
+    struct brake *brake = &model->brakes[kind];
+    int granted = 0, room = room_of(model, kind);
+    int64_t from = brake->is_on ? probe_from(model, kind) : 0;
+    if (brake->is_on) most = most > 0 && brake->probe_at <= model->at;
+    for (; granted < most && granted < room && !model_is_paused(model, kind); granted++) {
+        int worker, number;
+        struct model_lease *item = next_ready(model, kind, suspects, from, &number);
+        struct model_demand *demand = item ? next_demand(model, kind, suspects, &worker) : NULL;
+        if (!demand || (rules->rate > 0 && count_grants(model, kind, 1000, 0, false) >= rules->rate)) break;
+        if (brake->is_on) await_probe(model, kind);
+        if (rules->budget > 0 && item->since == 0 && count_grants(model, kind, rules->budget_ms, brake->resumed_after, true) >= rules->budget) {
+            model->paused |= 1u << kind;
+            break;
+        }
+        grant(model, kind, number, worker, demand->ttl_ms);
+        demand->granted++;
+        demand->granted_now++;
+        record(model, kind, number, OUTCOME_GRANTED, false, demand->id);
+        model->events[model->event_count - 1].refresh = demand->refresh;
+    }
+    return granted;
 }
 
 /* First asked, first served; a demand that does not wait is closed afterwards. */
@@ -616,20 +720,9 @@ static void match(struct model *model, bool (*is_wanted)(const struct model *, i
                   const struct model_message *messages, size_t count) {
     int granted = 0;
     for (int kind = 0; kind < model->kind_count; kind++) {
-        bool is_open = model->kinds[kind].mode == MODE_POOL && !model_is_paused(model, kind) && is_wanted(model, kind, messages, count);
-        for (int room = room_of(model, kind); is_open && room > 0 && granted < MODEL_GRANTS_MAX; room--) {
-            int worker, number;
-            struct model_demand *demand = next_demand(model, kind, &worker);
-            if (!demand) break;
-            struct model_lease *item = next_ready(model, kind, &number);
-            if (!item) break;
-            grant(model, kind, number, worker, demand->ttl_ms);
-            granted++;
-            demand->granted++;
-            demand->granted_now++;
-            record(model, kind, number, OUTCOME_GRANTED, false, demand->id);
-            model->events[model->event_count - 1].refresh = demand->refresh;
-        }
+        if (model->kinds[kind].mode != MODE_POOL || !is_wanted(model, kind, messages, count)) continue;
+        granted += hand_out(model, kind, true, MODEL_GRANTS_MAX - granted);
+        granted += hand_out(model, kind, false, MODEL_GRANTS_MAX - granted);
     }
     for (int i = 0; i < model->kind_count * model->workers; i++) {
         struct model_demand *demand = &model->demands[i];
@@ -698,7 +791,10 @@ static enum model_outcome decide(struct model *model, const struct model_message
     case COMMAND_DISMISS: case COMMAND_RETIRE:
         return dismiss(model, message);
     case COMMAND_PAUSE: model->paused |= 1u << message->kind; return OUTCOME_PAUSED;
-    case COMMAND_RESUME: model->paused &= ~(1u << message->kind); return OUTCOME_RESUMED;
+    case COMMAND_RESUME:
+        model->paused &= ~(1u << message->kind);
+        model->brakes[message->kind] = (struct brake){.resumed_after = model->fence_last};
+        return OUTCOME_RESUMED;
     case COMMAND_CLAIM: claim(model, message); return OUTCOME_WAITING; /* until answer_claim */
     default: return from_holder(model, message, answer);
     }

@@ -64,6 +64,8 @@ struct model_kind {
     int steps; /* how many; step n may only follow step n - 1; 0 is the beginning */
     int max_held; /* 0: no cap */
     bool rerun;
+    int rate, budget, brake_after; /* 0: none */
+    int64_t budget_ms;
 };
 
 /* Resources: table * MODEL_TABLE_SIZE + row; the last row of a table stands for the whole of it. */
@@ -167,6 +169,8 @@ struct model_lease {
 struct model_grant {
     int kind, lease, holder;
     int64_t previous; /* grant of the same lease */
+    int64_t at;
+    bool is_of_pool, is_first; /* an item was handed out; for the first time in its generation */
 };
 
 struct model_demand {

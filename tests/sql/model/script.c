@@ -236,6 +236,9 @@ static void fill(struct generator *g, const struct model *model, struct command 
         message->flag = chance(g, 75);
         if (chance(g, 40)) message->amount = below(g, 3) * any_size(g, 5000);
         break;
+    case COMMAND_RELEASE:
+        if (chance(g, 40)) message->amount = below(g, 3) * any_size(g, 5000);
+        break;
     default: break;
     }
 }

@@ -237,6 +237,16 @@ def a_generation_that_changes_before_its_end(world, database):
     return "I10", f"cleanup/twice has generation 2 at number {number}, and generation 1 had not ended"
 
 
+def more_granted_than_the_budget(world, database):
+    database.query("UPDATE lease.kind SET budget = 1 WHERE kind = 'cleanup'; UPDATE lease.kind SET capped_after = 0")
+    return "I2", "which made 2 in the interval; the kind's budget is 1"
+
+
+def more_granted_than_the_rate(world, database):
+    database.query("UPDATE lease.kind SET rate = 1 WHERE kind = 'delivery'; UPDATE lease.kind SET capped_after = 0")
+    return "I2", "which made 2 in the interval; the kind's rate is 1"
+
+
 def more_held_than_the_cap(world, database):
     database.query("UPDATE lease.kind SET max_held = 1 WHERE kind = 'delivery'; UPDATE lease.kind SET capped_after = 0")
     return "I2", "which made 2 held; the kind's max_held is 1"
@@ -279,7 +289,8 @@ MORE = [[a_resource_taken_from_a_live_lease, a_lease_of_another_holder, an_answe
         [a_resource_that_is_no_more, a_lease_that_nobody_granted, an_offset_behind_the_end_of_its_log, an_edit_long_after_the_clock_went_back,
          an_ended_item_that_is_requested_again],
         [a_step_that_nobody_took, a_grandchild_edit_that_a_broken_guard_admits],
-        [a_finished_item_that_is_retried], [a_generation_that_changes_before_its_end, more_held_than_the_cap, a_rerun_that_never_begins]]
+        [a_finished_item_that_is_retried], [more_granted_than_the_budget], [more_granted_than_the_rate],
+        [a_generation_that_changes_before_its_end, more_held_than_the_cap, a_rerun_that_never_begins]]
 IN_FILES = (an_effect_with_a_lower_fence, an_effect_above_the_gate, quota_that_is_settled_twice)
 
 

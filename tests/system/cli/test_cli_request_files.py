@@ -104,7 +104,9 @@ def test_unclear_input_is_refused_whole(read, content, options, cause):
     assert cause in done.err
 
 
-@pytest.mark.parametrize("name", ["", " padded", "key", "Total", "합계", "#N/A", "1.23457E+11", "a\rb", "c/1.gz"])
+@pytest.mark.parametrize(
+    "name", ["", " padded", "key", "Total", "합계", "#N/A", "1.23457E+11", "a\rb", "~bundle/1", "\u1100\u1161"]
+)
 def test_a_doubtful_row_is_reported(read, name):
     done = read(f"{TABLE}{name},1,x\n")
     assert items(done, DATA) == ITEMS
@@ -114,9 +116,24 @@ def test_a_doubtful_row_is_reported(read, name):
 def test_only_conflicting_duplicates_are_reported(read):
     lines = [f'{{"lease": "n{n}", "payload": {{"v": 7}}}}' for n in [*range(3000), 5]]
     done = read("\n".join([*lines, '{"lease": "n1", "payload": {"v": 8}}', '{"lease": "n2"}']))
-    assert items(done, DATA) == {f"n{n}": {"v": 7} for n in range(3000)}
-    assert "line 3002: line 2 has the same name" in done.err
-    assert "2 invalid" in done.err
+    assert items(done, DATA) == {} and "nothing was requested" in done.err
+    assert "line 3002: line 2 has the same name" in done.err and done.err.count("has the same name") == 2
+
+
+INVENTORY = '"b","a.pdf","marker"\n"b","%E1%84%80%E1%85%A1","v"\n"b","a.pdf","v2"\n"b","a.pdf","v1"\n'
+COLUMNS = ("--column", "2", "--url-decode", "--payload", "version=3")
+
+
+def test_a_key_gets_all_its_versions_or_none(read):
+    refused = read(INVENTORY, *COLUMNS)
+    assert items(refused, DATA) == {} and "--group" in refused.err
+    assert items(read(INVENTORY, *COLUMNS, "--group")) == {
+        "a.pdf": {"rows": [{"version": "marker"}, {"version": "v2"}, {"version": "v1"}]},
+        "\u1100\u1161": {"rows": [{"version": "v"}]},
+    }
+    assert items(read(INVENTORY + '"b","a%.pdf","v0"\n', *COLUMNS, "--group"), DATA) == {}
+    many = read(INVENTORY + "".join(f'"b","z","{n:032}"\n' for n in range(2000)), *COLUMNS, "--group")
+    assert items(many, DATA) == {} and "line 5" in many.err and "65536" in many.err
 
 
 @pytest.mark.parametrize(

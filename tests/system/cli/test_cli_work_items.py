@@ -217,7 +217,8 @@ def test_the_first_usable_line_decides_the_format(stage: Stage, ctl: Leasectl) -
 
 def test_a_table_gives_names_and_payloads(stage: Stage, ctl: Leasectl) -> None:
     done = request(ctl, "cleanup", ["\ufeffkey,version\r", "c/1.gz,007\r", '"c/2,3.gz",\r', "c/1.gz,8\r"])
-    assert (bad_lines(done), counts(done, DATA)) == ([4], {"requested": 2, "malformed": 1})
+    assert (bad_lines(done), counts(done, DATA), stored(stage)) == ([4], {"malformed": 1}, {})
+    request(ctl, "cleanup", ["\ufeffkey,version\r", "c/1.gz,007\r", '"c/2,3.gz",\r']).check(YES)
     assert stored(stage, "payload::text") == {"c/1.gz": '{"version":"007"}', "c/2,3.gz": None}
 
 
@@ -320,3 +321,27 @@ def test_a_kind_gets_a_cap_and_reruns(stage: Stage, ctl: Leasectl) -> None:
     (row,) = owner("kind", "set", "cleanup", "--max-held", 0, "--rerun=false", *JSON).check(YES).json
     assert (row.get("max_held"), row["rerun"]) == (None, False)
     assert "only to pool kinds" in owner("kind", "set", "settlement", "--rerun").check(DATA).err
+
+
+def test_until_done__lists_what_did_not_finish_and_can_be_interrupted(
+    stage: Stage, ctl: Leasectl, tmp_path: Any
+) -> None:
+    names = [unicodedata.normalize("NFD", f"음원 {number}") for number in range(3)]
+    (tmp_path / "names").write_text("\n".join([*names, "bad", "unwanted"]))
+    words = ("request", "delivery", tmp_path / "names", "--verbatim", "--until-done", *SEND)
+    first = ctl.start(*words)
+    assert b"0 finished, 0 failed, 5 to go" in first.stderr.readline()
+    first.kill()
+    first.communicate()
+    ctl("cancel", "delivery/unwanted", *BY).check(YES)
+    stage.place.database.query("UPDATE lease.kind SET attempts_max = 1 WHERE kind = 'delivery'")
+    worker = ctl.start("work", "delivery", "--", "sh", "-c", '[ "$LEASEHOLD_NAME" != bad ] || ! echo denied >&2')
+    try:
+        done = ctl(*words).check(NO)
+    finally:
+        worker.terminate()
+        worker.communicate()
+        stage.place.database.query("UPDATE lease.kind SET attempts_max = 5 WHERE kind = 'delivery'")
+    assert {row["lease"]: row["state"] for row in done.json} == {"bad": "dead", "unwanted": "cancelled"}
+    assert "denied" in done.out and "3 finished, 2 failed, 0 to go" in done.err
+    assert request(ctl, "delivery", names, "--verbatim", "--until-done").check(YES).json == []

@@ -63,9 +63,10 @@ ALERTS = {
     "LeaseholdRunUnfinished": (problem("unfinished"), problem("unfinished", f"_x{MINUTES // STEP - 1} 1 1")),
     "LeaseholdRunRefused": (problem("refused"), problem("failed")),
     "LeaseholdRunOverdue": (problem("overdue"), problem("failed")),
-    # Old dead items are forgotten meanwhile: how many there are says nothing.
-    "LeaseholdItemsDie": ({'lease_items_died{kind="cleanup"}': steady(1), 'lease_leases{kind="cleanup",condition="dead"}': f"100-1x{MINUTES // STEP}"},
-                          {'lease_items_died{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)}),
+    "LeaseholdItemsDie": ({'lease_items_dead{kind="cleanup"}': steady(1), 'lease_items_died{kind="cleanup"}': steady(0)},
+                          {'lease_items_dead{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)}),
+    "LeaseholdBudgetSpent": ({'lease_kind_over_budget{kind="files"}': steady(1)}, {'lease_kind_over_budget{kind="files"}': steady(0)}),
+    "LeaseholdKindBraked": ({'lease_kind_braked{kind="files"}': steady(1)}, {'lease_kind_braked{kind="files"}': f"0x{MINUTES // STEP - 2} 1 1"}),
     "LeaseholdForwarderStopped": ({'lease_outbox_up{job="f",instance="a"}': "1 1"},
                                   {'lease_outbox_up{job="f",instance="a"}': "1 1", 'lease_outbox_up{job="f",instance="b"}': steady(1)}),
     "LeaseholdOutboxBacklog": ({'lease_outbox_late_seconds{kind="files"}': steady(301)}, {'lease_outbox_late_seconds{kind="files"}': steady(299)}),

@@ -20,7 +20,8 @@ final class Cut {
         }
     }
 
-    record Kind(String kind, String mode, String covers, long keepFinalUs, long maxHeld, long cappedAfter) {}
+    record Kind(String kind, String mode, String covers, long keepFinalUs, long maxHeld, long cappedAfter,
+                long rate, long budget, long budgetUs) {}
 
     record Exception(String type, Set<String> ids, String login, long from, long until) {}
 

@@ -27,6 +27,7 @@ final class Journal {
     private final Progress progress;
     private final Map<Cut.Partition, Row> origins = new HashMap<>(); // the newest message that the journal names
     private final Caps caps;
+    private final Paces paces;
     private Row before;
     long rows;
 
@@ -38,6 +39,7 @@ final class Journal {
         this.books = books;
         this.progress = progress;
         this.caps = new Caps(cut, report);
+        this.paces = new Paces(cut, report);
     }
 
     static String us(String column) {
@@ -63,9 +65,9 @@ final class Journal {
         });
         cut.server = database.value("SELECT system_identifier || ' timeline ' || timeline FROM lease.server_identity");
         cut.dedupWindowUs = Long.parseLong(database.value("SELECT " + us("dedup_window") + " FROM lease.settings"));
-        database.each("SELECT kind, mode, covers, " + us("keep_final") + ", max_held, capped_after FROM lease.kinds",
+        database.each("SELECT kind, mode, covers, " + us("keep_final") + ", max_held, capped_after, rate, budget, budget_ms * 1000 FROM lease.kinds",
                 row -> cut.kinds.put(row.getString(1), new Cut.Kind(row.getString(1), row.getString(2), row.getString(3), row.getLong(4),
-                        Database.number(row, 5), row.getLong(6))));
+                        Database.number(row, 5), row.getLong(6), Database.number(row, 7), Database.number(row, 8), row.getLong(9))));
         consumed(cut.consumed);
         afterNumbers(cut.afterNumbers);
         database.each("SELECT table_name, code FROM lease.guard_findings WHERE type IS NOT NULL AND NOT is_advice",
@@ -220,6 +222,7 @@ final class Journal {
             books.leases.bundled(item, row);
         }
         caps.take(row, Math.max(items.length, 1));
+        paces.take(row, Math.max(items.length, 1));
         if (row.isDeferred()) {
             books.leases.deferred(row);
         }

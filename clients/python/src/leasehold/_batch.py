@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
+from typing import NoReturn
 
 from ._db import bridge
 from ._db.sql import Connection
@@ -50,6 +51,10 @@ class Batch:
         """See `Lease.transaction`."""
         return self._lease.transaction(connection)
 
+    def later(self, delay: float) -> NoReturn:
+        """See `Item.later`. A bundle stays whole, and all its items run again."""
+        self._lease.later(delay)
+
     def once(self, connection: Connection, effect: str) -> list[Entry]:
         """Fences the transaction for the items that were not failed, and returns those that still need the effect."""
         items = [item for item in self.items if not item._failure]
@@ -74,6 +79,8 @@ class Batch:
             if is_undone(returned := handler(self)):
                 raise TypeError(f"a batch handler must do its work and return None, not {type(returned).__name__}")
         except Rollback as rollback:
+            if self._lease._is("release"):
+                raise
             log.warning("%s was interrupted: %s", self._lease, rollback)
             for item in self.items:
                 if not item._failure:
@@ -81,7 +88,7 @@ class Batch:
             self._lease._attempt.ledger.give_up(f"{self._lease.kind}/{self._lease.name}")
             self._lease._attempt.ledger.unmanaged.roll_back()
         if not self._lease._is_bundle:
-            if failure := self.items[0]._failure:
+            if (failure := self.items[0]._failure) and not self._lease._is("release"):
                 self._lease.fail(failure[0], retry=failure[1])
             return None
         length = REASON_CHARACTERS

@@ -4,6 +4,7 @@ import inspect
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from functools import partial
+from typing import NoReturn
 
 from . import _frameworks
 from ._attempt import managed
@@ -65,6 +66,14 @@ class Item(Lease):
     def release(self) -> None:
         """Returns the item to the pool without using an attempt."""
         self._give_up("release", {})
+
+    def later(self, delay: float) -> NoReturn:
+        """Ends the handler by raising, and returns the item for that many seconds without using an attempt."""
+        if not 0 < delay <= DELAY_MAX_S:
+            raise ValueError(f"delay must be above 0 and at most {DELAY_MAX_S} seconds, not {delay}")
+        self._verdict = "release", {"delay_ms": millis(delay) or 1}
+        self._attempt.ledger.give_up()
+        raise Rollback(f"{self.name} was put off")
 
     def _give_up(self, verb: str, data: Json) -> None:
         self._verdict = verb, data

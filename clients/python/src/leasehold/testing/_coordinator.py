@@ -112,7 +112,9 @@ class Coordinator:
     def ready(self, kind: str) -> list[Record]:
         """Without the items whose resource a run covers."""
         waiting = [record for record in self.records.values() if (record.kind, record.state) == (kind, "ready")]
-        return [record for record in waiting if kind not in self.covers or not self._conflict(self._own(record), record)]
+        return [
+            record for record in waiting if kind not in self.covers or not self._conflict(self._own(record), record)
+        ]
 
     def _own(self, item: Record) -> list[str]:
         return [f"{self.covers[item.kind]}/{item.name}"] if item.kind in self.covers else []
@@ -301,6 +303,7 @@ class Coordinator:
     def _release(self, record: Record, data: Json) -> Json:
         record.attempt -= 1
         self._give_up(record, data, has_failed=False)
+        record._due += data.get("delay_ms", 0) / 1000
         return {"outcome": "released"}
 
     def _give_up(self, record: Record, data: Json, has_failed: bool) -> None:

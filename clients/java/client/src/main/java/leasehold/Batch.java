@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -92,6 +93,11 @@ public final class Batch {
         lease.check();
     }
 
+    /** See {@link Item#later}. A bundle stays whole, and all its items run again. */
+    public void later(Duration delay) {
+        lease.later(delay);
+    }
+
     /** See {@link Lease#transaction(Connection, Handler)}. */
     public <E extends Exception> void transaction(Connection connection, Handler<Connection, E> work)
             throws E, SQLException {
@@ -127,6 +133,9 @@ public final class Batch {
         try {
             handler.handle(this);
         } catch (Rollback rollback) {
+            if (lease.is("release")) {
+                throw rollback;
+            }
             Link.LOG.warn("{} was interrupted: {}", lease, rollback.getMessage());
             notFailed().forEach(item -> item.giveUp(rollback.toString(), true));
             lease.attempt.ledger.giveUp(Wire.label(lease.grant));
@@ -136,6 +145,9 @@ public final class Batch {
                 throw error;
             }
             Link.LOG.warn("{} threw after its work had committed", lease, error);
+        }
+        if (lease.is("release")) { // the handler has caught what later() threw
+            return;
         }
         if (isBundle && lease.hasDoneAll()) {
             int length = Wire.REASON_CHARACTERS;

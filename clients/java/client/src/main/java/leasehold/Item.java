@@ -61,6 +61,14 @@ public final class Item extends Lease {
         giveUp("release", Wire.object());
     }
 
+    /** Ends the handler by throwing, and returns the item for that long without using an attempt. */
+    public void later(Duration delay) {
+        long delayMs = Wire.checkRange("delay in milliseconds", delay.toMillis(), 1, TimeUnit.DAYS.toMillis(30));
+        verdict = new Verdict("release", Wire.object().put("delay_ms", delayMs));
+        attempt.ledger.giveUp(null);
+        throw new Rollback(name(), "was put off");
+    }
+
     private void giveUp(String verb, ObjectNode data) {
         verdict = new Verdict(verb, data);
         if (isRecorded) {

@@ -261,6 +261,7 @@ final class Decisions {
             default:
                 row.attempt--;
                 row.reopen();
+                row.readyAt = Math.max(1, Link.now() + data.path("delay_ms").asLong());
                 return row.answer("released");
         }
     }
