@@ -26,6 +26,8 @@ ALTER TABLE lease.kind
 COMMENT ON COLUMN lease.kind.rate IS 'pool: the most items granted in any second.';
 COMMENT ON COLUMN lease.kind.budget IS 'pool: more first grants of items within budget_ms pause the kind.';
 COMMENT ON COLUMN lease.kind.brake_after IS 'pool: failures in a row after which only probes are granted. 0: never. NULL: 10 with bundles, else 0.';
+-- Their workers may rely on failing items being retried, and dying, at full speed.
+UPDATE lease.kind SET brake_after = 0 WHERE bundle_max IS NOT NULL;
 
 CREATE TABLE lease.brake (
   kind        text COLLATE "C" PRIMARY KEY REFERENCES lease.kind ON UPDATE CASCADE ON DELETE CASCADE,

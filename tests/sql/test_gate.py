@@ -4,6 +4,7 @@ rights, loading, forgetting, and what a call costs. What transactions do to each
 import json
 import os
 import random
+import re
 import time
 
 import psycopg2
@@ -12,6 +13,7 @@ import pytest
 
 import gate
 from gate import ADMIT, DUPLICATE, FENCE_MAX, STALE, Reference, claim
+from pages import ROOT
 from rules import Lane, spent
 import speed
 
@@ -337,6 +339,15 @@ def test_it_needs_nothing_but_the_right_to_make_a_schema(server):
         # Another loader would run what the owner put there.
         with pytest.raises(psycopg2.errors.InsufficientPrivilege):
             gate.load(database)
+    finally:
+        database.drop()
+
+
+def test_the_advice_for_other_roles_is_valid_sql(server):
+    advice = re.search(r"SET \S*lease_gate\.user.*'ops'", (ROOT / "sql/gate/gate.sql").read_text())[0]
+    database = server.create_database("lease_gate")
+    try:
+        assert database.query(f"{advice}; SELECT current_setting('lease_gate.user'), current_setting('lease_gate.keeper')") == [("app", "ops")]
     finally:
         database.drop()
 

@@ -56,7 +56,10 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
 }
 
 static enum cli_exit run(struct cli *cli) {
-    const struct listing listing = {&report_stuck, "nothing is stuck", NULL};
+    const char *nothing = cli->options.app_database != NULL
+                              ? "nothing is stuck"
+                              : "nothing is stuck in the coordinator; to check an outbox too, add --app-database";
+    const struct listing listing = {&report_stuck, nothing, NULL};
     struct app_problems problems = {0};
     if (cli->options.app_database != NULL)
         ask_application(cli, &problems);

@@ -261,11 +261,11 @@ static bool check_repeat(struct item_file *file, struct error *error) {
                                    first, file->name.data);
 }
 
-/* The coordinator's rules for a new name, so that a dry run gives its verdict. */
+/* The coordinator's rules for a new name, so that a dry run gives its verdict. Only it knows the kind. */
 static bool check_new_name(const struct item_file *file, struct error *error) {
     const char *name = file->name.data;
     if (strncmp(name, "~bundle/", strlen("~bundle/")) == 0)
-        return error_set(error, ERROR_REJECT, "line", "names that begin with ~bundle/ are reserved");
+        cli_note(file->cli, "line %zu: a kind with bundles refuses names that begin with ~bundle/", file->number);
     char *composed = file->is_verbatim ? NULL : memory_or_exit(utf8proc_NFC((const utf8proc_uint8_t *)name));
     bool is_composed = composed == NULL || strcmp(composed, name) == 0;
     free(composed);

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 static bool fail(struct error *error) {
@@ -20,6 +21,8 @@ static FILE *open_unnamed(void) {
     int descriptor = mkstemp(path.data);
     if (descriptor >= 0)
         unlink(path.data);
+    else /* as in a container without a writable folder */
+        descriptor = memfd_create("items", MFD_CLOEXEC);
     buf_release(&path);
     return descriptor >= 0 ? memory_or_exit(fdopen(descriptor, "w+")) : NULL;
 }

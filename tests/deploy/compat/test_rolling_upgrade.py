@@ -162,6 +162,7 @@ def test_generations_go_on(site, language):
 
 
 def test_bundles_in_every_state_go_on(site):
+    assert site.database.value("SELECT brake_after FROM lease.kinds WHERE kind = 'sweep'") == 0
     assert send(site, "sweep.request", "finished-3") == "final"
     assert send(site, "sweep.request", "waiting-3") == "requested"
     failed = json.dumps({"failed": [{"items": [1], "reason": "busy", "retry": True}]})

@@ -43,6 +43,7 @@ def test_each_package_has_what_it_is_there_for(packages):
         missing = {wish for wish in files if not any(path == wish or wish[0] == "*" and path.endswith(wish[1:]) for path in there)}
         assert not missing, name
         assert needs <= names_in(packages[name].fields.get("Depends", "")), name
+    assert "libutf8proc" in packages["leasehold-tools"].fields["Depends"]      # its number depends on the release
 
 
 def test_no_file_is_in_two_packages(packages):

@@ -13,10 +13,10 @@ ITEMS = {"c/1.gz": {"size": "120", "owner": "김철수"}, "c/음원 2.gz": {"siz
 
 @pytest.fixture
 def read(build, tmp_path):
-    def run(content, *options, name="input"):
+    def run(content, *options, name="input", **environment):
         (tmp_path / name).write_bytes(content.encode() if isinstance(content, str) else content)
         ctl = Leasectl(f"{build}/coordinator/cli/leasectl")
-        return ctl("request", "cleanup", tmp_path / name, "--dry-run", "-o", "jsonl", *options)
+        return ctl("request", "cleanup", tmp_path / name, "--dry-run", "-o", "jsonl", *options, **environment)
 
     return run
 
@@ -104,9 +104,7 @@ def test_unclear_input_is_refused_whole(read, content, options, cause):
     assert cause in done.err
 
 
-@pytest.mark.parametrize(
-    "name", ["", " padded", "key", "Total", "합계", "#N/A", "1.23457E+11", "a\rb", "~bundle/1", "\u1100\u1161"]
-)
+@pytest.mark.parametrize("name", ["", " padded", "key", "Total", "합계", "#N/A", "1.23457E+11", "a\rb", "\u1100\u1161"])
 def test_a_doubtful_row_is_reported(read, name):
     done = read(f"{TABLE}{name},1,x\n")
     assert items(done, DATA) == ITEMS
@@ -118,6 +116,10 @@ def test_only_conflicting_duplicates_are_reported(read):
     done = read("\n".join([*lines, '{"lease": "n1", "payload": {"v": 8}}', '{"lease": "n2"}']))
     assert items(done, DATA) == {} and "nothing was requested" in done.err
     assert "line 3002: line 2 has the same name" in done.err and done.err.count("has the same name") == 2
+
+
+def test_a_file_needs_no_writable_folder(read, tmp_path):
+    assert items(read('{"lease": "a"}\n', TMPDIR=str(tmp_path / "missing"))) == {"a": None}
 
 
 INVENTORY = '"b","a.pdf","marker"\n"b","%E1%84%80%E1%85%A1","v"\n"b","a.pdf","v2"\n"b","a.pdf","v1"\n'

@@ -139,6 +139,10 @@ def test_a_filter_cancels_running_work_only_on_request(stage: Stage, ctl: Leasec
     assert end(stage, grant, "finish") == "stale"
 
 
+def test_stuck_says_that_it_has_not_checked_an_outbox(stage: Stage, ctl: Leasectl) -> None:
+    assert "--app-database" in ctl("stuck").check(YES).err
+
+
 def test_stuck_dates_a_case_from_the_expiry(stage: Stage, ctl: Leasectl) -> None:
     granted = stage.ask("settlement", "start", "crashed", {"holder": "a", "ttl_ms": 100})
     stage.event("lapsed", "settlement", "crashed")
@@ -198,6 +202,12 @@ def test_bad_names_are_reported_and_lose_no_other(stage: Stage, ctl: Leasectl) -
     assert counts(done, DATA) == {"requested": 2, "malformed": 7}
     request(ctl, "cleanup", ["{verbatim} "], "--format", "names").check(YES)
     assert set(stored(stage)) == {"음원 1", "last", "{verbatim} "}
+
+
+def test_only_a_kind_with_bundles_reserves_their_names(stage: Stage, ctl: Leasectl) -> None:
+    assert counts(request(ctl, "cleanup", ["~bundle/x"])) == {"requested": 1}
+    done = request(ctl, "delivery", ["a", "~bundle/x"])
+    assert (bad_lines(done), counts(done, DATA)) == ([2], {"requested": 1, "malformed": 1})
 
 
 def test_bad_json_is_reported_and_numbers_stay_exact(stage: Stage, ctl: Leasectl) -> None:
