@@ -11,6 +11,7 @@ enum { LOCK_WAIT_S = 10 };
 
 static const struct argument_option options[] = {
     {"print-sql", 0, "[postgresql|mysql]", "print a migration instead; the default dialect is that of --app-database"},
+    {"replicas-ready", 0, NULL, "PostgreSQL: install although all tables are published"},
     {0},
 };
 
@@ -38,11 +39,26 @@ static void append_mysql(struct buf *script) {
     mysql_script_end(script);
 }
 
-static bool install(struct app_db *db, struct buf *sql, struct error *error) {
+static bool mind_subscribers(struct cli *cli, struct db *db, struct error *error) {
+    static const char advice[] = "a publication FOR ALL TABLES will include the outbox's tables. A subscriber stops "
+                                 "until it has them too, so run this command there first";
+    struct db_result *installed = NULL, *slots = NULL;
+    bool is_ok =
+        db_query_text(db, "SELECT FROM pg_namespace WHERE nspname = 'lease_outbox'", NULL, &installed, error) &&
+        db_query_text(db, embedded_query("guard_subscribers"), NULL, &slots, error) &&
+        (db_rows(installed) > 0 || db_rows(slots) == 0 ||
+         guard_sql_mind_readers(cli, strcmp(db_text(slots, 0, 0, NULL), "0") != 0, advice, error));
+    db_result_free(installed);
+    db_result_free(slots);
+    return is_ok;
+}
+
+static bool install(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
     struct db *postgresql = app_db_get_postgresql(db);
     if (postgresql != NULL)
-        return append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&
-               db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;
+        return mind_subscribers(cli, postgresql, error) && append_postgresql(sql, postgresql, error) &&
+               db_begin(postgresql, error) && db_execute(postgresql, buf_text(sql), error) &&
+               db_commit(postgresql, error) == COMMIT_DONE;
     append_mysql(sql);
     for (size_t at = 0; at < sql->size; at += strlen(sql->data + at) + 1) {
         const char *statement = sql->data + at;
@@ -76,7 +92,7 @@ static enum cli_exit load(struct cli *cli, struct buf *sql) {
     struct error error;
     if (cli->options.app_database == NULL)
         return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
-    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) && install(db, sql, &error);
+    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) && install(cli, db, sql, &error);
     app_db_free(db);
     if (!is_ok)
         return app_db_fail(cli, &error);

@@ -1,6 +1,7 @@
 # ctest: LABEL sql,mariadb TIMEOUT 600 TAKES 8
 """The outbox's routines on each server, without a forwarder."""
 
+import contextlib
 import json
 import subprocess
 import unicodedata
@@ -9,9 +10,11 @@ import psycopg2
 import pymysql
 import pytest
 
-from leasectl import CONFIGURATION, Leasectl
+from leasectl import CONFIGURATION, DATA, Leasectl
 from outboxes import SERVERS, App, app_on
+from postgres import Postgres
 from rules import Meanwhile
+from system import temporary_folder
 from waiting import eventually
 
 ERRORS = (psycopg2.Error, pymysql.Error)
@@ -216,6 +219,27 @@ def test_printed_sql__installs_outbox_and_gate_in_one_database(request, leasectl
         assert take(app)[DECOMPOSED][1] == {"이름": "😀"}
         with pytest.raises(ERRORS, match="does not exist"):
             neighbor.session().enqueue("files", "a")
+
+
+@pytest.mark.slow
+def test_install__does_not_stop_a_subscriber_of_all_tables(leasectl):
+    with contextlib.ExitStack() as stack:
+        folder = stack.enter_context(temporary_folder(in_memory=True))
+        server = Postgres(f"{folder}/server", settings={"wal_level": "logical"})
+        stack.callback(server.start().stop)
+        source, copy = server.create_database("source"), server.create_database("copy")
+        for database in (source, copy):
+            database.query("CREATE TABLE file (id int PRIMARY KEY)")
+        source.query("CREATE PUBLICATION p FOR ALL TABLES")
+        source.query("SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        copy.query("CREATE SUBSCRIPTION s CONNECTION %s PUBLICATION p WITH (create_slot = false)", (source.conninfo,))
+        eventually(lambda: copy.value("SELECT bool_and(srsubstate = 'r') FROM pg_subscription_rel"), 120)
+        install = ("outbox", "install", "--app-database")
+        assert "--replicas-ready" in leasectl(*install, source.uri()).check(DATA).err
+        for words in [copy.uri()], [source.uri(), "--replicas-ready"], [source.uri()]:
+            leasectl(*install, *words).check(0)
+        source.query("SELECT lease_outbox.enqueue('files', 'a'); INSERT INTO file VALUES (1)")
+        eventually(lambda: copy.query("SELECT id FROM file"), 60, "the writes arrive")
 
 
 def test_install__needs_a_database(leasectl):

@@ -25,7 +25,8 @@ record ApplicationBeans(ListableBeanFactory beans, boolean hasDefault, String ma
 
     @Override
     public Connection currentConnection() {
-        List<Connection> bound = SpringTransactions.LISTENER.isOpen(null) ? SpringTransactions.connections() : List.of();
+        List<Connection> bound =
+                SpringTransactions.LISTENER.isOpen(null) ? SpringTransactions.connections() : List.of();
         return bound.size() == 1 ? bound.get(0) : null;
     }
 
