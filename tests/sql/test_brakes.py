@@ -2,9 +2,11 @@
 """Rate, budget and brake with bundles; items that kill their workers; dead items. The model has single items."""
 
 import collections
+import re
 
 import pytest
 
+from pages import PAGES
 from rules import Meanwhile, claim, command, moment, request, waits_for_a_lock
 from test_bundles import KIND, bulk, finish, states, take
 
@@ -57,6 +59,21 @@ def test_an_hours_outage__gets_fewer_calls_and_kills_nothing(lane, answer, items
     while grants := take(lane, 1000, 4000):
         lane.decide(*map(finish, grants), at=4000)
     assert {state for state, _ in states(lane).values()} == {"finished"} and brakes(lane) == (False, False)
+
+
+@pytest.mark.parametrize("items", [1, 11, 300])
+def test_an_hours_outage__kills_nothing_with_the_documented_settings(lane, items):
+    (line,) = {line for page in PAGES for line in re.findall(r"kind add files --mode pool (.*)", page.read_text())}
+    columns = {"attempts": "attempts_max", "brake-after": "brake_after", "budget": "budget"}
+    defaults = "backoff_base_ms = DEFAULT, backoff_max_ms = DEFAULT"
+    lane.query(f"UPDATE lease.kind SET {defaults} WHERE kind = %s", (KIND,))
+    configure(lane, **{columns[option]: int(value) for option, value in re.findall(r"--(\S+) (\S+)", line)})
+    lane.decide(bulk(names(items)), at=0)
+    assert len(outage(lane, ANSWERS["raises"], 3600)) < 100
+    assert {state for state, _ in states(lane).values()} == {"ready"}
+    while grants := take(lane, 1000, 4000):
+        lane.decide(*(grant.says("finish") for grant in grants), at=4000)
+    assert [state for state, _ in states(lane).values()] == ["finished"] * items
 
 
 def test_a_failing_bundle__is_not_called_more_often(lane):

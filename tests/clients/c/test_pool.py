@@ -49,6 +49,14 @@ def test_pool__200_items_over_two_processes_are_each_done_once(pool):
         assert (stats["lost"], stats["stale"], stats["resent"], stats["in_hand"]) == (0, 0, 0, 0)
 
 
+def test_pool__later_waits_and_uses_no_attempt(pool):
+    probe = pool.probes.pool(ttl_ms=30000)
+    pool.request("file-1", "later", ms=3600000)
+    probe.wait_for("settled", lease="file-1", outcome="released")
+    waiting = "SELECT state, attempt, ready_at > now() + interval '50 minutes' FROM lease.leases WHERE lease = 'file-1'"
+    assert pool.place.database.query(waiting) == [("ready", 0, True)]
+
+
 def test_pool__says_what_became_of_an_item(pool):
     probe = pool.probes.pool(ttl_ms=30000)
     for mode in ("quick", "result", "fail", "poison", "silent", "release"):

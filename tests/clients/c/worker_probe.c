@@ -5,7 +5,7 @@
  *   worker_probe pool KIND key=value…     concurrency, credit, ttl_ms, wait_ms, margin_ms, answer_ms, name
  *       payload: {"mode": "slow", "ms": 300}; modes: quick, slow (reports progress; fails if it is lost), stubborn (says
  *       finish even then), stuck (reports none the first time), fail (the first time), poison (fails for good), release (the first
- *       time), silent (no verdict), result
+ *       time), later (always), silent (no verdict), result
  *       input: "stop MS", "stats", "end"
  *   worker_probe run KIND key=value…      ttl_ms, margin_ms, name
  *       input: "start LEASE WAIT_MS [RESOURCE…]", "manual LEASE WAIT_MS", "later LEASE RESOURCE…" (answer by callback),
@@ -144,6 +144,8 @@ static void work(void *context, struct lease_item *item) {
         lease_item_fail(item, "never", false, -1);
     else if (is_mode(grant, "release") && !atomic_exchange(&has_released, true))
         lease_item_release(item);
+    else if (is_mode(grant, "later"))
+        lease_item_later(item, of_payload(grant, "ms", 100));
     else if (is_mode(grant, "result"))
         lease_item_finish(item, "{\"rows\": 12, \"names\": [\"a\", \"b\"]}");
     else

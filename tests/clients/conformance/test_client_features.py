@@ -163,6 +163,16 @@ def test_once__is_rolled_back_if_the_item_is_then_failed(place, services, name):
     assert result_of(place, name, "failed")["reason"] == "declined"
 
 
+def test_later__rolls_back_waits_and_uses_no_attempt(place, services, name):
+    worker = services.pool()
+    request(place, name + "long", mode="later", ms=3600000)
+    worker.wait_for("settled", lease=name + "long", outcome="released")
+    request(place, name, mode="later", ms=200)
+    worker.wait_for("settled", lease=name, outcome="finished")
+    assert [(once["attempt"], once["new"]) for once in worker.find("once", lease=name)] == [(1, True)] * 2
+    assert (state_of(place, name + "long"), len(worker.find("begin", lease=name + "long"))) == ("ready", 1)
+
+
 def test_cancel__ends_an_item_or_a_run(place, services, name):
     service = services.run(ttl_ms=SHORT)
     for again in ("", " again"):
@@ -203,6 +213,16 @@ def test_batches__an_item_failed_after_once_gets_its_effect_on_the_retry(place, 
         wait_for_state(place, one, "finished")
     assert written(worker) == names and {batch["size"] for batch in worker.find("batch")} == {1}
     assert result_of(place, name + "late", "failed")["reason"] == "declined"
+
+
+@pytest.mark.parametrize("ending", ["busy", "caught-busy"])
+@pytest.mark.parametrize("others", ["", "ab"])
+def test_batches__later_keeps_the_bundle_whole_and_fails_nothing(bundles, services, name, ending, others):
+    worker, names = services.pool("delivery", batches=1), sorted(name + end for end in (*others, ending))
+    request_items(worker, "delivery", {one: {} for one in names})
+    worker.wait_for("settled", outcome="finished")
+    assert [(one["outcome"], one["attempt"]) for one in worker.find("settled")] == [("released", 1), ("finished", 1)]
+    assert written(worker) == names
 
 
 def test_batches__a_handler_that_returns_its_work_has_not_done_it(bundles, services, language, name):

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from java_client import JAVA, classpath
+from java_client import JAVA, classpath, jdbc_url
 from kafka import JVM_QUICK
 from services import LONG, PROBES, SHORT, Services
 from spring_builds import MODULES, join, libraries
@@ -34,7 +34,8 @@ class KitServices(Services):
         sources = [PROBES / "ClientProbe.java", PROBES / "KitProbe.java"]
         sources += sorted((MODULES / "test-kit/src/main/java/leasehold").glob("*.java"))
         junit = [jar for jar in libraries(3) if jar.name.startswith("junit-platform-commons")]
-        return [*JAVA, *JVM_QUICK, "-cp", join([classpath(*sources), *junit]), "KitProbe"]
+        database = f"DATABASE={jdbc_url(self.system.database.conninfo)}"
+        return ["env", database, *JAVA, *JVM_QUICK, "-cp", join([classpath(*sources), *junit]), "KitProbe"]
 
 
 @pytest.fixture(scope="module")
@@ -84,15 +85,17 @@ def test_expiry__a_late_finish_counts_unless_there_is_a_successor(both):
 
 
 def test_worker__reports_each_ending_once(both):
-    items = ",".join(f'"{mode}":{{"mode":"{mode}"}}' for mode in ("plain", "result", "fail", "poison"))
+    items = ",".join(
+        f'"{mode}":{{"mode":"{mode}","ms":200}}' for mode in ("plain", "result", "fail", "poison", "later")
+    )
     endings = []
     for system in both:
         worker = system.pool("delivery", ttl_ms=LONG)
         worker.ask(f"items delivery {{{items}}}")
-        worker.wait_for("settled", count=5)
+        worker.wait_for("settled", count=7)
         settled = sorted((one["lease"], one["attempt"], one["outcome"]) for one in worker.find("settled"))
         endings.append((settled, worker.ask(f"items delivery {{{items}}}")["refused"]))
-    assert endings[0] == endings[1] and len(endings[0][1]) == 4
+    assert endings[0] == endings[1] and len(endings[0][1]) == 5
 
 
 def test_kit__refuses_to_start_outside_a_test(both):

@@ -23,6 +23,7 @@ CASES = {
         "large_results__are_split_and_an_oversized_one_is_replaced",
         "again__is_a_generation_with_its_own_effects",
         "once__is_rolled_back_if_the_item_is_then_failed",
+        "later__rolls_back_waits_and_uses_no_attempt",
         "cancel__ends_an_item_or_a_run",
         "enqueue__follows_the_transaction",
     ],

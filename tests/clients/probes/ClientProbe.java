@@ -137,25 +137,43 @@ public final class ClientProbe {
                 }
             }
             case "poison" -> item.fail("never", false);
-            case "declined" -> decline(item);
+            case "declined" -> afterOnce(item, item.attempt() == 1, () -> item.fail("declined", true));
+            case "later" -> afterOnce(item, tried.add(item.name()), () -> item.later(Duration.ofMillis(ms)));
             case "result" -> item.finish(Map.of("rows", 12, "names", List.of("a", "b")));
             case "large" -> item.finish(Map.of("text", "x".repeat(item.payload().get("bytes").asInt())));
             default -> { }
         }
     }
 
-    private static void decline(Item item) throws SQLException {
+    private static void afterOnce(Item item, boolean givesUp, Runnable giveUp) throws SQLException {
         try (Connection connection = DriverManager.getConnection(System.getenv("DATABASE"))) {
             connection.setAutoCommit(false);
             say("once", of(item).put("new", item.once(connection, "pay")));
-            if (item.attempt() == 1) {
-                item.fail("declined", true);
+            if (givesUp) {
+                giveUp.run();
             }
             connection.commit();
         }
     }
 
+    private static void putOff(Batch batch, Batch.Entry item) {
+        item.fail("forgotten", false);
+        try {
+            batch.later(Duration.ofMillis(200));
+        } catch (RuntimeException error) {
+            if (!item.name().endsWith("caught-busy")) {
+                throw error;
+            }
+        }
+    }
+
     private void sweep(Batch batch) throws SQLException {
+        for (Batch.Entry item : batch.items()) {
+            if (item.name().endsWith("busy") && tried.add(item.name())) {
+                putOff(batch, item);
+                return;
+            }
+        }
         batch.items().stream().filter(item -> item.name().matches(".*[05]") && tried.add(item.name()))
                 .forEach(item -> item.fail(item.name() + "가".repeat(1000), item.name().endsWith("00")));
         try (Connection connection = DriverManager.getConnection(System.getenv("DATABASE"))) {

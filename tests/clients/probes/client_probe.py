@@ -1,5 +1,6 @@
 """The Python counterpart of tests/clients/c/worker_probe.c, with more commands. ClientProbe.java mirrors it."""
 
+import contextlib
 import json
 import os
 import sys
@@ -57,6 +58,11 @@ def work(item):
                 say("once", item, new=item.once(connection, "pay"))
                 if item.attempt == 1:
                     item.fail("declined")
+        case "later", _:
+            with psycopg2.connect(os.environ["DATABASE"]) as connection:
+                say("once", item, new=item.once(connection, "pay"))
+                if is_first_try(item):
+                    item.later(item.payload["ms"] / 1000)
         case "result", _:
             return {"rows": 12, "names": ["a", "b"]}
         case "large", _:
@@ -67,10 +73,18 @@ def is_first_try(item):
     return FIRST_TRIES.setdefault(item.name, item) is item
 
 
+def put_off(batch, item):
+    item.fail("forgotten", retry=False)
+    with contextlib.suppress(*[Exception] * item.name.endswith("caught-busy")):
+        batch.later(0.2)
+
+
 def work_on_batch(batch):
     for item in batch.items:
         if item.name.endswith(("0", "5")) and is_first_try(item):
             item.fail(item.name + "가" * 1000, retry=item.name.endswith("00"))
+        if item.name.endswith("busy") and is_first_try(item):
+            return put_off(batch, item)
         if item.name.endswith("lazy") and is_first_try(item):
             return (one for one in batch.items)
     with psycopg2.connect(os.environ["DATABASE"]) as connection:

@@ -47,6 +47,7 @@ def test_kind__settings_are_stored_or_refused_with_the_cause(bare_place):
         ("add A --mode run", USAGE, "lower-case"),
         ("add a --mode run --ttl 2h", DATA, "--ttl-max"),
         ("add a --mode run --attempts 2", DATA, "only to pool"),
+        ("add a --mode run --rate 2", DATA, "only to pool"),
         ("add a --mode pool --bundle 1001", DATA, "1000"),
         ("add a --mode pool --covers B", DATA, "--covers must"),
         ("add cleanup --mode pool", DATA, "already exists"),
@@ -61,6 +62,7 @@ def test_kind__settings_are_stored_or_refused_with_the_cause(bare_place):
     for line in [
         "add a --mode pool --ttl 2h --ttl-max 3h --keep 90d --covers blob --summary it's",
         "set a --attempts 2 --backoff 2s --backoff-max 1m --covers= --bundle 7",
+        "set a --rate 50 --budget 900 --budget-interval 10m",
         "set settlement --require-guarded --finish-after paid",
     ]:
         ctl("kind", *line.split()).check(YES)
@@ -76,6 +78,10 @@ def test_kind__settings_are_stored_or_refused_with_the_cause(bare_place):
         "backoff_max_ms": 60000,
         "keep_final_ms": 90 * 86400000,
         "bundle_max": 7,
+        "rate": 50,
+        "budget": 900,
+        "budget_ms": 600000,
+        "brake_after": 10,
         "require_guarded": False,
         "rerun": False,
         "summary": "it's",
