@@ -279,7 +279,7 @@ def test_commands_of_a_page__do_what_it_says(page, place, world):
 
 
 def test_the_client_in_the_readme__finishes_its_settlement(place, tmp_path):
-    (_, _, program), = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
+    (_, _, program), _ = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
     environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "clients/python/src")}
     for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):
         assert subprocess.check_output([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, cwd=tmp_path, text=True).strip() == outcome
