@@ -1,6 +1,7 @@
 """A guarded MySQL schema, and the calls of a holder and an editor."""
 
 import contextlib
+import hashlib
 import itertools
 import json
 import os
@@ -162,6 +163,10 @@ class Shop:
 
     def findings(self):
         return [finding["code"] for finding in self.leasectl("guard", "check", "-o", "json").json]
+
+    def annexed(self, table):
+        """The name of this database's own copy of a table of lease_guard."""
+        return f"lease_guard.{table}_{hashlib.sha256(self.database.name.encode()).hexdigest()[:8]}"
 
     def pin(self, **options):
         return Pin(self.pins, **options)

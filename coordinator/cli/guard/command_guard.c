@@ -2,9 +2,11 @@
 #include "coordinator/cli/appdb/app_db.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/mysql_check.h"
 #include "coordinator/cli/guard/mysql_fence.h"
 #include "coordinator/cli/guard/mysql_guard.h"
 #include "coordinator/cli/guard/pins.h"
+#include "coordinator/cli/guard/replicas.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -13,6 +15,14 @@ static const struct output_column protection_columns[] = {
     {"type", "TYPE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"table", "TABLE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"protected", "PROTECTED", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
+    {"detail", "DETAIL", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+/* For a type that items cover, whose leases protect nothing in an application's database. */
+static const struct output_column runs_only_columns[] = {
+    {"type", "TYPE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"table", "TABLE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"protected", "FROZEN BY RUNS, NOT BY ITEMS", OUTPUT_VALUE, OUTPUT_EVERYWHERE},
     {"detail", "DETAIL", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
@@ -59,10 +69,7 @@ static enum cli_exit fail(struct cli *cli, const struct error *error) {
         return app_db_fail_unguarded(cli);
     if (arguments_has(&cli->arguments, "query") && !has_code(error, "42501") &&
         (has_code(error, "42") || has_code(error, "22") || has_code(error, "25006")))
-        return cli_fail(cli, CLI_DATA,
-                        "check the table names; the file must hold UTF-8 SELECT statements, with sample values instead "
-                        "of parameters",
-                        "%s", error->message);
+        return cli_fail(cli, CLI_DATA, GUARD_QUERY_HINT, "%s", error->message);
     for (size_t i = 0; i < sizeof bad_name_codes / sizeof *bad_name_codes; i++)
         if (adds && has_code(error, bad_name_codes[i]))
             return cli_fail(cli, CLI_DATA,
@@ -77,23 +84,21 @@ static void show_progress(void *cli, const char *text) {
     cli_note(cli, "%s", text);
 }
 
-static bool mind_subscribers(struct cli *cli, struct db *db, struct error *error) {
-    static const char advice[] = "a publication FOR ALL TABLES will include the guard's tables. A subscriber stops "
-                                 "until it has them too, so run this command there first";
-    struct db_result *rows = NULL;
-    bool is_ok =
-        db_query_text(db, embedded_query("guard_subscribers"), NULL, &rows, error) &&
-        (db_rows(rows) == 0 || guard_sql_mind_readers(cli, strcmp(db_text(rows, 0, 0, NULL), "0") != 0, advice, error));
-    db_result_free(rows);
+static bool mind_subscribers(struct cli *cli, struct db *db, bool is_dry, struct error *error) {
+    struct db_result *installed = NULL;
+    bool is_ok = db_query_text(db, "SELECT FROM pg_namespace WHERE nspname = 'lease_guard'", NULL, &installed, error) &&
+                 replicas_mind_subscribers(cli, db, !is_dry && db_rows(installed) == 0, error);
+    db_result_free(installed);
     return is_ok;
 }
 
 /* A dry run's installation is rolled back. Any other commits first, so that its locks do not last. */
 static bool install(struct cli *cli, struct db *db, bool is_dry, struct error *error) {
     struct buf sql = BUF_INIT;
-    bool is_ok = guard_sql_install(&sql, db, error) &&
-                 (sql.size == 0 || (mind_subscribers(cli, db, error) && db_execute(db, buf_text(&sql), error))) &&
-                 (is_dry || (db_commit(db, error) == COMMIT_DONE && db_begin(db, error)));
+    bool is_ok =
+        guard_sql_install(&sql, db, error) &&
+        (sql.size == 0 || (mind_subscribers(cli, db, is_dry, error) && db_execute(db, buf_text(&sql), error))) &&
+        (is_dry || (db_commit(db, error) == COMMIT_DONE && db_begin(db, error)));
     buf_release(&sql);
     return is_ok;
 }
@@ -158,36 +163,44 @@ static enum cli_exit refuse_take_over(struct cli *cli) {
     return cli_fail(cli, CLI_USAGE, "on PostgreSQL, use REASSIGN OWNED", "--take-over is for MySQL and MariaDB only");
 }
 
-/* Only runs pin. Without the coordinator's database, only the built-in kinds are known. */
-static void warn_of_items(struct cli *cli, const char *type) {
+/* Only runs pin. Without the coordinator's database, only the built-in kinds are known. Each type ends with a NUL. */
+static bool warn_of_items(struct cli *cli, const struct buf *types) {
     struct db *db = NULL;
     struct db_result *kinds = NULL;
-    struct buf sql = BUF_INIT;
     struct error unread;
-    buf_append_text(&sql, "SELECT 1 FROM lease.kinds WHERE covers = ");
-    guard_sql_literal(&sql, type);
     bool is_read = cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, &unread) &&
-                   db_query_text(db, buf_text(&sql), NULL, &kinds, &unread);
-    if (is_read ? db_rows(kinds) > 0 : strcmp(type, "file") == 0)
-        cli_note(cli, "items cover the type %s, but their leases block no edit here: this guard serves only runs",
-                 type);
+                   db_query_text(db, "SELECT covers FROM lease.kinds WHERE covers IS NOT NULL", NULL, &kinds, &unread);
+    bool has_covered = false;
+    for (size_t at = 0; at < types->size; at += strlen(types->data + at) + 1) {
+        const char *type = types->data + at;
+        bool is_covered = !is_read && strcmp(type, "file") == 0;
+        for (size_t row = 0; is_read && row < db_rows(kinds); row++)
+            is_covered |= strcmp(type, db_text(kinds, row, 0, NULL)) == 0;
+        if (is_covered)
+            cli_note(cli, "items cover the type %s, but their leases block no edit here: this guard serves only runs",
+                     type);
+        has_covered |= is_covered;
+    }
     db_result_free(kinds);
     db_free(db);
-    buf_release(&sql);
+    return has_covered;
 }
 
 static enum cli_exit run_add(struct cli *cli) {
-    if (cli->options.app_database != NULL && arguments_has(&cli->arguments, "type"))
-        warn_of_items(cli, arguments_text(&cli->arguments, "type"));
-    if (mysql_guard_applies(cli))
-        return mysql_guard_add(cli, protection_columns);
     const struct arguments *arguments = &cli->arguments;
-    if (arguments_has(arguments, "take-over"))
-        return refuse_take_over(cli);
     if (!arguments_has(arguments, "type") ||
         !(arguments_has(arguments, "columns") || arguments_has(arguments, "query")))
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'",
                         "--type is required, and so is --columns or --query");
+    struct buf type = BUF_INIT;
+    buf_append(&type, arguments_text(arguments, "type"), strlen(arguments_text(arguments, "type")) + 1);
+    bool is_for_items = cli->options.app_database != NULL && warn_of_items(cli, &type);
+    buf_release(&type);
+    const struct output_column *columns = is_for_items ? runs_only_columns : protection_columns;
+    if (mysql_guard_applies(cli))
+        return mysql_guard_add(cli, columns);
+    if (arguments_has(arguments, "take-over"))
+        return refuse_take_over(cli);
     if (arguments_has(arguments, "print-sql"))
         return print_migration(cli);
     struct error error;
@@ -205,7 +218,7 @@ static enum cli_exit run_add(struct cli *cli) {
         .sql = buf_text(&sql),
         .afterwards = buf_text(&refill),
         .installs = cli->options.app_database != NULL,
-        .columns = protection_columns,
+        .columns = columns,
         .note_if_rows = arguments_has(arguments, "dry-run") ? "dry run: nothing was changed" : NULL,
     };
     enum cli_exit code = is_ok ? execute(cli, statement) : fail(cli, &error);
@@ -234,12 +247,33 @@ static enum cli_exit run_fence(struct cli *cli) {
     return code;
 }
 
+static void keep_type(void *types, const struct app_row *row) {
+    buf_append(types, row->values[0], row->sizes[0] + 1);
+}
+
+/* The listing itself reports a database that cannot be reached or has no guard. */
+static bool warn_of_listed_items(struct cli *cli) {
+    struct app_db *db = NULL;
+    struct buf types = BUF_INIT;
+    struct error unread;
+    bool is_covered = false;
+    if (app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &unread) &&
+        app_db_query(db, "SELECT type FROM lease_guard.types", NULL, 0, &(struct app_reader){keep_type, &types},
+                     &unread))
+        is_covered = warn_of_items(cli, &types);
+    app_db_free(db);
+    buf_release(&types);
+    return is_covered;
+}
+
 static enum cli_exit run_ls(struct cli *cli) {
+    bool is_for_items = cli->options.app_database != NULL && warn_of_listed_items(cli);
+    const struct output_column *columns = is_for_items ? runs_only_columns : protection_columns;
     if (mysql_guard_applies(cli))
-        return mysql_guard_ls(cli, protection_columns);
+        return mysql_guard_ls(cli, columns);
     const struct statement statement = {
         .sql = "SELECT split_part(type, '@', 1), table_name, is_protected::text, detail FROM lease.guard_protection",
-        .columns = protection_columns,
+        .columns = columns,
         .note_if_empty = "no table is guarded",
     };
     return execute(cli, statement);
@@ -250,8 +284,7 @@ static enum cli_exit run_check(struct cli *cli) {
     if (!has_query && arguments_has(&cli->arguments, "type"))
         return cli_fail(cli, CLI_USAGE, NULL, "--type needs --query");
     if (mysql_guard_applies(cli))
-        return has_query ? cli_fail(cli, CLI_USAGE, NULL, "--query is for PostgreSQL only")
-                         : mysql_guard_check(cli, finding_columns);
+        return mysql_check_run(cli, finding_columns);
     struct error error;
     struct buf sql = BUF_INIT;
     buf_append_text(&sql, "SELECT type, table_name, code, stops_starts::text, finding, remedy FROM ");
@@ -311,7 +344,6 @@ static enum cli_exit run_remove(struct cli *cli) {
 }
 
 #define TAKE_OVER {"take-over", 0, NULL, "MySQL: make the triggers and procedures run as this login"}
-#define REPLICAS_READY {"replicas-ready", 0, NULL, "PostgreSQL: install although all tables are published"}
 
 static const struct argument_option no_options[] = {{0}};
 static const struct argument_option add_options[] = {
@@ -323,7 +355,7 @@ static const struct argument_option add_options[] = {
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
     {"label", 0, "TEXT", "what error messages call a row"},
     TAKE_OVER,
-    REPLICAS_READY,
+    REPLICAS_READY_OPTION,
     {"dry-run", 0, NULL, "show what would be protected, and change nothing"},
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
@@ -336,7 +368,7 @@ static const struct argument_option check_options[] = {
 static const struct argument_option fence_options[] = {
     {"column", 0, "COLUMN", "the bigint column that holds the fence (default: " GUARD_FENCE_COLUMN ")"},
     TAKE_OVER,
-    REPLICAS_READY,
+    REPLICAS_READY_OPTION,
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},
 };

@@ -1,6 +1,5 @@
 #include "coordinator/cli/guard/guard_sql.h"
 
-#include "coordinator/cli/commands.h"
 #include "coordinator/report/embedded.h"
 
 #include <assert.h>
@@ -46,12 +45,16 @@ static const char *value_of(const struct arguments *arguments, size_t index, con
     return strcmp(arguments->given[index].option->name, option) == 0 ? arguments->given[index].value : NULL;
 }
 
+bool guard_sql_read_queries(struct buf *text, const struct arguments *arguments, struct error *error) {
+    for (size_t i = 0; i < arguments->given_count; i++)
+        if (value_of(arguments, i, "query") != NULL && !append_file(text, arguments->given[i].value, error))
+            return false;
+    return true;
+}
+
 static bool append_reads(struct buf *sql, const struct arguments *arguments, struct error *error) {
     struct buf text = BUF_INIT;
-    bool is_ok = true;
-    for (size_t i = 0; is_ok && i < arguments->given_count; i++)
-        if (value_of(arguments, i, "query") != NULL)
-            is_ok = append_file(&text, arguments->given[i].value, error);
+    bool is_ok = guard_sql_read_queries(&text, arguments, error);
     buf_append_text(sql, "p_reads => lease.reads(");
     guard_sql_literal(sql, buf_text(&text));
     buf_append_byte(sql, ')');
@@ -129,20 +132,6 @@ bool guard_sql_add(struct buf *sql, const struct arguments *arguments, struct er
     bool is_ok = !has_query || append_reads(sql, arguments, error);
     buf_append_byte(sql, ')');
     return is_ok;
-}
-
-bool guard_sql_mind_readers(struct cli *cli, bool has_readers, const char *advice, struct error *error) {
-    const struct arguments *arguments = &cli->arguments;
-    if (arguments_has(arguments, "replicas-ready"))
-        return true;
-    if (has_readers && !arguments_has(arguments, "print-sql") &&
-        !(cli->command == &command_guard_add && arguments_has(arguments, "dry-run")))
-        return error_set(error, ERROR_REJECT, "LE020",
-                         "nothing was changed, because this server's changes are replicated: %s. When the readers are "
-                         "ready, add --replicas-ready",
-                         advice);
-    cli_note(cli, "%s", advice);
-    return true;
 }
 
 const char *guard_sql_fence_column(const struct arguments *arguments) {

@@ -6,15 +6,16 @@
 
 #define GUARD_FENCE_COLUMN "fence"
 #define GUARD_REMOVE_HINT "to stop checking the fences of a table, add --fenced"
+#define GUARD_QUERY_HINT                                                                                               \
+    "check the table names; the file must hold UTF-8 SELECT statements, with sample values instead of parameters"
 #define GUARD_FENCED_NOTE "the table is fenced: its rows now need the fence of a live run"
 #define GUARD_UNFENCED_NOTE "the table's fences are no longer checked"
 
 /* The value of --column, or its default. */
 const char *guard_sql_fence_column(const struct arguments *arguments);
 
-/* For an installation that can stop readers of the database's changes. If there are any, it is LE020 without
- * --replicas-ready. Otherwise, and for a command that changes nothing, it prints the advice. */
-bool guard_sql_mind_readers(struct cli *cli, bool has_readers, const char *advice, struct error *error) MUST_USE;
+/* Appends the files of --query, each followed by a semicolon. The error's code is query_file. */
+bool guard_sql_read_queries(struct buf *text, const struct arguments *arguments, struct error *error) MUST_USE;
 
 void guard_sql_literal(struct buf *sql, const char *text);
 

@@ -15,7 +15,7 @@ struct fence {
     struct mysql_session session;
     struct mysql_table table;
     const char *column;           /* NULL while it is removed */
-    char checksum[CHECKSUM_SIZE]; /* of the two names, because a trigger's name is unique in its database */
+    char checksum[CHECKSUM_SIZE]; /* of the names and the annex; a trigger's name is unique in its database */
     char stem[STEM_SIZE];         /* the triggers' name without the event; empty while it is removed */
 };
 
@@ -36,6 +36,7 @@ static void name_triggers(struct fence *fence) {
     const char *table = fence->table.name.text, *column = fence->column != NULL ? fence->column : "";
     uLong sum =
         crc32(crc32(0, (const Bytef *)table, (uInt)strlen(table) + 1), (const Bytef *)column, (uInt)strlen(column));
+    sum = crc32(sum, (const Bytef *)fence->session.annex.text, (uInt)strlen(fence->session.annex.text));
     snprintf(fence->checksum, sizeof fence->checksum, "%08lx", sum);
     if (fence->column != NULL)
         snprintf(fence->stem, sizeof fence->stem, "lease_guard_%s_fence_", fence->checksum);
@@ -101,13 +102,16 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
         buf_appendf(script, "NOT OLD.%s <=> NEW.%s AND ", column.data, column.data);
     buf_appendf(script,
                 "(@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
-                "    AND SYSDATE(6) < CAST(@lease_guard_until AS DATETIME(6))) IS NOT TRUE\n"
-                "    AND NOT @lease_guard_restoring <=> 1 THEN\n"
-                "  CALL lease_guard.admit_fence(NEW.%s, DATABASE());\n"
-                "  SET @lease_guard_fence = NEW.%s, @lease_guard_began = NULLIF(@@timestamp, FLOOR(@@timestamp)),\n"
-                "      @lease_guard_until = SYSDATE(6) + INTERVAL 2000 MICROSECOND;\n"
-                "END IF; END",
+                "    AND SYSDATE(6) < TIMESTAMP(@lease_guard_until)) IS NOT TRUE\n"
+                "    AND NOT @lease_guard_restoring <=> 1\n"
+                "    AND (@lease_guard_test_kit = 1 AND NEW.%s > 0) IS NOT TRUE THEN BEGIN\n" /* the kits pin nothing */
+                "DECLARE v_fence bigint DEFAULT NEW.%s;\n",
                 column.data, column.data, column.data);
+    mysql_script_append_part("triggers/fence.sql", fence->session.annex.text, script);
+    buf_append_text(script,
+                    "SET @lease_guard_fence = v_fence, @lease_guard_began = NULLIF(@@timestamp, FLOOR(@@timestamp)),\n"
+                    "    @lease_guard_until = SYSDATE(6) + INTERVAL 2000 MICROSECOND;\n"
+                    "END; END IF; END");
     mysql_script_end_statement(script);
     buf_release(&name);
     buf_release(&column);
@@ -121,7 +125,7 @@ static bool add_fence(struct fence *fence) {
     append_table(fence, &steps);
     buf_append_text(&steps, ", ");
     mysql_append_quoted(fence->column, '\'', &steps);
-    mysql_script_add(&steps, ", '%s')", fence->stem);
+    mysql_script_add(&steps, ", '%s', '%s')", fence->stem, fence->session.annex.text);
     bool is_ok = find_drops(fence, false, &steps);
     add_trigger(fence, "insert", &steps);
     add_trigger(fence, "update", &steps);
@@ -134,16 +138,28 @@ static bool add_fence(struct fence *fence) {
     return is_ok;
 }
 
+static bool prove_writes(struct fence *fence) {
+    const char *const parameters[] = {fence->table.schema.text, fence->table.name.text, "", "1"};
+    struct buf drops = BUF_INIT;
+    bool is_ok = mysql_session_find_drops(&fence->session, mysql_embedded("queries/fence_triggers.sql"), parameters, 4,
+                                          &drops) &&
+                 mysql_session_prove_writes(&fence->session, fence->stem, &drops);
+    buf_release(&drops);
+    return is_ok;
+}
+
 enum cli_exit mysql_fence_add(struct cli *cli) {
     bool prints = arguments_has(&cli->arguments, "print-sql");
     struct fence fence = {.session = {.cli = cli}};
     long is_in_place = 0;
-    bool is_ok = open_fence(&fence) && find_column(&fence) && mysql_session_warn_of_replicas(&fence.session);
+    bool is_ok = open_fence(&fence) && find_column(&fence) && mysql_session_mind_replicas(&fence.session) &&
+                 mysql_session_choose_annex(&fence.session, "");
     name_triggers(&fence);
     if (is_ok && !prints) /* even DDL that changes nothing waits for the table */
         is_ok = mysql_session_upgrade(&fence.session) &&
                 count(&fence, mysql_embedded("queries/fence_in_place.sql"), &is_in_place);
-    is_ok = is_ok && ((is_in_place && !mysql_session_replaces_triggers(&fence.session)) || add_fence(&fence));
+    is_ok = is_ok && ((is_in_place && !mysql_session_replaces_triggers(&fence.session)) ||
+                      (add_fence(&fence) && (prints || prove_writes(&fence))));
     if (is_ok && !prints)
         cli_note(cli, GUARD_FENCED_NOTE);
     mysql_table_release(&fence.table);

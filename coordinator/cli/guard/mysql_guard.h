@@ -1,4 +1,4 @@
-/* leasectl guard add, ls, check and remove, where --app-database is MySQL or MariaDB. */
+/* leasectl guard add, ls and remove, where --app-database is MySQL or MariaDB. */
 #ifndef LEASE_CLI_MYSQL_GUARD_H
 #define LEASE_CLI_MYSQL_GUARD_H
 
@@ -9,7 +9,6 @@ bool mysql_guard_applies(const struct cli *cli);
 /* `columns` are those of the command's output. */
 enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *columns);
 enum cli_exit mysql_guard_ls(struct cli *cli, const struct output_column *columns);
-enum cli_exit mysql_guard_check(struct cli *cli, const struct output_column *columns);
 enum cli_exit mysql_guard_remove(struct cli *cli);
 
 #endif

@@ -21,7 +21,9 @@ static const struct key_form forms[] = {
     {"binary", "HEX(?)", "LOWER(HEX(?))", "UNHEX(?)"},
     {"uuid", "CAST(? AS CHAR)", "CAST(? AS CHAR)", "CAST(? AS UUID)"},
     {"date", "CAST(? AS DATE)", "CAST(? AS CHAR)", "CAST(? AS DATE)"},
-    {"datetime", "CAST(? AS DATETIME(6))", "CAST(? AS CHAR)", "CAST(? AS DATETIME(6))"},
+    {"datetime",
+     "RPAD(REPLACE(CAST(? AS CHAR), '.', ''), 25, '0')", /* Debezium 3.1 cannot parse DATETIME(6) in a trigger */
+     "CAST(? AS CHAR)", "CAST(? AS DATETIME(6))"},
     {"year", "CAST(? AS UNSIGNED)", "CAST(? AS CHAR)", "CAST(? AS UNSIGNED)"},
 };
 

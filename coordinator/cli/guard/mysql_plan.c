@@ -3,6 +3,7 @@
 
 #include "coordinator/cli/guard/mysql_cascades.h"
 #include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql_links.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -21,6 +22,7 @@ struct relation {
 struct planner {
     struct app_db *db;
     struct mysql_plan *plan;
+    const struct mysql_reads *reads;
     struct relation relations[ARGUMENTS_OPTIONS_MAX];
     size_t relation_count;
     const char *text, *at; /* the argument that is being parsed */
@@ -241,7 +243,7 @@ static bool has_node(const struct mysql_plan *plan, const struct relation *relat
     return false;
 }
 
-static bool is_on_path(const struct mysql_plan *plan, size_t no, const struct mysql_table *table) {
+bool mysql_plan_is_on_path(const struct mysql_plan *plan, size_t no, const struct mysql_table *table) {
     while (no > 0 && plan->nodes[no].table != table)
         no = plan->nodes[no].parent;
     return plan->nodes[no].table == table;
@@ -253,22 +255,16 @@ static bool is_on_path(const struct mysql_plan *plan, size_t no, const struct my
 static bool is_wanted(const struct mysql_plan *plan, const struct relation *relation, const struct mysql_node *node) {
     const struct mysql_node *parent = &plan->nodes[node->parent];
     if (node->foreign_key == NULL)
-        return !relation->is_linked || node->parent == 0 || !is_on_path(plan, parent->parent, node->table);
+        return !relation->is_linked || node->parent == 0 || !mysql_plan_is_on_path(plan, parent->parent, node->table);
     bool is_way_back = parent->foreign_key == node->foreign_key && parent->role != node->role;
     return !is_way_back && !(node->is_shared && relation->has_own_way) &&
-           (!has_node(plan, relation) || !is_on_path(plan, node->parent, node->table));
+           (!has_node(plan, relation) || !mysql_plan_is_on_path(plan, node->parent, node->table));
 }
 
-static bool add_node(struct mysql_plan *plan, struct relation *relation, struct mysql_node node, struct error *error) {
+static bool append_node(struct mysql_plan *plan, struct mysql_node node, struct error *error) {
     const struct mysql_node *parent = &plan->nodes[node.parent];
-    node.role = relation->role;
-    node.table = relation->table;
-    node.is_shared = parent->is_shared || node.role == MYSQL_REFERENCE;
-    if (!is_wanted(plan, relation, &node))
-        return true;
     if (!mysql_key_check(&node.key, &node.parent_key, error))
         return error_prefix(error, "cannot link %s to %s", node.table->name.text, parent->table->name.text);
-    relation->is_linked = true;
     bool has_parents_key = mysql_key_equals(&node.parent_key, &parent->key);
     node.key_source = has_parents_key ? parent->key_source : plan->node_count;
     node.is_owned = parent->is_owned && (has_parents_key || node.role == MYSQL_CHILD);
@@ -287,6 +283,16 @@ static bool add_node(struct mysql_plan *plan, struct relation *relation, struct 
                          MYSQL_PATHS_MAX - 1);
     plan->nodes[plan->node_count++] = node;
     return true;
+}
+
+static bool add_node(struct mysql_plan *plan, struct relation *relation, struct mysql_node node, struct error *error) {
+    node.role = relation->role;
+    node.table = relation->table;
+    node.is_shared = plan->nodes[node.parent].is_shared || node.role == MYSQL_REFERENCE;
+    if (!is_wanted(plan, relation, &node))
+        return true;
+    relation->is_linked = true;
+    return append_node(plan, node, error);
 }
 
 static bool follow_foreign_keys(struct mysql_plan *plan, size_t parent, struct relation *relation,
@@ -320,13 +326,21 @@ static bool follow(struct mysql_plan *plan, size_t parent, struct relation *rela
     return relation->other != plan->nodes[parent].table || add_node(plan, relation, node, error);
 }
 
+/* Once the named tables hang on a node, the next link to a table that the query reads adds another. */
 static bool follow_all(struct planner *planner, bool has_references, struct error *error) {
-    planner->plan->node_count = 1;
-    for (size_t parent = 0; parent < planner->plan->node_count; parent++)
+    struct mysql_plan *plan = planner->plan;
+    plan->node_count = 1;
+    for (size_t parent = 0; parent < plan->node_count; parent++) {
+        struct mysql_node next = {0};
         for (size_t i = 0; i < planner->relation_count; i++)
             if ((has_references || planner->relations[i].role == MYSQL_CHILD) &&
-                !follow(planner->plan, parent, &planner->relations[i], error))
+                !follow(plan, parent, &planner->relations[i], error))
                 return false;
+        if (has_references && parent + 1 == plan->node_count &&
+            !(mysql_links_find_next(planner->db, plan, planner->reads, &next, error) &&
+              (next.table == NULL || append_node(plan, next, error))))
+            return false;
+    }
     return true;
 }
 
@@ -365,10 +379,27 @@ static bool check_columns(const struct mysql_plan *plan, struct error *error) {
     return true;
 }
 
+/* Without --columns for it, those of the guarded table that the query reads. Its key is guarded anyway. */
+static bool add_read_columns(struct mysql_plan *plan, const struct mysql_reads *reads, struct error *error) {
+    const struct mysql_table *root = plan->nodes[0].table;
+    const struct mysql_read *read = mysql_reads_get(reads, root);
+    if (reads->count == 0 || plan->columns.count > 0)
+        return true;
+    if (read == NULL)
+        return error_set(error, ERROR_REJECT, "LE020",
+                         "the query does not read %s: name the table whose rows a run covers", root->name.text);
+    for (const struct mysql_column *column = root->columns; column < root->columns + root->column_count; column++)
+        if (mysql_read_has(read, column->name.text) && !column->is_virtual &&
+            !mysql_key_has(&root->primary_key, column))
+            add_column(&plan->columns, column);
+    return true;
+}
+
 bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const char *database,
-                     struct mysql_plan **ret_plan, struct error *error) {
+                     const struct mysql_reads *reads, struct mysql_plan **ret_plan, struct error *error) {
     struct mysql_plan *plan = *ret_plan = memory_alloc(sizeof *plan);
-    struct planner planner = {.db = db, .plan = plan, .text = arguments->words[0], .at = arguments->words[0]};
+    struct planner planner = {
+        .db = db, .plan = plan, .reads = reads, .text = arguments->words[0], .at = arguments->words[0]};
     plan->type = arguments_text(arguments, "type");
     plan->database = database;
     if (!parse_root(&planner, error))
@@ -376,7 +407,8 @@ bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const
     for (size_t i = 0; i < arguments->given_count; i++)
         if (!parse_option(&planner, &arguments->given[i], error))
             return false;
-    return grow_tree(&planner, error) && check_columns(plan, error) && mysql_cascades_close(db, plan, error);
+    return add_read_columns(plan, reads, error) && grow_tree(&planner, error) && check_columns(plan, error) &&
+           mysql_cascades_close(db, plan, error);
 }
 
 void mysql_plan_free(struct mysql_plan *plan) {

@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_PLAN_H
 #define LEASE_CLI_MYSQL_PLAN_H
 
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql_reads.h"
 
 enum {
     MYSQL_PATHS_MAX = 64,  /* each costs a lookup for each edit of its table */
@@ -47,7 +47,7 @@ struct mysql_plan {
 
 /* Borrows `arguments` and `database`. What cannot be guarded is LE020. Free the plan after a failure too. */
 bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const char *database,
-                     struct mysql_plan **ret_plan, struct error *error) MUST_USE;
+                     const struct mysql_reads *reads, struct mysql_plan **ret_plan, struct error *error) MUST_USE;
 void mysql_plan_free(struct mysql_plan *plan);
 
 /* The plan's table of that name, which is read from the catalog if it is new. */
@@ -57,6 +57,9 @@ bool mysql_plan_take_table(struct app_db *db, struct mysql_plan *plan, const str
 /* NULL if it has none. */
 const struct mysql_table *mysql_plan_find_table(const struct mysql_plan *plan, const struct mysql_name *schema,
                                                 const struct mysql_name *name);
+
+/* Whether the table is that of the node or of one above it. */
+bool mysql_plan_is_on_path(const struct mysql_plan *plan, size_t no, const struct mysql_table *table);
 
 /* The node's guarded columns besides its keys, in the order in which they were named: NULL after the last. */
 const struct mysql_column *mysql_plan_column(const struct mysql_plan *plan, size_t no, size_t index);

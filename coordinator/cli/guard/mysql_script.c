@@ -10,22 +10,18 @@
 #include <zlib.h>
 
 /* With the versions of the guard that added them and last changed them. An upgrade replaces no other file's procedures:
- * while one is being replaced, calls of it fail. edits.sql and table_edits.sql must not change, because triggers would
- * then miss edits. setup.sql records the version. The gate has its own, and is as first released. */
+ * while one is being replaced, calls of it fail. edits.sql must not change, because triggers would then miss edits.
+ * setup.sql records the version. The gate has its own, and is as first released. */
 static const struct {
     const char *path;
     int added, changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2},      {"guard/scope.sql", 2, 2},
-    {"guard/edits.sql", 1, 1},       {"guard/slots.sql", 1, 2},
-    {"guard/table_edits.sql", 2, 2}, {"guard/witness.sql", 2, 2},
-    {"guard/freezing.sql", 2, 2},    {"guard/homes.sql", 2, 2},
-    {"guard/prepared.sql", 2, 2},    {"guard/health.sql", 1, 2},
-    {"guard/digest.sql", 1, 2},      {"guard/rows.sql", 1, 2},
-    {"guard/pins.sql", 1, 2},        {"guard/purge.sql", 1, 2},
-    {"guard/calls.sql", 1, 2},       {"guard/fenced.sql", 2, 2},
-    {"guard/links.sql", 2, 2},       {"guard/reports.sql", 2, 2},
-    {"guard/setup.sql", 1, 2},       {"gate.sql", 1, 0},
+    {"guard/tables.sql", 1, 2}, {"guard/scope.sql", 2, 2},    {"guard/annexes.sql", 2, 2}, {"guard/fenced.sql", 2, 2},
+    {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 2},    {"guard/witness.sql", 2, 2}, {"guard/freezing.sql", 2, 2},
+    {"guard/homes.sql", 2, 2},  {"guard/prepared.sql", 2, 2}, {"guard/health.sql", 1, 2},  {"guard/digest.sql", 1, 2},
+    {"guard/rows.sql", 1, 2},   {"guard/terms.sql", 2, 2},    {"guard/pins.sql", 1, 2},    {"guard/purge.sql", 1, 2},
+    {"guard/calls.sql", 1, 2},  {"guard/links.sql", 2, 2},    {"guard/reports.sql", 2, 2}, {"guard/setup.sql", 1, 2},
+    {"gate.sql", 1, 0},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";
@@ -83,6 +79,17 @@ static void add_file(struct buf *script, const char *text) {
         buf_append(script, text, is_last ? size - strlen(delimiter) : size);
         buf_append_byte(script, is_last ? '\0' : '\n');
     }
+}
+
+void mysql_script_append_part(const char *path, const char *annex, struct buf *script) {
+    struct buf part = BUF_INIT;
+    add_file(&part, mysql_embedded(path));
+    for (size_t at = 0; at < part.size; at++)
+        if (part.data[at] == '^')
+            buf_append_text(script, annex);
+        else
+            buf_append_byte(script, part.data[at]);
+    buf_release(&part);
 }
 
 static bool runs_as_definer(const char *statement) {
@@ -294,7 +301,7 @@ static unsigned long checksum(const struct buf *text) {
 void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]) {
     struct buf text = BUF_INIT;
     mysql_script_append_nodes(plan, &text);
-    mysql_triggers_add(&text, plan, "");
+    mysql_triggers_add(&text, plan, "", "");
     for (size_t no = 0; no < plan->node_count; no++)
         add_rule(&text, plan, no);
     snprintf(ret_definition, MYSQL_DEFINITION_SIZE, "%08lx", checksum(&text));
@@ -302,7 +309,7 @@ void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[
 }
 
 /* A trigger in another database names the guard's, so such a script suits only that one. */
-static void add_beginning(struct buf *script, const struct mysql_plan *plan) {
+static void add_beginning(struct buf *script, const struct mysql_plan *plan, const char *annex) {
     const struct mysql_table *root = plan->nodes[0].table;
     bool is_spread = false;
     for (size_t i = 0; i < plan->table_count; i++)
@@ -320,16 +327,17 @@ static void add_beginning(struct buf *script, const struct mysql_plan *plan) {
     mysql_append_schema(plan->database, root->schema.text, script);
     buf_append_text(script, ", ");
     mysql_append_quoted(root->name.text, '\'', script);
-    mysql_script_add(script, ")");
+    mysql_script_add(script, ", '%s')", annex);
 }
 
-void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const struct buf *drops) {
+void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const char *annex,
+                            const struct buf *drops) {
     char definition[MYSQL_DEFINITION_SIZE];
     struct buf id = BUF_INIT;
     mysql_script_definition(plan, definition);
-    add_beginning(script, plan);
+    add_beginning(script, plan, annex);
     buf_append(script, buf_text(drops), drops->size);
-    mysql_triggers_add(script, plan, definition);
+    mysql_triggers_add(script, plan, definition, annex);
     for (size_t no = 0; no < plan->node_count; no++) {
         buf_append_text(script, "CALL lease_guard.add_node(");
         append_node(plan, no, definition, script);

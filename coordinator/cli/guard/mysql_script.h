@@ -26,6 +26,9 @@ void mysql_script_end(struct buf *script);
 void mysql_script_leave_role(struct buf *script);
 void mysql_script_resume_role(struct buf *script);
 
+/* Appends a part of a trigger from sql/mysql/triggers/, for that annex. */
+void mysql_script_append_part(const char *path, const char *annex, struct buf *script);
+
 /* Fails unless the login may read the table, as its triggers must. MySQL would tell only at the first write. */
 void mysql_script_try_reading(struct buf *script, const char *database, const struct mysql_table *table);
 
@@ -38,10 +41,11 @@ void mysql_script_install_missing(struct buf *script, const char *path);
 /* The number of procedures in that version of the guard, with the gate's. */
 size_t mysql_script_count_procedures(int version);
 
-/* A checksum of all that the plan's triggers and nodes depend on. */
+/* A checksum of all that the plan's triggers and nodes depend on, apart from the annex. */
 void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]);
 /* `drops` is a script that drops the type's earlier triggers. */
-void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const struct buf *drops);
+void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, const char *annex,
+                            const struct buf *drops);
 /* A query that yields MYSQL_NODE_COLUMNS of the plan's rows of lease_guard.node. */
 void mysql_script_append_nodes(const struct mysql_plan *plan, struct buf *sql);
 

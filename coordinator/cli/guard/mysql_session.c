@@ -2,8 +2,11 @@
 #include "coordinator/cli/guard/mysql_session.h"
 
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_script.h"
+#include "coordinator/cli/guard/mysql_trial.h"
+#include "coordinator/cli/guard/replicas.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -25,6 +28,11 @@ bool mysql_session_query(struct mysql_session *session, const char *sql, const c
 
 void mysql_keep_number(void *context, const struct app_row *row) {
     *(long *)context = row->values[0] != NULL ? strtol(row->values[0], NULL, 10) : 0;
+}
+
+void mysql_keep_name(void *context, const struct app_row *row) {
+    struct mysql_name *name = context;
+    snprintf(name->text, sizeof name->text, "%s", row->values[0] != NULL ? row->values[0] : "");
 }
 
 bool mysql_session_query_number(struct mysql_session *session, const char *sql, const char *parameter,
@@ -66,6 +74,27 @@ bool mysql_session_print(struct mysql_session *session, const char *const *queri
     return is_ok;
 }
 
+void mysql_session_append_nodes(const struct mysql_session *session, const struct mysql_plan *plan, const char *filter,
+                                struct buf *sql) {
+    buf_append_text(sql, "WITH node (" MYSQL_NODE_COLUMNS ") AS (");
+    if (plan != NULL)
+        mysql_script_append_nodes(plan, sql);
+    else if (session->has_tables)
+        buf_appendf(sql, "SELECT " MYSQL_NODE_COLUMNS " FROM lease_guard.node WHERE %s", filter);
+    else
+        buf_append_text(sql, "SELECT '', 0, 0, '', '', '', '', '', '', 0, '', '', 0, '', '' FROM DUAL WHERE false");
+    buf_append_text(sql, ")\n");
+}
+
+bool mysql_session_find_reads(struct mysql_session *session, struct mysql_reads *reads, struct buf *json) {
+    if (!arguments_has(&session->cli->arguments, "query"))
+        return true;
+    if (!mysql_reads_find(session->cli, session->db, &session->database, reads, &session->error))
+        return false;
+    mysql_reads_append_json(reads, session->database.text, json);
+    return mysql_session_query(session, "SET @lease_guard_reads = $1", buf_text(json), NULL);
+}
+
 /* ---- the session ---- */
 
 static void keep_installed(void *context, const struct app_row *row) {
@@ -78,6 +107,12 @@ static void keep_installed(void *context, const struct app_row *row) {
     session->has_triggers = strcmp(row->values[TRIGGERS], "0") != 0;
 }
 
+bool mysql_session_changes_nothing(const struct mysql_session *session) {
+    const struct cli *cli = session->cli;
+    return arguments_has(&cli->arguments, "print-sql") ||
+           (cli->command == &command_guard_add && arguments_has(&cli->arguments, "dry-run"));
+}
+
 static void note_row(void *context, const struct app_row *row) {
     (void)row;
     *(bool *)context = true;
@@ -85,11 +120,16 @@ static void note_row(void *context, const struct app_row *row) {
 
 /* A login that may not call the procedure learns that from its own work. */
 static bool find_definers(struct mysql_session *session) {
+    const struct cli_command *command = session->cli->command;
+    const struct app_reader reader = {note_row, &session->has_broken_triggers};
     if (session->procedures > 0 &&
         !mysql_session_query(session, "CALL lease_guard.find_damage('', @table, @code, @finding)", NULL, NULL))
         session->lacks_definer = strcmp(session->error.code, "app_db_no_definer") == 0;
-    return !session->has_triggers || mysql_session_query(session, mysql_embedded("queries/definers.sql"), NULL,
-                                                         &(struct app_reader){note_row, &session->has_broken_triggers});
+    if (!session->has_triggers || (command != &command_guard_add && command != &command_guard_fence))
+        return true;
+    return mysql_session_query(session, mysql_embedded("queries/definers.sql"), NULL, &reader) &&
+           (mysql_session_changes_nothing(session) ||
+            mysql_trial_run(session->cli, session->db, "", &reader, &session->error));
 }
 
 bool mysql_session_open(struct mysql_session *session) {
@@ -123,6 +163,7 @@ enum cli_exit mysql_session_close(struct mysql_session *session, bool is_ok, enu
         const char *next;
     } meanings[] = {
         {"LE021", CLI_NO, "wait until the run ends, or cancel it"},
+        {"query_file", CLI_DATA, NULL},
         {"LE102", CLI_CONFIGURATION, "use the leasectl of that version"},
         {"55P03", CLI_TEMPORARY, "end the open transactions on the tables, and run the command again to complete it"},
         {"42501", CLI_PERMISSION,
@@ -163,20 +204,43 @@ static bool takes_over(const struct mysql_session *session) {
            (cli->command != &command_guard_remove && arguments_has(&cli->arguments, "take-over"));
 }
 
+bool mysql_session_choose_annex(struct mysql_session *session, const char *type) {
+    static const char released[] =
+        "SELECT '' FROM lease_guard.node WHERE no = 0 AND table_schema = DATABASE() AND type <> $1";
+    const struct app_reader reader = {mysql_keep_name, &session->annex};
+    if (!mysql_session_query(session, "SELECT CONCAT('_', LEFT(SHA2(COALESCE(DATABASE(), ''), 256), 8))", NULL,
+                             &reader))
+        return false;
+    if (!session->has_tables || arguments_has(&session->cli->arguments, "take-over"))
+        return true;
+    bool has_annexes = session->is_upgraded || session->recorded >= MYSQL_FENCED_VERSION;
+    return mysql_session_query(session, has_annexes ? mysql_embedded("queries/annex.sql") : released, type, &reader);
+}
+
 bool mysql_session_replaces_triggers(const struct mysql_session *session) {
     return session->has_broken_triggers || takes_over(session);
 }
 
-bool mysql_session_warn_of_replicas(struct mysql_session *session) {
-    long has_log = 0;
-    if (!session->has_tables && !mysql_session_query_number(session, "SELECT @@log_bin", NULL, &has_log))
+bool mysql_session_mind_replicas(struct mysql_session *session) {
+    bool is_first = !session->has_tables && !session->has_triggers && !mysql_session_changes_nothing(session);
+    return session->version == MYSQL_GUARD_VERSION ||
+           replicas_mind_log_readers(session->cli, session->db, is_first, &session->error);
+}
+
+static void keep_failure(void *context, const struct app_row *row) {
+    enum { TABLE = 1, FINDING = 4 };
+    (void)error_set(context, ERROR_FATAL, "42501", "the triggers were dropped again. On %s, %s", row->values[TABLE],
+                    row->values[FINDING]);
+}
+
+bool mysql_session_prove_writes(struct mysql_session *session, const char *stem, const struct buf *drops) {
+    struct error failure = {0};
+    if (!mysql_trial_run(session->cli, session->db, stem, &(struct app_reader){keep_failure, &failure},
+                         &session->error))
         return false;
-    if (has_log)
-        cli_note(session->cli,
-                 "this creates the databases lease_guard and lease_gate. A replica with replicate-wild-do-table, "
-                 "or for a printed script with replicate-do-db, stops unless its filter includes them first. "
-                 "Debezium 3.1 stops too");
-    return true;
+    if (failure.code[0] != '\0' && run_script(session, drops))
+        session->error = failure;
+    return failure.code[0] == '\0';
 }
 
 bool mysql_session_deliver(struct mysql_session *session, const char *action, const char *name,

@@ -3,13 +3,17 @@
 #ifndef LEASE_CLI_MYSQL_SESSION_H
 #define LEASE_CLI_MYSQL_SESSION_H
 
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql_plan.h"
+
+#define MYSQL_IS_HERE "DATABASE() IS NULL OR table_schema = DATABASE()"
+#define MYSQL_NODES_HERE "type IN (SELECT type FROM lease_guard.node WHERE " MYSQL_IS_HERE ")"
 
 struct mysql_session {
     struct cli *cli;
     struct app_db *db;
     struct mysql_name database;
-    bool has_tables; /* the guard's */
+    struct mysql_name annex; /* see mysql_session_choose_annex */
+    bool has_tables;         /* the guard's */
     bool has_gate;
     bool has_triggers;        /* of any guard or fenced table */
     bool lacks_definer;       /* of the procedures */
@@ -33,19 +37,36 @@ bool mysql_session_query_number(struct mysql_session *session, const char *sql, 
     MUST_USE;
 /* An app_reader's handler, whose context is a long. */
 void mysql_keep_number(void *context, const struct app_row *row);
+/* The same for a struct mysql_name. */
+void mysql_keep_name(void *context, const struct app_row *row);
 
 /* Prints the rows of the queries, which end with NULL, as one table. */
 bool mysql_session_print(struct mysql_session *session, const char *const *queries, const struct output_column *columns,
                          size_t count, size_t *ret_rows) MUST_USE;
 
+/* The start of a query over the nodes of the plan or, with `plan` NULL, over the installed ones that `filter` lets
+ * pass. */
+void mysql_session_append_nodes(const struct mysql_session *session, const struct mysql_plan *plan, const char *filter,
+                                struct buf *sql);
+/* With --query, finds what it reads, and puts that as JSON into `json` and @lease_guard_reads. */
+bool mysql_session_find_reads(struct mysql_session *session, struct mysql_reads *reads, struct buf *json) MUST_USE;
+
 /* Adds a DROP to the script for each trigger that the query names by schema and name. */
 bool mysql_session_find_drops(struct mysql_session *session, const char *sql, const char *const *parameters,
                               size_t count, struct buf *script) MUST_USE;
 
+/* Chooses the annex (sql/mysql/guard/annexes.sql) for new triggers: the one that the database uses, and if there is
+ * none or with --take-over its own. `type` is that of the guard which is added, or "". */
+bool mysql_session_choose_annex(struct mysql_session *session, const char *type) MUST_USE;
 /* Whether triggers that look intact must be created again, for another definer. */
 bool mysql_session_replaces_triggers(const struct mysql_session *session);
-/* Before the first installation on a server with a binary log, says what its readers need. */
-bool mysql_session_warn_of_replicas(struct mysql_session *session) MUST_USE;
+/* Comes before an installation or upgrade; see replicas.h. */
+bool mysql_session_mind_replicas(struct mysql_session *session) MUST_USE;
+/* With --print-sql or --dry-run. */
+bool mysql_session_changes_nothing(const struct mysql_session *session);
+/* Tries the new triggers whose names begin with `stem` (mysql_trial.h). If a write fails, it runs `drops` and is 42501.
+ */
+bool mysql_session_prove_writes(struct mysql_session *session, const char *stem, const struct buf *drops) MUST_USE;
 
 /* Installs or upgrades the guard and the gate. They become the login's with --take-over, or if their definer is gone.
  */

@@ -2,6 +2,7 @@
 #include "coordinator/cli/guard/mysql_triggers.h"
 
 #include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql_script.h"
 
 #include <string.h>
 
@@ -11,14 +12,21 @@ enum event { EVENT_INSERT, EVENT_UPDATE, EVENT_DELETE, EVENT_COUNT };
 
 static const char *const event_names[] = {"insert", "update", "delete"};
 
-/* The handlers keep the application working when a column was renamed or dropped (1054), or when the table was copied
- * to a server without lease_guard (1049, 1146, 1305) or by a login that may not read its slots (1142, 1370); no pin
- * passes the guard's probe then. The variable that could not be computed is NULL. */
+/* While a trigger looks for pins, its handlers keep the application working when a column was renamed or dropped
+ * (1054), or when the table was copied to a server without the annex (1049, 1146) or by a login that may not read it
+ * (1142); no pin passes the guard's probe then. The variable that could not be computed is NULL. */
 static const char declarations[] =
-    "  DECLARE v_old, v_new, v_fences mediumblob;\n"
+    "  DECLARE v_old, v_new, v_fences, v_met mediumblob;\n"
     "  DECLARE v_no, v_is_same int;\n"
-    "  DECLARE CONTINUE HANDLER FOR 1049, 1054, 1146, 1305, NOT FOUND BEGIN END;\n"
-    "  DECLARE CONTINUE HANDLER FOR 1142, 1370 IF v_fences <> '' THEN RESIGNAL; END IF;\n";
+    "  BEGIN DECLARE CONTINUE HANDLER FOR 1049, 1054, 1142, 1146, NOT FOUND BEGIN END;\n";
+
+/* What the statements of one trigger have in common. */
+struct trigger {
+    const struct mysql_plan *plan;
+    const char *annex;
+    enum event event;
+    const char *mark; /* the expression for the statement's start; see append_bulk_lock */
+};
 
 void mysql_triggers_append_stem(const struct mysql_plan *plan, const struct mysql_table *table, const char *definition,
                                 struct buf *text) {
@@ -43,30 +51,34 @@ static void append_key(const struct mysql_node *node, const char *variable, cons
     buf_append_text(sql, ", '');\n");
 }
 
-/* No pin has the key '', so it needs a slot only to meet a pin of the whole table. NULL has slot 4096. */
-static void append_lookup(const struct mysql_node *node, const char *variable, const char *row, struct buf *sql) {
+/* No pin has the key '', so it needs a slot only to meet a pin of the whole table. NULL has slot 4096. The row's name
+ * is a statement of its own, which a renamed column may fail. sql/mysql/triggers/meet.sql has the form of v_met. */
+static void append_lookup(const struct trigger *trigger, const struct mysql_node *node, const char *variable,
+                          const char *row, struct buf *sql) {
     buf_appendf(
         sql,
         "  SET v_no = IF(%s = '', %d, COALESCE(CRC32(%s) %% 4096, 4096));\n"
         "  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
-        "  SELECT fences INTO v_fences FROM lease_guard.slot WHERE type = v_type AND no = v_no LOCK IN SHARE MODE;\n"
+        "  SELECT fences INTO v_fences FROM lease_guard.slot%s WHERE type = v_type AND no = v_no LOCK IN SHARE MODE;\n"
         "  IF v_fences <> '' THEN\n"
-        "    CALL lease_guard.meet(v_type, v_fences, %s, false);\n",
-        variable, node->is_owned ? 0 : -1, variable, variable);
-    if (node->is_owned) {
-        buf_append_text(sql, "    CALL lease_guard.meet_table(v_type, v_fences, ");
-        if (node->key_source == 0)
-            mysql_key_append_id(&node->key, row, sql);
-        buf_append_text(sql, node->key_source == 0 ? ");\n" : "NULL);\n");
+        "    SET v_met = CONCAT_WS('', v_met, v_fences, '|', LEFT(SHA2(CONCAT(v_type, '/', COALESCE(%s, '?')), 256), "
+        "32), '|'),\n"
+        "        v_fences = '%s';\n",
+        variable, node->is_owned ? 0 : -1, variable, trigger->annex, variable, node->is_owned ? "*" : "");
+    if (node->is_owned && node->key_source == 0) {
+        buf_append_text(sql, "    SET v_fences = NULLIF(CAST(");
+        mysql_key_append_id(&node->key, row, sql);
+        buf_append_text(sql, " AS BINARY), '');\n");
     }
-    buf_append_text(sql, "  END IF;\n");
+    buf_append_text(sql,
+                    "    SET v_met = CONCAT(v_met, HEX(COALESCE(v_fences, '*')), ';'), v_fences = NULL;\n  END IF;\n");
 }
 
 /* A lookup costs twenty times as much as an edit in bulk. So once a statement has made BULK_LOOKUPS, it locks all
  * slots, and if they list no pin its further rows skip the trigger. A statement is known by the microsecond of its
  * start, unless the session has set its clock to a whole second. */
-static void append_bulk_lock(const struct mysql_plan *plan, const char *mark, struct buf *sql) {
-    const char *type = plan->type;
+static void append_bulk_lock(const struct trigger *trigger, struct buf *sql) {
+    const char *type = trigger->plan->type;
     buf_appendf(sql,
                 "  IF NOT @`lease_guard_start_%s` <=> @@timestamp THEN\n"
                 "    SET @`lease_guard_start_%s` = @@timestamp, @`lease_guard_rows_%s` = 1;\n"
@@ -75,10 +87,10 @@ static void append_bulk_lock(const struct mysql_plan *plan, const char *mark, st
                 "    IF @`lease_guard_rows_%s` = %d AND @@timestamp <> FLOOR(@@timestamp) THEN\n"
                 "      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
                 "      SELECT IF(MAX(LENGTH(fences)) = 0, %s, NULL) INTO @`lease_guard_open_%s`\n"
-                "        FROM lease_guard.slot WHERE type = v_type AND no < 4096 LOCK IN SHARE MODE;\n"
+                "        FROM lease_guard.slot%s WHERE type = v_type AND no < 4096 LOCK IN SHARE MODE;\n"
                 "    END IF;\n"
                 "  END IF;\n",
-                type, type, type, type, type, type, BULK_LOOKUPS, mark, type);
+                type, type, type, type, type, type, BULK_LOOKUPS, trigger->mark, type, trigger->annex);
 }
 
 /* Equality alone would let a collation hide a change of case; the bytes alone would round floats. */
@@ -117,7 +129,9 @@ int mysql_triggers_count(const struct mysql_plan *plan, const struct mysql_table
 }
 
 /* Without a list of columns any update counts, because a trigger cannot compare those that are added later. */
-static void append_node(const struct mysql_plan *plan, size_t no, enum event event, const char *mark, struct buf *sql) {
+static void append_node(const struct trigger *trigger, size_t no, struct buf *sql) {
+    const struct mysql_plan *plan = trigger->plan;
+    enum event event = trigger->event;
     const struct mysql_node *node = &plan->nodes[no];
     bool compares = event == EVENT_UPDATE && !mysql_plan_has_all_columns(plan, no);
     if (compares) {
@@ -129,21 +143,21 @@ static void append_node(const struct mysql_plan *plan, size_t no, enum event eve
     }
     if (event != EVENT_INSERT) {
         append_key(node, "v_old", "OLD", sql);
-        append_lookup(node, "v_old", "OLD", sql);
+        append_lookup(trigger, node, "v_old", "OLD", sql);
     }
     if (event != EVENT_DELETE && node->role != MYSQL_CASCADE) {
         append_key(node, "v_new", "NEW", sql);
         buf_append_text(sql, event == EVENT_UPDATE ? "  IF v_new <> v_old THEN\n" : "");
-        append_lookup(node, "v_new", "NEW", sql);
+        append_lookup(trigger, node, "v_new", "NEW", sql);
         buf_append_text(sql, event == EVENT_UPDATE ? "  END IF;\n" : "");
     }
-    append_bulk_lock(plan, mark, sql);
+    append_bulk_lock(trigger, sql);
     buf_append_text(sql, compares ? "  END IF;\n" : "");
 }
 
 /* AFTER triggers see the values that other triggers have set. */
 static void add_trigger(struct buf *script, const struct mysql_plan *plan, const struct mysql_table *table,
-                        const char *definition, enum event event) {
+                        const char *definition, const char *annex, enum event event) {
     struct buf name = BUF_INIT, mark = BUF_INIT; /* one statement can meet several databases' guards of a type */
     buf_append_text(&mark, "CAST(CONCAT(@@timestamp, '/', ");
     mysql_append_schema(table->schema.text, plan->nodes[0].table->schema.text, &mark);
@@ -167,18 +181,20 @@ static void add_trigger(struct buf *script, const struct mysql_plan *plan, const
         if (!fires(plan, no, table, event))
             continue;
         buf_append_text(script, reset);
-        append_node(plan, no, event, mark.data, script);
+        append_node(&(struct trigger){plan, annex, event, mark.data}, no, script);
         reset = "  SET v_old = NULL, v_new = NULL, v_is_same = NULL;\n";
     }
+    buf_append_text(script, "END;\n");
+    mysql_script_append_part("triggers/meet.sql", annex, script);
     buf_append_text(script, "END; END IF; END");
     buf_append_byte(script, '\0');
     buf_release(&name);
     buf_release(&mark);
 }
 
-void mysql_triggers_add(struct buf *script, const struct mysql_plan *plan, const char *definition) {
+void mysql_triggers_add(struct buf *script, const struct mysql_plan *plan, const char *definition, const char *annex) {
     for (size_t i = 0; i < plan->table_count; i++)
         for (enum event event = EVENT_INSERT; event < EVENT_COUNT; event++)
             if (has_trigger(plan, &plan->tables[i], event))
-                add_trigger(script, plan, &plan->tables[i], definition, event);
+                add_trigger(script, plan, &plan->tables[i], definition, annex, event);
 }

@@ -10,7 +10,7 @@ void mysql_triggers_append_stem(const struct mysql_plan *plan, const struct mysq
 /* Three, or fewer on a table that has only cascade nodes. */
 int mysql_triggers_count(const struct mysql_plan *plan, const struct mysql_table *table);
 /* Adds the statements that create them to a script (mysql_script.h). */
-void mysql_triggers_add(struct buf *script, const struct mysql_plan *plan, const char *definition);
+void mysql_triggers_add(struct buf *script, const struct mysql_plan *plan, const char *definition, const char *annex);
 
 /* The expression for the guard's key, in a statement whose current database is `database`. */
 void mysql_triggers_append_key(const struct mysql_plan *plan, const char *database, struct buf *sql);

@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql_script.h"
+#include "coordinator/cli/guard/replicas.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -11,7 +12,7 @@ enum { LOCK_WAIT_S = 10 };
 
 static const struct argument_option options[] = {
     {"print-sql", 0, "[postgresql|mysql]", "print a migration instead; the default dialect is that of --app-database"},
-    {"replicas-ready", 0, NULL, "PostgreSQL: install although all tables are published"},
+    REPLICAS_READY_OPTION,
     {0},
 };
 
@@ -39,26 +40,30 @@ static void append_mysql(struct buf *script) {
     mysql_script_end(script);
 }
 
-static bool mind_subscribers(struct cli *cli, struct db *db, struct error *error) {
-    static const char advice[] = "a publication FOR ALL TABLES will include the outbox's tables. A subscriber stops "
-                                 "until it has them too, so run this command there first";
-    struct db_result *installed = NULL, *slots = NULL;
-    bool is_ok =
-        db_query_text(db, "SELECT FROM pg_namespace WHERE nspname = 'lease_outbox'", NULL, &installed, error) &&
-        db_query_text(db, embedded_query("guard_subscribers"), NULL, &slots, error) &&
-        (db_rows(installed) > 0 || db_rows(slots) == 0 ||
-         guard_sql_mind_readers(cli, strcmp(db_text(slots, 0, 0, NULL), "0") != 0, advice, error));
-    db_result_free(installed);
-    db_result_free(slots);
-    return is_ok;
+static void note_row(void *context, const struct app_row *row) {
+    (void)row;
+    *(bool *)context = true;
+}
+
+/* On MySQL, only the gate is outside the application's database. */
+static bool mind_replicas(struct cli *cli, struct app_db *db, struct error *error) {
+    struct db *postgresql = app_db_get_postgresql(db);
+    bool is_installed = false;
+    const char *find = postgresql != NULL
+                           ? "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'"
+                           : "SELECT 1 FROM information_schema.schemata WHERE schema_name = 'lease_gate'";
+    return app_db_query(db, find, NULL, 0, &(struct app_reader){note_row, &is_installed}, error) &&
+           (is_installed || (postgresql != NULL ? replicas_mind_subscribers(cli, postgresql, true, error)
+                                                : replicas_mind_log_readers(cli, db, true, error)));
 }
 
 static bool install(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
     struct db *postgresql = app_db_get_postgresql(db);
+    if (!mind_replicas(cli, db, error))
+        return false;
     if (postgresql != NULL)
-        return mind_subscribers(cli, postgresql, error) && append_postgresql(sql, postgresql, error) &&
-               db_begin(postgresql, error) && db_execute(postgresql, buf_text(sql), error) &&
-               db_commit(postgresql, error) == COMMIT_DONE;
+        return append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&
+               db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;
     append_mysql(sql);
     for (size_t at = 0; at < sql->size; at += strlen(sql->data + at) + 1) {
         const char *statement = sql->data + at;

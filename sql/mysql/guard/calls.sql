@@ -187,8 +187,9 @@ BEGIN
       SELECT COALESCE(ending, 'expired'), IF(ending IS NULL, 'the pin was not extended in time', NULL)
         INTO v_state, v_detail FROM pin WHERE fence = p_fence LOCK IN SHARE MODE;
     ELSEIF v_state = 'intact' THEN
+      CALL find_late_edit(p_fence, true, v_detail);
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-      SELECT COALESCE(MAX(e.detail), v_change) INTO v_detail
+      SELECT COALESCE(MAX(e.detail), v_detail, v_change) INTO v_detail
         FROM (SELECT detail FROM late_edit WHERE no > 64 * p_fence ORDER BY no LIMIT 63 LOCK IN SHARE MODE) e;
       SET v_state = IF(v_detail IS NULL, 'intact', 'changed');
     END IF;

@@ -1,4 +1,5 @@
--- What a trigger calls when its slot lists a pin. These procedures run in the editor's transaction.
+-- What a trigger of 0.3.0 calls when its slot lists a pin. Later ones contain triggers/meet.sql, and call only reject_edit.
+-- These procedures run in the editor's transaction.
 --
 -- Under a trigger, an alias gets the strongest lock that any statement asks of it, so reads and writes use different
 -- aliases. MariaDB's innodb_snapshot_isolation would fail each locking read of a row that is newer than the snapshot;

@@ -1,11 +1,12 @@
 -- Fenced tables: a row may be inserted, or given another fence, only under a live and intact pin.
--- coordinator/cli/guard/mysql_fence.c writes their triggers, which call admit_fence.
+-- coordinator/cli/guard/mysql_fence.c writes their triggers, around triggers/fence.sql.
 
 CREATE TABLE IF NOT EXISTS lease_guard.fenced_table (
   table_schema varchar(64),
   table_name   varchar(64),
   column_name  varchar(64) NOT NULL,
   triggers     varchar(64) NOT NULL COMMENT 'their name without the event',
+  annex        varchar(9) NOT NULL COMMENT 'see annexes.sql',
   PRIMARY KEY (table_schema, table_name)
 ) ENGINE = InnoDB //
 
@@ -16,13 +17,14 @@ SELECT CONCAT(table_schema, '.', table_name) AS table_name, column_name, true AS
 -- Comes before the triggers, so that runs pin by the time that the table refuses rows. Raises LE020 on an unsafe server.
 DROP PROCEDURE IF EXISTS lease_guard.add_fenced_table //
 CREATE PROCEDURE lease_guard.add_fenced_table(p_schema varchar(64), p_table varchar(64), p_column varchar(64),
-                                              p_triggers varchar(64)) SQL SECURITY INVOKER
+                                              p_triggers varchar(64), p_annex varchar(9)) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_cause text;
 
   CALL find_server_fault(v_cause);
   CALL refuse(v_cause);
-  REPLACE INTO fenced_table VALUES (p_schema, p_table, p_column, p_triggers);
+  CALL add_annex(p_annex);
+  REPLACE INTO fenced_table VALUES (p_schema, p_table, p_column, p_triggers, p_annex);
 END //
 
 -- Follows the triggers, which are created only if none has their name.
@@ -44,76 +46,23 @@ DROP PROCEDURE IF EXISTS lease_guard.forget_fenced_table //
 CREATE PROCEDURE lease_guard.forget_fenced_table(p_schema varchar(64), p_table varchar(64)) SQL SECURITY INVOKER
   DELETE FROM fenced_table WHERE table_schema = p_schema AND table_name = p_table //
 
--- verify for a trigger, which may neither set a savepoint nor roll back. It raises the same errors and takes the same
--- locks. The expiry is judged by the real time, because a statement's clock stands still and a session can set it.
-DROP PROCEDURE IF EXISTS lease_guard.admit_fence //
-CREATE PROCEDURE lease_guard.admit_fence(p_fence bigint, p_database varchar(64)) SQL SECURITY INVOKER
-this: BEGIN
-  DECLARE v_pin bigint DEFAULT IF(p_fence < 9007199254740992, p_fence, -1);
-  DECLARE v_claim_id, v_state, v_detail, v_digest text;
-  DECLARE v_zone varchar(64) DEFAULT @@time_zone;
-  DECLARE v_now, v_until datetime(6);
-  DECLARE v_message varchar(128);
-  DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
-
-  -- The clients' test kits pin nothing.
-  IF @lease_guard_test_kit = 1 AND p_fence > 0 THEN LEAVE this; END IF;
-  CALL find_pin(v_pin, NULL, p_database);
-  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-  SELECT p.claim_id INTO v_claim_id FROM pin p WHERE p.fence = v_pin;
-  CALL read_verdict(v_pin, v_claim_id, v_state, v_detail, v_digest);
-  IF p_fence IS NULL THEN
-    SET v_detail = 'a row of a fenced table has no fence';
-  ELSEIF v_claim_id IS NULL THEN
-    SET v_detail = 'its run has ended, or the client does not name this database';
-  ELSEIF v_state = 'intact' AND v_digest IS NULL THEN
-    SET v_state = 'incomplete', v_detail = 'the pin was not sealed when this transaction began';
-  ELSEIF v_state = 'intact' THEN
-    SET v_state = 'lost';
-    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-    SELECT locked.state, locked.detail INTO v_state, v_detail FROM verdict locked
-     WHERE locked.fence = v_pin LOCK IN SHARE MODE;
-    SET time_zone = '+00:00';
-    SET v_now = SYSDATE(6);
-    SET time_zone = v_zone;
-    /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-    SELECT t.until INTO v_until FROM term t FORCE INDEX (PRIMARY)
-     WHERE t.fence = v_pin AND t.until > v_now LIMIT 1 LOCK IN SHARE MODE;
-    IF v_state = 'intact' AND (v_until < '9999-01-01') IS NOT TRUE THEN
-      -- An ending that this transaction has held up is newer than its snapshot, and is why the renewals stopped.
-      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-      SELECT COALESCE(latest.ending, 'expired'), IF(latest.ending IS NULL, 'the pin was not extended in time', NULL)
-        INTO v_state, v_detail FROM pin latest WHERE latest.fence = v_pin LOCK IN SHARE MODE;
-    ELSEIF v_state = 'intact' THEN
-      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-      SELECT MAX(e.detail) INTO v_detail
-        FROM (SELECT l.detail FROM late_edit l WHERE l.no > 64 * v_pin ORDER BY l.no LIMIT 63 LOCK IN SHARE MODE) e;
-      SET v_state = IF(v_detail IS NULL, 'intact', 'changed');
-    END IF;
-  END IF;
-  IF v_state <> 'intact' THEN
-    SET v_message = LEFT(CONCAT(v_state, ': ', CONCAT_WS(', ', CONCAT('fence ', p_fence), v_detail)), 128);
-    SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_message;
-  END IF;
-  CALL outlast_prepare(v_pin);
-END //
-
 -- For leasectl: with p_lists the lines of `guard ls`, and otherwise the findings, in the columns of check_guards.
 -- It runs as its definer, which can see the triggers.
 DROP PROCEDURE IF EXISTS lease_guard.report_fenced_tables //
 CREATE PROCEDURE lease_guard.report_fenced_tables(p_schema varchar(64), p_lists boolean)
 BEGIN
   DECLARE v_schema, v_table, v_column, v_triggers varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin;
+  DECLARE v_annex varchar(9);
   DECLARE v_name, v_engine, v_finding text;
   DECLARE v_trigger_count, v_has_column int;
   DECLARE fenced CURSOR FOR
-    SELECT table_schema, table_name, column_name, triggers FROM fenced_table
+    SELECT table_schema, table_name, column_name, triggers, annex FROM fenced_table
      WHERE p_schema IS NULL OR table_schema = p_schema ORDER BY 1, 2;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
   OPEN fenced;
   LOOP
-    FETCH fenced INTO v_schema, v_table, v_column, v_triggers;
+    FETCH fenced INTO v_schema, v_table, v_column, v_triggers, v_annex;
     SELECT MAX(engine) INTO v_engine FROM information_schema.tables WHERE table_schema = v_schema AND table_name = v_table;
     SELECT COUNT(*) INTO v_trigger_count FROM information_schema.triggers
      WHERE event_object_schema = v_schema AND event_object_table = v_table
@@ -131,6 +80,10 @@ BEGIN
     ELSEIF v_engine IS NULL THEN
       SELECT NULL, v_name, 'fence_table_dropped', 'false', v_finding,
              'run ''leasectl guard remove --fenced'' with this name; after a rename, also fence the new name';
+    ELSEIF v_finding IS NULL AND EXISTS (SELECT 1 FROM home WHERE table_schema = v_schema AND annex <> v_annex) THEN
+      SELECT NULL, v_name, 'fence_apart', 'false',
+             'it was fenced from another database than a guard, whose edits after an expiry do not wait for its open rows',
+             'between runs, repeat each ''leasectl guard add'' and ''fence'' of this database with --take-over';
     ELSEIF v_finding IS NOT NULL THEN
       SELECT NULL, v_name, 'fence_not_checked', 'false', v_finding,
              IF(v_engine = 'InnoDB', 'run ''leasectl guard fence'' again, with the present names',

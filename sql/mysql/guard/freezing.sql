@@ -10,7 +10,7 @@ BEGIN
   DECLARE v_slots text;
 
   IF p_slots = '*' THEN
-    SELECT GROUP_CONCAT(no) INTO v_slots FROM slot WHERE type = CAST(p_type AS BINARY);
+    CALL list_slots(p_type, 'true', v_slots);
   ELSE
     SELECT CONCAT('[', CONCAT_WS(',', MAX(slots), p_slots), ']') INTO v_slots
       FROM pending_slots WHERE fence = p_fence AND type = p_type;
@@ -26,12 +26,19 @@ CREATE PROCEDURE lease_guard.store_keys(p_fence bigint, p_type varchar(64), p_ke
                                         INOUT io_stored bigint) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_added bigint;
-  DECLARE EXIT HANDLER FOR 1205, 1213 SIGNAL SQLSTATE 'LE023';
-
-  SET @lease_guard_sql = CONCAT(
-    'INSERT IGNORE INTO pinned_key SELECT ', p_fence, ', UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)),',
+  DECLARE v_annex text;
+  DECLARE v_rows_sql mediumtext DEFAULT CONCAT(
+    ' SELECT ', p_fence, ', UNHEX(LEFT(SHA2(CONCAT(''', p_type, '/'', s.k), 256), 32)),',
     ' CONCAT(''', SUBSTRING_INDEX(p_type, '@', 1), '/'', s.id), ', p_is_root,
     ' FROM (', p_keys_sql, ') s WHERE s.k IS NOT NULL');
+  DECLARE EXIT HANDLER FOR 1205, 1213 SIGNAL SQLSTATE 'LE023';
+
+  CALL read_annex(p_type, v_annex);
+  IF p_is_root AND v_annex <> '' THEN   -- for rivals and reports
+    CALL run_sql(CONCAT('INSERT IGNORE INTO pinned_key', v_rows_sql));
+    SET io_stored = io_stored + COALESCE(JSON_LENGTH(@lease_guard_ids), 0);
+  END IF;
+  SET @lease_guard_sql = CONCAT('INSERT IGNORE INTO pinned_key', v_annex, v_rows_sql);
   PREPARE lease_guard_statement FROM @lease_guard_sql;
   EXECUTE lease_guard_statement;
   SET v_added = ROW_COUNT();
@@ -45,23 +52,29 @@ BEGIN
   END IF;
 END //
 
--- The keys of a part's related rows, as they are linked now. Its ids are in @lease_guard_ids.
+-- The keys of a part's related rows, as they are linked now. Its ids are in @lease_guard_ids. Under a pin of the whole table
+-- a key names a guarded row too, if the joins begin at those.
 DROP PROCEDURE IF EXISTS lease_guard.store_related_keys //
 CREATE PROCEDURE lease_guard.store_related_keys(p_fence bigint, p_type varchar(64), p_is_whole boolean,
                                                 INOUT io_stored bigint) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_parent int;
-  DECLARE v_columns_sql, v_rows_sql mediumtext;
+  DECLARE v_id_sql text DEFAULT (SELECT id_sql FROM guard WHERE type = p_type);
+  DECLARE v_key_sql, v_roots_sql, v_rows_sql mediumtext;
   DECLARE nodes CURSOR FOR
-    SELECT n.parent, CONCAT('SELECT ', n.key_sql, ' AS k, ', IF(p_is_whole, '''*''', 'j.id'), ' AS id FROM ') FROM node n
+    SELECT n.parent, n.key_sql FROM node n
      WHERE n.type = p_type AND n.no > 0 AND n.key_sql IS NOT NULL AND NOT (p_is_whole AND n.is_owned) ORDER BY n.no;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
+  CALL build_rows_sql(p_type, 0, p_is_whole, v_roots_sql);
   OPEN nodes;
   LOOP
-    FETCH nodes INTO v_parent, v_columns_sql;
+    FETCH nodes INTO v_parent, v_key_sql;
     CALL build_rows_sql(p_type, v_parent, p_is_whole, v_rows_sql);
-    CALL store_keys(p_fence, p_type, CONCAT(v_columns_sql, v_rows_sql), false, io_stored);
+    CALL store_keys(p_fence, p_type, CONCAT(
+      'SELECT ', v_key_sql, ' AS k, ',
+      CASE WHEN NOT p_is_whole THEN 'j.id' WHEN LOCATE(v_roots_sql, v_rows_sql) = 1 THEN v_id_sql ELSE '''*''' END,
+      ' AS id FROM ', v_rows_sql), false, io_stored);
     COMMIT AND CHAIN;
   END LOOP;
 END //

@@ -41,6 +41,16 @@ BEGIN
     SET o_code = 'trigger_replaced', o_finding = 'another login has created a trigger again, as in a restore';
   END IF;
 
+  IF o_code IS NULL THEN
+    BEGIN
+      DECLARE EXIT HANDLER FOR 1142
+        SET o_code = 'definer_denied', o_finding = CONCAT(CURRENT_USER(), ', which the guard runs as, cannot read the table');
+      DECLARE EXIT HANDLER FOR 1146, 1205 BEGIN END;
+      CALL run_sql(CONCAT('SELECT COUNT(*) INTO @lease_guard_found FROM `', REPLACE(p_schema, '`', '``'), '`.`',
+                          REPLACE(p_table, '`', '``'), '` WHERE false'));
+    END;
+  END IF;
+
   -- The same kinds as in queries/columns.sql.
   SELECT JSON_OBJECTAGG(HEX(column_name), CASE
            WHEN collation_name IS NOT NULL THEN CONCAT('text ', collation_name)
@@ -65,21 +75,24 @@ END //
 DROP PROCEDURE IF EXISTS lease_guard.find_damage //
 CREATE PROCEDURE lease_guard.find_damage(p_type varchar(64), OUT o_table text, OUT o_code text, OUT o_finding text)
 BEGIN
-  DECLARE v_schema, v_table, v_triggers, v_names, v_kinds, v_probe text;
+  DECLARE v_schema, v_table, v_triggers, v_names, v_kinds, v_probe, v_last_slot text;
   DECLARE v_trigger_count int;
   DECLARE v_definer text DEFAULT (SELECT definer FROM home WHERE type = p_type);
-  DECLARE v_is_complete boolean;
   DECLARE nodes CURSOR FOR
     SELECT n.table_schema, n.table_name, n.triggers, n.column_names, n.column_kinds, COALESCE(r.trigger_count, 3)
       FROM node n LEFT JOIN node_rule r ON r.type = n.type AND r.no = n.no WHERE n.type = p_type ORDER BY n.no;
   DECLARE EXIT HANDLER FOR NOT FOUND SET o_table = NULL;
 
   CALL find_server_fault(o_finding);
-  SELECT EXISTS (SELECT 1 FROM guard WHERE type = p_type AND definition IS NOT NULL)
-         AND EXISTS (SELECT 1 FROM slot WHERE type = CAST(p_type AS BINARY) AND no = 4096) INTO v_is_complete;
+  IF EXISTS (SELECT 1 FROM guard WHERE type = p_type AND definition IS NOT NULL) THEN
+    BEGIN
+      DECLARE EXIT HANDLER FOR 1146 BEGIN END;
+      CALL list_slots(p_type, 'no = 4096', v_last_slot);
+    END;
+  END IF;
   IF o_finding IS NOT NULL THEN
     SET o_code = 'unsafe_server';
-  ELSEIF NOT v_is_complete THEN
+  ELSEIF v_last_slot IS NULL THEN
     SET o_code = 'incomplete', o_finding = 'adding or removing the guard was not completed';
   ELSE
     BEGIN
@@ -120,7 +133,8 @@ BEGIN
       SELECT v_type, v_table, v_code, 'true', v_finding,
              CASE v_code WHEN 'unsafe_server' THEN 'use a single primary with row-based logging'
                          WHEN 'not_innodb' THEN CONCAT('ALTER TABLE ', v_table, ' ENGINE = InnoDB')
-                         WHEN 'definer_denied' THEN 'grant it ALL on lease_guard.*, or run ''leasectl guard add'' again'
+                         WHEN 'definer_denied' THEN
+                           'grant it SELECT on the tables and ALL on lease_guard.*, or run ''leasectl guard add'' with --take-over'
                          ELSE 'run ''leasectl guard add'' again, with the present names' END;
     ELSE
       CALL find_bypass(v_key, v_table, v_finding);

@@ -6,9 +6,9 @@ CREATE PROCEDURE lease_guard.read_server(OUT o_server varchar(64)) SQL SECURITY 
 
 -- A plain read. The state is `lost` unless this server has opened the pin for this grant. A server whose crash can lose
 -- commits must also not have started since: the high bits of UUID_SHORT() are the time of its start.
-DROP PROCEDURE IF EXISTS lease_guard.read_verdict //
-CREATE PROCEDURE lease_guard.read_verdict(p_fence bigint, p_claim_id text, OUT o_state text, OUT o_detail text,
-                                          OUT o_digest text) SQL SECURITY INVOKER
+DROP PROCEDURE IF EXISTS lease_guard.read_shared_verdict //
+CREATE PROCEDURE lease_guard.read_shared_verdict(p_fence bigint, p_claim_id text, OUT o_state text, OUT o_detail text,
+                                                 OUT o_digest text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_server, v_start varchar(64);
   DECLARE v_late_edit text;
@@ -31,6 +31,20 @@ BEGIN
   END IF;
 END //
 
+-- The same, with the late edits of the pin's annexes.
+DROP PROCEDURE IF EXISTS lease_guard.read_verdict //
+CREATE PROCEDURE lease_guard.read_verdict(p_fence bigint, p_claim_id text, OUT o_state text, OUT o_detail text,
+                                          OUT o_digest text) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_late_edit text;
+
+  CALL read_shared_verdict(p_fence, p_claim_id, o_state, o_detail, o_digest);
+  IF NOT (o_state = 'lost' AND o_detail <=> 'this server has no such pin') THEN
+    CALL find_late_edit(p_fence, false, v_late_edit);
+    SET o_state = IF(v_late_edit IS NULL, o_state, 'changed'), o_detail = COALESCE(v_late_edit, o_detail);
+  END IF;
+END //
+
 -- Gives a final state to those of the comma-separated pins that are intact. It does not wait, because the caller holds
 -- locks that other pins need, and a result's transaction may hold a verdict for long.
 DROP PROCEDURE IF EXISTS lease_guard.end_pins //
@@ -47,20 +61,8 @@ BEGIN
     END IF;
     UPDATE verdict SET state = p_state, detail = p_detail, ended_at = UTC_TIMESTAMP(6)
      WHERE fence = v_fence AND state = 'intact';
+    CALL copy_verdict(v_fence);
   END WHILE;
-END //
-
-DROP PROCEDURE IF EXISTS lease_guard.add_term //
-CREATE PROCEDURE lease_guard.add_term(p_fence bigint, p_until datetime(6)) SQL SECURITY INVOKER
-BEGIN
-  DECLARE v_is_locked boolean;
-
-  INSERT IGNORE INTO term (fence, until, run, holder)
-  SELECT fence, p_until, LEFT(CONVERT(run USING utf8mb4), 100), LEFT(holder, 100) FROM pin WHERE fence = p_fence;
-  SELECT COUNT(*) INTO v_is_locked FROM term WHERE fence = p_fence AND until = '1000-01-01' FOR UPDATE SKIP LOCKED;
-  IF v_is_locked THEN
-    UPDATE term SET latest = p_until WHERE fence = p_fence AND until = '1000-01-01';
-  END IF;
 END //
 
 -- Outcomes: stale, intact. Supersedes the run's earlier pins. Locks: the floor, their verdicts.
@@ -72,8 +74,18 @@ BEGIN
   DECLARE v_floor bigint;
   DECLARE v_pin bigint DEFAULT p_fence;
   DECLARE v_home varchar(64);
-  DECLARE v_state, v_detail, v_digest, v_earlier, v_server text;
+  DECLARE v_state, v_detail, v_digest, v_earlier, v_server, v_annexes text;
+  DECLARE v_is_locked boolean;
 
+  -- All databases need the floor, so it must not wait for its own annex while it has that.
+  CALL read_home(v_home);
+  SELECT GROUP_CONCAT(a.annex, ',' SEPARATOR '') INTO v_annexes
+    FROM (SELECT annex FROM home WHERE table_schema = v_home
+          UNION SELECT annex FROM fenced_table WHERE table_schema = v_home) a;
+  CALL find_table_lock(v_annexes, v_is_locked);
+  IF v_is_locked THEN
+    SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'a guarded or fenced table is locked';
+  END IF;
   SELECT fence INTO v_floor FROM fence_floor WHERE singleton = true FOR UPDATE;
   IF v_floor IS NULL THEN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_guard.fence_floor is empty: run leasectl guard add again';
@@ -81,7 +93,6 @@ BEGIN
   CALL find_pin(v_pin, p_claim_id, NULL);
   CALL read_verdict(v_pin, p_claim_id, v_state, v_detail, v_digest);
   IF v_state <> 'intact' THEN
-    CALL read_home(v_home);
     CALL number_pin(p_fence, p_claim_id, p_run, v_home, v_pin, o_detail);
   END IF;
   SET o_outcome = IF(o_detail IS NULL, 'intact', 'stale');
@@ -94,15 +105,16 @@ BEGIN
     IF @@innodb_flush_log_at_trx_commit NOT IN (1, 3) OR @@log_bin AND @@sync_binlog <> 1 THEN
       SET v_server = CONCAT(v_server, '@', UUID_SHORT() >> 24);
     END IF;
-    INSERT INTO pin_home VALUES (v_pin, v_home);
+    INSERT INTO pin_home VALUES (v_pin, v_home, '');
     INSERT INTO pin VALUES (v_pin, LOWER(p_claim_id), p_run, p_holder, v_server, NULL);
     INSERT INTO verdict (fence, state) VALUES (v_pin, 'intact');
     INSERT INTO late_edit (no)
     SELECT 64 * v_pin + j.ord - 1
       FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', 63), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j;
     INSERT INTO term (fence, until) VALUES (v_pin, '1000-01-01'), (v_pin, '9999-12-31');
-    CALL add_term(v_pin, v_until);
+    CALL add_terms(v_pin, v_until, ',');
     INSERT INTO pinned_key VALUES (v_pin, REPEAT(0x00, 16), NULL, false), (v_pin, REPEAT(0xFF, 16), NULL, false);
+    CALL enter_fenced_annexes(v_pin, v_home);
   END IF;
 END //
 
@@ -127,42 +139,10 @@ this: BEGIN
     CALL record_witnesses(p_fence);
     CALL compute_digest(p_fence, v_digest);
     UPDATE verdict SET digest = v_digest WHERE fence = p_fence AND digest IS NULL;
+    CALL copy_verdict(p_fence);
     CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
   END IF;
   SET o_detail = IF(o_outcome = 'intact', v_digest, o_detail);
-END //
-
--- Outcomes: a final state, intact. An expired pin continues if nothing was edited meanwhile. Locks: none that a
--- rejected edit or a result's transaction holds.
-DROP PROCEDURE IF EXISTS lease_guard.renew //
-CREATE PROCEDURE lease_guard.renew(p_fence bigint, p_claim_id text, p_ttl_ms bigint, OUT o_outcome text,
-                                   OUT o_detail text) SQL SECURITY INVOKER
-BEGIN
-  DECLARE v_wanted datetime(6) DEFAULT UTC_TIMESTAMP(6) + INTERVAL p_ttl_ms * 1000 MICROSECOND;
-  DECLARE v_until, v_oldest datetime(6);
-  DECLARE v_digest text;
-  DECLARE v_is_locked boolean;
-  DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
-
-  CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
-  SELECT MAX(until) INTO v_until FROM term WHERE fence = p_fence AND until < '9999-01-01';
-  IF o_outcome = 'intact' AND v_until <= UTC_TIMESTAMP(6) THEN
-    SELECT COUNT(*) = 64 INTO v_is_locked FROM late_edit WHERE no BETWEEN 64 * p_fence AND 64 * p_fence + 63
-       /*!80000 FOR SHARE */ /*M! LOCK IN SHARE MODE */ SKIP LOCKED;
-    IF NOT v_is_locked THEN
-      SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'the pin has expired, and an admitted edit is still open';
-    END IF;
-    CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
-  END IF;
-  IF o_outcome = 'intact' AND v_wanted > v_until THEN
-    CALL add_term(p_fence, v_wanted);
-    SELECT until INTO v_oldest FROM term
-     WHERE fence = p_fence AND until BETWEEN '1000-01-02' AND UTC_TIMESTAMP(6) - INTERVAL 1 MINUTE
-     ORDER BY until LIMIT 1 FOR UPDATE SKIP LOCKED;
-    IF v_oldest IS NOT NULL THEN
-      DELETE FROM term WHERE fence = p_fence AND until = v_oldest;
-    END IF;
-  END IF;
 END //
 
 -- Locks a verdict in order to end the pin. If a transaction is in the way, it first commits the ending, so that no later
@@ -171,14 +151,19 @@ DROP PROCEDURE IF EXISTS lease_guard.lock_verdict //
 CREATE PROCEDURE lease_guard.lock_verdict(p_fence bigint, p_ending text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_is_locked boolean;
+  DECLARE v_annexes, v_none text;
 
   CALL try_verdict(p_fence, v_is_locked);
   IF NOT v_is_locked THEN
     UPDATE pin SET ending = IF(ending = 'revoked', ending, p_ending) WHERE fence = p_fence;
+    CALL lock_annexes(p_fence, v_annexes);
+    CALL run_in_annexes(v_annexes, p_fence,
+      'UPDATE pin p STRAIGHT_JOIN pin^ c ON c.fence = p.fence SET c.ending = p.ending WHERE p.fence = ?', v_none);
     COMMIT AND CHAIN;
     BEGIN
       DECLARE EXIT HANDLER FOR 1205, 1213 SET v_is_locked = false;
-      SELECT COUNT(state) INTO v_is_locked FROM verdict WHERE fence = p_fence FOR UPDATE;
+      CALL run_in_annexes(CONCAT(',', v_annexes), p_fence,
+        'SELECT COUNT(state) INTO @lease_guard_found FROM verdict^ WHERE fence = ? FOR UPDATE', v_none);
       CALL try_verdict(p_fence, v_is_locked);
     END;
   END IF;
@@ -210,6 +195,7 @@ BEGIN
            detail = IF(v_digest IS NULL, 'the pin was closed before it was sealed', v_change),
            ended_at = UTC_TIMESTAMP(6)
      WHERE fence = p_fence AND state = 'intact';
+    CALL copy_verdict(p_fence);
     CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
   END IF;
   SET o_outcome = IF(o_outcome = 'ended', 'unchanged', o_outcome);
@@ -230,4 +216,5 @@ BEGIN
    WHERE fence = v_fence AND state = 'intact';
   SET o_detail = NULLIF(ROW_COUNT(), 0);
   SET o_outcome = IF(o_detail IS NULL, 'none', 'revoked');
+  CALL copy_verdict(v_fence);
 END //

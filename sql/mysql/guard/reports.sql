@@ -23,9 +23,8 @@ DROP PROCEDURE IF EXISTS lease_guard.find_open_results //
 CREATE PROCEDURE lease_guard.find_open_results(p_type text, p_id text)
 BEGIN
   DECLARE v_fence bigint DEFAULT 0;
-  DECLARE v_free int;
   DECLARE v_type text DEFAULT SUBSTRING_INDEX(p_type, '@', 1);
-  DECLARE v_key, v_cause, v_session, v_remedy text;
+  DECLARE v_key, v_cause, v_annexes, v_locked, v_session, v_remedy text;
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
 
   pins: LOOP
@@ -38,12 +37,14 @@ BEGIN
             OR EXISTS (SELECT 1 FROM pinned_type t WHERE t.fence = p.fence AND t.type = v_key)
                AND (p_id = '*' OR EXISTS (SELECT 1 FROM pinned_key k WHERE k.fence = p.fence AND k.is_root
                                              AND k.resource IN (CONCAT(v_type, '/', p_id), CONCAT(v_type, '/*')))));
-    SELECT COUNT(*) INTO v_free
-      FROM (SELECT no FROM late_edit WHERE no BETWEEN 64 * v_fence + 1 AND 64 * v_fence + 63 LIMIT 1 FOR UPDATE SKIP LOCKED) e;
+    SELECT CONCAT(',', COALESCE(MAX(annexes), '')) INTO v_annexes FROM pin_home WHERE fence = v_fence;
+    CALL run_in_annexes(IF(v_fence IS NULL, '', v_annexes), v_fence, CONCAT(
+      'SELECT NULLIF(COUNT(*), 1) INTO @lease_guard_found FROM (SELECT no FROM late_edit^',
+      ' WHERE no BETWEEN 64 * ? + 1 AND 64 * ? + 63 LIMIT 1 FOR UPDATE SKIP LOCKED) e'), v_locked);
     COMMIT;
     IF v_fence IS NULL THEN
       LEAVE pins;
-    ELSEIF v_free = 0 THEN
+    ELSEIF v_locked IS NOT NULL THEN
       CALL name_verifier(v_session, v_remedy);
       SELECT p.run, p.holder, p.fence % 9007199254740992 AS fence, v_session, v_remedy FROM intact_pins p WHERE p.fence = v_fence;
     END IF;
@@ -55,13 +56,25 @@ DROP PROCEDURE IF EXISTS lease_guard.find_late_edits //
 CREATE PROCEDURE lease_guard.find_late_edits(p_run varbinary(1300))
 BEGIN
   DECLARE v_home varchar(64);
+  DECLARE v_fence bigint;
+  DECLARE v_annexes text;
+  DECLARE v_sql mediumtext;
+  DECLARE own CURSOR FOR
+    SELECT p.fence, CONCAT(',', COALESCE(h.annexes, '')) FROM pin p LEFT JOIN pin_home h ON h.fence = p.fence
+     WHERE p.run = p_run AND (h.home <> v_home) IS NOT TRUE ORDER BY p.fence DESC LIMIT 20;
+  DECLARE EXIT HANDLER FOR NOT FOUND CALL run_sql(COALESCE(CONCAT(v_sql, ' LIMIT 20'), 'DO 0'));
 
   CALL read_home(v_home);
-  WITH own AS (SELECT p.fence FROM pin p LEFT JOIN pin_home h ON h.fence = p.fence
-                WHERE p.run = p_run AND (h.home <> v_home) IS NOT TRUE)
-  SELECT e.detail FROM own p JOIN late_edit e ON e.no BETWEEN 64 * p.fence AND 64 * p.fence + 63
-   WHERE e.detail IS NOT NULL
-  UNION
-  SELECT v.detail FROM own p JOIN verdict v ON v.fence = p.fence WHERE v.state = 'changed' AND v.detail IS NOT NULL
-  LIMIT 20;
+  OPEN own;
+  LOOP
+    FETCH own INTO v_fence, v_annexes;
+    WHILE v_annexes <> '' DO
+      SET v_sql = CONCAT_WS(' UNION ', v_sql, CONCAT(
+            'SELECT detail FROM late_edit', SUBSTRING_INDEX(v_annexes, ',', 1), ' WHERE detail IS NOT NULL',
+            ' AND no BETWEEN ', 64 * v_fence, ' AND ', 64 * v_fence + 63)),
+          v_annexes = SUBSTRING(v_annexes, LOCATE(',', v_annexes) + 1);
+    END WHILE;
+    SET v_sql = CONCAT(v_sql, ' UNION SELECT detail FROM verdict WHERE state = ''changed'' AND detail IS NOT NULL',
+                       ' AND fence = ', v_fence);
+  END LOOP;
 END //

@@ -90,7 +90,7 @@ this: BEGIN
   DECLARE v_is_whole boolean DEFAULT p_ids IS NULL;
   DECLARE v_is_done, v_is_begun, v_defers boolean;
   DECLARE v_higher bigint;
-  DECLARE v_type, v_digest, v_id_sql, v_table, v_code text;
+  DECLARE v_type, v_digest, v_id_sql, v_table, v_code, v_annex text;
   DECLARE v_keys_sql, v_digest_sql mediumtext;
 
   CALL read_verdict(p_fence, p_claim_id, o_outcome, o_detail, v_digest);
@@ -135,6 +135,8 @@ this: BEGIN
     LEAVE this;
   END IF;
 
+  CALL read_annex(v_type, v_annex);
+  CALL enter_annex(p_fence, v_annex);
   INSERT INTO pinned_type VALUES (p_fence, v_type, v_is_whole, false)
   ON DUPLICATE KEY UPDATE is_whole = is_whole OR v_is_whole;
   INSERT IGNORE INTO part VALUES (p_fence, v_hash, v_type, p_ids, UTC_TIMESTAMP(6), NULL);

@@ -40,9 +40,18 @@ BEGIN
   COMMIT;
 END //
 
+DROP PROCEDURE IF EXISTS lease_guard.delete_slots //
+CREATE PROCEDURE lease_guard.delete_slots(p_key varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_annex text;
+
+  CALL read_annex(p_key, v_annex);
+  CALL run_sql(CONCAT('DELETE FROM slot', v_annex, ' WHERE type = ', QUOTE(p_key)));
+END //
+
 -- Comes before the triggers. The type stays listed throughout, so that no run begins without its guard.
 DROP PROCEDURE IF EXISTS lease_guard.begin_guard //
-CREATE PROCEDURE lease_guard.begin_guard(p_key varchar(64), p_schema varchar(64), p_table varchar(64))
+CREATE PROCEDURE lease_guard.begin_guard(p_key varchar(64), p_schema varchar(64), p_table varchar(64), p_annex varchar(9))
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_type varchar(64) DEFAULT SUBSTRING_INDEX(p_key, '@', 1);
@@ -51,10 +60,14 @@ BEGIN
   CALL find_server_fault(v_cause);
   CALL refuse(v_cause);
   CALL refuse(IF(p_schema IS NULL, 'no database is selected', NULL));
+  CALL add_annex(p_annex);
   CALL suspend_guard(v_type, p_schema);
   START TRANSACTION;
+  IF EXISTS (SELECT 1 FROM home WHERE type = p_key AND annex <> p_annex) THEN
+    CALL delete_slots(p_key);
+  END IF;
   INSERT IGNORE INTO guard (type) VALUES (p_key);
-  REPLACE INTO home VALUES (p_key, p_schema, p_table, CURRENT_USER());
+  REPLACE INTO home VALUES (p_key, p_schema, p_table, CURRENT_USER(), p_annex);
   CALL forget_guard(v_type, p_schema, p_key);
 END //
 
@@ -80,7 +93,7 @@ CREATE PROCEDURE lease_guard.complete_guard(p_type varchar(64), p_definition cha
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_no int DEFAULT 0;
-  DECLARE v_table, v_code, v_finding text;
+  DECLARE v_table, v_code, v_finding, v_annex, v_last_slot text;
 
   UPDATE node SET joins_sql = '' WHERE type = p_type AND no = 0;
   REPEAT
@@ -90,13 +103,14 @@ BEGIN
                                 REPLACE(n.table_name, '`', '``'), '` t', n.no, ' ON ', n.on_sql)
      WHERE n.type = p_type AND n.no = v_no;
   UNTIL ROW_COUNT() = 0 END REPEAT;
-  IF NOT EXISTS (SELECT 1 FROM slot WHERE type = CAST(p_type AS BINARY) AND no = 4096) THEN
-    INSERT IGNORE INTO slot
-    SELECT p_type, j.ord - 1, ''
-      FROM JSON_TABLE(CONCAT('[0', REPEAT(',0', 4096), ']'), '$[*]' COLUMNS (ord FOR ORDINALITY)) j;
+  CALL read_annex(p_type, v_annex);
+  CALL list_slots(p_type, 'no = 4096', v_last_slot);
+  IF v_last_slot IS NULL THEN
+    CALL run_sql(CONCAT('INSERT IGNORE INTO slot', v_annex, ' SELECT ', QUOTE(p_type), ', j.ord - 1, '''' FROM JSON_TABLE(',
+                        'CONCAT(''[0'', REPEAT('',0'', 4096), '']''), ''$[*]'' COLUMNS (ord FOR ORDINALITY)) j'));
   END IF;
   CALL run_sql(CONCAT('CREATE OR REPLACE DEFINER = CURRENT_USER SQL SECURITY DEFINER VIEW lease_guard.probe_',
-                      LEFT(SHA2(p_type, 256), 16), ' AS SELECT no FROM lease_guard.slot'));
+                      LEFT(SHA2(p_type, 256), 16), ' AS SELECT no FROM lease_guard.slot', v_annex));
   UPDATE guard SET definition = p_definition, id_sql = p_id_sql WHERE type = p_type;
   COMMIT;
   CALL find_damage(p_type, v_table, v_code, v_finding);
@@ -115,11 +129,11 @@ BEGIN
     SELECT MAX(guard_key) INTO v_key FROM guards
      WHERE type = p_type AND COALESCE(table_schema, p_schema) = p_schema AND NOT guard_key <=> p_kept;
     CALL run_sql(COALESCE(CONCAT('DROP VIEW IF EXISTS lease_guard.probe_', LEFT(SHA2(v_key, 256), 16)), 'DO 0'));
-    DELETE FROM slot WHERE type = CAST(v_key AS BINARY);
+    CALL delete_slots(v_key);
     DELETE FROM guard WHERE type = v_key;
     DELETE FROM home WHERE type = v_key;
   UNTIL v_key IS NULL END REPEAT;
-  DELETE FROM ignored_table WHERE home = p_schema AND type = p_type AND p_kept IS NULL;
+  DELETE FROM ignored_table WHERE home = p_schema AND type = p_type AND (p_kept IS NULL OR unread_key <> '');
   COMMIT;
 END //
 

@@ -38,7 +38,8 @@ CREATE TABLE IF NOT EXISTS lease_guard.home (
   type         varchar(64) PRIMARY KEY,
   table_schema varchar(64) NOT NULL,
   table_name   varchar(64) NOT NULL,
-  definer      varchar(400) COMMENT 'of its triggers; NULL in a guard of 0.3.0'
+  definer      varchar(400) COMMENT 'of its triggers; NULL in a guard of 0.3.0',
+  annex        varchar(9) NOT NULL DEFAULT '' COMMENT 'see annexes.sql'
 ) ENGINE = InnoDB //
 
 -- The guarded table (no 0), and a node for each path to a related table. In the SQL fragments, t<no> is a node's row
@@ -106,7 +107,11 @@ CREATE TABLE IF NOT EXISTS lease_guard.pin (
 -- Databases can serve separate coordinators, whose fences and run names have nothing to do with each other. A pin's home
 -- is the database that its holder connects to. Without one, it competes with all of the server's pins.
 -- If a pin of another home has the fence, a multiple of 2^53 is added to it, in this and all other tables.
-CREATE TABLE IF NOT EXISTS lease_guard.pin_home (fence bigint PRIMARY KEY, home varchar(64)) ENGINE = InnoDB //
+CREATE TABLE IF NOT EXISTS lease_guard.pin_home (
+  fence   bigint PRIMARY KEY,
+  home    varchar(64),
+  annexes text NOT NULL COMMENT 'those with a copy of the pin, each followed by a comma'
+) ENGINE = InnoDB //
 
 CREATE TABLE IF NOT EXISTS lease_guard.home_floor (home varchar(64) PRIMARY KEY, fence bigint NOT NULL)
 ENGINE = InnoDB //

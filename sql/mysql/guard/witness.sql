@@ -5,7 +5,8 @@
 -- A definer that may no longer read the slots fails the guard's probe. In any doubt, the digest decides.
 
 -- A hash of when the pin's tables were last altered, and one of their triggers. The former has only whole seconds, so it
--- includes the columns and foreign keys of a table that was altered about p_since or later.
+-- includes the columns and foreign keys of a table that was altered about p_since or later. MySQL records when an
+-- ALTER TABLE began, so one that outlasts a seal can have the time of the one before; there, every table's are included.
 DROP PROCEDURE IF EXISTS lease_guard.read_catalog //
 CREATE PROCEDURE lease_guard.read_catalog(p_fence bigint, p_since bigint, OUT o_tables char(64), OUT o_triggers char(64))
 SQL SECURITY INVOKER
@@ -24,9 +25,9 @@ BEGIN
     FETCH guarded INTO v_schema, v_table;
     SELECT MAX(UNIX_TIMESTAMP(create_time)), NULL, NULL INTO v_altered, v_columns, v_keys
       FROM information_schema.tables WHERE table_schema = v_schema AND table_name = v_table;
-    IF (v_altered < p_since - 1) IS NOT TRUE THEN
+    IF (v_altered < p_since - 1) IS NOT TRUE /*!80000 OR true */ THEN
       SELECT SUM(CRC32(CONCAT_WS(',', ordinal_position, HEX(column_name), HEX(column_type), HEX(collation_name),
-                                 HEX(is_nullable))))
+                                 HEX(is_nullable), HEX(generation_expression))))
         INTO v_columns FROM information_schema.columns WHERE table_schema = v_schema AND table_name = v_table;
       SELECT SUM(CRC32(CONCAT_WS(',', HEX(constraint_name), HEX(delete_rule), HEX(update_rule)))) INTO v_keys
         FROM information_schema.referential_constraints WHERE constraint_schema = v_schema AND table_name = v_table;

@@ -1,4 +1,4 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 15
+# ctest: LABEL guard,slow TIMEOUT 600 TAKES 30
 """PostgreSQL's planner and MySQL's follow the same links for the same arguments."""
 
 import pytest
@@ -32,6 +32,35 @@ PLANS = {
     "--reference shop --child sale(shop)=shop(id)": "<shop.shop <shop.shop>sale.shop",
     "--child tax": None,
 }
+# The same for the statements of --query, with the columns that they leave open in `sale`.
+OWN = "sale s JOIN line l ON l.sale = s.id"
+QUERIES = {
+    "SELECT about FROM sale WHERE id = 1": ("", "shop, sale"),
+    f"SELECT s.about, l.about FROM {OWN} WHERE s.id = 1": (">line.sale", "shop, sale"),
+    "SELECT s.id FROM sale s, swap w WHERE w.sale1 = s.id": (">swap.sale1", "about, shop, sale"),
+    "SELECT 1 FROM sale s JOIN swap w ON s.id IN (sale1, sale2)": (">swap.sale1 >swap.sale2", "about, shop, sale"),
+    f"SELECT p.about FROM {OWN} JOIN shop p ON p.id = s.shop": (">line.sale <shop.shop", "about, sale"),
+    f"SELECT p.about FROM {OWN} JOIN shop p ON p.id = l.shop": (">line.sale >line.sale<shop.shop", "about, shop, sale"),
+    f"SELECT * FROM {OWN} JOIN shop p ON p.id = l.shop": (">line.sale <shop.shop >line.sale<shop.shop", ""),
+    f"SELECT (SELECT sum(t.about) FROM tax t WHERE t.line = l.id) FROM {OWN}": (
+        ">line.sale >line.sale>tax.line",
+        "about, shop, sale",
+    ),
+    "SELECT g.about FROM sale s JOIN shop p ON p.id = s.shop LEFT JOIN sign AS g ON g.shop = p.id": (
+        "<shop.shop <shop.shop>sign.shop",
+        "about, sale",
+    ),
+    "WITH w AS (SELECT sale2 FROM swap) SELECT count(*) FROM (SELECT id FROM sale) d JOIN w ON w.sale2 = d.id": (
+        ">swap.sale2",
+        "about, shop, sale",
+    ),
+    "SELECT about FROM sale; -- FROM tax\nSELECT 'FROM swap;', about FROM line /* JOIN shop */": (
+        ">line.sale",
+        "shop, sale",
+    ),
+    "SELECT total FROM totals": (">line.sale", "about, shop, sale"),
+    "SELECT s.about, n.about FROM sale s, note n": ("", "shop, sale"),
+}
 NODES = {
     False: "SELECT parent_no, role, table_name, CASE role WHEN 'child' THEN own_columns[1] ELSE parent_columns[1] END"
     " FROM lease.guard_member WHERE no > 0 ORDER BY no",
@@ -41,27 +70,63 @@ NODES = {
 }
 
 
-@pytest.fixture(scope="module", params=["postgres", "mariadb_server"])
+@pytest.fixture(scope="module", params=["postgres", "any_mysql_server"])
 def database(request):
     database = request.getfixturevalue(request.param).create_database()
     for table, columns in TABLES.items():
         keys = [f", {one} int, FOREIGN KEY ({one}) REFERENCES {one.rstrip('12')} (id)" for one in columns.split()]
         database.query(f"CREATE TABLE {table} (id int PRIMARY KEY, about int{''.join(keys)})")
+    database.query(f"CREATE VIEW totals AS SELECT s.id, sum(l.about) AS total FROM {OWN} GROUP BY s.id")
     yield database
     database.drop()
 
 
+@pytest.fixture
+def leasectl(database, build):
+    return leasectl_for(build, database.url() if hasattr(database, "url") else database.uri())
+
+
+def paths_of(database):
+    paths = [""]
+    for parent, role, table, column in database.query(NODES[hasattr(database, "url")]):
+        paths.append(f"{paths[parent]}{'>' if role == 'child' else '<'}{table}.{column}")
+    return sorted(paths[1:])
+
+
 @pytest.mark.parametrize("options", PLANS)
-def test_plan(database, build, options):
-    is_mysql = hasattr(database, "url")
-    leasectl = leasectl_for(build, database.url() if is_mysql else database.uri())
+def test_plan(database, leasectl, options):
     added = leasectl("guard", "add", "sale", "--type", "sale", "--columns", "about", *options.split())
     if PLANS[options] is None:
         added.check(DATA)
         return
     added.check(YES)
-    paths = [""]
-    for parent, role, table, column in database.query(NODES[is_mysql]):
-        paths.append(f"{paths[parent]}{'>' if role == 'child' else '<'}{table}.{column}")
+    paths = paths_of(database)
     leasectl("guard", "remove", "sale").check(YES)
-    assert sorted(paths[1:]) == sorted(PLANS[options].split())
+    assert paths == sorted(PLANS[options].split())
+
+
+@pytest.mark.parametrize("query", QUERIES)
+def test_plan__of_a_query(database, leasectl, tmp_path, query):
+    file = tmp_path / "query.sql"
+    file.write_text(query)
+    lines = leasectl("guard", "add", "sale", "--type", "sale", "--query", str(file), "-o", "json").check(YES).json
+    paths = paths_of(database)
+    findings = [leasectl("guard", "check", *more, "-o", "json").json for more in ([], ["--query", str(file)])]
+    leasectl("guard", "remove", "sale").check(YES)
+    details = [line["detail"] for line in lines if not line["protected"]]
+    editable = "".join(one.removeprefix("UPDATE of ") for one in details if one.startswith("UPDATE of "))
+    assert (paths, editable) == (sorted(QUERIES[query][0].split()), QUERIES[query][1])
+    is_unlinked = "note" in query
+    assert [one["code"] for one in findings[1] if one["code"] != "related_not_guarded"] == [
+        "read_not_guarded"
+    ] * is_unlinked
+    assert any("no guard includes it" in one for one in details) == is_unlinked
+    if "*" not in query.replace("(*)", "").replace("/* JOIN shop */", ""):
+        assert [one for both in findings for one in both if one["code"] == "related_not_guarded"] == []
+
+
+def test_type__that_items_cover_is_not_shown_as_protected(leasectl):
+    shown = [leasectl("guard", *words) for words in (("add", "sale", "--type", "file", "--columns", "about"), ("ls",))]
+    leasectl("guard", "remove", "file").check(YES)
+    for one in shown:
+        assert "PROTECTED" not in one.out and "NOT BY ITEMS" in one.out and "serves only runs" in one.check(YES).err

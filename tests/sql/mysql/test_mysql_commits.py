@@ -76,6 +76,38 @@ def test_changes_without_a_trigger__fail_the_next_commit(shop, ids):
         assert pin.verify(shop.sql) == pin.close() == "changed", change
 
 
+@pytest.mark.parametrize("has_snapshot", [False, True])
+@pytest.mark.parametrize(
+    ("seconds", "change"),
+    [
+        (0, "ALTER TABLE contract MODIFY rate decimal(5, 1)"),
+        (0, f"{CASCADE}; UPDATE payee SET name = 'Anne' WHERE name = 'Ann'"),
+        (9, "ALTER TABLE line DROP amount, ADD amount int"),
+    ],
+)
+def test_migration__that_began_before_the_seal_or_keeps_the_columns_fails_the_next_commit(
+    shop, seconds, change, has_snapshot
+):
+    """MySQL dates a table by the second in which its last ALTER TABLE began, which may be that of the one before."""
+    if shop.database.server.is_mariadb:
+        pytest.skip("MariaDB dates a table by its file")
+    shop.database.script(LABELS + "UPDATE contract SET rate = 70.25")
+    table = change.split()[2]
+    dated = "SELECT UNIX_TIMESTAMP(create_time) FROM information_schema.tables WHERE table_schema = DATABASE()"
+    ((altered,),) = shop.sql(f"{dated} AND table_name = %s", table)
+    shop.pins("SET timestamp = UNIX_TIMESTAMP() + 5")
+    pin, results = shop.pin().take([1]), shop.session()
+    if has_snapshot:
+        results.begin()("SELECT * FROM payout")
+    shop.database.script(f"SET timestamp = {altered + seconds}; {change}")
+    if has_snapshot and pin.verify(results) == "intact":  # then it must still read the values of the seal
+        assert results(
+            "SELECT rate, payee, amount FROM contract, share, line WHERE contract.id + share.id + line.id = 3"
+        ) == [(70.25, "Ann", 100)]
+    results("COMMIT")
+    assert pin.verify(results) == "changed"
+
+
 def test_trigger__that_was_away_for_an_edit_fails_the_next_commit(shop):
     pin = shop.pin().take([1])
     name = next(row[0] for row in shop.sql("SHOW TRIGGERS LIKE 'contract'") if row[1] == "UPDATE")

@@ -4,7 +4,7 @@
 import pymysql
 import pytest
 
-from leasectl import PERMISSION, YES
+from leasectl import NO, PERMISSION, YES
 from mysql_guard import GUARD, leasectl_for, run_client
 
 EDIT = "UPDATE contract SET rate = rate + 1 WHERE id = 1"
@@ -98,3 +98,52 @@ def test_triggers__whose_definer_cannot_use_the_guard_fail_pins_or_edits(bare_sh
     assert (later.open(), later.rows([2]), shop.findings()) == ("intact", "not_guarded", ["definer_denied"])
     shop.guard()
     assert_works(shop)
+
+
+@pytest.mark.parametrize(
+    "damage", ["REVOKE SELECT ON {}.* FROM owner", "REVOKE TRIGGER ON {}.* FROM owner", "DROP USER owner"]
+)
+def test_failing_writes__are_found_and_repaired_by_a_login_that_sees_no_other_account(bare_shop, owner, build, damage):
+    shop, name = bare_shop, bare_shop.database.name
+    shop.database.script(f"""
+        DROP USER IF EXISTS deployer; CREATE USER deployer IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON {name}.* TO deployer;
+        GRANT ALL ON lease_guard.* TO deployer; GRANT ALL ON lease_gate.* TO deployer""")
+    deployer = leasectl_for(build, shop.database.url("deployer", PASSWORD))
+    deployer("guard", "fence", "paid").check(YES)
+    owner("guard", "add", *GUARD).check(YES)
+    before, pin = shop.sql("CHECKSUM TABLE contract, share, paid"), shop.pin().take([1])
+    deployer("guard", "check").check(YES)
+    assert (shop.sql("CHECKSUM TABLE contract, share, paid"), pin.close()) == (before, "unchanged")
+
+    shop.sql(damage.format(name))
+    with pytest.raises(pymysql.MySQLError, match=r"denied|definer"):
+        shop.session()(EDIT)
+    assert "writes fail" in deployer("guard", "check").check(NO).out
+    deployer("guard", "add", *GUARD).check(YES)
+    assert_works(shop)
+
+
+def test_add__leaves_no_trigger_that_fails_writes(bare_shop, owner):
+    """MySQL gives a session the roles of init_connect, and a trigger none of them."""
+    shop, direct = bare_shop, f"SELECT, TRIGGER ON {bare_shop.database.name}.*"
+    if shop.database.server.is_mariadb:
+        pytest.skip("on MariaDB, the installation runs without roles")
+    shop.database.script(f"""
+        DROP ROLE IF EXISTS keeper; CREATE ROLE keeper; GRANT {direct} TO keeper; GRANT keeper TO owner;
+        GRANT UPDATE ON {shop.database.name}.* TO owner; REVOKE TRIGGER ON {shop.database.name}.* FROM owner""")
+    shop.sql("CREATE TABLE other (fence bigint)")
+    shop.leasectl("guard", "fence", "other").check(YES)
+    shop.sql("SET GLOBAL init_connect = 'SET ROLE keeper'")
+    try:
+        for words in (("add", *GUARD), ("fence", "paid")):
+            assert "dropped again" in owner("guard", *words).check(PERMISSION).err
+    finally:
+        shop.sql("SET GLOBAL init_connect = ''")
+    shop.sql(EDIT)
+    shop.sql(SEND)
+
+
+def test_check__runs_no_trigger_of_the_application(shop):
+    shop.sql("CREATE TABLE calls (id int) ENGINE = MyISAM")
+    shop.sql("CREATE TRIGGER noted AFTER UPDATE ON contract FOR EACH ROW INSERT INTO calls VALUES (1)")
+    assert (shop.findings(), shop.sql("SELECT * FROM calls")) == ([], [])

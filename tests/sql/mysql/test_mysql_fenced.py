@@ -27,7 +27,7 @@ LOCK_WAIT_TIMEOUT = 1205
 def fenced(shop):
     shop.sql(TABLE)
     shop.sql(PROCEDURE)
-    shop.leasectl("guard", "fence", "paid").check(YES)
+    shop.leasectl("guard", "fence", "paid", "--replicas-ready").check(YES)
     return shop
 
 

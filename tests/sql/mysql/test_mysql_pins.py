@@ -61,7 +61,7 @@ def test_pin__freezes_its_rows_and_their_relatives_until_it_is_closed(shop):
     assert (pin.verify(shop.sql), pin.close(), pin.close()) == ("intact", "unchanged", "unchanged")
     assert passing(shop) == FROZEN + FROZEN_WITH_THE_TABLE + FREE
     assert pin.verify(shop.sql) == pin.extend() == "ended"
-    assert shop.sql("SELECT * FROM lease_guard.slot WHERE fences <> ''") == []
+    assert shop.sql(f"SELECT * FROM {shop.annexed('slot')} WHERE fences <> ''") == []
 
     whole = shop.pin().take(None)
     assert passing(shop) == FREE
@@ -113,7 +113,7 @@ def test_expiry__admits_edits_and_no_result_commits_after_one(shop):
     shop.sql("UPDATE line SET amount = 100 WHERE id = 2")
     assert late.extend() == late.close() == "changed"
     assert "contract/2 was edited by admin@" in late.detail
-    assert shop.sql("SELECT DISTINCT fences FROM lease_guard.slot WHERE fences <> ''") == [(b"%d," % pin.fence,)]
+    assert shop.sql(f"SELECT DISTINCT fences FROM {shop.annexed('slot')} WHERE fences <> ''") == [(b"%d," % pin.fence,)]
 
     results = shop.session().begin()
     results("INSERT INTO payout (amount) VALUES (1)")
@@ -204,10 +204,12 @@ def test_busy_ending__stops_later_commits_and_keeps_the_rows(shop, state, verdic
     assert (pin.close(), shop.sql.tries(EDIT), pin.verify(shop.sql)) == (verdict, True, state)
 
 
-def test_rejection__under_a_whole_table_names_the_row_if_the_edit_has_its_key(shop):
+def test_rejection__under_a_whole_table_names_the_row_if_the_edit_or_the_pin_has_its_key(shop):
     shop.pin().take(None)
     edits = "INSERT INTO contract (id) VALUES (9)", "DELETE FROM share WHERE id = 2", "DELETE FROM line"
     assert [shop.sql.refusal(edit).split()[0] for edit in edits] == ["contract/9", "contract/2", "contract/*"]
+    for edit in ("UPDATE album SET price = 1 WHERE id = 2", "DELETE FROM track WHERE album_id = 2"):
+        assert shop.sql.refusal(edit).startswith("contract/2 ")
 
 
 def test_listed_columns__of_a_related_table_leave_its_others_editable(bare_shop):
@@ -260,23 +262,14 @@ def test_old_pins__are_purged_behind_a_floor(shop):
         shop.pins(f"SET timestamp = UNIX_TIMESTAMP(SYSDATE()) + {hours} * 3600")
         shop.pins("CALL lease_guard.revoke_pin('nobody')")
         assert abandoned.close() == "lost"
-    for table in (
-        "pin",
-        "verdict",
-        "term",
-        "late_edit",
-        "pinned_type",
-        "part",
-        "pinned_key",
-        "pending_slots",
-        "witness",
-        "slot WHERE fences <> ''",
-    ):
-        assert shop.sql(f"SELECT * FROM lease_guard.{table}") == []
+    copied = ["pin", "pin_home", "verdict", "term", "late_edit", "pinned_key"]
+    shared = [f"lease_guard.{one}" for one in (*copied, "pinned_type", "part", "pending_slots", "witness")]
+    for table in (*shared, *map(shop.annexed, copied), shop.annexed("slot") + " WHERE fences <> ''"):
+        assert shop.sql(f"SELECT * FROM {table}") == []
     assert never.open() == "stale"
 
     live = shop.pin().take([1])
     for minutes in range(1, 30):
         shop.pins(f"SET timestamp = UNIX_TIMESTAMP(SYSDATE()) + 4 * 3600 + {minutes} * 60")
         assert live.extend(120_000) == "intact"
-    assert len(shop.sql("SELECT * FROM lease_guard.term")) <= 8
+    assert all(len(shop.sql(f"SELECT * FROM {table}")) <= 8 for table in ("lease_guard.term", shop.annexed("term")))

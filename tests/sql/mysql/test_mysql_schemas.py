@@ -38,7 +38,7 @@ def test_add__lists_what_is_protected_and_remove_leaves_nothing(bare_shop):
     assert live.run in shop.leasectl("guard", "remove", "contract").check(NO).err
     assert (live.verify(shop.sql), live.close()) == ("intact", "unchanged")
     shop.leasectl("guard", "remove", "contract").check(YES)
-    assert shop.sql("SHOW TRIGGERS") == shop.sql("SELECT * FROM lease_guard.slot") == []
+    assert shop.sql("SHOW TRIGGERS") == shop.sql(f"SELECT * FROM {shop.annexed('slot')}") == []
     assert expired.close() == "changed"
     shop.leasectl("guard", "remove", "contract").check(DATA)
 

@@ -3,6 +3,8 @@
 
 import uuid
 
+import pytest
+
 from leasectl import DATA, YES
 from mysql import MysqlDatabase
 from mysql_fixtures import catch_up, chosen_flavor, follow, running_server
@@ -24,7 +26,7 @@ def test_failover__loses_the_pins_and_a_restart_keeps_them(build):
         database = primary.create_database()
         database.script(SCHEMA)
         shop = Shop(database, build)
-        shop.guard()
+        shop.guard(*GUARD, "--replicas-ready")
         pin, late = shop.pin().take([1]), shop.pin().take([2], ttl_ms=0)
         shop.sql("UPDATE contract SET rate = 50 WHERE id = 2")
         shop.sql("CALL lease_gate.require('r', %s, %s, 'e')", late.fence, late.claim_id)
@@ -61,14 +63,25 @@ def test_restart__loses_the_pins_of_a_server_that_may_have_lost_commits(build):
         assert shop.pin(run=pin.run).take([1]).close() == "unchanged"
 
 
-def test_replica__of_one_database_goes_on(build):
+@pytest.mark.parametrize("filters", ["do-db={}", r"wild-do-table={}.% wild-do-table=lease\_g%.%"])
+def test_filtered_replica__goes_on_and_holds_up_only_the_first_installation(build, filters):
     with running_server(chosen_flavor(), "--log-bin=log", "--binlog-format=ROW", "--server-id=1") as primary:
         shop = Shop(primary.create_database(), build)
-        with running_server(chosen_flavor(), "--server-id=2", f"--replicate-do-db={shop.database.name}") as replica:
+        options = [f"--replicate-{one}" for one in filters.format(shop.database.name).split()]
+        with running_server(chosen_flavor(), "--server-id=2", *options) as replica:
             follow(replica, primary)
-            shop.database.script(SCHEMA)
+            shop.database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
+            eventually(lambda: replica.query("SHOW DATABASES LIKE %s", (shop.database.name,)), 60, "it is connected")
             assert "replicate-wild-do-table" in shop.leasectl("guard", "add", *GUARD, "--dry-run").check(YES).err
-            shop.guard()
+            for words in (("guard", "add", *GUARD), ("guard", "fence", "paid"), ("outbox", "install")):
+                assert "--replicas-ready" in shop.leasectl(*words).check(DATA).err
+            assert shop.sql("SHOW DATABASES LIKE 'lease%'") == shop.sql("SHOW TRIGGERS") == []
+
+            shop.guard(*GUARD, "--replicas-ready")
+            shop.sql("UPDATE lease_guard.version SET version = 1")
+            assert "replicate-wild-do-table" in shop.leasectl("guard", "add", *GUARD).check(YES).err
+            shop.leasectl("guard", "fence", "paid").check(YES)
+            shop.leasectl("outbox", "install").check(YES)
             assert shop.pin().take([1]).close() == "unchanged"
             shop.sql(EDIT)
             shop.sql("CREATE TABLE marker (id int)")

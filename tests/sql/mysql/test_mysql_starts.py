@@ -93,6 +93,8 @@ def test_edit__after_the_expiry_waits_for_a_close_that_is_comparing(shop):
         verdict = pool.submit(pin.close)
         eventually(lambda: shop.sql(running, "%GET_LOCK%"), what="the close computes the digest")
         edit = pool.submit(editor, "UPDATE contract SET rate = 60 WHERE id = 1")
-        eventually(lambda: edit.done() or shop.sql(running, "%JOIN late_edit%"), what="the edit has met the pin")
+        eventually(
+            lambda: edit.done() or shop.sql(running, "%JOIN lease_guard.late_edit%"), what="the edit has met the pin"
+        )
         shop.sql("DO RELEASE_LOCK('digest')")
         assert (verdict.result(), edit.result()) == ("unchanged", [])

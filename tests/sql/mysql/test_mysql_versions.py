@@ -15,4 +15,5 @@ HERE = pathlib.Path(__file__)
 def test_guard_and_gate__behave_as_on_mariadb(version):
     command = [sys.executable, "-m", "pytest", "-qx", "-p", "no:cacheprovider", "--tb=short"]
     environment = dict(os.environ, LEASE_TEST_MYSQL=version)
-    assert subprocess.run([*command, HERE.parent, "--ignore", HERE], env=environment, check=False).returncode == 0
+    command += ["--ignore", HERE, "--ignore", HERE.with_name("test_mysql_debezium.py")]
+    assert subprocess.run([*command, HERE.parent], env=environment, check=False).returncode == 0

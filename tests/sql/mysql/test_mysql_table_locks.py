@@ -1,0 +1,137 @@
+# ctest: LABEL mariadb,slow TIMEOUT 600 TAKES 20
+"""LOCK TABLES also locks what a table's triggers use. That must not reach another database, or end a run."""
+
+import contextlib
+
+import pymysql
+import pytest
+
+from leasectl import YES
+from mysql_guard import GUARD, SCHEMA, Shop, load
+
+EDIT = "UPDATE contract SET rate = rate + 1 WHERE id = {}"
+LATER = "SET timestamp = UNIX_TIMESTAMP() + 3000"
+
+
+def prepare(shop):
+    shop.database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
+    shop.pins("SET @lease_guard_database = DATABASE()")
+    shop.sql("SET lock_wait_timeout = 2")
+    return shop
+
+
+def protect(shop):
+    shop.guard()
+    shop.leasectl("guard", "fence", "paid").check(YES)
+    return shop
+
+
+def take(shop, ids, **options):
+    return shop.pin().take(ids, f"contract@{shop.database.name}", **options)
+
+
+@pytest.fixture
+def shop(empty_shop):
+    return protect(prepare(empty_shop))
+
+
+@pytest.fixture
+def twin(shop, build):
+    database = shop.database.server.create_database()
+    with contextlib.closing(Shop(database, build)) as twin:
+        yield prepare(twin)
+    database.drop()
+
+
+@contextlib.contextmanager
+def locked(shop, table):
+    """MariaDB locks the triggers' tables against others only outside autocommit mode."""
+    locker = shop.session()
+    locker("SET autocommit = 0")
+    locker(f"LOCK TABLES {table} WRITE")
+    try:
+        yield locker
+    finally:
+        locker("COMMIT")
+        locker("UNLOCK TABLES")
+
+
+@pytest.mark.parametrize("table", ["share", "paid"])
+def test_lock__leaves_another_databases_edits_and_runs_alone(shop, twin, table):
+    protect(twin)
+    take(shop, [1], ttl_ms=0)
+    with locked(shop, table):
+        assert twin.sql.tries(EDIT.format(1))
+        pin, late = take(twin, [1]), take(twin, [2], ttl_ms=0)
+        assert (twin.sql.tries(EDIT.format(1)), pin.extend(9_000_000), pin.verify(twin.sql)) == (False, *["intact"] * 2)
+        twin.sql(LATER)
+        assert not twin.sql.tries(EDIT.format(1))
+        twin.sql(f"INSERT INTO paid VALUES ({pin.fence})")
+        twin.sql(EDIT.format(2))
+        assert (pin.close(), late.close()) == ("unchanged", "changed")
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_lock__lets_its_own_databases_run_renew_and_hides_no_edit(shop, is_edited):
+    pin = take(shop, [1])
+    with locked(shop, "contract") as locker:
+        assert locker.refusal(EDIT.format(1)).startswith("contract/1 is in use")
+        assert pin.extend(9_000_000) == "intact"
+    shop.sql(LATER)
+    if is_edited:
+        shop.sql(EDIT.format(1))
+        shop.sql("UPDATE contract SET rate = 70")
+    assert pin.verify(shop.sql) == pin.extend(9_500_000) == ("changed" if is_edited else "intact")
+    assert shop.sql.tries(EDIT.format(1)) == is_edited
+
+
+def test_databases__that_ran_one_script_share_locks_until_one_is_taken_over(shop, twin):
+    load(twin.database, shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out)
+    with locked(shop, "share"):
+        assert twin.pin().open() == "busy"
+    twin.guard(*GUARD, "--take-over")
+    with locked(shop, "share"):
+        assert (take(twin, [1]).extend(700_000), twin.sql.tries(EDIT.format(1))) == ("intact", False)
+
+
+def test_pin__of_two_databases_meets_the_edits_of_both(shop, twin):
+    twin.guard()
+    pin = shop.pin()
+    assert pin.open() == "intact"
+    assert [pin.rows([1], f"contract@{one.database.name}") for one in (shop, twin)] == ["pinned"] * 2
+    assert (pin.seal(2), shop.sql.tries(EDIT.format(1)), twin.sql.tries(EDIT.format(1))) == ("intact", False, False)
+    with locked(twin, "share"):
+        assert pin.extend(700_000) == "busy"
+
+    results = shop.session().begin()
+    assert pin.verify(results) == "intact"
+    twin.sql(LATER + ", innodb_lock_wait_timeout = 1")
+    with pytest.raises(pymysql.MySQLError, match="Lock wait"):
+        twin.sql(EDIT.format(1))
+    results("COMMIT")
+    twin.sql(EDIT.format(1))
+    assert pin.verify(shop.sql) == pin.extend(9_000_000) == "changed"
+    assert shop.pins("CALL lease_guard.find_late_edits(%s)", pin.run)[0][0].startswith("contract/1 was edited")
+
+
+def test_fenced_table__that_was_printed_apart_from_its_guard_is_reported_and_sees_late_edits(shop, twin):
+    twin.guard()
+    load(twin.database, shop.leasectl("guard", "fence", "paid", "--print-sql").check(YES).out)
+    pin = take(twin, [1], ttl_ms=0)
+    editor = twin.session().begin()
+    editor(EDIT.format(1))
+    assert (twin.findings(), pin.extend()) == (["fence_apart"], "busy")
+    editor("COMMIT")
+    assert pin.extend() == "changed" and twin.sql.refusal(f"INSERT INTO paid VALUES ({pin.fence})")
+    twin.leasectl("guard", "fence", "paid", "--take-over").check(YES)
+    twin.sql(f"INSERT INTO paid VALUES ({take(twin, [1]).fence})")
+    assert twin.findings() == []
+
+
+def test_start__that_waits_for_a_lock_keeps_no_lock_that_other_databases_need(shop):
+    with locked(shop, "share"):
+        other = shop.session().begin()
+        other("SELECT * FROM lease_guard.fence_floor FOR UPDATE")
+        pin = shop.pin()
+        assert (pin.open(), pin.detail) == ("busy", "a guarded or fenced table is locked")
+        other("COMMIT")
