@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-enum { TYPE, TABLE, CODE, STOPS_STARTS, FINDING_COLUMNS = 6 };
+enum { TYPE, TABLE, CODE, STOPS_STARTS, FINDING, REMEDY, FINDING_COLUMNS };
 
 struct check {
     struct mysql_session session;

@@ -9,19 +9,19 @@
 #include <string.h>
 #include <zlib.h>
 
-/* With the versions of the guard that added them and last changed them. An upgrade replaces no other file's procedures:
+/* With the version of the guard that last changed each. An upgrade replaces no other file's procedures:
  * while one is being replaced, calls of it fail. edits.sql must not change, because triggers would then miss edits.
  * setup.sql records the version. The gate has its own, and is as first released. */
 static const struct {
     const char *path;
-    int added, changed;
+    int changed;
 } installed_files[] = {
-    {"guard/tables.sql", 1, 2}, {"guard/scope.sql", 2, 2},    {"guard/annexes.sql", 2, 2}, {"guard/fenced.sql", 2, 2},
-    {"guard/edits.sql", 1, 1},  {"guard/slots.sql", 1, 2},    {"guard/witness.sql", 2, 2}, {"guard/freezing.sql", 2, 2},
-    {"guard/homes.sql", 2, 2},  {"guard/prepared.sql", 2, 2}, {"guard/health.sql", 1, 2},  {"guard/digest.sql", 1, 2},
-    {"guard/rows.sql", 1, 2},   {"guard/terms.sql", 2, 2},    {"guard/pins.sql", 1, 2},    {"guard/purge.sql", 1, 2},
-    {"guard/calls.sql", 1, 2},  {"guard/links.sql", 2, 2},    {"guard/reports.sql", 2, 2}, {"guard/setup.sql", 1, 2},
-    {"gate.sql", 1, 0},
+    {"guard/tables.sql", 2}, {"guard/scope.sql", 2},    {"guard/annexes.sql", 2}, {"guard/fenced.sql", 2},
+    {"guard/edits.sql", 1},  {"guard/slots.sql", 2},    {"guard/witness.sql", 2}, {"guard/freezing.sql", 2},
+    {"guard/homes.sql", 2},  {"guard/prepared.sql", 2}, {"guard/health.sql", 2},  {"guard/digest.sql", 2},
+    {"guard/rows.sql", 2},   {"guard/terms.sql", 2},    {"guard/pins.sql", 2},    {"guard/purge.sql", 2},
+    {"guard/calls.sql", 2},  {"guard/links.sql", 2},    {"guard/reports.sql", 2}, {"guard/setup.sql", 2},
+    {"gate.sql", 0},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";
@@ -125,11 +125,13 @@ void mysql_script_install_missing(struct buf *script, const char *path) {
 }
 
 size_t mysql_script_count_procedures(int version) {
+    enum { IN_VERSION_1 = 70 };
     struct buf script = BUF_INIT;
     size_t count = 0;
+    if (version <= 1)
+        return IN_VERSION_1;
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
-        if (installed_files[i].added <= version)
-            add_file(&script, mysql_embedded(installed_files[i].path));
+        add_file(&script, mysql_embedded(installed_files[i].path));
     for (size_t at = 0; at < script.size; at += strlen(script.data + at) + 1)
         count += starts_with(script.data + at, create_procedure);
     buf_release(&script);

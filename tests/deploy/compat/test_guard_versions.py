@@ -44,7 +44,7 @@ def test_postgresql__changes_only_with_its_version(build, name):
 
 def test_mysql__changes_only_with_its_version_and_an_upgrade_loads_the_change():
     old, new = release.source(release.LATEST), release.ROOT
-    listed = dict(re.findall(r'\{"([\w/.]+)", \d+, (\d+)\}', (new / SCRIPT).read_text(encoding="utf-8")))
+    listed = dict(re.findall(r'\{"([\w/.]+)", (\d+)\}', (new / SCRIPT).read_text(encoding="utf-8")))
     assert set(listed) == {"gate.sql", *(f"guard/{path.name}" for path in (new / "sql/mysql/guard").iterdir())}
     for path, changed in listed.items():
         if statements(old / "sql/mysql" / path) == statements(new / "sql/mysql" / path):

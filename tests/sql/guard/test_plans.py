@@ -61,6 +61,11 @@ QUERIES = {
     "SELECT total FROM totals": (">line.sale", "about, shop, sale"),
     "SELECT s.about, n.about FROM sale s, note n": ("", "shop, sale"),
 }
+# The links that a query could also join through: from one parent of a row to its other, and a table's keys to itself.
+OPEN_LINKS = {
+    "SELECT 1 FROM sale s JOIN swap w ON s.id IN (sale1, sale2)": 2,
+    f"SELECT * FROM {OWN} JOIN shop p ON p.id = l.shop": 6,
+}
 NODES = {
     False: "SELECT parent_no, role, table_name, CASE role WHEN 'child' THEN own_columns[1] ELSE parent_columns[1] END"
     " FROM lease.guard_member WHERE no > 0 ORDER BY no",
@@ -121,8 +126,8 @@ def test_plan__of_a_query(database, leasectl, tmp_path, query):
         "read_not_guarded"
     ] * is_unlinked
     assert any("no guard includes it" in one for one in details) == is_unlinked
-    if "*" not in query.replace("(*)", "").replace("/* JOIN shop */", ""):
-        assert [one for both in findings for one in both if one["code"] == "related_not_guarded"] == []
+    links = [sorted(one["finding"] for one in both if one["code"] == "related_not_guarded") for both in findings]
+    assert [len(one) for one in links] == [OPEN_LINKS.get(query, 0)] * 2, links
 
 
 def test_type__that_items_cover_is_not_shown_as_protected(leasectl):

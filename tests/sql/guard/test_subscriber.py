@@ -62,4 +62,6 @@ def test_subscriber__of_all_tables_is_warned_of_and_goes_on_with_its_own_guard(b
         source.query("INSERT INTO deal VALUES (1, 70); UPDATE deal SET rate = 60")
         rules.eventually(lambda: copy.query("SELECT rate FROM deal") == [(60,)], 60, "the writes arrive")
         source.query("CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql AS 'SELECT 1'")
-        assert "run this command there first" in leasectl_for(build, source.uri())(*add).check(YES).err
+        source.query("CREATE TABLE paid (fence bigint)")
+        upgraded = leasectl_for(build, source.uri())("guard", "fence", "paid")
+        assert "run this command there first" in upgraded.check(YES).err

@@ -106,8 +106,9 @@ def test_triggers__whose_definer_cannot_use_the_guard_fail_pins_or_edits(bare_sh
 def test_failing_writes__are_found_and_repaired_by_a_login_that_sees_no_other_account(bare_shop, owner, build, damage):
     shop, name = bare_shop, bare_shop.database.name
     shop.database.script(f"""
-        DROP USER IF EXISTS deployer; CREATE USER deployer IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON {name}.* TO deployer;
-        GRANT ALL ON lease_guard.* TO deployer; GRANT ALL ON lease_gate.* TO deployer""")
+        DROP USER IF EXISTS deployer; CREATE USER deployer IDENTIFIED BY '{PASSWORD}';
+        GRANT ALL ON {name}.* TO deployer; GRANT ALL ON lease_guard.* TO deployer;
+        GRANT ALL ON lease_gate.* TO deployer""")
     deployer = leasectl_for(build, shop.database.url("deployer", PASSWORD))
     deployer("guard", "fence", "paid").check(YES)
     owner("guard", "add", *GUARD).check(YES)
