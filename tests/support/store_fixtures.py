@@ -1,6 +1,7 @@
 """A real S3-compatible server, and boto3 with credentials of its own."""
 
 import importlib
+import os
 import sys
 
 import pytest
@@ -17,6 +18,8 @@ SETTINGS = {
     "AWS_ACCESS_KEY_ID": "sweep",
     "AWS_SECRET_ACCESS_KEY": "sweep-secret",
     "AWS_DEFAULT_REGION": "us-east-1",
+    "AWS_CONFIG_FILE": os.devnull,
+    "AWS_SHARED_CREDENTIALS_FILE": os.devnull,
     "AWS_EC2_METADATA_DISABLED": "true",
     "no_proxy": "127.0.0.1",
 }
