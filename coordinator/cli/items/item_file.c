@@ -103,8 +103,9 @@ static bool finish_name(struct item_file *file, struct error *error) {
         return false;
     if (event_text_id((struct slice){file->name.data, file->name.size}) == EVENT_REASON_NONE)
         return true;
-    return error_set(error, ERROR_REJECT, "line", "%sa name must be " EVENT_RULE_ID,
-                     strchr(file->name.data, '\r') != NULL ? "the name contains a carriage return; " : "");
+    return error_set(error, ERROR_REJECT, "line", "%sa name must be " EVENT_RULE_ID "%s",
+                     strchr(file->name.data, '\r') != NULL ? "the name contains a carriage return; " : "",
+                     file->is_url_encoded ? "; or omit --url-decode, and decode the names in the worker" : "");
 }
 
 static bool parse_name(struct item_file *file, const char *text, struct error *error) {

@@ -138,6 +138,14 @@ def test_a_key_gets_all_its_versions_or_none(read):
     assert items(many, DATA) == {} and "line 5" in many.err and "65536" in many.err
 
 
+def test_a_key_with_a_control_character_stays_encoded(read):
+    inventory = '"b","a.pdf","v1"\n"b","Icon%0D","v1"\n'
+    refused = read(inventory, *COLUMNS, "--group")
+    assert items(refused, DATA) == {} and "line 2" in refused.err and "decode the names in the worker" in refused.err
+    options = [word for word in COLUMNS if word != "--url-decode"]
+    assert list(items(read(inventory, *options, "--group"))) == ["a.pdf", "Icon%0D"]
+
+
 @pytest.mark.parametrize(
     ("names", "file", "is_doubtful"),
     [
