@@ -27,6 +27,7 @@ from fence_costs import fence_costs
 from guard import guard
 from line import line
 from mysql_costs import mysql_costs
+from outbox_costs import outbox
 from ctl import ctl
 from runs import runs
 
@@ -36,6 +37,8 @@ ROWS = [
     ("settlement_10x_vs_1x", 12, "lower", "the job over 10^6 contracts against 10^5"),
     ("fenced_bulk_vs_none", 2.5, "lower", "1,000 rows into a fenced table: the worse of PostgreSQL and MySQL"),
     ("busy_start_s", 5, "lower", "what 50 edits a second add to a start over 20,000 rows"),
+    ("outbox_vs_peer", 1, "higher", "committed outbox rows → finished bundled items, against graphile-worker's enqueue and work"),
+    ("outbox_latency_p50_ms", 250, "lower", "an outbox row committed → its handler begun"),
     ("runs_alone_vs_etcd", 0.2, "higher", "start-and-end pairs a second on one thread of the Java client, against etcd's mutex"),
     ("runs_parallel_vs_etcd", 0.4, "higher", "the same on 64 threads, each with its own names"),
     ("runs_contended_vs_etcd", 1, "higher", "the same for 8 holders that queue for one name"),
@@ -274,8 +277,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs} | job_costs.PARTS
-BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", *job_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox} | job_costs.PARTS
+BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", *job_costs.PARTS)      # run only when asked for
 
 
 def show(found):
