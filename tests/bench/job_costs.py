@@ -95,16 +95,14 @@ def worst(name, cases):
 
 
 def settlements(bench):
-    """The first pass warms the process and the server up."""
-    contracts, rounds, cases = bench.sizes.items, bench.sizes.rounds, {}
+    """The faster plain pass counts, because the first also warms the process and the server up."""
+    contracts, cases = bench.sizes.items, {}
     with servers(bench) as (place, shops):
         for server, create in shops.items():
             shop = fill(create(), place, contracts)
             for framework in (spring, django):
-                times = [
-                    one for one, _ in settle(place, shop, framework, contracts, ["job"] + ["plain", "job"] * rounds)
-                ]
-                plain, job = statistics.median(times[1::2]), statistics.median(times[2::2])
+                (before, _), (job, _), (after, _) = settle(place, shop, framework, contracts, ["plain", "job", "plain"])
+                plain = min(before, after)
                 cases[label := f"{framework.__name__} on {server}"] = job / plain, f"{job:.1f} s against {plain:.1f}"
                 bench.tell(f"  {label}: {cases[label][1]}")
     yield worst("settlement_vs_none", cases)
