@@ -404,6 +404,8 @@ def test_login_without_privileges__is_told_what_to_grant(job, stack):
 @pytest.mark.parametrize("how", ["run", "printed"])
 def test_guard_grant__is_all_that_another_login_needs(job, stack, place, how):
     only(stack, "Django")
+    if not job.shop.url:
+        pytest.skip("the command is for an application's own database")
     shop, is_mysql, name = job.shop, job.shop.dialect == "mysql", f'Set`t"ler {secrets.token_hex(4)}'
     login = f"'{name}'" if is_mysql else '"' + name.replace('"', '""') + '"'
     grant = functools.partial(Leasectl.of(place, app_database=shop.url), "guard", "grant", name + "@%" * is_mysql)
