@@ -380,7 +380,7 @@ static const struct argument_option remove_options[] = {
 
 const struct cli_command command_guard_add = {
     .name = "guard add",
-    .usage = "TABLE --type TYPE (--columns A,B | --query FILE) [--child TABLE]... [--dry-run]",
+    .usage = "TABLE --type TYPE [--columns A,B] [--query FILE] [--child TABLE]... [--dry-run]",
     .summary = "reject edits of a table's rows while a run covers them",
     .help = "Adds triggers to the tables, and lists what is protected and what is not. It adds no column and\n"
             "changes no row. Writes wait only while the triggers are created. Run it as the tables' owner; in the\n"

@@ -95,6 +95,21 @@ static bool check_writes(struct check *check) {
                                                    &(struct app_reader){print_finding, check}, &check->session.error));
 }
 
+/* No finding, because databases that run the same migrations cannot avoid it. */
+static void note_sharer(void *cli, const struct app_row *row) {
+    cli_note(cli,
+             "LOCK TABLES in %s also holds up this database, and can fail a run's transaction. To separate them, "
+             "repeat each 'guard add' and 'guard fence' of both with --take-over",
+             row->values[0]);
+}
+
+static bool check_fences(struct check *check) {
+    return print_all(check, "CALL lease_guard.report_fenced_tables(DATABASE(), false)") &&
+           print_all(check, mysql_embedded("queries/unlisted_fences.sql")) &&
+           mysql_session_query(&check->session, mysql_embedded("queries/annex_sharers.sql"), NULL,
+                               &(struct app_reader){note_sharer, check->session.cli});
+}
+
 static bool check_guards(struct check *check) {
     const struct mysql_session *session = &check->session;
     if (session->lacks_definer)
@@ -109,7 +124,7 @@ static bool check_guards(struct check *check) {
     if (session->version != MYSQL_GUARD_VERSION)
         return session->version == 0 || print_concerned(check, "CALL lease_guard.check_guards()");
     return print_concerned(check, "CALL lease_guard.check_guards(DATABASE())") &&
-           (check->has_query || print_all(check, "CALL lease_guard.report_fenced_tables(DATABASE(), false)")) &&
+           (check->has_query || check_fences(check)) &&
            print_concerned(check, "CALL lease_guard.report_open_links(DATABASE(), @lease_guard_reads)");
 }
 

@@ -151,13 +151,16 @@ static bool prove_writes(struct fence *fence) {
 enum cli_exit mysql_fence_add(struct cli *cli) {
     bool prints = arguments_has(&cli->arguments, "print-sql");
     struct fence fence = {.session = {.cli = cli}};
-    long is_in_place = 0;
+    long is_in_place = 0, is_broken = 0;
     bool is_ok = open_fence(&fence) && find_column(&fence) && mysql_session_mind_replicas(&fence.session) &&
                  mysql_session_choose_annex(&fence.session, "");
     name_triggers(&fence);
     if (is_ok && !prints) /* even DDL that changes nothing waits for the table */
         is_ok = mysql_session_upgrade(&fence.session) &&
-                count(&fence, mysql_embedded("queries/fence_in_place.sql"), &is_in_place);
+                count(&fence, mysql_embedded("queries/fence_in_place.sql"), &is_in_place) &&
+                count(&fence, "CALL lease_guard.probe_fenced_table($1, $2, @lease_guard_broken)", &is_broken) &&
+                count(&fence, "SELECT @lease_guard_broken", &is_broken);
+    fence.session.has_broken_triggers |= is_broken != 0;
     is_ok = is_ok && ((is_in_place && !mysql_session_replaces_triggers(&fence.session)) ||
                       (add_fence(&fence) && (prints || prove_writes(&fence))));
     if (is_ok && !prints)

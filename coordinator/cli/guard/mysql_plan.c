@@ -80,7 +80,9 @@ bool mysql_plan_has_all_columns(const struct mysql_plan *plan, size_t no) {
 }
 
 bool mysql_plan_guards(const struct mysql_plan *plan, size_t no, const struct mysql_column *column) {
-    bool is_guarded = mysql_plan_has_all_columns(plan, no) || mysql_key_has(&plan->nodes[no].key, column);
+    bool is_guarded =
+        mysql_plan_has_all_columns(plan, no) || mysql_key_has(&plan->nodes[no].key, column) ||
+        (plan->nodes[no].role != MYSQL_CASCADE && mysql_key_has(&plan->nodes[no].table->primary_key, column));
     for (size_t i = 0; !is_guarded && mysql_plan_column(plan, no, i) != NULL; i++)
         is_guarded = mysql_plan_column(plan, no, i) == column;
     for (size_t other = no + 1; !is_guarded && other < plan->node_count; other++)

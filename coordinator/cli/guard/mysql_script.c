@@ -208,6 +208,9 @@ static void list_columns(const struct mysql_plan *plan, size_t no, bool has_casc
     const struct mysql_column *column = NULL;
     for (size_t i = 0; (column = mysql_plan_column(plan, no, i)) != NULL; i++)
         append_json_item(&column->name, names);
+    const struct mysql_key *primary = &plan->nodes[no].table->primary_key;
+    for (size_t i = 0; no > 0 && mysql_plan_column(plan, no, 0) != NULL && i < primary->size; i++)
+        append_json_item(&primary->parts[i]->name, names);
     buf_append_byte(names, ']');
     buf_append_byte(kinds, ']');
 }

@@ -222,7 +222,8 @@ bool mysql_session_replaces_triggers(const struct mysql_session *session) {
 }
 
 bool mysql_session_mind_replicas(struct mysql_session *session) {
-    bool is_first = !session->has_tables && !session->has_triggers && !mysql_session_changes_nothing(session);
+    bool is_first = !session->has_tables && session->cli->command != &command_guard_remove &&
+                    !mysql_session_changes_nothing(session);
     return session->version == MYSQL_GUARD_VERSION ||
            replicas_mind_log_readers(session->cli, session->db, is_first, &session->error);
 }

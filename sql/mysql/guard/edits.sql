@@ -1,4 +1,4 @@
--- What a trigger of 0.3.0 calls when its slot lists a pin. Later ones contain triggers/meet.sql, and call only reject_edit.
+-- What a trigger of 0.3.0 calls when its slot lists a pin. Later ones contain triggers/meet.sql instead.
 -- These procedures run in the editor's transaction.
 --
 -- Under a trigger, an alias gets the strongest lock that any statement asks of it, so reads and writes use different

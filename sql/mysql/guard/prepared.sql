@@ -1,25 +1,17 @@
 -- MariaDB's XA PREPARE releases a transaction's locks, except on the rows that it has written. So a verified XA transaction
 -- writes a term of the year 9999 and deletes it again. An edit after the expiry waits for that row, and endings look for it.
 
--- That term, or NULL outside a transaction of XA. There, ending a foreign one fails with 1399; inside, with 1397.
-DROP PROCEDURE IF EXISTS lease_guard.choose_xa_term //
-CREATE PROCEDURE lease_guard.choose_xa_term(OUT o_until datetime(6)) SQL SECURITY INVOKER
-BEGIN
-  DECLARE EXIT HANDLER FOR 1399 BEGIN END;
-  DECLARE EXIT HANDLER FOR 1397
-    SET o_until = TIMESTAMP('9999-01-01') + INTERVAL (UUID_SHORT() % 1000000000000) MICROSECOND;
-
-  /*M! XA END 'lease_guard.none' */ /*!80000 DO 0 */;
-END //
-
+-- Outside a transaction of XA, ending a foreign one fails with 1399; inside, with 1397. 1792: it is read-only.
 DROP PROCEDURE IF EXISTS lease_guard.outlast_prepare //
 CREATE PROCEDURE lease_guard.outlast_prepare(p_fence bigint) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_until datetime(6);
   DECLARE v_annexes, v_none text;
-  DECLARE EXIT HANDLER FOR 1792 BEGIN END;   -- the transaction is read-only
+  DECLARE EXIT HANDLER FOR 1399, 1792 BEGIN END;
+  DECLARE CONTINUE HANDLER FOR 1397
+    SET v_until = TIMESTAMP('9999-01-01') + INTERVAL (UUID_SHORT() % 1000000000000) MICROSECOND;
 
-  CALL choose_xa_term(v_until);
+  /*M! XA END 'lease_guard.none' */ /*!80000 DO 0 */;
   IF v_until IS NOT NULL THEN
     SELECT CONCAT(',', COALESCE(MAX(annexes), '')) INTO v_annexes FROM pin_home WHERE fence = p_fence;
     CALL run_in_annexes(v_annexes, p_fence, CONCAT('INSERT INTO term^ (fence, until) VALUES (?, ''', v_until, ''')'), v_none);

@@ -1,8 +1,8 @@
 -- What a fenced table's trigger does with the row's fence, v_fence. ^ stands for the annex.
 --
 -- It is verify for a trigger, which may neither set a savepoint, roll back nor use the shared tables. It raises the same
--- errors and takes the same locks; see find_pin, read_verdict and outlast_prepare. The expiry is judged by the real time,
--- because a statement's clock stands still and a session can set it.
+-- errors and takes the same locks; see find_pin, read_server, read_verdict and outlast_prepare. The expiry is judged by the
+-- real time, because a statement's clock stands still and a session can set it.
 DECLARE v_pin, v_next bigint DEFAULT IF(v_fence < 9007199254740992, v_fence, 0);
 DECLARE v_state, v_detail, v_server varchar(1500) CHARSET utf8mb4;
 DECLARE v_until datetime(6);
@@ -13,7 +13,7 @@ WHILE v_next BETWEEN 1 AND 16 * 9007199254740992 - 1 DO
     INTO v_state FROM lease_guard.pin^ p LEFT JOIN lease_guard.pin_home^ h ON h.fence = p.fence WHERE p.fence = v_next;
   SET v_pin = COALESCE(CAST(v_state AS SIGNED), v_pin), v_next = IF(v_state IS NULL, v_next + 9007199254740992, 0);
 END WHILE;
-CALL lease_guard.read_server(v_server);
+SET v_server = CONCAT_WS('/', @@global.server_id /*!80000 , @@server_uuid */);
 SET v_state = 'lost', v_detail = IF(v_fence IS NULL, 'a row of a fenced table has no fence',
                                     'its run has ended, or the client does not name this database');
 /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
@@ -54,7 +54,13 @@ IF v_state <> 'intact' THEN
                       IF(v_state = 'incomplete', 'the pin was not sealed when this transaction began', v_detail))), 128);
   SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_detail;
 END IF;
-CALL lease_guard.choose_xa_term(v_until);
+SET v_until = NULL;
+BEGIN
+  DECLARE EXIT HANDLER FOR 1399 BEGIN END;
+  DECLARE EXIT HANDLER FOR 1397
+    SET v_until = TIMESTAMP('9999-01-01') + INTERVAL (UUID_SHORT() % 1000000000000) MICROSECOND;
+  /*M! XA END 'lease_guard.none' */ /*!80000 DO 0 */;
+END;
 IF v_until IS NOT NULL THEN
   /*M! INSERT INTO lease_guard.term^ (fence, until) VALUES (v_pin, v_until) */ /*!80000 DO 0 */;
   /*M! DELETE FROM lease_guard.term^ WHERE fence = v_pin AND until = v_until */ /*!80000 DO 0 */;

@@ -8,7 +8,7 @@ WHILE v_met <> '' DO BEGIN
   DECLARE v_fence bigint DEFAULT SUBSTRING_INDEX(v_met, ',', 1);
   DECLARE v_resource, v_state, v_run, v_holder varchar(1400) CHARSET utf8mb4;
   DECLARE v_until datetime(6);
-  DECLARE CONTINUE HANDLER FOR 1305, NOT FOUND BEGIN END;
+  DECLARE CONTINUE HANDLER FOR NOT FOUND BEGIN END;
   SET v_old = SUBSTRING_INDEX(v_met, ';', 1), v_new = UNHEX(SUBSTRING_INDEX(v_old, '|', -1)),
       v_met = SUBSTRING(v_met, LOCATE(',', v_met) + 1),
       v_met = IF(LEFT(v_met, 1) = '|', SUBSTRING(v_met, LOCATE(';', v_met) + 1), v_met);
@@ -33,7 +33,18 @@ WHILE v_met <> '' DO BEGIN
         /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
         SELECT GREATEST(v_until, COALESCE(t.latest, v_until)) INTO v_until FROM lease_guard.term^ t
          WHERE t.fence = v_fence AND t.until = '1000-01-01';
-        CALL lease_guard.reject_edit(v_resource, v_run, v_holder, v_until);
+        -- A message has 128 characters, which leaves 84 for the three names; the longest are cut.
+        SET v_no = 84;
+        WHILE LEAST(CHAR_LENGTH(v_resource), v_no) + LEAST(CHAR_LENGTH(v_run), v_no)
+              + LEAST(CHAR_LENGTH(v_holder), v_no) > 84 DO
+          SET v_no = v_no - 1;
+        END WHILE;
+        SET v_state = CONCAT(
+          IF(CHAR_LENGTH(v_resource) > v_no, CONCAT(LEFT(v_resource, v_no - 3), '...'), v_resource), ' is in use by ',
+          IF(CHAR_LENGTH(v_run) > v_no, CONCAT(LEFT(v_run, v_no - 3), '...'), v_run), ' (',
+          IF(CHAR_LENGTH(v_holder) > v_no, CONCAT(LEFT(v_holder, v_no - 3), '...'), v_holder), ') until ',
+          DATE_FORMAT(v_until, '%Y-%m-%dT%H:%i:%sZ'));
+        SIGNAL SQLSTATE 'LE010' SET MESSAGE_TEXT = v_state;
       END IF;
     END IF;
     SET v_no = 1 + CONNECTION_ID() % 63;

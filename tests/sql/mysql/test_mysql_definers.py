@@ -53,6 +53,19 @@ def test_dropped_definer__is_found_and_repaired(shop, repair):
         assert shop.sql.tries(EDIT) and shop.findings() == []
 
 
+def test_dropped_definer__is_found_and_repaired_by_a_login_that_may_not_write(shop, build):
+    shop.database.script(f"""
+        DROP USER owner; DROP USER IF EXISTS heir; CREATE USER heir IDENTIFIED BY '{PASSWORD}';
+        GRANT ALL ON lease_guard.* TO heir; GRANT ALL ON lease_gate.* TO heir;
+        GRANT SELECT, TRIGGER ON {shop.database.name}.* TO heir""")
+    heir = leasectl_for(build, shop.database.url("heir", PASSWORD))
+    heir("guard", "add", *GUARD).check(YES)
+    assert "guard fence" in heir("guard", "check").check(NO).out
+    heir("guard", "fence", "paid").check(YES)
+    heir("guard", "check").check(YES)
+    assert_works(shop)
+
+
 def test_take_over__hands_everything_to_another_login(shop):
     shop.guard(*GUARD, "--take-over")
     shop.leasectl("guard", "fence", "paid", "--take-over").check(YES)
@@ -83,15 +96,14 @@ def test_role__is_refused_before_any_change_and_found_afterwards(bare_shop, owne
     assert "definer_denied" in shop.findings()
 
 
-def test_triggers__whose_definer_cannot_use_the_guard_fail_pins_or_edits(bare_shop, owner):
+def test_triggers__whose_definer_cannot_use_the_guard_fail_pins(bare_shop, owner):
     """The procedures belong to another login, and go on working."""
     shop = bare_shop
     shop.leasectl("guard", "fence", "paid").check(YES)
     owner("guard", "add", *GUARD).check(YES)
     pin, later = shop.pin().take([1]), shop.pin()
     shop.sql("REVOKE EXECUTE ON lease_guard.* FROM owner")
-    with pytest.raises(pymysql.MySQLError, match="denied"):
-        shop.session()(EDIT)
+    assert not shop.session().tries(EDIT)
     shop.sql("REVOKE ALL ON lease_guard.* FROM owner")
     shop.session()(EDIT)
     assert (pin.verify(shop.sql), pin.close()) == ("changed", "changed")

@@ -92,10 +92,10 @@ def test_restored_dump__takes_writes_and_one_command_repairs_it(shop, dumps_guar
 def test_older_routines__are_replaced_under_a_live_pin_and_newer_ones_are_kept(shop):
     pin = shop.pin().take([1])
     shop.database.script(
-        "UPDATE lease_guard.version SET version = 0; DROP PROCEDURE lease_guard.reject_edit;"
-        "CREATE PROCEDURE lease_guard.reject_edit(a text, b text, c text, d datetime) BEGIN END"
+        "UPDATE lease_guard.version SET version = 0; DROP PROCEDURE lease_guard.close_pin;"
+        "CREATE PROCEDURE lease_guard.close_pin(a bigint, b text) SELECT 'old', NULL"
     )
-    assert (shop.findings(), shop.sql.tries(EDIT)) == (["not_installed"], True)
+    assert (shop.findings(), pin.close()) == (["not_installed"], "old")
     shop.guard()
     assert (shop.findings(), shop.sql.tries(EDIT), pin.close()) == ([], False, "unchanged")
 

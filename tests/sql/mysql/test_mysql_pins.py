@@ -215,7 +215,7 @@ def test_rejection__under_a_whole_table_names_the_row_if_the_edit_or_the_pin_has
 def test_listed_columns__of_a_related_table_leave_its_others_editable(bare_shop):
     shop = bare_shop
     shop.sql("ALTER TABLE share ADD is_paid boolean")
-    lines = shop.guard(*GUARD, "--columns", "share.payee")
+    lines = shop.guard(*GUARD, "--columns", "share.payee,line.amount")
     assert [line["detail"] for line in lines if line["table"].endswith(".share")] == [
         "INSERT, DELETE, UPDATE of payee and keys (contract_id = contract.id)",
         "UPDATE of is_paid",
@@ -223,6 +223,8 @@ def test_listed_columns__of_a_related_table_leave_its_others_editable(bare_shop)
     pin = shop.pin().take([1])
     assert passing(shop) == FROZEN_WITH_THE_TABLE + FREE
     shop.sql("UPDATE share SET is_paid = true")
+    assert not shop.sql.tries("UPDATE line SET id = 99 WHERE share_id = 1")
+    assert [line["protected"] for line in lines if line["table"].endswith(".line")] == [True]
     assert (pin.verify(shop.sql), pin.close()) == ("intact", "unchanged")
     assert "not in the guard" in shop.leasectl("guard", "add", *GUARD, "--columns", "payout.amount").check(DATA).err
 

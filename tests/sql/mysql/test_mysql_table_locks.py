@@ -7,7 +7,7 @@ import pymysql
 import pytest
 
 from leasectl import YES
-from mysql_guard import GUARD, SCHEMA, Shop, load
+from mysql_guard import GUARD, SCHEMA, Shop, load, run_client
 
 EDIT = "UPDATE contract SET rate = rate + 1 WHERE id = {}"
 LATER = "SET timestamp = UNIX_TIMESTAMP() + 3000"
@@ -89,9 +89,39 @@ def test_databases__that_ran_one_script_share_locks_until_one_is_taken_over(shop
     load(twin.database, shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out)
     with locked(shop, "share"):
         assert twin.pin().open() == "busy"
+    for one, other in ((shop, twin), (twin, shop)):
+        assert f"LOCK TABLES in {other.database.name} " in one.leasectl("guard", "check").check(YES).err
     twin.guard(*GUARD, "--take-over")
+    assert "LOCK TABLES" not in shop.leasectl("guard", "check").check(YES).err
     with locked(shop, "share"):
         assert (take(twin, [1]).extend(700_000), twin.sql.tries(EDIT.format(1))) == ("intact", False)
+
+
+def test_scripts__wait_for_no_open_transaction_of_another_database(shop, twin):
+    commands = (("add", *GUARD), ("fence", "paid"))
+    scripts = [shop.leasectl("guard", *words, "--print-sql").check(YES).out for words in commands]
+    pin, editor, results = take(shop, [1]), shop.session().begin(), shop.session().begin()
+    editor(EDIT.format(2))
+    results(f"INSERT INTO paid VALUES ({pin.fence})")
+    results("CALL lease_gate.require('r', %s, %s, 'e')", pin.fence, pin.claim_id)
+    assert pin.verify(results) == "intact"
+    try:
+        for script in scripts:
+            load(twin.database, script)
+    finally:
+        editor("COMMIT")
+        results("COMMIT")
+    assert (twin.findings(), pin.close()) == ([], "unchanged")
+
+
+def test_fenced_table__of_a_copy_is_reported_until_it_is_fenced_there(shop, twin):
+    dump = run_client(shop.database.server, "mysqldump", shop.database.name, "paid")
+    run_client(shop.database.server, "mysql", twin.database.name, given=dump)
+    twin.guard()
+    assert twin.findings() == ["fence_not_listed"]
+    twin.leasectl("guard", "fence", "paid").check(YES)
+    twin.sql(f"INSERT INTO paid VALUES ({take(twin, [1]).fence})")
+    assert twin.findings() == [] and twin.sql.refusal(f"INSERT INTO paid VALUES ({take(shop, [1]).fence})")
 
 
 def test_pin__of_two_databases_meets_the_edits_of_both(shop, twin):
