@@ -168,18 +168,21 @@ static bool warn_of_items(struct cli *cli, const struct buf *types) {
     struct db *db = NULL;
     struct db_result *kinds = NULL;
     struct error unread;
-    bool is_read = cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, &unread) &&
-                   db_query_text(db, "SELECT covers FROM lease.kinds WHERE covers IS NOT NULL", NULL, &kinds, &unread);
+    bool is_read =
+        cli->options.database != NULL && cli_connect(cli, 0, CLI_QUERY_MS, &db, &unread) &&
+        db_query_text(db, "SELECT covers, kind FROM lease.kinds WHERE covers IS NOT NULL", NULL, &kinds, &unread);
     bool has_covered = false;
     for (size_t at = 0; at < types->size; at += strlen(types->data + at) + 1) {
         const char *type = types->data + at;
-        bool is_covered = !is_read && strcmp(type, "file") == 0;
+        const char *kind = !is_read && strcmp(type, "file") == 0 ? "cleanup" : NULL;
         for (size_t row = 0; is_read && row < db_rows(kinds); row++)
-            is_covered |= strcmp(type, db_text(kinds, row, 0, NULL)) == 0;
-        if (is_covered)
-            cli_note(cli, "items cover the type %s, but their leases block no edit here: this guard serves only runs",
-                     type);
-        has_covered |= is_covered;
+            if (strcmp(type, db_text(kinds, row, 0, NULL)) == 0)
+                kind = db_text(kinds, row, 1, NULL);
+        if (kind != NULL)
+            cli_note(cli,
+                     "items of %s cover the type %s, but their leases block no edit here: this guard serves only runs",
+                     kind, type);
+        has_covered |= kind != NULL;
     }
     db_result_free(kinds);
     db_free(db);

@@ -134,4 +134,4 @@ def test_type__that_items_cover_is_not_shown_as_protected(leasectl):
     shown = [leasectl("guard", *words) for words in (("add", "sale", "--type", "file", "--columns", "about"), ("ls",))]
     leasectl("guard", "remove", "file").check(YES)
     for one in shown:
-        assert "PROTECTED" not in one.out and "NOT BY ITEMS" in one.out and "serves only runs" in one.check(YES).err
+        assert "PROTECTED" not in one.out and "NOT BY ITEMS" in one.out and "items of cleanup" in one.check(YES).err
