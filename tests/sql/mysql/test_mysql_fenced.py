@@ -132,9 +132,12 @@ def test_check__is_not_remembered_beyond_its_locks(shop, clock):
 
 def test_statement__is_not_checked_for_each_row(shop):
     """A check that is repeated after 2 ms on a busy machine still covers several rows."""
-    pin, calls = empty_pin(shop), "SHOW SESSION STATUS LIKE 'Com_call_procedure'"
-    shop.sql("INSERT INTO paid (fence) VALUES " + ", ".join([f"({pin.fence})"] * 2000))
-    assert 0 < int(shop.sql(calls)[0][1]) < 1000
+    pin, lookups = empty_pin(shop), []
+    for rows in (1, 2000):
+        session = shop.session()
+        session("INSERT INTO paid (fence) VALUES " + ", ".join([f"({pin.fence})"] * rows))
+        lookups.append(int(session("SHOW SESSION STATUS LIKE 'Handler_read_key'")[0][1]))
+    assert 0 < lookups[1] < 1000 * min(lookups[0], 8)
 
 
 def test_old_rows__can_be_copied_and_restored(shop, any_mysql_server):

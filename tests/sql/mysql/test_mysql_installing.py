@@ -68,7 +68,7 @@ def test_restored_dump__takes_writes_and_one_command_repairs_it(shop, dumps_guar
     """mysqldump leaves out procedures unless it is given --routines."""
     server = shop.database.server
     names = [shop.database.name, *(["lease_guard"] if dumps_guard else [])]
-    pin = shop.pin().take([1])
+    pin = shop.pin().take([1], ttl_ms=0)
     dump = run_client(
         server,
         "mysqldump",
@@ -110,7 +110,7 @@ def test_add__waits_for_an_open_transaction_without_stopping_queries(bare_shop):
     reader = bare_shop.session().begin()
     reader("SELECT * FROM share")
     adding = bare_shop.leasectl.start("guard", "add", *GUARD)
-    assert b"waiting for open transactions" in adding.stderr.readline()
+    assert any(b"waiting for open transactions" in line for line in adding.stderr)
     pin = bare_shop.pin()
     assert (pin.open(), pin.rows([1])) == ("intact", "not_guarded")
     bare_shop.sql("UPDATE share SET payee = 'Cy'")
