@@ -128,7 +128,7 @@ def test_budget__pauses_the_kind_until_it_is_resumed(lane):
     lane.decide(grants[0].says("release", delay_ms=1), finish(grants[1]), at=0)
     assert count(take(lane, 9, 3599)) == 0 and brakes(lane) == (False, True)
     pause = lane.journal(subject=KIND)[-1]
-    assert pause["event"] == "paused" and "more than 25 new items in 01:00:00" in pause["operator"]["reason"]
+    assert pause["event"] == "paused" and "more than 25 new items in 3600 s;" in pause["operator"]["reason"]
     assert take(lane, 9, 90000) == []
     lane.decide(command(KIND, "resume", KIND), at=90000)
     assert brakes(lane) == (False, False) and count(take(lane, 9, 90000)) == 20

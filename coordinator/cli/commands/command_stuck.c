@@ -43,12 +43,29 @@ static void keep_open_result(void *context, const struct app_row *row) {
     buf_release(&detail);
 }
 
+static void note_row(void *found, const struct app_row *row) {
+    (void)row;
+    *(bool *)found = true;
+}
+
+/* MySQL denies a login even a lease_guard that does not exist. */
+static bool has_only_an_outbox(struct app_db *db) {
+    static const char sql[] =
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'leasehold_outbox' "
+        "AND NOT EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "
+        "AND LEFT(trigger_name, 12) = 'lease_guard_')";
+    struct error unread;
+    bool found = false;
+    return app_db_dialect(db) == APP_MYSQL && app_db_query(db, sql, NULL, 0, &(struct app_reader){note_row, &found}, &unread) && found;
+}
+
 /* The coordinator's problems are worth listing even if this fails. */
 static void ask_application(struct cli *cli, struct app_problems *problems) {
     struct app_db *db = NULL;
     struct error error;
     if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) ||
-        !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
+        !(app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error) ||
+          (strcmp(error.code, "42501") == 0 && has_only_an_outbox(db))))
         add_problem(problems, "not_visible", "app_database", error.message, "leasectl guard check");
     if (db != NULL && !outbox_db_find_problems(db, add_problem, problems, &error))
         add_problem(problems, "not_visible", "outbox", error.message, "leasectl outbox install --help");

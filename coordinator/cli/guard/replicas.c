@@ -34,7 +34,7 @@ bool replicas_mind_subscribers(struct cli *cli, struct db *db, bool is_first, st
 /* The replica's filter cannot be seen from here. It skips CREATE DATABASE, and then fails at CREATE PROCEDURE. */
 bool replicas_mind_log_readers(struct cli *cli, struct app_db *db, bool is_first, struct error *error) {
     static const char advice[] =
-        "this creates procedures in the databases lease_guard and lease_gate, which stops a replica whose "
+        "this creates procedures in the database lease_guard or lease_gate, which stops a replica whose "
         "replicate-wild-do-table lacks lease\\_guard.% and lease\\_gate.%, or that lacks this login and its grants. "
         "A printed script also stops a replica whose replicate-do-db lacks the databases. The first installation stops "
         "Debezium 3.1, but not 3.3";

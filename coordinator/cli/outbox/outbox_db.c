@@ -47,9 +47,11 @@ static void report_refused(const struct search *search, const char *const *row) 
 
 static void report_backlog(const struct search *search, const char *const *row, long long late_ms) {
     struct buf detail = BUF_INIT, command = BUF_INIT;
-    buf_appendf(&detail, "a row has been due for %lld min, and %s of at most %d are in progress or dead",
+    buf_appendf(&detail,
+                "a row has been due for %lld min, and %s of at most %d are in progress or dead. Unless this lists many "
+                "items that wait for workers, or many are dead, start another forwarder",
                 late_ms / 60000, row[OUTBOX_SENT], OUTBOX_WINDOW);
-    buf_appendf(&command, "leasectl ls --kind %s", row[OUTBOX_KIND]);
+    buf_appendf(&command, "leasectl ls --kind %s --state ready", row[OUTBOX_KIND]);
     search->report(search->context, "outbox_backlog", row[OUTBOX_KIND], buf_text(&detail), buf_text(&command));
     buf_release(&detail);
     buf_release(&command);

@@ -140,8 +140,8 @@ BEGIN
     v_number := lease.next_numbers(1, p_at) + 1;
     INSERT INTO lease.journal (number, at, event, kind, subject, command, source, message_id, payload, changes_lease, is_grant)
     VALUES (v_number, coalesce(p_at, clock_timestamp()), 'paused', k.kind, k.kind, 'pause', '/budget', 'budget-' || v_number,
-            json_build_object('actor', 'budget', 'reason', format('more than %s new items in %s; check that they are meant',
-                              k.budget, justify_hours(k.budget_ms * interval '1 ms')))::text, false, false);
+            json_build_object('actor', 'budget', 'reason', format('more than %s new items in %s s; check that they are meant',
+                              k.budget, trim_scale(k.budget_ms / 1000.0)))::text, false, false);
     PERFORM pg_notify('lease_journal', concat(v_number, ' '));
   END LOOP;
 END

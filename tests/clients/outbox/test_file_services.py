@@ -40,6 +40,8 @@ def upload_to_the_same_name(site, host):
     assert re.search("Integrity|DuplicateKey", host.call(f"atomic undelete {old}"))
     site.settle()
     assert site.keys("name = 'twice'") == [new]
+    host.call("upload 1 TWICE 10")  # MySQL's default collation takes it for the same name
+    assert site.keys("live IS NULL") == []
 
 
 def exceed_the_quota(site, host):

@@ -147,6 +147,14 @@ def test_a_stopped_forwarder_and_its_backlog__are_listed_until_one_runs(place, a
     assert (forwarder.get("/livez")[0], forwarder.metric("lease_outbox_up")) == (200, 1)
 
 
+def test_stuck__needs_no_more_privileges_than_the_installation(place, request):
+    with app_on("any_mysql", request, Leasectl.of(place)) as app:
+        app.database.script(f"""DROP USER IF EXISTS shop; CREATE USER shop IDENTIFIED BY 'secret';
+            GRANT ALL ON {app.database.name}.* TO shop; GRANT ALL ON lease_gate.* TO shop""")
+        listed = Leasectl.of(place, app_database=app.database.url("shop", "secret"))("stuck", "-o", "json").json
+        assert [one for one in listed if one["subject"] == "app_database"] == []
+
+
 def test_a_lost_connection__is_replaced(place, app, kind, client):
     forwarder, done = app.forwarder(place), record(client, kind)
     eventually(lambda: forwarder.get("/readyz")[0] == 200)
