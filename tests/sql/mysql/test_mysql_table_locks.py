@@ -97,14 +97,15 @@ def test_databases__that_ran_one_script_share_locks_until_one_is_taken_over(shop
         assert (take(twin, [1]).extend(700_000), twin.sql.tries(EDIT.format(1))) == ("intact", False)
 
 
-def test_scripts__wait_for_no_open_transaction_of_another_database(shop, twin):
+def test_scripts__wait_for_no_open_write_of_another_database(shop, twin):
     commands = (("add", *GUARD), ("fence", "paid"))
     scripts = [shop.leasectl("guard", *words, "--print-sql").check(YES).out for words in commands]
     pin, editor, results = take(shop, [1]), shop.session().begin(), shop.session().begin()
     editor(EDIT.format(2))
     results(f"INSERT INTO paid VALUES ({pin.fence})")
-    results("CALL lease_gate.require('r', %s, %s, 'e')", pin.fence, pin.claim_id)
-    assert pin.verify(results) == "intact"
+    if shop.database.server.is_mariadb:  # MySQL locks a procedure until its caller commits
+        results("CALL lease_gate.require('r', %s, %s, 'e')", pin.fence, pin.claim_id)
+        assert pin.verify(results) == "intact"
     try:
         for script in scripts:
             load(twin.database, script)
