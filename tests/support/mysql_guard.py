@@ -56,6 +56,8 @@ def run_client(server, program, *words, given=""):
         f"--user={server.user}",
         f"--password={server.password}",
     ]
+    if program == "mysqldump" and not server.is_mariadb:  # or its own server could not load the dump
+        words = ("--set-gtid-purged=OFF", *words)
     command = [server.client_program(program), *login, *words]
     done = subprocess.run(command, input=given, capture_output=True, encoding="utf-8", timeout=120, check=False)
     assert done.returncode == 0, done.stderr

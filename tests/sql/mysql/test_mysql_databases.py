@@ -34,10 +34,7 @@ def name_in(shop):
 
 
 def dump_of(shop):
-    server = shop.database.server
-    return run_client(
-        server, "mysqldump", shop.database.name, *([] if server.is_mariadb else ["--set-gtid-purged=OFF"])
-    )
+    return run_client(shop.database.server, "mysqldump", shop.database.name)
 
 
 def test_type__is_hidden_from_a_database_with_its_own_table(shop, other):

@@ -69,14 +69,7 @@ def test_restored_dump__takes_writes_and_one_command_repairs_it(shop, dumps_guar
     server = shop.database.server
     names = [shop.database.name, *(["lease_guard"] if dumps_guard else [])]
     pin = shop.pin().take([1], ttl_ms=0)
-    dump = run_client(
-        server,
-        "mysqldump",
-        "--hex-blob",
-        "--databases",
-        *names,
-        *([] if server.is_mariadb else ["--set-gtid-purged=OFF"]),
-    )
+    dump = run_client(server, "mysqldump", "--hex-blob", "--databases", *names)
     assert pin.close() == "unchanged"
     for name in ("lease_guard", "lease_gate"):
         server.query(f"DROP DATABASE {name}")
