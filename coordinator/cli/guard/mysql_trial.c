@@ -2,6 +2,7 @@
 #include "coordinator/cli/guard/mysql_trial.h"
 
 #include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql_keys.h"
 
 #include <string.h>
 
@@ -50,21 +51,26 @@ static bool try_table(struct app_db *db, const char *table, const char *update, 
     return is_ok;
 }
 
-static void note_row(void *context, const struct app_row *row) {
-    (void)row;
-    *(bool *)context = true;
+static void keep_use(void *sql, const struct app_row *row) {
+    buf_append_text(sql, "USE ");
+    mysql_append_quoted(row->values[0], '`', sql);
 }
 
 /* A trigger whose definer is the session's own account keeps the session's roles, which it has for no other editor.
- * MariaDB gives it none, as queries/definers.sql checks. */
+ * MariaDB gives it none, as queries/definers.sql checks. After SET ROLE, MySQL 8.0 forgets the privileges on the
+ * current database until it is chosen again. */
 static bool open_session(const char *url, struct app_db **ret_db, struct error *error) {
-    bool has_default_roles = false;
-    return app_db_open(url, CLI_UNBOUNDED, ret_db, error) &&
-           app_db_query(*ret_db, "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_safe_updates = 0", NULL,
-                        0, NULL, error) &&
-           app_db_query(*ret_db, "SELECT 1 FROM DUAL WHERE false /*!80000 OR NOT @@activate_all_roles_on_login */",
-                        NULL, 0, &(struct app_reader){note_row, &has_default_roles}, error) &&
-           (!has_default_roles || app_db_query(*ret_db, "SET ROLE DEFAULT", NULL, 0, NULL, error));
+    static const char if_roles_differ[] =
+        "SELECT DATABASE() FROM DUAL WHERE false /*!80000 OR NOT @@activate_all_roles_on_login */";
+    struct buf use = BUF_INIT;
+    bool is_ok = app_db_open(url, CLI_UNBOUNDED, ret_db, error) &&
+                 app_db_query(*ret_db, "SET lock_wait_timeout = 1, innodb_lock_wait_timeout = 1, sql_safe_updates = 0",
+                              NULL, 0, NULL, error) &&
+                 app_db_query(*ret_db, if_roles_differ, NULL, 0, &(struct app_reader){keep_use, &use}, error) &&
+                 (use.size == 0 || (app_db_query(*ret_db, "SET ROLE DEFAULT", NULL, 0, NULL, error) &&
+                                    app_db_query(*ret_db, buf_text(&use), NULL, 0, NULL, error)));
+    buf_release(&use);
+    return is_ok;
 }
 
 bool mysql_trial_run(const struct cli *cli, struct app_db *catalog, const char *stem, const struct app_reader *reader,

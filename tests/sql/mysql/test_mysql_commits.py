@@ -48,7 +48,7 @@ def test_check__costs_the_same_for_few_rows_and_many(bare_shop, is_whole):
         costs.append(min(cost_of_check(shop, pin) for _ in range(2)))
         assert pin.close() == "unchanged"
     (rows, statements), (more_rows, more_statements) = costs
-    assert more_rows <= rows + 10 and more_statements == statements and more_rows < 1000
+    assert more_rows <= rows + 10 and more_statements == statements and more_rows < count
 
 
 def test_harmless_migration__costs_a_session_one_digest(shop):
