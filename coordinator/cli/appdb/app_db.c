@@ -18,6 +18,11 @@ static bool starts_with(const char *text, const char *prefix) {
 }
 
 /* A JDBC URL counts, so that it is refused as such and libpq does not quote it as a database's name. */
+void app_db_note_row(void *context, const struct app_row *row) {
+    (void)row;
+    *(bool *)context = true;
+}
+
 enum app_dialect app_db_dialect_of(const char *url) {
     const char *scheme = starts_with(url, "jdbc:") ? url + strlen("jdbc:") : url;
     bool is_mysql = starts_with(scheme, "mysql") || starts_with(scheme, "mariadb");

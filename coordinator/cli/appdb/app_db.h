@@ -30,6 +30,9 @@ struct app_reader {
     void *context;
 };
 
+/* A reader's handler that sets its context, a bool. */
+void app_db_note_row(void *context, const struct app_row *row);
+
 enum app_dialect app_db_dialect_of(const char *url);
 
 /* deadline_ms bounds the wait for each answer (MySQL: rounded up to seconds); CLI_UNBOUNDED waits for ever. */

@@ -43,11 +43,6 @@ static void keep_open_result(void *context, const struct app_row *row) {
     buf_release(&detail);
 }
 
-static void note_row(void *found, const struct app_row *row) {
-    (void)row;
-    *(bool *)found = true;
-}
-
 /* MySQL denies a login even a lease_guard that does not exist. */
 static bool has_only_an_outbox(struct app_db *db) {
     static const char sql[] =
@@ -56,7 +51,7 @@ static bool has_only_an_outbox(struct app_db *db) {
         "AND LEFT(trigger_name, 12) = 'lease_guard_')";
     struct error unread;
     bool found = false;
-    return app_db_dialect(db) == APP_MYSQL && app_db_query(db, sql, NULL, 0, &(struct app_reader){note_row, &found}, &unread) && found;
+    return app_db_dialect(db) == APP_MYSQL && app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &found}, &unread) && found;
 }
 
 /* The coordinator's problems are worth listing even if this fails. */

@@ -36,11 +36,6 @@ bool pins_find_guard(struct app_db *db, const char *type, struct pins_type *ret_
            lacks_guard(error);
 }
 
-static void note_row(void *context, const struct app_row *row) {
-    (void)row;
-    *(bool *)context = true;
-}
-
 bool pins_find_fenced(struct app_db *db, enum pins_guard *ret_guard, struct error *error) {
     *ret_guard = PINS_UNGUARDED;
     return app_db_query(db, "SELECT CASE WHEN needs_pin THEN 1 ELSE 0 END FROM lease_guard.fenced_tables LIMIT 1", NULL,
@@ -54,7 +49,7 @@ bool pins_has_guard(struct app_db *db, bool *ret_found, struct error *error) {
         return false;
     *ret_found = fenced != PINS_UNGUARDED;
     return app_db_query(db, "SELECT 1 FROM lease_guard.types LIMIT 1", NULL, 0,
-                        &(struct app_reader){note_row, ret_found}, error);
+                        &(struct app_reader){app_db_note_row, ret_found}, error);
 }
 
 /* ---- who ---- */
@@ -99,7 +94,7 @@ static bool find_pin(struct app_db *db, const char *run, int64_t fence, bool *re
     snprintf(number, sizeof number, "%" PRId64, fence);
     *ret_found = false;
     return app_db_query(db, "SELECT 1 FROM lease_guard.pinned WHERE run = $1 AND fence = $2 LIMIT 1",
-                        (const char *const[]){run, number}, 2, &(struct app_reader){note_row, ret_found}, error);
+                        (const char *const[]){run, number}, 2, &(struct app_reader){app_db_note_row, ret_found}, error);
 }
 
 static bool revoke_run(struct pins_revoker *revoker, const char *run, int64_t fence, struct error *error) {

@@ -75,18 +75,13 @@ static void judge_status(void *context, const struct app_row *status) {
         report_refused(search, row);
 }
 
-static void note_row(void *context, const struct app_row *row) {
-    (void)row;
-    *(bool *)context = true;
-}
-
 bool outbox_db_find_problems(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) {
     struct search search = {app_db_dialect(db) == APP_MYSQL, report, context};
     bool is_installed = false;
     const char *sql = search.is_mysql ? "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND "
                                         "table_name = 'leasehold_outbox'"
                                       : "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'";
-    return app_db_query(db, sql, NULL, 0, &(struct app_reader){note_row, &is_installed}, error) &&
+    return app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &is_installed}, error) &&
            (!is_installed || outbox_db_call(db, "status", (const char *const[]){NULL},
                                             &(struct app_reader){judge_status, &search}, error));
 }
