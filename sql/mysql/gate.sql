@@ -7,6 +7,10 @@
 --
 -- Every read here is a locking read. A plain one would fix the caller's snapshot before the gate has waited for the
 -- previous holder, and the caller would then miss that holder's writes.
+--
+-- The server's databases may have separate coordinators, whose fences and effect keys must not meet. A call from a home
+-- takes over the resource's row, unless another home has it: then its fences and effects go under a key of its own.
+-- Any other call uses the resource's row, whoever has it, so one database's callers see each other with or without a home.
 
 DELIMITER //
 
@@ -24,7 +28,7 @@ BEGIN
     SIGNAL SQLSTATE 'LE102' SET MESSAGE_TEXT = 'a newer version of lease_gate is installed';
   END IF;
 END //
-CALL lease_gate.refuse_downgrade(1) //
+CALL lease_gate.refuse_downgrade(2) //
 
 -- Fence 0: nothing was admitted yet, and there is only a floor.
 CREATE TABLE IF NOT EXISTS lease_gate.resource (
@@ -34,6 +38,17 @@ CREATE TABLE IF NOT EXISTS lease_gate.resource (
   min_fence bigint NOT NULL DEFAULT 0,
   KEY (fence)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
+
+-- A contested row sends another home to its own key, so it is never purged.
+DROP PROCEDURE IF EXISTS lease_gate.add_columns //
+CREATE PROCEDURE lease_gate.add_columns() SQL SECURITY INVOKER
+BEGIN
+  IF NOT EXISTS (SELECT 1 FROM information_schema.columns
+                  WHERE table_schema = 'lease_gate' AND table_name = 'resource' AND column_name = 'home') THEN
+    ALTER TABLE lease_gate.resource ADD COLUMN home varchar(64), ADD COLUMN is_contested boolean NOT NULL DEFAULT false;
+  END IF;
+END //
+CALL lease_gate.add_columns() //
 
 -- The first transaction of a fence inserts its row here, and locks the resource exclusively. Later ones find the row
 -- and share the lock, so the partitions of a run write in parallel. An insert tells them apart without a lock upgrade.
@@ -61,6 +76,14 @@ CREATE TABLE IF NOT EXISTS lease_gate.fence_floor (
 ) ENGINE = InnoDB //
 INSERT IGNORE INTO lease_gate.fence_floor VALUES (true, 0, '[]') //
 
+-- A database, with a further floor for its own calls. A copy inherits the effects that were admitted before copied_at.
+CREATE TABLE IF NOT EXISTS lease_gate.home (
+  name        varchar(64) PRIMARY KEY,
+  copied_at   datetime(6) COMMENT 'UTC',
+  fence_floor bigint NOT NULL,
+  live_fences longtext NOT NULL
+) ENGINE = InnoDB //
+
 -- ---- internal ----
 
 -- A savepoint outlives its statement only in a transaction. MySQL has no variable that tells.
@@ -81,31 +104,51 @@ BEGIN
   END IF;
 END //
 
--- Locks the resource, and remembers the fence if it is the highest so far.
+-- Locks a row, and remembers the fence if it is the highest so far and the row is not another home's.
+DROP PROCEDURE IF EXISTS lease_gate.remember //
+CREATE PROCEDURE lease_gate.remember(p_home varchar(64), p_key varbinary(1300), p_fence bigint, p_claim_id char(36))
+SQL SECURITY INVOKER
+  INSERT INTO resource (resource, fence, claim_id, home) VALUES (p_key, p_fence, p_claim_id, p_home)
+  ON DUPLICATE KEY UPDATE
+    claim_id = IF(fence < p_fence AND min_fence <= p_fence AND (home <> p_home) IS NOT TRUE, p_claim_id, claim_id),
+    fence = IF(fence < p_fence AND min_fence <= p_fence AND (home <> p_home) IS NOT TRUE, p_fence, fence),
+    home = IF(fence = p_fence AND claim_id = p_claim_id, COALESCE(home, p_home), home),
+    is_contested = is_contested OR (home <> p_home) IS TRUE //
+
+-- Locks the resource, and yields the key of the caller's fences and effects. The clients compute v_own too.
 DROP PROCEDURE IF EXISTS lease_gate.enter //
-CREATE PROCEDURE lease_gate.enter(p_resource varbinary(1300), p_fence bigint, p_claim_id char(36),
-                                  OUT o_is_current boolean) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_gate.enter(p_home varchar(64), p_resource varbinary(1300), p_fence bigint, p_claim_id char(36),
+                                  OUT o_key varbinary(1300), OUT o_is_current boolean) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_is_first boolean DEFAULT true;
+  DECLARE v_own binary(32) DEFAULT UNHEX(SHA2(CONCAT(p_home, '/', p_resource), 256));
+  DECLARE v_is_first, v_is_taken boolean DEFAULT true;
+  DECLARE v_min_fence bigint;
   DECLARE CONTINUE HANDLER FOR 1062 SET v_is_first = false;
 
-  INSERT INTO passage VALUES (p_fence, p_resource);
+  INSERT INTO passage VALUES (p_fence, COALESCE(v_own, p_resource));
   IF v_is_first THEN
-    INSERT INTO resource (resource, fence, claim_id) VALUES (p_resource, p_fence, p_claim_id)
-    ON DUPLICATE KEY UPDATE claim_id = IF(fence < p_fence AND min_fence <= p_fence, p_claim_id, claim_id),
-                            fence = IF(fence < p_fence AND min_fence <= p_fence, p_fence, fence);
+    CALL remember(p_home, p_resource, p_fence, p_claim_id);
   END IF;
-  SELECT COUNT(*) INTO o_is_current FROM resource
-   WHERE resource = p_resource AND fence = p_fence AND claim_id = p_claim_id AND min_fence <= p_fence
-    LOCK IN SHARE MODE;
+  SELECT MAX(fence = p_fence AND claim_id = p_claim_id), MAX(min_fence), MAX(home <> p_home)
+    INTO o_is_current, v_min_fence, v_is_taken FROM resource WHERE resource = p_resource LOCK IN SHARE MODE;
+  IF v_is_taken THEN
+    IF v_is_first THEN
+      CALL remember(p_home, v_own, p_fence, p_claim_id);
+    END IF;
+    SELECT MAX(fence = p_fence AND claim_id = p_claim_id) INTO o_is_current
+      FROM resource WHERE resource = v_own LOCK IN SHARE MODE;
+  END IF;
+  SET o_key = IF(v_is_taken, v_own, p_resource), o_is_current = (o_is_current AND v_min_fence <= p_fence) IS TRUE;
 END //
 
--- The verdict on one effect: stale, duplicate or admit, in this order. Locks: floor, passage, resource, effect.
+-- The verdict on one effect: stale, duplicate or admit, in this order. Locks: floors, passage, resource, effect.
 DROP PROCEDURE IF EXISTS lease_gate.judge //
-CREATE PROCEDURE lease_gate.judge(p_resource longblob, p_fence bigint, p_claim_id text, p_effect longblob,
-                                  OUT o_verdict varchar(9)) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_gate.judge(p_home varchar(64), p_resource longblob, p_fence bigint, p_claim_id text,
+                                  p_effect longblob, OUT o_verdict varchar(9)) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_is_current boolean;
+  DECLARE v_is_current, v_is_inherited boolean;
+  DECLARE v_key varbinary(1300);
+  DECLARE v_copied_at datetime(6);
   DECLARE EXIT HANDLER FOR 1062 SET o_verdict = 'duplicate';
 
   IF (LENGTH(p_resource) BETWEEN 1 AND 1300 AND COALESCE(LENGTH(p_effect), 1) BETWEEN 1 AND 1300) IS NOT TRUE THEN
@@ -121,12 +164,20 @@ BEGIN
     FROM fence_floor WHERE singleton = true LOCK IN SHARE MODE;
   IF v_is_current IS NULL THEN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_gate.fence_floor is empty: load gate.sql again';
-  ELSEIF v_is_current THEN
-    CALL enter(p_resource, p_fence, p_claim_id, v_is_current);
+  ELSEIF v_is_current AND p_home IS NOT NULL THEN
+    SELECT MAX(name), MAX(copied_at), COALESCE(MAX(p_fence >= fence_floor OR JSON_CONTAINS(live_fences, CONCAT(p_fence))), true)
+      INTO p_home, v_copied_at, v_is_current FROM home WHERE name = p_home LOCK IN SHARE MODE;
   END IF;
-  SET o_verdict = IF(v_is_current, 'admit', 'stale');
-  IF v_is_current AND p_effect IS NOT NULL THEN
-    INSERT INTO effect VALUES (p_resource, p_effect, p_fence, p_claim_id, UTC_TIMESTAMP(6));
+  IF v_is_current THEN
+    CALL enter(p_home, p_resource, p_fence, p_claim_id, v_key, v_is_current);
+  END IF;
+  IF v_is_current AND p_effect IS NOT NULL AND v_key <> p_resource AND v_copied_at IS NOT NULL THEN
+    SELECT MAX(admitted_at < v_copied_at) INTO v_is_inherited
+      FROM effect WHERE resource = p_resource AND effect = p_effect LOCK IN SHARE MODE;
+  END IF;
+  SET o_verdict = CASE WHEN NOT v_is_current THEN 'stale' WHEN v_is_inherited THEN 'duplicate' ELSE 'admit' END;
+  IF o_verdict = 'admit' AND p_effect IS NOT NULL THEN
+    INSERT INTO effect VALUES (v_key, p_effect, p_fence, p_claim_id, UTC_TIMESTAMP(6));
   END IF;
 END //
 
@@ -139,8 +190,8 @@ END //
 
 -- Judges the resources in the order of their names, which prevents deadlocks, and returns them in the caller's order.
 DROP PROCEDURE IF EXISTS lease_gate.judge_each //
-CREATE PROCEDURE lease_gate.judge_each(p_resources longtext, p_fence bigint, p_claim_id text, p_effect longtext,
-                                       p_raises boolean) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_gate.judge_each(p_home varchar(64), p_resources longtext, p_fence bigint, p_claim_id text,
+                                       p_effect longtext, p_raises boolean) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_ord int;
   DECLARE v_resource text;
@@ -154,7 +205,7 @@ BEGIN
   OPEN entries;
   WHILE LOCATE(' ', v_initials) > 0 DO
     FETCH entries INTO v_ord, v_resource;
-    CALL judge(v_resource, p_fence, p_claim_id, p_effect, v_verdict);
+    CALL judge(p_home, v_resource, p_fence, p_claim_id, p_effect, v_verdict);
     IF p_raises AND v_verdict = 'stale' THEN
       CALL refuse_stale(v_resource, p_fence);
     END IF;
@@ -169,10 +220,13 @@ END //
 
 -- Runs in the caller's transaction, or else in its own. An error does not end a MySQL transaction, so with p_raises
 -- the handler does, and begins a read-only one: a caller that ignores the error still cannot write.
+-- A procedure cannot see its caller's database, so that is in @lease_gate_database. It counts for one call, because a
+-- pool may give the connection to another database.
 DROP PROCEDURE IF EXISTS lease_gate.pass //
 CREATE PROCEDURE lease_gate.pass(p_resources longtext, p_fence bigint, p_claim_id text, p_effect longtext,
                                  p_is_array boolean, p_raises boolean) SQL SECURITY INVOKER
 BEGIN
+  DECLARE v_home varchar(64) DEFAULT @lease_gate_database;
   DECLARE v_is_callers boolean;
   DECLARE v_verdict varchar(9);
   DECLARE EXIT HANDLER FOR SQLEXCEPTION
@@ -186,15 +240,16 @@ BEGIN
     RESIGNAL;
   END;
 
+  SET @lease_gate_database = NULL;
   CALL is_in_transaction(v_is_callers);
   IF NOT v_is_callers THEN
     START TRANSACTION;
   END IF;
   IF p_is_array THEN
     CALL require_array(p_resources);
-    CALL judge_each(p_resources, p_fence, p_claim_id, p_effect, p_raises);
+    CALL judge_each(v_home, p_resources, p_fence, p_claim_id, p_effect, p_raises);
   ELSE
-    CALL judge(p_resources, p_fence, p_claim_id, p_effect, v_verdict);
+    CALL judge(v_home, p_resources, p_fence, p_claim_id, p_effect, v_verdict);
     IF p_raises AND v_verdict = 'stale' THEN
       CALL refuse_stale(p_resources, p_fence);
     END IF;
@@ -205,54 +260,39 @@ BEGIN
   END IF;
 END //
 
--- Deletes what concerns only refused fences. Rows that an effect has locked stay for the next call.
-DROP PROCEDURE IF EXISTS lease_gate.forget //
-CREATE PROCEDURE lease_gate.forget(p_effects_before datetime(6), p_at_most int) SQL SECURITY INVOKER
+-- Deletes up to p_at_most rows of a table that are below the floor, and meet a condition on `t`. Rows that an effect has
+-- locked stay for the next call. The SQL is dynamic because Debezium 3.1 stops at SKIP LOCKED in a procedure.
+DROP PROCEDURE IF EXISTS lease_gate.delete_rows //
+CREATE PROCEDURE lease_gate.delete_rows(p_table text, p_key text, p_condition text, p_floor bigint, p_live longtext,
+                                        p_at_most int, OUT o_deleted int) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_floor, v_fence bigint;
-  DECLARE v_live longtext;
-  DECLARE v_resource, v_effect varbinary(1300);
-  DECLARE v_resources, v_passages, v_effects int DEFAULT 0;
-  DECLARE resources CURSOR FOR
-    SELECT resource FROM resource
-     WHERE fence < v_floor AND min_fence <= v_floor AND NOT JSON_CONTAINS(v_live, CONCAT(fence))
-     LIMIT p_at_most FOR UPDATE SKIP LOCKED;
-  DECLARE passages CURSOR FOR
-    SELECT fence, resource FROM passage WHERE fence < v_floor AND NOT JSON_CONTAINS(v_live, CONCAT(fence))
-     LIMIT p_at_most FOR UPDATE SKIP LOCKED;
-  DECLARE effects CURSOR FOR
-    SELECT resource, effect FROM effect
-     WHERE admitted_at < p_effects_before AND fence < v_floor AND NOT JSON_CONTAINS(v_live, CONCAT(fence))
-     LIMIT p_at_most FOR UPDATE SKIP LOCKED;
+  SET @lease_gate_sql = CONCAT(
+    'DELETE ', p_table, ' FROM (SELECT ', p_key, ' FROM ', p_table, ' t WHERE fence < ', p_floor,
+    ' AND NOT JSON_CONTAINS(', QUOTE(p_live), ', CONCAT(fence)) AND ', p_condition, ' LIMIT ', p_at_most,
+    ' FOR UPDATE SKIP LOCKED) old STRAIGHT_JOIN ', p_table, ' FORCE INDEX (PRIMARY) USING (', p_key, ')');
+  PREPARE lease_gate_statement FROM @lease_gate_sql;
+  EXECUTE lease_gate_statement;
+  SET o_deleted = ROW_COUNT();
+  DEALLOCATE PREPARE lease_gate_statement;
+END //
 
-  SELECT fence_floor, live_fences INTO v_floor, v_live FROM fence_floor;
-  BEGIN
-    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
-    OPEN resources;
-    LOOP
-      FETCH resources INTO v_resource;
-      DELETE FROM resource WHERE resource = v_resource;
-      SET v_resources = v_resources + 1;
-    END LOOP;
-  END;
-  BEGIN
-    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
-    OPEN passages;
-    LOOP
-      FETCH passages INTO v_fence, v_resource;
-      DELETE FROM passage WHERE fence = v_fence AND resource = v_resource;
-      SET v_passages = v_passages + 1;
-    END LOOP;
-  END;
-  BEGIN
-    DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
-    OPEN effects;
-    LOOP
-      FETCH effects INTO v_resource, v_effect;
-      DELETE FROM effect WHERE resource = v_resource AND effect = v_effect;
-      SET v_effects = v_effects + 1;
-    END LOOP;
-  END;
+-- Deletes what concerns only refused fences: of one home, or with NULL of all. A home's row stays while it has effects,
+-- because it tells whose they are. A passage only chooses the lock, so any home's may go.
+DROP PROCEDURE IF EXISTS lease_gate.forget //
+CREATE PROCEDURE lease_gate.forget(p_home varchar(64), p_floor bigint, p_live longtext, p_effects_before datetime(6),
+                                   p_at_most int) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_resources, v_passages, v_effects int;
+  DECLARE v_is_own text DEFAULT COALESCE(CONCAT(
+    'EXISTS (SELECT 1 FROM resource r WHERE r.resource = t.resource AND HEX(r.home) = ''', HEX(p_home), ''')'), 'true');
+
+  CALL delete_rows('effect', 'resource, effect', CONCAT('admitted_at < ', QUOTE(p_effects_before), ' AND ', v_is_own),
+                   p_floor, p_live, p_at_most, v_effects);
+  CALL delete_rows('passage', 'fence, resource', 'true', p_floor, p_live, p_at_most, v_passages);
+  CALL delete_rows('resource', 'resource', CONCAT(
+    'min_fence <= ', p_floor, ' AND NOT is_contested AND ', v_is_own,
+    ' AND (home IS NULL OR NOT EXISTS (SELECT 1 FROM effect e WHERE e.resource = t.resource))'),
+    p_floor, p_live, p_at_most, v_resources);
   COMMIT;
   SELECT GREATEST(v_resources, v_passages) AS resources, v_effects AS effects;
 END //
@@ -276,6 +316,21 @@ CREATE PROCEDURE lease_gate.require_each(p_resources longtext, p_fence bigint, p
   CALL pass(p_resources, p_fence, p_claim_id, p_effect, true, true) //
 
 -- ---- for keepers ----
+
+-- A database that already has Leasehold's triggers or tables is a copy, or was in use before there were homes.
+DROP PROCEDURE IF EXISTS lease_gate.add_home //
+CREATE PROCEDURE lease_gate.add_home(p_database varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_copy boolean;
+
+  IF p_database IS NOT NULL AND NOT EXISTS (SELECT 1 FROM home WHERE name = p_database) THEN
+    SET v_is_copy = EXISTS (SELECT 1 FROM information_schema.triggers
+                             WHERE HEX(trigger_schema) = HEX(p_database) AND LEFT(trigger_name, 6) = 'lease_')
+                 OR EXISTS (SELECT 1 FROM information_schema.tables
+                             WHERE HEX(table_schema) = HEX(p_database) AND LEFT(table_name, 10) = 'leasehold_');
+    INSERT IGNORE INTO home VALUES (p_database, IF(v_is_copy, UTC_TIMESTAMP(6), NULL), 0, '[]');
+  END IF;
+END //
 
 -- Returns how many floors rose. Locks: the resources, in the order of their names, so it waits for open effects.
 DROP PROCEDURE IF EXISTS lease_gate.raise_floor //
@@ -314,14 +369,15 @@ BEGIN
   END LOOP;
 END //
 
--- Raises the floor of all resources, and forgets what that makes needless. A fence stays live only if both the old and
--- the new floor admit it. A transaction of its own. Raising the floor waits for open effects while new ones wait
--- behind it, so it gives up after a second with error 1205.
-DROP PROCEDURE IF EXISTS lease_gate.expire //
-CREATE PROCEDURE lease_gate.expire(p_fence_floor bigint, p_live_fences longtext, p_effects_before datetime(6),
-                                   p_at_most int) SQL SECURITY INVOKER
+-- Raises the floor of a home, or with NULL of the whole gate, and forgets what that makes needless. A fence stays live
+-- only if both the old and the new floor admit it. A transaction of its own. Raising the floor waits for open effects
+-- while new ones wait behind it, so it gives up after a second with error 1205.
+DROP PROCEDURE IF EXISTS lease_gate.expire_in //
+CREATE PROCEDURE lease_gate.expire_in(p_database varchar(64), p_fence_floor bigint, p_live_fences longtext,
+                                      p_effects_before datetime(6), p_at_most int) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_timeout int DEFAULT @@innodb_lock_wait_timeout;
+  DECLARE v_is_safe boolean DEFAULT @@sql_safe_updates;
   DECLARE v_floor, v_invalid bigint;
   DECLARE v_live, v_kept longtext;
 
@@ -334,10 +390,21 @@ BEGIN
   END IF;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   BEGIN
-    DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; SET innodb_lock_wait_timeout = v_timeout; RESIGNAL; END;
-    SET innodb_lock_wait_timeout = 1;
+    DECLARE EXIT HANDLER FOR SQLEXCEPTION
+    BEGIN
+      ROLLBACK;
+      SET innodb_lock_wait_timeout = v_timeout, sql_safe_updates = v_is_safe;
+      RESIGNAL;
+    END;
+    SET innodb_lock_wait_timeout = 1, sql_safe_updates = 0;
     START TRANSACTION;
-    SELECT fence_floor, live_fences INTO v_floor, v_live FROM fence_floor FOR UPDATE;
+    IF p_database IS NULL THEN
+      SELECT fence_floor, live_fences INTO v_floor, v_live FROM fence_floor FOR UPDATE;
+    ELSEIF EXISTS (SELECT 1 FROM home WHERE name = p_database) THEN
+      SELECT fence_floor, live_fences INTO v_floor, v_live FROM home WHERE name = p_database FOR UPDATE;
+    ELSE
+      SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: the database is not in lease_gate.home; call add_home';
+    END IF;
     SELECT JSON_ARRAYAGG(u.fence) INTO v_kept
       FROM (SELECT j.fence, SUM(j.is_old) > 0 AS is_old, SUM(NOT j.is_old) > 0 AS is_new
               FROM (SELECT o.fence, true AS is_old FROM JSON_TABLE(v_live, '$[*]' COLUMNS (fence bigint PATH '$')) o
@@ -345,19 +412,28 @@ BEGIN
                     SELECT n.fence, false FROM JSON_TABLE(p_live_fences, '$[*]' COLUMNS (fence bigint PATH '$')) n) j
              GROUP BY j.fence) u
      WHERE (u.is_old OR u.fence >= v_floor) AND (u.is_new OR u.fence >= p_fence_floor);
-    UPDATE fence_floor SET fence_floor = GREATEST(v_floor, p_fence_floor), live_fences = COALESCE(v_kept, '[]')
-     WHERE singleton = true;
+    SET v_floor = GREATEST(v_floor, p_fence_floor), v_live = COALESCE(v_kept, '[]');
+    UPDATE fence_floor SET fence_floor = v_floor, live_fences = v_live WHERE p_database IS NULL;
+    UPDATE home SET fence_floor = v_floor, live_fences = v_live WHERE name = p_database;
     COMMIT AND CHAIN;
-    CALL forget(p_effects_before, p_at_most);
+    CALL forget(p_database, v_floor, v_live, p_effects_before, p_at_most);
   END;
-  SET innodb_lock_wait_timeout = v_timeout;
+  SET innodb_lock_wait_timeout = v_timeout, sql_safe_updates = v_is_safe;
 END //
+
+DROP PROCEDURE IF EXISTS lease_gate.expire //
+CREATE PROCEDURE lease_gate.expire(p_fence_floor bigint, p_live_fences longtext, p_effects_before datetime(6),
+                                   p_at_most int) SQL SECURITY INVOKER
+  CALL expire_in(NULL, p_fence_floor, p_live_fences, p_effects_before, p_at_most) //
 
 DROP PROCEDURE IF EXISTS lease_gate.purge //
 CREATE PROCEDURE lease_gate.purge(p_below bigint, p_effects_before datetime(6), p_at_most int) SQL SECURITY INVOKER
   CALL expire(p_below, '[]', p_effects_before, p_at_most) //
 
-INSERT IGNORE INTO lease_gate.version VALUES (1) //
+-- A printed script may have left the procedures of version 1 in place.
+INSERT IGNORE INTO lease_gate.version
+SELECT IF(COUNT(*) > 0, 2, 1) FROM information_schema.parameters
+ WHERE specific_schema = 'lease_gate' AND specific_name = 'forget' AND parameter_name = 'p_home' //
 SET sql_mode = @lease_gate_sql_mode //
 
 DELIMITER ;

@@ -121,6 +121,19 @@ BEGIN
   END WHILE;
 END //
 
+-- Prepares leasehold_lock, which locks a row that meets the condition, unless the application holds it, and reads it into
+-- user variables. Its first parameter is the key. The SQL is dynamic because Debezium 3.1 stops at SKIP LOCKED in a procedure.
+CREATE PROCEDURE leasehold_outbox_prepare(p_kind varchar(32) CHARSET ascii, p_condition text CHARSET ascii)
+SQL SECURITY INVOKER
+BEGIN
+  SET @leasehold_sql = CONCAT(
+    'SELECT COUNT(*), MAX(serial), MAX(payload), COUNT(refusal)',
+    ' INTO @leasehold_found, @leasehold_serial, @leasehold_payload, @leasehold_refused',
+    ' FROM leasehold_outbox FORCE INDEX (PRIMARY) WHERE kind = ', QUOTE(p_kind), ' AND name = ? AND ', p_condition,
+    ' FOR UPDATE SKIP LOCKED');
+  PREPARE leasehold_lock FROM @leasehold_sql;
+END //
+
 -- The candidates are read without a lock, and locked by their keys, in the order in which the application locks a row
 -- and its index entry. Rows that it holds are passed over, up to p_limit of them.
 CREATE PROCEDURE leasehold_outbox_mark(
@@ -130,25 +143,24 @@ BEGIN
   DECLARE v_now_us bigint DEFAULT TIMESTAMPDIFF(MICROSECOND, '1970-01-01', v_now);
   DECLARE v_look int DEFAULT p_wanted + p_limit;
   DECLARE v_name varbinary(1200);
-  DECLARE v_serial, v_found, v_refused bigint;
-  DECLARE v_payload mediumtext CHARSET utf8mb4;
+  DECLARE v_serial bigint;
   DECLARE candidates CURSOR FOR
     SELECT name FROM leasehold_outbox FORCE INDEX (by_time)
      WHERE kind = p_kind AND is_sent = p_is_sent AND due_at <= v_now ORDER BY due_at LIMIT v_look;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+  CALL leasehold_outbox_prepare(p_kind, CONCAT('due_at <= ''', v_now, ''''));
   OPEN candidates;
   WHILE p_wanted > 0 DO
     FETCH candidates INTO v_name;
-    SELECT COUNT(*), COALESCE(MAX(serial), v_now_us), MAX(payload), COUNT(refusal)
-      INTO v_found, v_serial, v_payload, v_refused
-      FROM leasehold_outbox FORCE INDEX (PRIMARY)
-     WHERE kind = p_kind AND name = v_name AND due_at <= v_now FOR UPDATE SKIP LOCKED;
-    IF v_found = 1 THEN
+    SET @leasehold_name = v_name;
+    EXECUTE leasehold_lock USING @leasehold_name;
+    IF @leasehold_found = 1 THEN
+      SET v_serial = COALESCE(@leasehold_serial, v_now_us);
       UPDATE leasehold_outbox
          SET is_sent = true, serial = v_serial,
              due_at = v_now + INTERVAL LEAST(GREATEST((v_now_us - v_serial) DIV 4, 1000000), 60000000) MICROSECOND
        WHERE kind = p_kind AND name = v_name;
-      SELECT v_name AS name, v_serial AS serial, v_payload AS payload, v_refused AS refused;
+      SELECT v_name AS name, v_serial AS serial, @leasehold_payload AS payload, @leasehold_refused AS refused;
       SET p_wanted = p_wanted - 1;
     END IF;
   END WHILE;
@@ -183,7 +195,7 @@ CREATE PROCEDURE leasehold_outbox_settle(
   p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_answers longtext CHARSET utf8mb4) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_name varbinary(1200);
-  DECLARE v_serial, v_found bigint;
+  DECLARE v_serial bigint;
   DECLARE v_has_ended boolean;
   DECLARE v_refusal text CHARSET utf8mb4;
   DECLARE answers CURSOR FOR
@@ -194,14 +206,15 @@ BEGIN
   DECLARE EXIT HANDLER FOR NOT FOUND COMMIT;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   START TRANSACTION;
+  CALL leasehold_outbox_prepare(p_kind, 'true');
   OPEN answers;
   LOOP
     FETCH answers INTO v_name, v_serial, v_has_ended, v_refusal;
-    SELECT COUNT(*) INTO v_found FROM leasehold_outbox FORCE INDEX (PRIMARY)
-     WHERE kind = p_kind AND name = v_name AND serial = v_serial FOR UPDATE SKIP LOCKED;
-    IF v_found = 1 AND v_has_ended THEN
+    SET @leasehold_name = v_name;
+    EXECUTE leasehold_lock USING @leasehold_name;
+    IF @leasehold_serial = v_serial AND v_has_ended THEN
       CALL leasehold_outbox_end_row(p_kind, v_name);
-    ELSEIF v_found = 1 THEN
+    ELSEIF @leasehold_serial = v_serial THEN
       UPDATE leasehold_outbox SET refusal = v_refusal WHERE kind = p_kind AND name = v_name;
     END IF;
   END LOOP;

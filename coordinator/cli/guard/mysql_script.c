@@ -11,7 +11,7 @@
 
 /* With the version of the guard that last changed each. An upgrade replaces no other file's procedures:
  * while one is being replaced, calls of it fail. edits.sql must not change, because triggers would then miss edits.
- * setup.sql records the version. The gate has its own, and is as first released. */
+ * setup.sql records the version. */
 static const struct {
     const char *path;
     int changed;
@@ -21,7 +21,6 @@ static const struct {
     {"guard/homes.sql", 2},  {"guard/prepared.sql", 2}, {"guard/health.sql", 2},  {"guard/digest.sql", 2},
     {"guard/rows.sql", 2},   {"guard/terms.sql", 2},    {"guard/pins.sql", 2},    {"guard/purge.sql", 2},
     {"guard/calls.sql", 2},  {"guard/links.sql", 2},    {"guard/reports.sql", 2}, {"guard/setup.sql", 2},
-    {"gate.sql", 0},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";
@@ -120,8 +119,16 @@ void mysql_script_install(struct buf *script, int from_version, bool takes_over)
         install_file(script, installed_files[i].path, installed_files[i].changed > from_version, takes_over);
 }
 
-void mysql_script_install_missing(struct buf *script, const char *path) {
-    install_file(script, path, false, false);
+void mysql_script_install_gate(struct buf *script, int from_version, bool takes_over) {
+    install_file(script, "gate.sql", from_version < MYSQL_GATE_VERSION, takes_over);
+}
+
+void mysql_script_install_outbox(struct buf *script) {
+    install_file(script, "outbox.sql", false, false);
+}
+
+void mysql_script_add_home(struct buf *script) {
+    mysql_script_add(script, "CALL lease_gate.add_home(DATABASE())");
 }
 
 size_t mysql_script_count_procedures(int version) {
@@ -132,6 +139,7 @@ size_t mysql_script_count_procedures(int version) {
         return IN_VERSION_1;
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
         add_file(&script, mysql_embedded(installed_files[i].path));
+    add_file(&script, mysql_embedded("gate.sql"));
     for (size_t at = 0; at < script.size; at += strlen(script.data + at) + 1)
         count += starts_with(script.data + at, create_procedure);
     buf_release(&script);

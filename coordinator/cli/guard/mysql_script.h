@@ -5,7 +5,7 @@
 #include "coordinator/cli/guard/mysql_plan.h"
 
 /* What the files of sql/mysql/ record in lease_guard.version and lease_gate.version. */
-enum { MYSQL_GUARD_VERSION = 2, MYSQL_GATE_VERSION = 1 };
+enum { MYSQL_GUARD_VERSION = 2, MYSQL_GATE_VERSION = 2 };
 enum { MYSQL_FENCED_VERSION = 2 }; /* the first with fenced tables, and with guards that belong to a database */
 
 enum { MYSQL_DEFINITION_SIZE = 9 };
@@ -36,9 +36,13 @@ void mysql_script_try_reading(struct buf *script, const char *database, const st
  * refuses to run on an older one. With `takes_over` it also replaces those that run as their definer; triggers call
  * none. */
 void mysql_script_install(struct buf *script, int from_version, bool takes_over);
-/* Creates what is missing of one file of sql/mysql/. */
-void mysql_script_install_missing(struct buf *script, const char *path);
-/* The number of procedures in that version of the guard, with the gate's. */
+/* The same for the gate, but the script leaves an older one as it is. */
+void mysql_script_install_gate(struct buf *script, int from_version, bool takes_over);
+/* Creates what is missing of the outbox. */
+void mysql_script_install_outbox(struct buf *script);
+/* Gives the current database its own part of the gate. It comes before the triggers and tables, which show a copy. */
+void mysql_script_add_home(struct buf *script);
+/* The number of procedures in that version of the guard, with those of the gate of the same version. */
 size_t mysql_script_count_procedures(int version);
 
 /* A checksum of all that the plan's triggers and nodes depend on, apart from the annex. */

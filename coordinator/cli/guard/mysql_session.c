@@ -113,15 +113,10 @@ bool mysql_session_changes_nothing(const struct mysql_session *session) {
            (cli->command == &command_guard_add && arguments_has(&cli->arguments, "dry-run"));
 }
 
-static void note_row(void *context, const struct app_row *row) {
-    (void)row;
-    *(bool *)context = true;
-}
-
 /* A login that may not call the procedure learns that from its own work. */
 static bool find_definers(struct mysql_session *session) {
     const struct cli_command *command = session->cli->command;
-    const struct app_reader reader = {note_row, &session->has_broken_triggers};
+    const struct app_reader reader = {app_db_note_row, &session->has_broken_triggers};
     if (session->procedures > 0 &&
         !mysql_session_query(session, "CALL lease_guard.find_damage('', @table, @code, @finding)", NULL, NULL))
         session->lacks_definer = strcmp(session->error.code, "app_db_no_definer") == 0;
@@ -134,7 +129,6 @@ static bool find_definers(struct mysql_session *session) {
 
 bool mysql_session_open(struct mysql_session *session) {
     struct buf settings = BUF_INIT;
-    long gate_version = 0;
     mysql_script_begin(&settings, LOCK_WAIT_S);
     mysql_script_add(&settings, "SET group_concat_max_len = 1000000, innodb_lock_wait_timeout = %d", LOCK_WAIT_S);
     bool is_ok = app_db_open(session->cli->options.app_database, CLI_UNBOUNDED, &session->db, &session->error) &&
@@ -146,13 +140,14 @@ bool mysql_session_open(struct mysql_session *session) {
         is_ok = mysql_session_query_number(session, "SELECT MAX(version) FROM lease_guard.version", NULL,
                                            &session->recorded);
     if (is_ok && session->has_gate)
-        is_ok = mysql_session_query_number(session, "SELECT MAX(version) FROM lease_gate.version", NULL, &gate_version);
+        is_ok = mysql_session_query_number(session, "SELECT MAX(version) FROM lease_gate.version", NULL,
+                                           &session->gate_version);
     if (!is_ok || !find_definers(session))
         return false;
     int recorded = (int)session->recorded;
-    if (gate_version == MYSQL_GATE_VERSION && session->procedures >= mysql_script_count_procedures(recorded))
+    if (session->gate_version >= recorded && session->procedures >= mysql_script_count_procedures(recorded))
         session->version = recorded;
-    return (recorded <= MYSQL_GUARD_VERSION && gate_version <= MYSQL_GATE_VERSION) ||
+    return (recorded <= MYSQL_GUARD_VERSION && session->gate_version <= MYSQL_GATE_VERSION) ||
            error_set(&session->error, ERROR_FATAL, "LE102", "the installed guard is newer than this leasectl");
 }
 
@@ -250,9 +245,13 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
     struct buf script = BUF_INIT, title = BUF_INIT;
     mysql_script_begin(&script, prints ? PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
     mysql_script_leave_role(&script);
-    if (prints) /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
+    if (prints) { /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
         mysql_script_install(&script, session->recorded > 0 ? (int)session->recorded : MYSQL_GUARD_VERSION,
                              takes_over(session));
+        mysql_script_install_gate(&script, session->gate_version > 0 ? (int)session->gate_version : MYSQL_GATE_VERSION,
+                                  takes_over(session));
+    }
+    mysql_script_add_home(&script);
     buf_append(&script, buf_text(steps), steps->size);
     mysql_script_resume_role(&script);
     mysql_script_end(&script);
@@ -271,6 +270,7 @@ bool mysql_session_upgrade(struct mysql_session *session) {
         return true;
     struct buf install = BUF_INIT, script = BUF_INIT;
     mysql_script_install(&install, (int)session->recorded, takes_over(session));
+    mysql_script_install_gate(&install, (int)session->gate_version, takes_over(session));
     mysql_script_leave_role(&script);
     for (size_t at = 0; at < install.size; at += strlen(install.data + at) + 1) {
         const char *statement = install.data + at;

@@ -20,6 +20,7 @@ struct mysql_session {
     bool has_broken_triggers; /* their definer cannot run them */
     bool is_upgraded;
     size_t procedures;
+    long gate_version;
     long recorded; /* the guard's version; 0 for none */
     int version;   /* the same, if it and the gate are complete; otherwise 0 */
     struct error error;

@@ -36,8 +36,7 @@ bool replicas_mind_log_readers(struct cli *cli, struct app_db *db, bool is_first
     static const char advice[] =
         "this creates procedures in the database lease_guard or lease_gate, which stops a replica whose "
         "replicate-wild-do-table lacks lease\\_guard.% and lease\\_gate.%, or that lacks this login and its grants. "
-        "A printed script also stops a replica whose replicate-do-db lacks the databases. The first installation stops "
-        "Debezium 3.1, but not 3.3";
+        "A printed script also stops a replica whose replicate-do-db lacks the databases";
     long has_log = 0, readers = 0;
     return app_db_query(db, "SELECT @@log_bin", NULL, 0, &(struct app_reader){mysql_keep_number, &has_log}, error) &&
            app_db_query(db, mysql_embedded("queries/log_readers.sql"), NULL, 0,

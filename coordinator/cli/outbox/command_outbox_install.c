@@ -2,7 +2,9 @@
 #include "coordinator/cli/appdb/app_db.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_script.h"
+#include "coordinator/cli/guard/mysql_session.h"
 #include "coordinator/cli/guard/replicas.h"
 #include "coordinator/report/embedded.h"
 
@@ -32,41 +34,48 @@ static bool append_postgresql(struct buf *sql, struct db *db, struct error *erro
     return true;
 }
 
-/* Procedures that exist are kept: calls of one fail while it is being replaced. */
-static void append_mysql(struct buf *script) {
+static bool install_postgresql(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
+    struct db *postgresql = app_db_get_postgresql(db);
+    bool is_installed = false;
+    return app_db_query(db, "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'", NULL, 0,
+                        &(struct app_reader){app_db_note_row, &is_installed}, error) &&
+           (is_installed || replicas_mind_subscribers(cli, postgresql, true, error)) &&
+           append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&
+           db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;
+}
+
+/* Procedures are replaced only for an upgrade: calls of one fail meanwhile. `database` is NULL in a printed script. */
+static void append_mysql(struct buf *script, int gate_version, const char *database) {
     mysql_script_begin(script, LOCK_WAIT_S);
-    mysql_script_install_missing(script, "outbox.sql");
-    mysql_script_install_missing(script, "gate.sql");
+    mysql_script_install_gate(script, gate_version, false);
+    if (database != NULL) {
+        buf_append_text(script, "USE ");
+        mysql_append_quoted(database, '`', script);
+        mysql_script_end_statement(script);
+    }
+    mysql_script_add_home(script);
+    mysql_script_install_outbox(script);
     mysql_script_end(script);
 }
 
-static void note_row(void *context, const struct app_row *row) {
-    (void)row;
-    *(bool *)context = true;
-}
-
-/* On MySQL, only the gate is outside the application's database. */
-static bool mind_replicas(struct cli *cli, struct app_db *db, struct error *error) {
-    struct db *postgresql = app_db_get_postgresql(db);
-    bool is_installed = false;
-    const char *find = postgresql != NULL
-                           ? "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'"
-                           : "SELECT 1 FROM information_schema.schemata WHERE schema_name = 'lease_gate'";
-    return app_db_query(db, find, NULL, 0, &(struct app_reader){note_row, &is_installed}, error) &&
-           (is_installed || (postgresql != NULL ? replicas_mind_subscribers(cli, postgresql, true, error)
-                                                : replicas_mind_log_readers(cli, db, true, error)));
-}
-
-static bool install(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
-    struct db *postgresql = app_db_get_postgresql(db);
-    if (!mind_replicas(cli, db, error))
+static bool install_mysql(struct cli *cli, struct app_db *db, struct buf *script, struct error *error) {
+    static const char find[] =
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = 'lease_gate' AND table_name = 'version'";
+    struct mysql_name database = {0};
+    bool has_gate = false;
+    long version = 0;
+    if (!app_db_query(db, "SELECT DATABASE()", NULL, 0, &(struct app_reader){mysql_keep_name, &database}, error) ||
+        !app_db_query(db, find, NULL, 0, &(struct app_reader){app_db_note_row, &has_gate}, error))
         return false;
-    if (postgresql != NULL)
-        return append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&
-               db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;
-    append_mysql(sql);
-    for (size_t at = 0; at < sql->size; at += strlen(sql->data + at) + 1) {
-        const char *statement = sql->data + at;
+    if (database.text[0] == '\0')
+        return error_set(error, ERROR_FATAL, "app_db_url", "the URL names no database");
+    if (has_gate ? !app_db_query(db, "SELECT MAX(version) FROM lease_gate.version", NULL, 0,
+                                 &(struct app_reader){mysql_keep_number, &version}, error)
+                 : !replicas_mind_log_readers(cli, db, true, error))
+        return false;
+    append_mysql(script, (int)version, database.text);
+    for (size_t at = 0; at < script->size; at += strlen(script->data + at) + 1) {
+        const char *statement = script->data + at;
         /* A replica's replicate-do-db judges DDL by the current database. */
         bool enters_gate = strstr(statement, "CREATE DATABASE") == statement;
         if (!app_db_query(db, statement, NULL, 0, NULL, error) ||
@@ -84,7 +93,7 @@ static enum cli_exit print(struct cli *cli, struct buf *sql) {
     if (dialect == NULL || (strcmp(dialect, "mysql") != 0 && strcmp(dialect, "postgresql") != 0))
         return cli_fail(cli, CLI_USAGE, NULL, "use --print-sql=postgresql, or for MariaDB too --print-sql=mysql");
     if (strcmp(dialect, "mysql") == 0) {
-        append_mysql(sql);
+        append_mysql(sql, MYSQL_GATE_VERSION, NULL);
         mysql_script_print(sql, "outbox", cli->out);
     } else if (append_postgresql(sql, NULL, &error)) {
         fputs(buf_text(sql), cli->out);
@@ -97,7 +106,8 @@ static enum cli_exit load(struct cli *cli, struct buf *sql) {
     struct error error;
     if (cli->options.app_database == NULL)
         return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
-    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) && install(cli, db, sql, &error);
+    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) &&
+                 (app_db_dialect(db) == APP_MYSQL ? install_mysql : install_postgresql)(cli, db, sql, &error);
     app_db_free(db);
     if (!is_ok)
         return app_db_fail(cli, &error);

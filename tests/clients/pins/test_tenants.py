@@ -2,13 +2,14 @@
 """Each client pins the rows of its own schema or database, where several guard the same type."""
 
 import contextlib
+import uuid
 
 import pytest
 
 from frameworks import client_of, leasehold, stack_of
 from leasectl import DATA, YES
 from settlers import CLIENTS, PAYOUT, Settler
-from shops import mysql_shop, postgresql_shop
+from shops import mysql_shop, postgresql_shop, run_on
 
 GUARD = ("guard", "add", "contract", "--type", "contract", "--columns", "rate")
 EDIT = "UPDATE {}.contract SET rate = rate + 1"
@@ -53,6 +54,18 @@ def test_client__pins_in_the_logins_own(tenants, client):
     for tenant in tenants[:2]:
         name = f"{tenant.name}-{client}"
         assert tenant.become_default().settle(client, name, 1, resource=tenant.resource) == YES
+
+
+@pytest.mark.parametrize("client", ["java", "python"])
+@pytest.mark.parametrize("tenants", ["mariadb"], indirect=True)
+def test_once__on_mysql_is_not_skipped_for_another_databases_effect(tenants, client):
+    first, second, _ = tenants
+    name = f"once-{client}"
+    with contextlib.closing(first.database.connect()) as other:
+        run_on(other, "SET @lease_gate_database = DATABASE()")
+        run_on(other, f"CALL lease_gate.require('settlement/{name}', {2**52}, '{uuid.uuid4()}', 'chunk-1')")
+    assert [second.settler.settle(client, name, *rest) for rest in ((1, "fail"), (2, "finish"))] == [1, YES]
+    assert second.settler.paid(name) == [1, 2]
 
 
 def test_django__pins_in_the_one_that_its_connection_has_chosen(place, tenants):

@@ -2,6 +2,7 @@
 """A MySQL guard of 0.3.0, which belonged to the whole server, beside the guards of other databases."""
 
 import contextlib
+import uuid
 
 import pytest
 
@@ -37,3 +38,23 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
             assert (old.sql.tries(EDIT), again.digest, again.close()) == (False, pin.digest, "unchanged")
         assert len(old.sql("SHOW TRIGGERS")) == len(triggers) and old.sql("SHOW TRIGGERS") != triggers
         assert old.sql("SELECT COUNT(*) FROM lease_guard.guard") == [(2,)]
+
+
+@pytest.mark.parametrize("upgrade", ["guard", "outbox", "script"])
+def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgrade):
+    def admit(fence, effect):
+        shop.sql("SET @lease_gate_database = DATABASE()")
+        return shop.sql("CALL lease_gate.admit('r', %s, %s, %s)", fence, str(uuid.UUID(int=fence)), effect)[0][0]
+
+    with contextlib.closing(Shop(mysql_database, build)) as shop:
+        mysql_database.script(SCHEMA)
+        leasectl_for(release.build(release.THIRD), mysql_database.url())("guard", "add", *GUARD).check(YES)
+        load(mysql_database, shop.leasectl("outbox", "install", "--print-sql").check(YES).out)
+        assert (admit(5, "pay"), shop.sql("SELECT MAX(version) FROM lease_gate.version")) == ("admit", [(1,)])
+        if upgrade == "script":
+            load(mysql_database, shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out)
+        else:
+            shop.leasectl(upgrade, *(("add", *GUARD) if upgrade == "guard" else ("install",))).check(YES)
+        assert [admit(4, "new"), admit(5, "pay"), admit(6, "new")] == ["stale", "duplicate", "admit"]
+        assert shop.sql("SELECT home FROM lease_gate.resource") == [(mysql_database.name,)]
+        assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(2,)], [])

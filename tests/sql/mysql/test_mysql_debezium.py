@@ -13,6 +13,7 @@ from processes import run
 
 FOLDER = pathlib.Path(__file__).parent / "debezium"
 KEYS = ("varchar(9)", "binary(16)", "varbinary(9)", "date", "datetime(3)", "year", "decimal(9, 2)")
+UNPARSED = "CREATE PROCEDURE p() SELECT 1 FROM t FOR UPDATE SKIP LOCKED"
 
 
 def logged_ddl(server):
@@ -20,22 +21,24 @@ def logged_ddl(server):
     for file, *_ in server.query("SHOW BINARY LOGS"):
         for _, _, kind, _, _, text in server.query(f"SHOW BINLOG EVENTS IN '{file}'"):
             statement = re.sub(r"^use `[^`]*`; | /\* xid=\d+ \*/$", "", text)
-            if kind == "Query" and "lease_g" in statement and not statement.startswith("CREATE DATABASE"):
+            if kind == "Query" and "lease" in statement and not statement.startswith("CREATE DATABASE"):
                 yield statement
 
 
-def test_debezium__parses_all_but_the_procedure_that_the_first_installation_warns_of(build, tmp_path):
+def test_debezium__parses_all_that_is_installed(build, tmp_path):
     with running_server(MYSQL, "--log-bin=log") as server:
         shop = Shop(server.create_database(), build)
         shop.database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
-        assert "Debezium 3.1" in shop.leasectl("guard", "fence", "paid").check(YES).err
+        shop.leasectl("guard", "fence", "paid").check(YES)
+        shop.leasectl("outbox", "install").check(YES)
         shop.guard()
         for no, kind in enumerate(KEYS):
             shop.sql(f"CREATE TABLE k{no} (id {kind}, part int, at timestamp, PRIMARY KEY (id, part))")
             shop.guard(f"k{no}", "--type", f"k{no}", "--columns", "at")
         shop.leasectl("guard", "remove", "contract").check(YES)
-        (tmp_path / "ddl").write_text("\0".join(logged_ddl(server)), encoding="utf-8")
+        statements = [*logged_ddl(server), UNPARSED]
+        (tmp_path / "ddl").write_text("\0".join(statements), encoding="utf-8")
     run(["mvn", "-B", "-q", "-f", FOLDER / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={tmp_path}"])
     command = ["java", "-cp", f"{tmp_path}/*", FOLDER / "Parse.java", tmp_path / "ddl"]
     failed = subprocess.run(command, capture_output=True, encoding="utf-8", timeout=600, check=True).stdout.splitlines()
-    assert len(failed) == 1 and "`lease_gate`.`forget`" in failed[0], failed
+    assert failed == [UNPARSED] and any("leasehold_outbox_settle" in statement for statement in statements)

@@ -123,3 +123,13 @@ def test_invalid_arguments__and_downgrades_are_refused(gate):
     gate.sql("INSERT INTO lease_gate.version VALUES (99)")
     with pytest.raises(AssertionError, match="LE102"):
         load(gate.database, GATE.read_text())
+
+
+def test_forget__passes_over_a_row_that_an_effect_holds(gate):
+    for resource in ("a", "b"):
+        admit(gate.sql, resource, 5)
+    holder = gate.session().begin()
+    holder("SELECT 1 FROM lease_gate.resource WHERE resource = 'a' FOR UPDATE")
+    gate.sql("SET sql_safe_updates = 1")
+    gate.sql("CALL lease_gate.purge(6, NULL, 100)")
+    assert gate.sql("SELECT resource, @@sql_safe_updates FROM lease_gate.resource") == [(b"a", 1)]

@@ -52,7 +52,7 @@ class Attempt:
         self.claim_id: str = grant["claim_id"]
         self.credentials, self.terms = credentials(grant), terms
         self.phase = Phase.STARTING
-        self.basis, self.ledger = Basis(), Ledger(self.kind, repr(self))
+        self.basis, self.ledger = Basis(), Ledger(self.kind, repr(self), self.claim_id)
         self.pace, self.activity = Pace(repr(self)), Activity(repr(self))
         self.deadline, self.renew_at = asked + terms.ttl * TRUSTED, asked + terms.ttl / 3
         self.progressed = clock()
@@ -130,7 +130,7 @@ class Attempt:
         """Encloses a transaction's commit. If it raises first, the caller rolls back."""
         if Event.ABORTED in transaction.events or sql.is_aborted(route.driver):  # else it would commit only a part
             raise NotCommitted(f"{self}: its transaction cannot commit, because a statement has failed or ended it")
-        transaction.undone = gate.missing(route.driver, transaction.passes)
+        transaction.undone = gate.missing(route.driver, transaction.passes, self.claim_id)
         if any(map(self.ledger.is_given_up, transaction.passes - transaction.undone)):
             raise self.given_up()
         with self._checking(Moment.TRANSACTION, route, Hold.HERE, transaction.has_written):

@@ -60,8 +60,8 @@ class Transaction:
 class Ledger:
     """Thread-safe."""
 
-    def __init__(self, kind: str, label: str) -> None:
-        self.unmanaged = Unmanaged(kind, label)
+    def __init__(self, kind: str, label: str, claim_id: str) -> None:
+        self.unmanaged = Unmanaged(kind, label, claim_id)
         self.facts: set[Fact] = set()
         self.open: set[Transaction] = set()
         self._lock = threading.Lock()

@@ -74,10 +74,10 @@ def _statuses(login: Login, xids: list[str]) -> dict[str, str | None]:
 class Unmanaged:
     """Those of one lease. Thread-safe."""
 
-    def __init__(self, kind: str, label: str) -> None:
+    def __init__(self, kind: str, label: str, claim_id: str) -> None:
         self.must_have_ended = False
         """Whether a transaction that is still open counts as not committed, instead of causing a warning."""
-        self._kind, self._label = kind, label
+        self._kind, self._label, self._claim_id = kind, label, claim_id
         self._lock = threading.Lock()
         self._xids: defaultdict[Login, dict[Pass, str]] = defaultdict(dict)
         self._last: weakref.WeakKeyDictionary[Any, tuple[Login, str]] = weakref.WeakKeyDictionary()
@@ -112,7 +112,8 @@ class Unmanaged:
             statuses = {xid: "aborted" if status == "in progress" else status for xid, status in statuses.items()}
         outcomes |= {one: statuses[xid] == "committed" for one, xid in xids.items() if statuses[xid] != "in progress"}
         committed = [one for one in xids if outcomes.get(one) and one.effect is not None]
-        outcomes |= dict.fromkeys(OBSERVERS.ask(login, lambda observer: missing(observer, committed)), False)
+        undone = OBSERVERS.ask(login, lambda observer: missing(observer, committed, self._claim_id))
+        outcomes |= dict.fromkeys(undone, False)
         if "in progress" in statuses.values():
             self._warn("it is still open")
 

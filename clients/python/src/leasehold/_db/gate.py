@@ -9,7 +9,9 @@ from . import sql
 
 _REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
                 FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""
-_RECORDED = "SELECT resource FROM lease_gate.effect WHERE effect = %s AND resource IN ({})"
+_RECORDED = "SELECT resource FROM lease_gate.effect WHERE effect = %s AND claim_id = %s AND resource IN ({})"
+# Where another database on a MySQL server has used the resource, the effect is under a key that includes this one.
+_OWN_KEY = "UNHEX(SHA2(CONCAT(DATABASE(), '/', %s), 256))"
 
 
 class Pass(NamedTuple):
@@ -29,18 +31,21 @@ def require(
     """Whether each resource was admitted, and on PostgreSQL the id of the transaction."""
     if sql.dialect(driver) == sql.MYSQL:
         values = json.dumps(resources, ensure_ascii=False), fence, claim_id, effect
+        sql.rows(driver, "SET @lease_gate_database = DATABASE()")
         verdicts = sorted(sql.rows(driver, "CALL lease_gate.require_each(%s, %s, %s, %s)", values))
         return [sql.text_of(verdict) == "admit" for _, _, verdict in verdicts], ""
     is_new, xid = sql.select(driver, _REQUIRE, resources, fence, claim_id, effect)
     return list(is_new), xid
 
 
-def recorded(driver: sql.Connection, effect: str, resources: list[str]) -> set[str]:
-    found = sql.rows(driver, _RECORDED.format(", ".join(["%s"] * len(resources))), [effect, *resources])
-    return {sql.text_of(resource) for (resource,) in found}
+def recorded(driver: sql.Connection, effect: str, claim_id: str, resources: list[str]) -> set[str]:
+    rows = sql.rows(driver, _RECORDED.format(", ".join(["%s"] * len(resources))), [effect, claim_id, *resources])
+    found = {sql.text_of(resource) for (resource,) in rows}
+    others = set(resources) - found if sql.dialect(driver) == sql.MYSQL else set()
+    return found | {one for one in others if sql.rows(driver, _RECORDED.format(_OWN_KEY), [effect, claim_id, one])}
 
 
-def missing(driver: sql.Connection, passes: Iterable[Pass]) -> set[Pass]:
+def missing(driver: sql.Connection, passes: Iterable[Pass], claim_id: str) -> set[Pass]:
     """The passes whose effect key the connection does not see, as after a rollback to a savepoint."""
     by_effect = defaultdict(set)
     for one in passes:
@@ -49,5 +54,5 @@ def missing(driver: sql.Connection, passes: Iterable[Pass]) -> set[Pass]:
     return {
         Pass(resource, effect)
         for effect, resources in by_effect.items()
-        for resource in resources - recorded(driver, effect, list(resources))
+        for resource in resources - recorded(driver, effect, claim_id, list(resources))
     }

@@ -23,19 +23,19 @@ class Effects:
         self._highest: dict[str, int] = {}
 
     def require(
-        self, driver: sql.Connection, resources: list[str], fence: int, _claim_id: str, effect: str | None
+        self, driver: sql.Connection, resources: list[str], fence: int, claim_id: str, effect: str | None
     ) -> tuple[list[bool], str]:
         if any(fence < self._highest.get(resource, 0) for resource in resources):
             raise Stale
         self._highest.update(dict.fromkeys(resources, fence))
         _fences.admit(driver)
         xid = sql.select(driver, _TURN)[0] if sql.dialect(driver) == sql.POSTGRESQL else ""
-        done = set() if effect is None else self.recorded(driver, effect, resources)
+        done = set() if effect is None else self.recorded(driver, effect, claim_id, resources)
         for resource in () if effect is None else set(resources) - done:
             self._run(driver, "INSERT INTO leasehold_test_effect VALUES (%s, %s, %s)", resource, effect)
         return [resource not in done for resource in resources], xid
 
-    def recorded(self, driver: sql.Connection, effect: str, resources: list[str]) -> set[str]:
+    def recorded(self, driver: sql.Connection, effect: str, _claim_id: str, resources: list[str]) -> set[str]:
         is_mysql = sql.dialect(driver) == sql.MYSQL  # where any other CREATE TABLE would commit
         sql.rows(driver, _CREATE.format("TEMPORARY " if is_mysql else ""))
         found = self._run(driver, "SELECT resource, effect FROM leasehold_test_effect WHERE kit = %s")

@@ -39,7 +39,9 @@ class Outboxes:
             row, changes = self._waiting.get((kind, key)), list(self._changes.items())
         for carrier, (changed, new) in changes:
             label = f"{carrier.kind}/{carrier.name}"
-            if changed == (kind, key) and gate.recorded(sql.driver_of(connection), "enqueue", [label]):
+            if changed == (kind, key) and gate.recorded(
+                sql.driver_of(connection), "enqueue", carrier.claim_id, [label]
+            ):
                 row = new
         self._change(connection, (kind, key), None)
         return "withdrawn" if row else "none"

@@ -160,7 +160,7 @@ public final class Transaction {
             facts = factsOf(used, connections.isEmpty() || mayWriteLate);
             entry.undone.clear();
             for (var passes : gated.entrySet()) {
-                entry.undone.addAll(Gate.missing(passes.getKey(), passes.getValue()));
+                entry.undone.addAll(Gate.missing(passes.getKey(), passes.getValue(), attempt.claimId()));
             }
         } catch (SQLException error) {
             throw new NotCommittedException(lease + ": its transaction cannot commit: " + error.getMessage(), error);

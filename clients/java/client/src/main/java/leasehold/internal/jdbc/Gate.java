@@ -12,6 +12,11 @@ import leasehold.internal.link.Wire;
 
 /** The calls of lease_gate, in the application's transaction. */
 public final class Gate {
+    /** Where another database on the server has used the resource, the effect is under a key that includes this one. */
+    private static final String RECORDED_ON_MYSQL = """
+            SELECT 1 FROM lease_gate.effect WHERE resource IN (?, UNHEX(SHA2(CONCAT(DATABASE(), '/', ?), 256)))
+               AND effect = ? AND claim_id = ?""";
+
     /** Whether each resource was admitted, and PostgreSQL's id of the transaction, which is null on MySQL. */
     public record Admission(Boolean[] isNew, String xid) {}
 
@@ -40,13 +45,14 @@ public final class Gate {
     }
 
     /** The passes whose effect key the connection does not see, as after a rollback to a savepoint. */
-    public static List<Pass> missing(Connection connection, Collection<Pass> passes) throws SQLException {
+    public static List<Pass> missing(Connection connection, Collection<Pass> passes, String claimId)
+            throws SQLException {
         List<Pass> effects = passes.stream().filter(pass -> pass.effect() != null).toList();
         List<Pass> missing = new ArrayList<>();
         if (effects.isEmpty() || Dialect.of(connection) == Dialect.MYSQL) {
-            String query = "SELECT 1 FROM lease_gate.effect WHERE resource = ? AND effect = ?";
             for (Pass pass : effects) {
-                if (Dialect.value(connection, query, pass.resource(), pass.effect()) == null) {
+                String resource = pass.resource();
+                if (Dialect.value(connection, RECORDED_ON_MYSQL, resource, resource, pass.effect(), claimId) == null) {
                     missing.add(pass);
                 }
             }
@@ -64,6 +70,7 @@ public final class Gate {
     private static Admission ofMysql(Connection connection, Permit permit, List<String> resources, String effect)
             throws SQLException {
         var isNew = new Boolean[resources.size()];
+        Dialect.query(connection, "SET @lease_gate_database = DATABASE()");
         Dialect.call(connection, "lease_gate.require_each", Wire.JSON.valueToTree(resources).toString(), permit.fence(),
                 permit.claimId().toString(), keyOf(permit, effect))
                 .forEach(row -> isNew[Integer.parseInt(row.get(0)) - 1] = row.get(2).equals("admit"));

@@ -116,7 +116,8 @@ public final class Unmanaged implements Ledger.Unseen {
         if (use.lastXid.equals(MYSQL) && !isClosed(connection)) {
             State known = isOpen(connection, MYSQL) ? State.OPEN : State.COMMITTED;
             use.xids.keySet().forEach(pass -> states.put(pass, known));
-            Gate.missing(connection, use.xids.keySet()).forEach(pass -> states.put(pass, State.ABORTED));
+            Gate.missing(connection, use.xids.keySet(), attempt.claimId())
+                    .forEach(pass -> states.put(pass, State.ABORTED));
             if (use.xids.keySet().stream().anyMatch(pass -> pass.effect() == null)) {
                 warn("MySQL does not tell without once()");
             }
@@ -127,7 +128,8 @@ public final class Unmanaged implements Ledger.Unseen {
         } else {
             Map<String, State> statuses = statuses(connection, new HashSet<>(use.xids.values()));
             use.xids.forEach((pass, xid) -> states.put(pass, statuses.get(xid)));
-            Gate.missing(connection, use.xids.keySet()).forEach(pass -> states.put(pass, State.ABORTED));
+            Gate.missing(connection, use.xids.keySet(), attempt.claimId())
+                    .forEach(pass -> states.put(pass, State.ABORTED));
             if (states.containsValue(State.OPEN) && !attempt.checks.exist()) {
                 warn("it is still open");
             }

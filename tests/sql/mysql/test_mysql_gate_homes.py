@@ -1,0 +1,98 @@
+# ctest: LABEL mariadb TIMEOUT 300 TAKES 6
+"""One gate for the databases of a server, which may have separate coordinators."""
+
+import contextlib
+import uuid
+
+import pytest
+
+from leasectl import YES
+from mysql_guard import Shop, load, run_client
+
+FOREVER = "9000-01-01"
+
+
+class Home:
+    """Its claim ids are its own, as a separate coordinator's are."""
+
+    def __init__(self, shop):
+        self.shop, self.name = shop, shop.database.name
+
+    def install(self):
+        self.shop.leasectl("outbox", "install").check(YES)
+        return self
+
+    def admit(self, fence, effect=None, resource="파일/1", is_named=True, session=None):
+        session, claim_id = session or self.shop.sql, uuid.uuid5(uuid.NAMESPACE_OID, f"{self.name} {fence}")
+        if is_named:
+            session("SET @lease_gate_database = DATABASE()")
+        return session("CALL lease_gate.admit(%s, %s, %s, %s)", resource, fence, str(claim_id), effect)[0][0]
+
+    def expire(self, floor, effects_before=None, live="[]"):
+        call = "CALL lease_gate.expire_in(DATABASE(), %s, %s, %s, 2)"
+        while self.shop.sql(call, floor, live, effects_before) != [(0, 0)]:
+            pass
+
+
+@pytest.fixture
+def home(any_mysql_server, build):
+    """Makes empty databases."""
+    with contextlib.ExitStack() as stack:
+
+        def create():
+            database = any_mysql_server.create_database()
+            stack.callback(database.drop)
+            return Home(stack.enter_context(contextlib.closing(Shop(database, build))))
+
+        yield create
+
+
+@pytest.mark.parametrize("fence", [3, 500, 900])
+def test_homes__have_their_own_fences_and_effects(home, fence):
+    first, second = home().install(), home().install()
+    for one, own in ((first, 500), (second, fence)):
+        assert [one.admit(own, "pay"), one.admit(own, "pay"), one.admit(own - 1)] == ["admit", "duplicate", "stale"]
+    for one, own in ((first, 500), (second, fence)):
+        assert [one.admit(own), one.admit(own + 1, "pay"), one.admit(own)] == ["admit", "duplicate", "stale"]
+
+
+def test_one_fence__writes_in_parallel_in_the_second_home_too(home):
+    first, second = home().install(), home().install()
+    assert (first.admit(5), second.admit(5)) == ("admit", "admit")
+    for number, one in enumerate((first, second, second)):
+        assert one.admit(5, f"chunk {number}", session=one.shop.session().begin()) == "admit"
+
+
+def test_calls_without_a_home__meet_those_with_one(home):
+    first, second, unlisted = home().install(), home().install(), home()
+    assert [first.admit(5, "a", is_named=False), first.admit(6, "a"), first.admit(4)] == ["admit", "duplicate", "stale"]
+    assert [first.admit(6, "b"), first.admit(5, is_named=False)] == ["admit", "stale"]
+    assert [first.admit(7, "b", is_named=False), first.admit(6)] == ["duplicate", "stale"]
+    assert [second.admit(1, "b"), second.admit(1, is_named=False), unlisted.admit(1)] == ["admit", "stale", "stale"]
+    first.shop.sql("""CALL lease_gate.raise_floor('["파일/1"]', '[8]')""")
+    assert [first.admit(7), second.admit(7), second.admit(8)] == ["stale", "stale", "admit"]
+
+
+def test_copy__has_the_effects_from_before_it_was_set_up(home):
+    original, copy = home().install(), home()
+    original.admit(5, "before")
+    load(copy.shop.database, run_client(original.shop.database.server, "mysqldump", original.name))
+    copy.install()
+    original.admit(5, "after")
+    assert [copy.admit(6, effect) for effect in ("before", "after", "first")] == ["duplicate", "admit", "admit"]
+    assert original.admit(5, "first") == "admit"
+
+
+def test_expire_in__forgets_only_its_home(home):
+    first, second = home().install(), home().install()
+    assert {first.admit(500, "pay", name) for name in ("both", "first")} == {"admit"}
+    assert {second.admit(3, "pay", name) for name in ("both", "second")} == {"admit"}
+    first.expire(600, live="[550]")
+    assert [first.admit(fence, resource="new") for fence in (549, 550)] == ["stale", "admit"]
+    assert [second.admit(3, "pay", "first"), first.admit(600, "pay", "first")] == ["admit", "duplicate"]
+    first.expire(700, FOREVER)
+    assert [second.admit(3, "pay", name) for name in ("both", "first", "second")] == ["duplicate"] * 3
+    second.expire(4, FOREVER)
+    assert first.shop.sql("SELECT resource FROM lease_gate.resource ORDER BY 1") == [(b"both",), (b"first",)]
+    assert first.shop.sql("SELECT * FROM lease_gate.effect") == []
+    assert "add_home" in first.shop.sql.refusal("CALL lease_gate.expire_in('nowhere', 5, '[]', NULL, 1)")
