@@ -79,6 +79,7 @@ INSERT IGNORE INTO lease_gate.fence_floor VALUES (true, 0, '[]') //
 -- A database, with a further floor for its own calls. A copy inherits the effects that were admitted before copied_at.
 CREATE TABLE IF NOT EXISTS lease_gate.home (
   name        varchar(64) PRIMARY KEY,
+  is_marked   boolean NOT NULL COMMENT 'see add_home',
   copied_at   datetime(6) COMMENT 'UTC',
   fence_floor bigint NOT NULL,
   live_fences longtext NOT NULL
@@ -317,18 +318,21 @@ CREATE PROCEDURE lease_gate.require_each(p_resources longtext, p_fence bigint, p
 
 -- ---- for keepers ----
 
--- A database that already has Leasehold's triggers or tables is a copy, or was in use before there were homes.
+-- A new home that already has Leasehold's triggers or tables is a copy, or was in use before there were homes. While
+-- some home has neither, its copy cannot be recognized, so any new one counts as a copy. Repeat it after those change.
 DROP PROCEDURE IF EXISTS lease_gate.add_home //
 CREATE PROCEDURE lease_gate.add_home(p_database varchar(64)) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_is_copy boolean;
+  DECLARE v_is_marked, v_was_marked, v_is_copy boolean;
 
-  IF p_database IS NOT NULL AND NOT EXISTS (SELECT 1 FROM home WHERE name = p_database) THEN
-    SET v_is_copy = EXISTS (SELECT 1 FROM information_schema.triggers
+  SET v_is_marked = EXISTS (SELECT 1 FROM information_schema.triggers
                              WHERE HEX(trigger_schema) = HEX(p_database) AND LEFT(trigger_name, 6) = 'lease_')
                  OR EXISTS (SELECT 1 FROM information_schema.tables
                              WHERE HEX(table_schema) = HEX(p_database) AND LEFT(table_name, 10) = 'leasehold_');
-    INSERT IGNORE INTO home VALUES (p_database, IF(v_is_copy, UTC_TIMESTAMP(6), NULL), 0, '[]');
+  SELECT MAX(IF(name = p_database, is_marked, NULL)), v_is_marked OR NOT MIN(is_marked) INTO v_was_marked, v_is_copy FROM home;
+  IF p_database IS NOT NULL AND NOT v_was_marked <=> v_is_marked THEN
+    INSERT INTO home VALUES (p_database, v_is_marked, IF(v_is_copy, UTC_TIMESTAMP(6), NULL), 0, '[]')
+    ON DUPLICATE KEY UPDATE is_marked = v_is_marked;
   END IF;
 END //
 

@@ -253,6 +253,7 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
     }
     mysql_script_add_home(&script);
     buf_append(&script, buf_text(steps), steps->size);
+    mysql_script_add_home(&script);
     mysql_script_resume_role(&script);
     mysql_script_end(&script);
     buf_appendf(&title, "%s-%s", action, name);

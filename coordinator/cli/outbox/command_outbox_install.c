@@ -55,6 +55,7 @@ static void append_mysql(struct buf *script, int gate_version, const char *datab
     }
     mysql_script_add_home(script);
     mysql_script_install_outbox(script);
+    mysql_script_add_home(script);
     mysql_script_end(script);
 }
 

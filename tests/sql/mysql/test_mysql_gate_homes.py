@@ -73,14 +73,22 @@ def test_calls_without_a_home__meet_those_with_one(home):
     assert [first.admit(7), second.admit(7), second.admit(8)] == ["stale", "stale", "admit"]
 
 
-def test_copy__has_the_effects_from_before_it_was_set_up(home):
+@pytest.mark.parametrize("has_outbox", [True, False])
+def test_copy__has_the_effects_from_before_it_was_set_up(home, has_outbox):
     original, copy = home().install(), home()
+    if not has_outbox:
+        original.shop.sql("DROP TABLE leasehold_outbox, leasehold_forwarder")
+        original.shop.sql("CALL lease_gate.add_home(DATABASE())")
     original.admit(5, "before")
     load(copy.shop.database, run_client(original.shop.database.server, "mysqldump", original.name))
     copy.install()
     original.admit(5, "after")
     assert [copy.admit(6, effect) for effect in ("before", "after", "first")] == ["duplicate", "admit", "admit"]
     assert original.admit(5, "first") == "admit"
+
+
+def test_new_database__inherits_no_effect(home):
+    assert [home().install().admit(5, "pay") for _ in range(2)] == ["admit", "admit"]
 
 
 def test_expire_in__forgets_only_its_home(home):
