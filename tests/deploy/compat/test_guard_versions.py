@@ -25,8 +25,9 @@ def version_in(path, pattern):
 
 
 def mysql_version(tree, name):
-    path = tree / ("sql/mysql/gate.sql" if name == "gate" else "sql/mysql/guard/setup.sql")
-    return version_in(path, rf"INTO lease_{name}\.version VALUES \((\d+)\)")
+    if name == "gate":
+        return version_in(tree / "sql/mysql/gate.sql", r"CALL lease_gate\.refuse_downgrade\((\d+)\)")
+    return version_in(tree / "sql/mysql/guard/setup.sql", r"INTO lease_guard\.version VALUES \((\d+)\)")
 
 
 @pytest.mark.parametrize("name", ["guard", "gate"])
@@ -45,11 +46,12 @@ def test_postgresql__changes_only_with_its_version(build, name):
 def test_mysql__changes_only_with_its_version_and_an_upgrade_loads_the_change():
     old, new = release.source(release.LATEST), release.ROOT
     listed = dict(re.findall(r'\{"([\w/.]+)", (\d+)\}', (new / SCRIPT).read_text(encoding="utf-8")))
-    assert set(listed) == {"gate.sql", *(f"guard/{path.name}" for path in (new / "sql/mysql/guard").iterdir())}
+    assert set(listed) == {f"guard/{path.name}" for path in (new / "sql/mysql/guard").iterdir()}
+    listed["gate.sql"] = re.search(r"MYSQL_GATE_VERSION = (\d+)", statements((new / SCRIPT).with_suffix(".h")))[1]
     for path, changed in listed.items():
         if statements(old / "sql/mysql" / path) == statements(new / "sql/mysql" / path):
             continue
         if path == "gate.sql":
-            assert mysql_version(old, "gate") < mysql_version(new, "gate")
+            assert mysql_version(old, "gate") < int(changed) == mysql_version(new, "gate")
         else:
             assert mysql_version(old, "guard") < int(changed) <= mysql_version(new, "guard"), path
