@@ -77,6 +77,7 @@ CREATE TABLE IF NOT EXISTS lease_gate.fence_floor (
 INSERT IGNORE INTO lease_gate.fence_floor VALUES (true, 0, '[]') //
 
 -- A database, with a further floor for its own calls. A copy inherits the effects that were admitted before copied_at.
+-- The row without a name has the highest of these floors, and spares other calls a lock on every row.
 CREATE TABLE IF NOT EXISTS lease_gate.home (
   name        varchar(64) PRIMARY KEY,
   is_marked   boolean NOT NULL COMMENT 'see add_home',
@@ -84,6 +85,7 @@ CREATE TABLE IF NOT EXISTS lease_gate.home (
   fence_floor bigint NOT NULL,
   live_fences longtext NOT NULL
 ) ENGINE = InnoDB //
+INSERT IGNORE INTO lease_gate.home VALUES ('', true, NULL, 0, '[]') //
 
 -- ---- internal ----
 
@@ -142,6 +144,23 @@ BEGIN
   SET o_key = IF(v_is_taken, v_own, p_resource), o_is_current = (o_is_current AND v_min_fence <= p_fence) IS TRUE;
 END //
 
+-- A call without a home may come from one that has expired its fence, and deleted the rows that would refuse it.
+DROP PROCEDURE IF EXISTS lease_gate.refuse_ambiguous //
+CREATE PROCEDURE lease_gate.refuse_ambiguous(p_fence bigint) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_is_expired boolean;
+
+  SELECT MAX(p_fence < fence_floor) INTO v_is_expired FROM home WHERE name = '' LOCK IN SHARE MODE;
+  IF v_is_expired THEN
+    SELECT MAX(p_fence < fence_floor AND NOT JSON_CONTAINS(live_fences, CONCAT(p_fence))) INTO v_is_expired
+      FROM home WHERE name > '' LOCK IN SHARE MODE;
+  END IF;
+  IF v_is_expired THEN
+    SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT =
+      'invalid gate arguments: expire_in has expired this fence in a database, and @lease_gate_database names none in lease_gate.home';
+  END IF;
+END //
+
 -- The verdict on one effect: stale, duplicate or admit, in this order. Locks: floors, passage, resource, effect.
 DROP PROCEDURE IF EXISTS lease_gate.judge //
 CREATE PROCEDURE lease_gate.judge(p_home varchar(64), p_resource longblob, p_fence bigint, p_claim_id text,
@@ -168,6 +187,9 @@ BEGIN
   ELSEIF v_is_current AND p_home IS NOT NULL THEN
     SELECT MAX(name), MAX(copied_at), COALESCE(MAX(p_fence >= fence_floor OR JSON_CONTAINS(live_fences, CONCAT(p_fence))), true)
       INTO p_home, v_copied_at, v_is_current FROM home WHERE name = p_home LOCK IN SHARE MODE;
+  END IF;
+  IF v_is_current AND p_home IS NULL THEN
+    CALL refuse_ambiguous(p_fence);
   END IF;
   IF v_is_current THEN
     CALL enter(p_home, p_resource, p_fence, p_claim_id, v_key, v_is_current);
@@ -404,7 +426,8 @@ BEGIN
     START TRANSACTION;
     IF p_database IS NULL THEN
       SELECT fence_floor, live_fences INTO v_floor, v_live FROM fence_floor FOR UPDATE;
-    ELSEIF EXISTS (SELECT 1 FROM home WHERE name = p_database) THEN
+    ELSEIF EXISTS (SELECT 1 FROM home WHERE name = p_database AND name > '') THEN
+      UPDATE home SET fence_floor = GREATEST(fence_floor, p_fence_floor) WHERE name = '';
       SELECT fence_floor, live_fences INTO v_floor, v_live FROM home WHERE name = p_database FOR UPDATE;
     ELSE
       SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: the database is not in lease_gate.home; call add_home';

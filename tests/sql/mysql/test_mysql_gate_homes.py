@@ -104,3 +104,15 @@ def test_expire_in__forgets_only_its_home(home):
     assert first.shop.sql("SELECT resource FROM lease_gate.resource ORDER BY 1") == [(b"both",), (b"first",)]
     assert first.shop.sql("SELECT * FROM lease_gate.effect") == []
     assert "add_home" in first.shop.sql.refusal("CALL lease_gate.expire_in('nowhere', 5, '[]', NULL, 1)")
+
+
+def test_call_without_a_home__is_refused_if_its_fence_may_have_expired(home):
+    first, unlisted = home().install(), home()
+    assert [first.admit(5), first.admit(6)] == ["admit", "admit"]
+    first.expire(10, FOREVER, live="[7]")
+    for caller, is_named in ((first, False), (unlisted, True)):
+        with pytest.raises(Exception, match="expire_in has expired this fence"):
+            caller.admit(5, is_named=is_named)
+    assert [first.admit(fence, is_named=False) for fence in (7, 10)] == ["admit", "admit"]
+    assert first.admit(11, resource="open", is_named=False, session=first.shop.session().begin()) == "admit"
+    assert home().install().admit(5, resource="other") == "admit"
