@@ -61,13 +61,15 @@ def django(shop):
     return [*python(), PROGRAMS / "settlement.py"], {"DATABASE": json.dumps(settings)}
 
 
-def settle(place, shop, framework, contracts, modes):
-    """The seconds and megabytes of each."""
+def settle(place, shop, framework, contracts, mode, passes=1):
+    """The seconds and megabytes of the fastest pass of one process. A plain one has none of Leasehold's hooks."""
     command, environment = framework(shop)
-    said = run([*command, *modes], env=environment | place.environment(), limit=LIMIT_S)
+    if mode == "plain":
+        environment["SPRING_AUTOCONFIGURE_EXCLUDE"] = "leasehold.spring.LeaseholdAutoConfiguration"
+    said = run([*command, *[mode] * passes], env=environment | place.environment(), limit=LIMIT_S)
     lines = [line.split()[1:] for line in said.splitlines() if line.startswith("settled ")]
-    assert [int(paid) for _, paid, _ in lines] == [2 * contracts] * len(modes), said
-    return [(float(seconds), float(memory)) for seconds, _, memory in lines]
+    assert [int(paid) for _, paid, _ in lines] == [2 * contracts] * passes, said
+    return min((float(seconds), float(memory)) for seconds, _, memory in lines)
 
 
 @contextlib.contextmanager
@@ -95,14 +97,13 @@ def worst(name, cases):
 
 
 def settlements(bench):
-    """The faster plain pass counts, because the first also warms the process and the server up."""
+    """Each side gets two passes, because a JVM is still compiling during the first."""
     contracts, cases = bench.sizes.items, {}
     with servers(bench) as (place, shops):
         for server, create in shops.items():
             shop = fill(create(), place, contracts)
             for framework in (spring, django):
-                (before, _), (job, _), (after, _) = settle(place, shop, framework, contracts, ["plain", "job", "plain"])
-                plain = min(before, after)
+                plain, job = (settle(place, shop, framework, contracts, mode, 2)[0] for mode in ("plain", "job"))
                 cases[label := f"{framework.__name__} on {server}"] = job / plain, f"{job:.1f} s against {plain:.1f}"
                 bench.tell(f"  {label}: {cases[label][1]}")
     yield worst("settlement_vs_none", cases)
@@ -114,7 +115,7 @@ def growth(bench):
         for server, create in shops.items():
             filled = {size: fill(create(), place, size) for size in sizes}
             for framework in (spring, django):
-                small, large = (settle(place, shop, framework, size, ["job"])[0] for size, shop in filled.items())
+                small, large = (settle(place, shop, framework, size, "job") for size, shop in filled.items())
                 text = f"{large[0]:.0f} s and {large[1]:.0f} MB against {small[0]:.1f} and {small[1]:.0f}"
                 cases[label := f"{framework.__name__} on {server}"] = large[0] / small[0], text
                 bench.tell(f"  {label}: {text}")
