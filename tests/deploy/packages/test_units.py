@@ -15,6 +15,8 @@ from waiting import eventually
 
 WORKER = "lease-worker@cleanup"
 WORKER_CONFIGURATION = "/etc/leasehold/worker-cleanup.conf"
+FORWARDER = "lease-forwarder@app"
+FORWARDER_CONFIGURATION = "/etc/leasehold/forwarder-app.conf"
 
 
 @pytest.fixture
@@ -58,6 +60,14 @@ def configure_worker(system, place):
     override(system, WORKER, "ReadWritePaths=/srv/files")
 
 
+def configure_forwarder(system, place):
+    brokers = f"brokers = {place.kafka.brokers}\ntopic_prefix = {place.prefix}"
+    text = re.sub(r"(?m)^brokers = .*$", brokers, system.read(FORWARDER_CONFIGURATION))
+    system.write(FORWARDER_CONFIGURATION, text.replace(":9467", ":0"))
+    place.ctl("outbox", "install", app_database=place.database.uri())
+    system.write("/etc/leasehold/forwarder-app.database", place.database.uri(), "root:lease-forwarder", "640")
+
+
 def override(system, unit, setting):
     system.run("mkdir", "-p", f"/etc/systemd/system/{unit}.service.d")
     system.write(f"/etc/systemd/system/{unit}.service.d/override.conf", f"[Service]\n{setting}\n")
@@ -70,16 +80,17 @@ def test_the_units_remove_a_file(bare_place, system, inside):
     files.open_account("a")
     files.add_many([("unwanted", "a", 10), ("kept", "a", 10)])
     configure_worker(system, bare_place)
+    configure_forwarder(system, bare_place)
     inside("systemctl", "daemon-reload")
-    inside("systemctl", "start", "lease-coordinator", WORKER)
-    bare_place.ctl("send", "cleanup.request", "unwanted", "--wait=60")
+    inside("systemctl", "start", "lease-coordinator", WORKER, FORWARDER)
+    bare_place.database.query("SELECT lease_outbox.enqueue('cleanup', 'unwanted')")
 
     def is_removed():
         inside("systemctl", "is-active", WORKER)
         return files.on_disk() == {"a/kept.v0": 10}
 
     eventually(is_removed, 90, "the worker removes the file", every=0.5)
-    for unit in (WORKER, "lease-coordinator"):
+    for unit in (FORWARDER, WORKER, "lease-coordinator"):
         pid = inside("systemctl", "show", "--value", "--property=MainPID", unit).strip()
         assert "NoNewPrivs:\t1" in inside("cat", f"/proc/{pid}/status")
         inside("systemctl", "stop", unit)
