@@ -130,7 +130,8 @@ def test_loss__a_finish_that_is_not_answered_is_sent_again_and_counts_once(stage
     coordinator.kill()
     eventually(lambda: probe.stats()["resent"] >= 1, 60, "it was sent again")
     coordinator.start()
-    assert probe.wait_for("settled")["outcome"] == "finished"
+    outcome = probe.wait_for("settled")["outcome"]
+    assert outcome in ("finished", "final")      # the worker forgets its first sending after four times answer_ms
     stage.place.wait_idle()
     results = stage.place.reader("lease.results")
     results.read_all()
@@ -138,7 +139,7 @@ def test_loss__a_finish_that_is_not_answered_is_sent_again_and_counts_once(stage
                if record.value.get("command", {}).get("type") == "cleanup.finish" and record.value["outcome"] == "answered"]
     assert answers[0] == "finished" and set(answers[1:]) == {"final"}
     assert len(probe.find("settled")) == 1 and not probe.find("lost")
-    assert probe.stats()["stale"] == 0                                     # the answers to the others found nobody
+    assert probe.stats()["stale"] == (outcome == "final")                  # the answers to the others found nobody
 
 
 def test_loss__answers_and_grants_that_come_twice_change_nothing(stage):
