@@ -236,6 +236,7 @@ def test_without_descriptors_it_waits_and_goes_on(place, talk):
 def test_signals_at_bad_moments(place, talk):
     """SIGHUP ends it in a commit; SIGPIPE does nothing; the second SIGTERM ends a drain that cannot end. Nothing is lost."""
     one = place.coordinator(lanes=1)
+    one.child.env["TSAN_OPTIONS"] = os.environ["TSAN_OPTIONS"] + ":report_thread_leaks=0"      # the second SIGTERM joins no thread
     one.start(crash="commit.sent_no_reply:1:stop")
     origins = talk.send()
     eventually(lambda: one.crashes() == ["commit.sent_no_reply"], 60, "it stands in a commit")
