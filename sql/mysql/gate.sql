@@ -157,7 +157,7 @@ BEGIN
   END IF;
   IF v_is_expired THEN
     SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT =
-      'invalid gate arguments: expire_in has expired this fence in a database, and @lease_gate_database names none in lease_gate.home';
+      'invalid gate arguments: a database has expired this fence; SET @lease_gate_database = DATABASE(), and call add_home once';
   END IF;
 END //
 

@@ -111,7 +111,7 @@ def test_call_without_a_home__is_refused_if_its_fence_may_have_expired(home):
     assert [first.admit(5), first.admit(6)] == ["admit", "admit"]
     first.expire(10, FOREVER, live="[7]")
     for caller, is_named in ((first, False), (unlisted, True)):
-        with pytest.raises(Exception, match="expire_in has expired this fence"):
+        with pytest.raises(Exception, match="a database has expired this fence"):
             caller.admit(5, is_named=is_named)
     assert [first.admit(fence, is_named=False) for fence in (7, 10)] == ["admit", "admit"]
     assert first.admit(11, resource="open", is_named=False, session=first.shop.session().begin()) == "admit"
