@@ -185,7 +185,9 @@ BEGIN
   IF v_is_current IS NULL THEN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_gate.fence_floor is empty: load gate.sql again';
   ELSEIF v_is_current AND p_home IS NOT NULL THEN
-    SELECT MAX(name), MAX(copied_at), COALESCE(MAX(p_fence >= fence_floor OR JSON_CONTAINS(live_fences, CONCAT(p_fence))), true)
+    -- MAX(name) would scan the index, and lock the gaps in which other homes are added.
+    SELECT IF(COUNT(*) > 0, p_home, NULL), MAX(copied_at),
+           COALESCE(MAX(p_fence >= fence_floor OR JSON_CONTAINS(live_fences, CONCAT(p_fence))), true)
       INTO p_home, v_copied_at, v_is_current FROM home WHERE name = p_home LOCK IN SHARE MODE;
   END IF;
   IF v_is_current AND p_home IS NULL THEN
@@ -300,21 +302,23 @@ BEGIN
 END //
 
 -- Deletes what concerns only refused fences: of one home, or with NULL of all. A home's row stays while it has effects,
--- because it tells whose they are. A passage only chooses the lock, so any home's may go.
+-- because it tells whose they are. A passage only chooses the lock, so any home's may go. EXISTS could become a scan,
+-- which would wait for other homes' open effects.
 DROP PROCEDURE IF EXISTS lease_gate.forget //
 CREATE PROCEDURE lease_gate.forget(p_home varchar(64), p_floor bigint, p_live longtext, p_effects_before datetime(6),
                                    p_at_most int) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_resources, v_passages, v_effects int;
   DECLARE v_is_own text DEFAULT COALESCE(CONCAT(
-    'EXISTS (SELECT 1 FROM resource r WHERE r.resource = t.resource AND HEX(r.home) = ''', HEX(p_home), ''')'), 'true');
+    '(SELECT HEX(r.home) FROM resource r WHERE r.resource = t.resource FOR UPDATE SKIP LOCKED) = ''', HEX(p_home), ''''),
+    'true');
 
   CALL delete_rows('effect', 'resource, effect', CONCAT('admitted_at < ', QUOTE(p_effects_before), ' AND ', v_is_own),
                    p_floor, p_live, p_at_most, v_effects);
   CALL delete_rows('passage', 'fence, resource', 'true', p_floor, p_live, p_at_most, v_passages);
   CALL delete_rows('resource', 'resource', CONCAT(
     'min_fence <= ', p_floor, ' AND NOT is_contested AND ', v_is_own,
-    ' AND (home IS NULL OR NOT EXISTS (SELECT 1 FROM effect e WHERE e.resource = t.resource))'),
+    ' AND (home IS NULL OR (SELECT 1 FROM effect e WHERE e.resource = t.resource LIMIT 1) IS NULL)'),
     p_floor, p_live, p_at_most, v_resources);
   COMMIT;
   SELECT GREATEST(v_resources, v_passages) AS resources, v_effects AS effects;

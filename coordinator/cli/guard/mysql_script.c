@@ -131,18 +131,23 @@ void mysql_script_add_home(struct buf *script) {
     mysql_script_add(script, "CALL lease_gate.add_home(DATABASE())");
 }
 
-size_t mysql_script_count_procedures(int version) {
-    enum { IN_VERSION_1 = 70 };
+size_t mysql_script_count_procedures_in(const char *path) {
     struct buf script = BUF_INIT;
     size_t count = 0;
-    if (version <= 1)
-        return IN_VERSION_1;
-    for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
-        add_file(&script, mysql_embedded(installed_files[i].path));
-    add_file(&script, mysql_embedded("gate.sql"));
+    add_file(&script, mysql_embedded(path));
     for (size_t at = 0; at < script.size; at += strlen(script.data + at) + 1)
         count += starts_with(script.data + at, create_procedure);
     buf_release(&script);
+    return count;
+}
+
+size_t mysql_script_count_procedures(int version) {
+    enum { IN_VERSION_1 = 70 };
+    if (version <= 1)
+        return IN_VERSION_1;
+    size_t count = mysql_script_count_procedures_in("gate.sql");
+    for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)
+        count += mysql_script_count_procedures_in(installed_files[i].path);
     return count;
 }
 

@@ -44,6 +44,8 @@ void mysql_script_install_outbox(struct buf *script);
 void mysql_script_add_home(struct buf *script);
 /* The number of procedures in that version of the guard, with those of the gate of the same version. */
 size_t mysql_script_count_procedures(int version);
+/* In one file of sql/mysql/. */
+size_t mysql_script_count_procedures_in(const char *path);
 
 /* A checksum of all that the plan's triggers and nodes depend on, apart from the annex. */
 void mysql_script_definition(const struct mysql_plan *plan, char ret_definition[MYSQL_DEFINITION_SIZE]);

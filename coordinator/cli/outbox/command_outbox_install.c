@@ -44,10 +44,12 @@ static bool install_postgresql(struct cli *cli, struct app_db *db, struct buf *s
            db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;
 }
 
-/* Procedures are replaced only for an upgrade: calls of one fail meanwhile. `database` is NULL in a printed script. */
-static void append_mysql(struct buf *script, int gate_version, const char *database) {
+/* Procedures are replaced only for an upgrade: calls of one fail meanwhile. A complete gate is left out, because MySQL
+ * would wait for each transaction that has called it. `database` is NULL in a printed script. */
+static void append_mysql(struct buf *script, long gate_version, size_t gate_procedures, const char *database) {
     mysql_script_begin(script, LOCK_WAIT_S);
-    mysql_script_install_gate(script, gate_version, false);
+    if (gate_version != MYSQL_GATE_VERSION || gate_procedures < mysql_script_count_procedures_in("gate.sql"))
+        mysql_script_install_gate(script, (int)gate_version, false);
     if (database != NULL) {
         buf_append_text(script, "USE ");
         mysql_append_quoted(database, '`', script);
@@ -62,11 +64,13 @@ static void append_mysql(struct buf *script, int gate_version, const char *datab
 static bool install_mysql(struct cli *cli, struct app_db *db, struct buf *script, struct error *error) {
     static const char find[] =
         "SELECT 1 FROM information_schema.tables WHERE table_schema = 'lease_gate' AND table_name = 'version'";
+    static const char count[] = "SELECT COUNT(*) FROM information_schema.routines WHERE routine_schema = 'lease_gate'";
     struct mysql_name database = {0};
     bool has_gate = false;
-    long version = 0;
+    long version = 0, procedures = 0;
     if (!app_db_query(db, "SELECT DATABASE()", NULL, 0, &(struct app_reader){mysql_keep_name, &database}, error) ||
-        !app_db_query(db, find, NULL, 0, &(struct app_reader){app_db_note_row, &has_gate}, error))
+        !app_db_query(db, find, NULL, 0, &(struct app_reader){app_db_note_row, &has_gate}, error) ||
+        !app_db_query(db, count, NULL, 0, &(struct app_reader){mysql_keep_number, &procedures}, error))
         return false;
     if (database.text[0] == '\0')
         return error_set(error, ERROR_FATAL, "app_db_url", "the URL names no database");
@@ -74,7 +78,7 @@ static bool install_mysql(struct cli *cli, struct app_db *db, struct buf *script
                                  &(struct app_reader){mysql_keep_number, &version}, error)
                  : !replicas_mind_log_readers(cli, db, true, error))
         return false;
-    append_mysql(script, (int)version, database.text);
+    append_mysql(script, version, (size_t)procedures, database.text);
     for (size_t at = 0; at < script->size; at += strlen(script->data + at) + 1) {
         const char *statement = script->data + at;
         /* A replica's replicate-do-db judges DDL by the current database. */
@@ -94,7 +98,7 @@ static enum cli_exit print(struct cli *cli, struct buf *sql) {
     if (dialect == NULL || (strcmp(dialect, "mysql") != 0 && strcmp(dialect, "postgresql") != 0))
         return cli_fail(cli, CLI_USAGE, NULL, "use --print-sql=postgresql, or for MariaDB too --print-sql=mysql");
     if (strcmp(dialect, "mysql") == 0) {
-        append_mysql(sql, MYSQL_GATE_VERSION, NULL);
+        append_mysql(sql, MYSQL_GATE_VERSION, 0, NULL);
         mysql_script_print(sql, "outbox", cli->out);
     } else if (append_postgresql(sql, NULL, &error)) {
         fputs(buf_text(sql), cli->out);

@@ -114,5 +114,27 @@ def test_call_without_a_home__is_refused_if_its_fence_may_have_expired(home):
         with pytest.raises(Exception, match="a database has expired this fence"):
             caller.admit(5, is_named=is_named)
     assert [first.admit(fence, is_named=False) for fence in (7, 10)] == ["admit", "admit"]
-    assert first.admit(11, resource="open", is_named=False, session=first.shop.session().begin()) == "admit"
-    assert home().install().admit(5, resource="other") == "admit"
+
+
+@pytest.mark.parametrize("is_named", [True, False])
+def test_install__waits_for_no_other_databases_effect(home, is_named):
+    first = home().install()
+    assert first.admit(5, "pay", "open", is_named, first.shop.session().begin()) == "admit"
+    assert home().install().admit(5) == "admit"
+
+
+def test_expire_in__waits_for_no_other_databases_effect(home):
+    idle, busy = home().install(), home().install()
+    session = busy.shop.session().begin()
+    for one, resource in ((idle, "a"), (busy, "b"), (idle, "c")):
+        one.admit(5, "old", resource)
+    assert [busy.admit(50, "open", resource, session=session) for resource in ("b", "d")] == ["admit", "admit"]
+    idle.expire(10, FOREVER)
+    assert idle.shop.sql("SELECT resource FROM lease_gate.resource") == [(b"b",)]
+    assert idle.shop.sql("SELECT resource FROM lease_gate.effect") == [(b"b",)]
+
+
+def test_install__restores_a_missing_procedure_of_the_gate(home):
+    first = home().install()
+    first.shop.sql("DROP PROCEDURE lease_gate.judge")
+    assert first.install().admit(5) == "admit"
