@@ -84,7 +84,7 @@ class Cluster:
 def cluster(request, place, name):
     with contextlib.ExitStack() as parts:
         pair = request.param(parts)
-        assert pair.old.create().guard(place).contract() == CONTRACT
+        assert pair.old.create().guard(place, "--replicas-ready").contract() == CONTRACT
         address = parts.enter_context(contextlib.closing(Proxy("127.0.0.1", pair.primary.port, False).start()))
         shop = Shop(pair.old.dialect, pair.old.login | {"port": address.port}, None)
         app = parts.enter_context(stack_of(shop, "django"))

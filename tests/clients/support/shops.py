@@ -34,9 +34,9 @@ class Shop:
             self.query(statement)
         return self
 
-    def guard(self, place):
+    def guard(self, place, *options):
         """The one command for the database, once for each guarded table."""
-        where = ["--app-database", self.url] if self.url else []
+        where = [*options, "--app-database", self.url] if self.url else options
         place.ctl("guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share", *where)
         place.ctl("guard", "add", "album", "--type", "album", "--columns", "price", *where)
         return self
