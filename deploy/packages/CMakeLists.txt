@@ -56,7 +56,7 @@ service(tools lease-forwarder lease-forwarder@.service lease-forwarder@*.service
 
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/sql/gate ${PROJECT_SOURCE_DIR}/sql/fileserver ${PROJECT_SOURCE_DIR}/sql/royalty
   DESTINATION share/leasehold/sql COMPONENT tools)
-install(FILES ${PROJECT_SOURCE_DIR}/sql/mysql/gate.sql DESTINATION share/leasehold/sql/mysql COMPONENT tools)
+install(FILES ${PROJECT_SOURCE_DIR}/sql/mysql/gate.sql ${PROJECT_SOURCE_DIR}/sql/mysql/effects.sql DESTINATION share/leasehold/sql/mysql COMPONENT tools)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/schemas DESTINATION share/leasehold COMPONENT tools)
 install(FILES ${PROJECT_SOURCE_DIR}/asyncapi.yaml DESTINATION share/leasehold COMPONENT tools)
 

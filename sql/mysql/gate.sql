@@ -11,6 +11,9 @@
 -- The server's databases may have separate coordinators, whose fences and effect keys must not meet. A call from a home
 -- takes over the resource's row, unless another home has it: then its fences and effects go under a key of its own.
 -- Any other call uses the resource's row, whoever has it, so one database's callers see each other with or without a home.
+--
+-- A home's effect keys are also in its own table leasehold_effect (effects.sql). That one decides, because a restore
+-- takes it back together with the effects.
 
 DELIMITER //
 
@@ -38,17 +41,6 @@ CREATE TABLE IF NOT EXISTS lease_gate.resource (
   min_fence bigint NOT NULL DEFAULT 0,
   KEY (fence)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC //
-
--- A contested row sends another home to its own key, so it is never purged.
-DROP PROCEDURE IF EXISTS lease_gate.add_columns //
-CREATE PROCEDURE lease_gate.add_columns() SQL SECURITY INVOKER
-BEGIN
-  IF NOT EXISTS (SELECT 1 FROM information_schema.columns
-                  WHERE table_schema = 'lease_gate' AND table_name = 'resource' AND column_name = 'home') THEN
-    ALTER TABLE lease_gate.resource ADD COLUMN home varchar(64), ADD COLUMN is_contested boolean NOT NULL DEFAULT false;
-  END IF;
-END //
-CALL lease_gate.add_columns() //
 
 -- The first transaction of a fence inserts its row here, and locks the resource exclusively. Later ones find the row
 -- and share the lock, so the partitions of a run write in parallel. An insert tells them apart without a lock upgrade.
@@ -83,9 +75,27 @@ CREATE TABLE IF NOT EXISTS lease_gate.home (
   is_marked   boolean NOT NULL COMMENT 'see add_home',
   copied_at   datetime(6) COMMENT 'UTC',
   fence_floor bigint NOT NULL,
-  live_fences longtext NOT NULL
+  live_fences longtext NOT NULL,
+  keys_before datetime(6) COMMENT 'UTC; of the latest expiry',
+  replaced_at datetime COMMENT 'UTC; see find_leftover'
 ) ENGINE = InnoDB //
-INSERT IGNORE INTO lease_gate.home VALUES ('', true, NULL, 0, '[]') //
+INSERT IGNORE INTO lease_gate.home VALUES ('', true, NULL, 0, '[]', NULL, NULL) //
+
+-- A contested row sends another home to its own key, so it is never purged. A kept effect is also in its home's
+-- table; the column is invisible because the procedures of version 1 insert without a column list.
+DROP PROCEDURE IF EXISTS lease_gate.add_columns //
+CREATE PROCEDURE lease_gate.add_columns() SQL SECURITY INVOKER
+BEGIN
+  IF NOT EXISTS (SELECT 1 FROM information_schema.columns
+                  WHERE table_schema = 'lease_gate' AND table_name = 'resource' AND column_name = 'home') THEN
+    ALTER TABLE lease_gate.resource ADD COLUMN home varchar(64), ADD COLUMN is_contested boolean NOT NULL DEFAULT false;
+  END IF;
+  IF NOT EXISTS (SELECT 1 FROM information_schema.columns
+                  WHERE table_schema = 'lease_gate' AND table_name = 'effect' AND column_name = 'is_kept') THEN
+    ALTER TABLE lease_gate.effect ADD COLUMN is_kept boolean NOT NULL DEFAULT false INVISIBLE;
+  END IF;
+END //
+CALL lease_gate.add_columns() //
 
 -- ---- internal ----
 
@@ -161,15 +171,115 @@ BEGIN
   END IF;
 END //
 
--- The verdict on one effect: stale, duplicate or admit, in this order. Locks: floors, passage, resource, effect.
+-- Prepares a statement on a database's table of keys, for which ^ stands, and may run it.
+DROP PROCEDURE IF EXISTS lease_gate.on_keys //
+CREATE PROCEDURE lease_gate.on_keys(p_home varchar(64), p_sql text, p_runs boolean) SQL SECURITY INVOKER
+BEGIN
+  SET @lease_gate_sql = REPLACE(p_sql, '^', CONCAT('`', REPLACE(p_home, '`', '``'), '`.leasehold_effect'));
+  PREPARE lease_gate_statement FROM @lease_gate_sql;
+  IF p_runs THEN
+    EXECUTE lease_gate_statement;
+  END IF;
+  DEALLOCATE PREPARE lease_gate_statement;
+END //
+
+-- Whether the database has that table, and the gate's definer may read, insert and delete there.
+DROP PROCEDURE IF EXISTS lease_gate.find_keys //
+CREATE PROCEDURE lease_gate.find_keys(p_home varchar(64), OUT o_has_keys boolean)
+BEGIN
+  DECLARE EXIT HANDLER FOR 1044, 1049, 1142, 1146 SET o_has_keys = false;
+  SET o_has_keys = (p_home > '') IS TRUE;
+  IF o_has_keys THEN
+    CALL on_keys(p_home, 'REPLACE INTO ^ SELECT * FROM ^ k', false);
+  END IF;
+END //
+
+-- Ends the transaction, whose keys must not commit without their effects.
+DROP PROCEDURE IF EXISTS lease_gate.refuse_unknown //
+CREATE PROCEDURE lease_gate.refuse_unknown(p_message varchar(128)) SQL SECURITY INVOKER
+BEGIN
+  ROLLBACK;
+  START TRANSACTION READ ONLY;
+  SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = p_message;
+END //
+
+-- Adds a key to the home's table. UUID() makes a mixed binary log record rows, which a filtered replica applies.
+DROP PROCEDURE IF EXISTS lease_gate.keep //
+CREATE PROCEDURE lease_gate.keep(p_home varchar(64), p_resource varbinary(1300), p_effect varbinary(1300), p_fence bigint,
+                                 p_now datetime(6), p_replaced_at datetime(6), OUT o_is_new boolean) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_resource text DEFAULT CONCAT('X''', HEX(p_resource), '''');
+  DECLARE v_effect text DEFAULT CONCAT('X''', HEX(p_effect), '''');
+  DECLARE CONTINUE HANDLER FOR 1062 SET o_is_new = false;
+
+  SET o_is_new = true;
+  CALL on_keys(p_home, CONCAT('INSERT INTO ^ VALUES (', v_resource, ', ', v_effect, ', IF(UUID() IS NULL, 0, ', p_fence,
+                              '), ', QUOTE(p_now), ')'), true);
+  IF NOT o_is_new AND p_replaced_at IS NOT NULL THEN
+    CALL on_keys(p_home, CONCAT('SELECT admitted_at INTO @lease_gate_at FROM ^ WHERE resource = ', v_resource,
+                                ' AND effect = ', v_effect, ' LOCK IN SHARE MODE'), true);
+    IF @lease_gate_at < p_replaced_at THEN
+      CALL refuse_unknown(
+        'all other tables are newer than this key. After a restore, start the run over; else rebuild leasehold_effect and set up again');
+    END IF;
+  END IF;
+END //
+
+-- Records an effect key, unless it is there. A kept key that the home's table lacks was undone by a restore, provided
+-- that the table already existed when the key was admitted.
+DROP PROCEDURE IF EXISTS lease_gate.record //
+CREATE PROCEDURE lease_gate.record(p_home varchar(64), p_copied_at datetime(6), p_replaced_at datetime(6),
+                                   p_key varbinary(1300), p_resource varbinary(1300), p_effect varbinary(1300),
+                                   p_fence bigint, p_claim_id char(36), OUT o_is_new boolean) SQL SECURITY INVOKER
+recording: BEGIN
+  DECLARE v_now datetime(6) DEFAULT UTC_TIMESTAMP(6);
+  DECLARE v_known_at datetime(6);
+  DECLARE v_has_keys, v_is_kept boolean;
+
+  SET o_is_new = false;
+  IF p_key <> p_resource AND p_copied_at IS NOT NULL THEN
+    SELECT MAX(IF(admitted_at < p_copied_at, admitted_at, NULL)), MAX(is_kept) INTO v_known_at, v_is_kept
+      FROM effect WHERE resource = p_resource AND effect = p_effect LOCK IN SHARE MODE;
+  END IF;
+  CALL find_keys(p_home, v_has_keys);
+  IF v_known_at IS NULL OR v_is_kept THEN
+    BEGIN
+      DECLARE EXIT HANDLER FOR 1062
+        SELECT admitted_at, is_kept INTO v_known_at, v_is_kept
+          FROM effect WHERE resource = p_key AND effect = p_effect LOCK IN SHARE MODE;
+      INSERT INTO effect (resource, effect, fence, claim_id, admitted_at, is_kept)
+      VALUES (p_key, p_effect, p_fence, p_claim_id, v_now, v_has_keys);
+    END;
+  END IF;
+  IF v_known_at IS NOT NULL AND (p_home IS NULL OR NOT v_is_kept) THEN
+    LEAVE recording;
+  END IF;
+  SET o_is_new = true;
+  IF v_has_keys THEN
+    CALL keep(p_home, p_resource, p_effect, p_fence, v_now, p_replaced_at, o_is_new);
+  END IF;
+  IF o_is_new AND v_known_at IS NOT NULL THEN
+    IF v_has_keys THEN
+      CALL on_keys(p_home, 'SELECT MAX(admitted_at) INTO @lease_gate_at FROM ^ WHERE resource = '''' AND effect = '''' LOCK IN SHARE MODE', true);
+    END IF;
+    IF (v_has_keys AND @lease_gate_at <= v_known_at) IS NOT TRUE THEN
+      CALL refuse_unknown(
+        'the table leasehold_effect that had this key is gone or closed to the gate. Bring it back, or start the run over');
+    END IF;
+    UPDATE effect SET fence = p_fence, claim_id = p_claim_id, admitted_at = v_now
+     WHERE resource = p_key AND effect = p_effect;
+  END IF;
+END //
+
+-- The verdict on one effect: stale, duplicate or admit, in this order. Locks: floors, passage, resource, effect, key.
 DROP PROCEDURE IF EXISTS lease_gate.judge //
 CREATE PROCEDURE lease_gate.judge(p_home varchar(64), p_resource longblob, p_fence bigint, p_claim_id text,
                                   p_effect longblob, OUT o_verdict varchar(9)) SQL SECURITY INVOKER
 BEGIN
-  DECLARE v_is_current, v_is_inherited boolean;
+  DECLARE v_is_current, v_is_home boolean;
+  DECLARE v_is_new boolean DEFAULT true;
   DECLARE v_key varbinary(1300);
-  DECLARE v_copied_at datetime(6);
-  DECLARE EXIT HANDLER FOR 1062 SET o_verdict = 'duplicate';
+  DECLARE v_copied_at, v_replaced_at datetime(6);
 
   IF (LENGTH(p_resource) BETWEEN 1 AND 1300 AND COALESCE(LENGTH(p_effect), 1) BETWEEN 1 AND 1300) IS NOT TRUE THEN
     SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: a resource or effect has 1 to 1300 bytes';
@@ -186,9 +296,14 @@ BEGIN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'lease_gate.fence_floor is empty: load gate.sql again';
   ELSEIF v_is_current AND p_home IS NOT NULL THEN
     -- MAX(name) would scan the index, and lock the gaps in which other homes are added.
-    SELECT IF(COUNT(*) > 0, p_home, NULL), MAX(copied_at),
+    SELECT COUNT(*) > 0, MAX(copied_at), MAX(replaced_at),
            COALESCE(MAX(p_fence >= fence_floor OR JSON_CONTAINS(live_fences, CONCAT(p_fence))), true)
-      INTO p_home, v_copied_at, v_is_current FROM home WHERE name = p_home LOCK IN SHARE MODE;
+      INTO v_is_home, v_copied_at, v_replaced_at, v_is_current FROM home WHERE name = p_home LOCK IN SHARE MODE;
+    IF NOT v_is_home THEN
+      -- A copy that nobody has set up yet.
+      CALL find_keys(p_home, v_is_home);
+      SET p_home = IF(v_is_home, p_home, NULL), v_copied_at = '9999-01-01';
+    END IF;
   END IF;
   IF v_is_current AND p_home IS NULL THEN
     CALL refuse_ambiguous(p_fence);
@@ -196,14 +311,10 @@ BEGIN
   IF v_is_current THEN
     CALL enter(p_home, p_resource, p_fence, p_claim_id, v_key, v_is_current);
   END IF;
-  IF v_is_current AND p_effect IS NOT NULL AND v_key <> p_resource AND v_copied_at IS NOT NULL THEN
-    SELECT MAX(admitted_at < v_copied_at) INTO v_is_inherited
-      FROM effect WHERE resource = p_resource AND effect = p_effect LOCK IN SHARE MODE;
+  IF v_is_current AND p_effect IS NOT NULL THEN
+    CALL record(p_home, v_copied_at, v_replaced_at, v_key, p_resource, p_effect, p_fence, p_claim_id, v_is_new);
   END IF;
-  SET o_verdict = CASE WHEN NOT v_is_current THEN 'stale' WHEN v_is_inherited THEN 'duplicate' ELSE 'admit' END;
-  IF o_verdict = 'admit' AND p_effect IS NOT NULL THEN
-    INSERT INTO effect VALUES (v_key, p_effect, p_fence, p_claim_id, UTC_TIMESTAMP(6));
-  END IF;
+  SET o_verdict = CASE WHEN NOT v_is_current THEN 'stale' WHEN v_is_new THEN 'admit' ELSE 'duplicate' END;
 END //
 
 DROP PROCEDURE IF EXISTS lease_gate.refuse_stale //
@@ -301,6 +412,36 @@ BEGIN
   DEALLOCATE PREPARE lease_gate_statement;
 END //
 
+-- Deletes expired keys from the table of one home, or with NULL of each. It runs as the definer, so that keepers need no
+-- privileges there. Workers can call it too, so it reads its limits from the tables.
+DROP PROCEDURE IF EXISTS lease_gate.forget_keys //
+CREATE PROCEDURE lease_gate.forget_keys(p_home varchar(64), p_at_most int, INOUT io_most int)
+BEGIN
+  DECLARE v_home varchar(64);
+  DECLARE v_floor bigint;
+  DECLARE v_live longtext;
+  DECLARE v_before datetime(6);
+  DECLARE v_has_keys boolean;
+  DECLARE v_deleted int;
+  DECLARE homes CURSOR FOR
+    SELECT h.name, IF(p_home IS NULL, f.fence_floor, h.fence_floor), IF(p_home IS NULL, f.live_fences, h.live_fences),
+           e.keys_before
+      FROM home h, home e, fence_floor f
+     WHERE h.name = COALESCE(p_home, h.name) AND e.name = COALESCE(p_home, '') AND e.keys_before IS NOT NULL;
+  DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
+
+  OPEN homes;
+  LOOP
+    FETCH homes INTO v_home, v_floor, v_live, v_before;
+    CALL find_keys(v_home, v_has_keys);
+    IF v_has_keys THEN
+      CALL delete_rows(CONCAT('`', REPLACE(v_home, '`', '``'), '`.leasehold_effect'), 'resource, effect',
+                       CONCAT('fence > 0 AND admitted_at < ', QUOTE(v_before)), v_floor, v_live, p_at_most, v_deleted);
+      SET io_most = GREATEST(io_most, v_deleted);
+    END IF;
+  END LOOP;
+END //
+
 -- Deletes what concerns only refused fences: of one home, or with NULL of all. A home's row stays while it has effects,
 -- because it tells whose they are. A passage only chooses the lock, so any home's may go. EXISTS could become a scan,
 -- which would wait for other homes' open effects.
@@ -320,6 +461,8 @@ BEGIN
     'min_fence <= ', p_floor, ' AND NOT is_contested AND ', v_is_own,
     ' AND (home IS NULL OR (SELECT 1 FROM effect e WHERE e.resource = t.resource LIMIT 1) IS NULL)'),
     p_floor, p_live, p_at_most, v_resources);
+  COMMIT AND CHAIN;
+  CALL forget_keys(p_home, p_at_most, v_effects);
   COMMIT;
   SELECT GREATEST(v_resources, v_passages) AS resources, v_effects AS effects;
 END //
@@ -357,8 +500,61 @@ BEGIN
                              WHERE HEX(table_schema) = HEX(p_database) AND LEFT(table_name, 10) = 'leasehold_');
   SELECT MAX(IF(name = p_database, is_marked, NULL)), v_is_marked OR NOT MIN(is_marked) INTO v_was_marked, v_is_copy FROM home;
   IF p_database IS NOT NULL AND NOT v_was_marked <=> v_is_marked THEN
-    INSERT INTO home VALUES (p_database, v_is_marked, IF(v_is_copy, UTC_TIMESTAMP(6), NULL), 0, '[]')
+    INSERT INTO home VALUES (p_database, v_is_marked, IF(v_is_copy, UTC_TIMESTAMP(6), NULL), 0, '[]', NULL, NULL)
     ON DUPLICATE KEY UPDATE is_marked = v_is_marked;
+  END IF;
+END //
+
+-- Leaves in @lease_gate_sql the statement that creates a database's table of keys, or one that does nothing if the table
+-- exists or the caller may not create it.
+DROP PROCEDURE IF EXISTS lease_gate.plan_keys //
+CREATE PROCEDURE lease_gate.plan_keys(p_database varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_has_keys boolean;
+  DECLARE EXIT HANDLER FOR 1044, 1142 SET @lease_gate_sql = 'DO 0';
+
+  CALL find_keys(p_database, v_has_keys);
+  SET @lease_gate_sql = 'DO 0';
+  IF p_database IS NOT NULL AND NOT v_has_keys THEN
+    CALL on_keys(p_database, CONCAT(
+      'CREATE TABLE IF NOT EXISTS ^ (resource varbinary(1300), effect varbinary(1300), fence bigint NOT NULL, ',
+      'admitted_at datetime(6) NOT NULL, PRIMARY KEY (resource, effect), KEY (admitted_at)) ',
+      'ENGINE = InnoDB ROW_FORMAT = DYNAMIC'), false);
+  END IF;
+END //
+
+-- A dump that is older than the table of keys replaces every table but that one. This notes when, if it left keys behind.
+-- An effect's own transaction cannot look, because on MySQL reading the catalog would fix its snapshot.
+DROP PROCEDURE IF EXISTS lease_gate.find_leftover //
+CREATE PROCEDURE lease_gate.find_leftover(p_database varchar(64)) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_own, v_oldest datetime;
+
+  SELECT '1970-01-01' + INTERVAL MAX(IF(table_name = 'leasehold_effect', UNIX_TIMESTAMP(create_time), NULL)) SECOND,
+         '1970-01-01' + INTERVAL MIN(IF(LEFT(table_name, 10) = 'leasehold_', NULL, UNIX_TIMESTAMP(create_time))) SECOND
+    INTO v_own, v_oldest FROM information_schema.tables WHERE table_schema = p_database AND table_type = 'BASE TABLE';
+  CALL on_keys(p_database, CONCAT('SELECT MAX(fence) INTO @lease_gate_fence FROM ^ WHERE admitted_at >= ', QUOTE(v_own),
+                                  ' AND admitted_at < ', QUOTE(v_oldest)), true);
+  SET v_oldest = IF(@lease_gate_fence > 0, v_oldest, NULL);
+  IF EXISTS (SELECT 1 FROM home WHERE name = p_database AND NOT replaced_at <=> v_oldest) THEN
+    UPDATE home SET replaced_at = v_oldest WHERE name = p_database;
+  END IF;
+END //
+
+-- Dates the table of keys, or warns that the gate cannot use it.
+DROP PROCEDURE IF EXISTS lease_gate.begin_keys //
+CREATE PROCEDURE lease_gate.begin_keys(p_database varchar(64))
+BEGIN
+  DECLARE v_has_keys boolean;
+
+  CALL find_keys(p_database, v_has_keys);
+  SET @lease_gate_lacks_keys = p_database IS NOT NULL AND NOT v_has_keys;
+  IF v_has_keys THEN
+    CALL on_keys(p_database, 'INSERT IGNORE INTO ^ VALUES ('''', '''', UUID() IS NULL, UTC_TIMESTAMP(6))', true);
+    CALL find_leftover(p_database);
+  ELSEIF p_database IS NOT NULL THEN
+    SIGNAL SQLSTATE '01000' SET MESSAGE_TEXT =
+      'dumps will lack the effect keys: this login and the definer of lease_gate need ALL on the table leasehold_effect';
   END IF;
 END //
 
@@ -446,6 +642,7 @@ BEGIN
     SET v_floor = GREATEST(v_floor, p_fence_floor), v_live = COALESCE(v_kept, '[]');
     UPDATE fence_floor SET fence_floor = v_floor, live_fences = v_live WHERE p_database IS NULL;
     UPDATE home SET fence_floor = v_floor, live_fences = v_live WHERE name = p_database;
+    UPDATE home SET keys_before = p_effects_before WHERE name = COALESCE(p_database, '');
     COMMIT AND CHAIN;
     CALL forget(p_database, v_floor, v_live, p_effects_before, p_at_most);
   END;

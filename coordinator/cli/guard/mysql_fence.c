@@ -161,8 +161,10 @@ enum cli_exit mysql_fence_add(struct cli *cli) {
                 count(&fence, "CALL lease_guard.probe_fenced_table($1, $2, @lease_guard_broken)", &is_broken) &&
                 count(&fence, "SELECT @lease_guard_broken", &is_broken);
     fence.session.has_broken_triggers |= is_broken != 0;
-    is_ok = is_ok && ((is_in_place && !mysql_session_replaces_triggers(&fence.session)) ||
-                      (add_fence(&fence) && (prints || prove_writes(&fence))));
+    if (is_ok && is_in_place && !mysql_session_replaces_triggers(&fence.session)) /* it may lack its table of keys */
+        is_ok = mysql_session_deliver(&fence.session, "fence", fence.checksum, &BUF_INIT);
+    else
+        is_ok = is_ok && add_fence(&fence) && (prints || prove_writes(&fence));
     if (is_ok && !prints)
         cli_note(cli, GUARD_FENCED_NOTE);
     mysql_table_release(&fence.table);

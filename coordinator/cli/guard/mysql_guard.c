@@ -85,7 +85,7 @@ static bool add_guard(struct mysql_session *session, const struct mysql_plan *pl
         mysql_append_quoted(buf_text(reads), '\'', &steps);
         mysql_script_add(&steps, ")");
     }
-    is_ok = is_ok && (steps.size == 0 || mysql_session_deliver(session, "guard", plan->type, &steps)) &&
+    is_ok = is_ok && mysql_session_deliver(session, "guard", plan->type, &steps) &&
             (prints || !replaces || prove_writes(session, plan));
     buf_release(&drops);
     buf_release(&steps);

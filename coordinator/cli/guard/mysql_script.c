@@ -127,6 +127,10 @@ void mysql_script_install_outbox(struct buf *script) {
     install_file(script, "outbox.sql", false, false);
 }
 
+void mysql_script_install_effects(struct buf *script) {
+    install_file(script, "effects.sql", false, false);
+}
+
 void mysql_script_add_home(struct buf *script) {
     mysql_script_add(script, "CALL lease_gate.add_home(DATABASE())");
 }

@@ -40,7 +40,10 @@ void mysql_script_install(struct buf *script, int from_version, bool takes_over)
 void mysql_script_install_gate(struct buf *script, int from_version, bool takes_over);
 /* Creates what is missing of the outbox. */
 void mysql_script_install_outbox(struct buf *script);
-/* Gives the current database its own part of the gate. It comes before and after any change of triggers or tables. */
+/* Gives the current database its own part of the gate, and its table of effect keys. It comes before any change of
+ * triggers or tables. */
+void mysql_script_install_effects(struct buf *script);
+/* Only the former. It comes after such a change, and before a removal. */
 void mysql_script_add_home(struct buf *script);
 /* The number of procedures in that version of the guard, with those of the gate of the same version. */
 size_t mysql_script_count_procedures(int version);

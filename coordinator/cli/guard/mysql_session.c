@@ -239,6 +239,18 @@ bool mysql_session_prove_writes(struct mysql_session *session, const char *stem,
     return failure.code[0] == '\0';
 }
 
+bool mysql_mind_effect_keys(struct cli *cli, struct app_db *db, struct error *error) {
+    long lacks_keys = 0;
+    if (!app_db_query(db, "SELECT @lease_gate_lacks_keys", NULL, 0,
+                      &(struct app_reader){mysql_keep_number, &lacks_keys}, error))
+        return false;
+    if (lacks_keys)
+        cli_note(cli, "this database's dumps will lack its effect keys, so a restored run could skip or repeat writes. "
+                      "Grant ALL on its table leasehold_effect to this login and to the one that installed "
+                      "lease_gate, and repeat the command");
+    return true;
+}
+
 bool mysql_session_deliver(struct mysql_session *session, const char *action, const char *name,
                            const struct buf *steps) {
     bool prints = arguments_has(&session->cli->arguments, "print-sql");
@@ -251,7 +263,10 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
         mysql_script_install_gate(&script, session->gate_version > 0 ? (int)session->gate_version : MYSQL_GATE_VERSION,
                                   takes_over(session));
     }
-    mysql_script_add_home(&script);
+    if (strcmp(action, "unguard") == 0 || strcmp(action, "unfence") == 0)
+        mysql_script_add_home(&script);
+    else
+        mysql_script_install_effects(&script);
     buf_append(&script, buf_text(steps), steps->size);
     mysql_script_add_home(&script);
     mysql_script_resume_role(&script);
@@ -259,7 +274,8 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
     buf_appendf(&title, "%s-%s", action, name);
     if (prints)
         mysql_script_print(&script, buf_text(&title), session->cli->out);
-    bool is_ok = prints || (mysql_session_upgrade(session) && run_script(session, &script));
+    bool is_ok = prints || (mysql_session_upgrade(session) && run_script(session, &script) &&
+                            mysql_mind_effect_keys(session->cli, session->db, &session->error));
     buf_release(&script);
     buf_release(&title);
     return is_ok;

@@ -72,6 +72,8 @@ bool mysql_session_prove_writes(struct mysql_session *session, const char *stem,
 /* Installs or upgrades the guard and the gate. They become the login's with --take-over, or if their definer is gone.
  */
 bool mysql_session_upgrade(struct mysql_session *session) MUST_USE;
+/* Follows the statements of mysql_script_install_effects, and warns if the gate cannot use that table. */
+bool mysql_mind_effect_keys(struct cli *cli, struct app_db *db, struct error *error) MUST_USE;
 /* Wraps the steps in what every script needs, and runs it, or with --print-sql prints it under the title action-name.
  */
 bool mysql_session_deliver(struct mysql_session *session, const char *action, const char *name, const struct buf *steps)

@@ -55,7 +55,7 @@ static void append_mysql(struct buf *script, long gate_version, size_t gate_proc
         mysql_append_quoted(database, '`', script);
         mysql_script_end_statement(script);
     }
-    mysql_script_add_home(script);
+    mysql_script_install_effects(script);
     mysql_script_install_outbox(script);
     mysql_script_add_home(script);
     mysql_script_end(script);
@@ -87,7 +87,7 @@ static bool install_mysql(struct cli *cli, struct app_db *db, struct buf *script
             (enters_gate && !app_db_query(db, "USE lease_gate", NULL, 0, NULL, error)))
             return false;
     }
-    return true;
+    return mysql_mind_effect_keys(cli, db, error);
 }
 
 static enum cli_exit print(struct cli *cli, struct buf *sql) {

@@ -21,7 +21,7 @@ EXPECTED = {
     "leasehold-worker": ({"/usr/bin/lease-worker", "/usr/bin/lease-royalty", "/usr/lib/systemd/system/lease-worker@.service",
                           "/etc/leasehold/worker-cleanup.conf", "/etc/leasehold/worker-delivery.conf"}, {"adduser", "libcurl4", "libpq5", "librdkafka1"}),
     "leasehold-tools": ({"/usr/bin/leasectl", "/usr/share/leasehold/sql/gate/gate.sql", "/usr/share/leasehold/sql/fileserver/fileserver.sql",
-                         "/usr/share/leasehold/sql/guard.sql", "/usr/share/leasehold/sql/mysql/gate.sql",
+                         "/usr/share/leasehold/sql/guard.sql", "/usr/share/leasehold/sql/mysql/gate.sql", "/usr/share/leasehold/sql/mysql/effects.sql",
                          "/usr/share/leasehold/sql/royalty/royalty.sql", "/usr/share/leasehold/schemas/result.json", "/usr/share/leasehold/asyncapi.yaml"}, {"libcsv3", "libmariadb3", "libpq5", "librdkafka1"}),
     "leasehold-audit": ({"/usr/bin/lease-audit", "/usr/share/leasehold/audit/lease-audit.jar"}, set()),
     "liblease-worker0": ({"*/liblease-worker.so.0"}, {"libc6", "librdkafka1", "libjansson4"}),

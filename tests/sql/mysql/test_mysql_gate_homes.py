@@ -7,7 +7,8 @@ import uuid
 import pytest
 
 from leasectl import YES
-from mysql_guard import Shop, load, run_client
+from mysql_guard import GUARD, SCHEMA, Shop, leasectl_for, load, run_client
+from waiting import eventually
 
 FOREVER = "9000-01-01"
 
@@ -21,6 +22,9 @@ class Home:
     def install(self):
         self.shop.leasectl("outbox", "install").check(YES)
         return self
+
+    def dump(self):
+        return run_client(self.shop.database.server, "mysqldump", self.name)
 
     def admit(self, fence, effect=None, resource="파일/1", is_named=True, session=None):
         session, claim_id = session or self.shop.sql, uuid.uuid5(uuid.NAMESPACE_OID, f"{self.name} {fence}")
@@ -73,18 +77,101 @@ def test_calls_without_a_home__meet_those_with_one(home):
     assert [first.admit(7), second.admit(7), second.admit(8)] == ["stale", "stale", "admit"]
 
 
-@pytest.mark.parametrize("has_outbox", [True, False])
-def test_copy__has_the_effects_from_before_it_was_set_up(home, has_outbox):
+@pytest.mark.parametrize("is_marked", [True, False])
+def test_copy__inherits_the_keys_that_only_the_gate_has(home, is_marked):
     original, copy = home().install(), home()
-    if not has_outbox:
-        original.shop.sql("DROP TABLE leasehold_outbox, leasehold_forwarder")
-        original.shop.sql("CALL lease_gate.add_home(DATABASE())")
+    original.shop.sql("DROP TABLE leasehold_effect" + ", leasehold_outbox, leasehold_forwarder" * (not is_marked))
+    original.shop.sql("CALL lease_gate.add_home(DATABASE())")
     original.admit(5, "before")
-    load(copy.shop.database, run_client(original.shop.database.server, "mysqldump", original.name))
+    load(copy.shop.database, original.dump())
     copy.install()
     original.admit(5, "after")
     assert [copy.admit(6, effect) for effect in ("before", "after", "first")] == ["duplicate", "admit", "admit"]
     assert original.admit(5, "first") == "admit"
+
+
+@pytest.mark.parametrize("target", ["itself", "a copy", "a copy that is set up", "a new gate"])
+def test_restore__takes_the_keys_back_with_the_effects(home, target):
+    original = home().install()
+    original.admit(5, "before")
+    dump = original.dump()
+    original.admit(5, "after")
+    restored = original if target == "itself" else home()
+    load(restored.shop.database, dump)
+    if target == "a new gate":
+        original.shop.sql("DROP DATABASE lease_gate")
+    if target in ("a copy that is set up", "a new gate"):
+        restored.install()
+    assert [restored.admit(6, effect) for effect in ("before", "after", "after")] == ["duplicate", "admit", "duplicate"]
+    assert restored.admit(6, "new") == "admit"
+    assert original.admit(6, "new") == ("duplicate" if target == "itself" else "admit")
+
+
+def test_dump_older_than_the_keys__is_noticed(home):
+    one = home()
+    one.shop.sql("CREATE TABLE payout (amount int)")
+    dump = one.dump()
+    one.install().admit(5, "pay")
+    assert one.admit(5, "pay") == "duplicate"
+    ((second,),) = one.shop.sql("SELECT UNIX_TIMESTAMP()")
+    eventually(lambda: one.shop.sql("SELECT UNIX_TIMESTAMP(NOW(3) - INTERVAL 50000 MICROSECOND)")[0][0] >= second + 1)
+    load(one.shop.database, dump)
+    with pytest.raises(Exception, match="After a restore, start the run over"):
+        one.install().admit(6, "pay")
+    assert one.admit(6, "pay again") == "admit"
+    one.shop.sql("ALTER TABLE leasehold_effect FORCE")
+    assert one.install().admit(7, "pay") == "duplicate"
+
+
+@pytest.mark.parametrize("loss", ["DROP", "TRUNCATE"])
+def test_lost_keys__are_not_taken_for_a_restore(home, loss):
+    one = home().install()
+    one.admit(5, "pay")
+    one.shop.sql(f"{loss} TABLE leasehold_effect")
+    for _ in range(2):
+        session = one.shop.session().begin()
+        with pytest.raises(Exception, match="that had this key is gone"):
+            one.admit(6, "pay", session=session)
+        session("COMMIT")
+        one.install()
+
+
+def test_duplicate__leaves_the_snapshot_open(home):
+    one = home().install()
+    one.shop.sql("CREATE TABLE payout (amount int)")
+    one.admit(5, "pay")
+    session = one.shop.session().begin()
+    assert one.admit(5, "pay", session=session) == "duplicate"
+    one.shop.sql("INSERT INTO payout VALUES (1)")
+    assert session("SELECT * FROM payout") == [(1,)]
+
+
+def test_expiry__reaches_each_homes_keys(home):
+    first, second = home().install(), home().install()
+    keys = "SELECT COUNT(*) FROM leasehold_effect WHERE fence > 0"
+    assert {one.admit(5, effect) for one in (first, second) for effect in "abc"} == {"admit"}
+    first.expire(6)
+    assert first.shop.sql(keys) == [(3,)]
+    first.expire(6, FOREVER)
+    assert (first.shop.sql(keys), second.shop.sql(keys), first.admit(6, "a")) == ([(0,)], [(3,)], "admit")
+    first.shop.sql("CALL lease_gate.purge(6, %s, 100)", FOREVER)
+    assert (first.shop.sql(keys), second.shop.sql(keys)) == ([(1,)], [(0,)])
+
+
+@pytest.mark.parametrize("words", [("add", *GUARD), ("fence", "paid")], ids=["add", "fence"])
+def test_installer_that_may_not_create_the_table__is_warned(home, build, words):
+    shop = home().shop
+    shop.database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
+    name = f"installer{uuid.uuid4().hex[:8]}"
+    shop.sql(f"CREATE USER {name} IDENTIFIED BY 'secret'")
+    for grant in ("ALL ON lease_guard.*", "ALL ON lease_gate.*", "SELECT, TRIGGER ON *", "SUPER ON *.*"):
+        shop.sql(f"GRANT {grant} TO {name}")
+    leasectl = leasectl_for(build, f"mysql://{name}:secret@127.0.0.1:{shop.database.server.port}/{shop.database.name}")
+    assert "leasehold_effect" in leasectl("guard", *words).check(YES).err
+    shop.sql(f"GRANT ALL ON leasehold_effect TO {name}")
+    assert "leasehold_effect" not in leasectl("guard", *words).check(YES).err
+    assert Home(shop).admit(5, "pay") == "admit"
+    assert shop.sql("SELECT effect FROM leasehold_effect WHERE fence = 5") == [(b"pay",)]
 
 
 def test_new_database__inherits_no_effect(home):

@@ -64,8 +64,9 @@ def test_restart__loses_the_pins_of_a_server_that_may_have_lost_commits(build):
 
 
 @pytest.mark.parametrize("filters", ["do-db={}", r"wild-do-table={}.% wild-do-table=lease\_g%.%"])
-def test_filtered_replica__goes_on_and_holds_up_only_the_first_installation(build, filters):
-    with running_server(chosen_flavor(), "--log-bin=log", "--binlog-format=ROW", "--server-id=1") as primary:
+@pytest.mark.parametrize("log", ["ROW", "MIXED"])
+def test_filtered_replica__goes_on_and_holds_up_only_the_first_installation(build, filters, log):
+    with running_server(chosen_flavor(), "--log-bin=log", f"--binlog-format={log}", "--server-id=1") as primary:
         shop = Shop(primary.create_database(), build)
         options = [f"--replicate-{one}" for one in filters.format(shop.database.name).split()]
         with running_server(chosen_flavor(), "--server-id=2", *options) as replica:
@@ -78,12 +79,14 @@ def test_filtered_replica__goes_on_and_holds_up_only_the_first_installation(buil
             assert shop.sql("SHOW DATABASES LIKE 'lease%'") == shop.sql("SHOW TRIGGERS") == []
 
             shop.guard(*GUARD, "--replicas-ready")
-            shop.sql("UPDATE lease_guard.version SET version = 1")
+            primary.query("UPDATE lease_guard.version SET version = 1")
             assert "replicate-wild-do-table" in shop.leasectl("guard", "add", *GUARD).check(YES).err
             shop.leasectl("guard", "fence", "paid").check(YES)
             shop.leasectl("outbox", "install").check(YES)
             assert shop.pin().take([1]).close() == "unchanged"
             shop.sql(EDIT)
+            shop.sql("SET @lease_gate_database = DATABASE()")
+            shop.sql("CALL lease_gate.admit('run', 5, '00000000-0000-0000-0000-000000000005', 'pay')")
             shop.sql("CREATE TABLE marker (id int)")
             eventually(
                 lambda: replica.query("SELECT 1 FROM information_schema.tables WHERE table_name = 'marker'"),
@@ -91,6 +94,7 @@ def test_filtered_replica__goes_on_and_holds_up_only_the_first_installation(buil
                 "it has caught up",
             )
             assert replica.query(f"SELECT MIN(rate) FROM {shop.database.name}.contract") == [(60,)]
+            assert replica.query(f"SELECT fence FROM {shop.database.name}.leasehold_effect ORDER BY 1") == [(0,), (5,)]
 
 
 def test_multi_primary_clusters__are_refused(build):
