@@ -227,6 +227,16 @@ class JobTest extends Books {
     }
 
     @Test
+    void aRecordThatOutlivedAllOtherTablesIsNotContinued() throws Exception {
+        payHalf();
+        OTHER.update("UPDATE leasehold_job SET newest_table = 1 WHERE run = ?", run); // as if all were newer
+        assertSays("older dump", assertThrows(LeaseException.class, () -> royalties.settle(name, this::payAll)));
+        OTHER.update("UPDATE leasehold_job SET newest_table = NULL WHERE run = ?", run);
+        assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payAll));
+        assertAllPaidAt(70);
+    }
+
+    @Test
     void aTypeWithoutAGuardFailsBeforeAnyWork() {
         assertSays("leasectl guard add TABLE --type track", assertThrows(LeaseException.class,
                 () -> client.job(name, "2026-06").reads("contract/*", "track/*").execute(this::payAll)));

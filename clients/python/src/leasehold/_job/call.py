@@ -51,6 +51,8 @@ def call(
     _frameworks.drop_unusable()
     with contextlib.closing(Transactions(database)) as transactions:
         rows = record.read_or_create(transactions)
+        if rows:
+            record.refuse_leftover(transactions)
         if rows and rows.get(PERIOD, Row()).state == "finished":
             return _logged(label, Outcome.ALREADY_FINISHED)
         patience = Patience(kind, name, holder())

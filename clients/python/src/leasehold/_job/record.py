@@ -15,8 +15,19 @@ TABLE = "leasehold_job"
 PERIOD = ""  # the part whose row stands for the whole period
 _COLUMNS = (
     "run varchar(300), part varchar(160), fence bigint NOT NULL, commits bigint NOT NULL, state varchar(10) NOT NULL, "
-    "last_position text, basis text, fences {}text, PRIMARY KEY (run, part)"
+    "last_position text, basis text, fences {}text, own_table bigint, newest_table bigint, PRIMARY KEY (run, part)"
 )
+# Numbers that grow with each table that is created: this table's, the lowest of the application's, and the highest.
+_AGES = (
+    "SELECT MAX(CASE WHEN name = 'leasehold_job' THEN age END) AS own, "
+    "MIN(CASE WHEN LEFT(name, 10) <> 'leasehold_' THEN age END) AS oldest, MAX(age) AS newest FROM ({}) t"
+)
+_TABLES: dict[str | None, str] = {
+    sql.MYSQL: "SELECT table_name AS name, UNIX_TIMESTAMP(create_time) AS age FROM information_schema.tables "
+    "WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'",
+    sql.POSTGRESQL: "SELECT relname AS name, oid::bigint AS age FROM pg_class WHERE relkind = 'r' "
+    "AND relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = to_regclass('leasehold_job'))",
+}
 
 
 class Row(NamedTuple):
@@ -78,6 +89,23 @@ class Record:
                 f"{statement}"
             ) from error
 
+    def refuse_leftover(self, transactions: Transactions) -> None:
+        """A dump that is older than this table replaces all the others, and leaves this one ahead of the output."""
+        with transactions.begin() as (_, driver, _):
+            if not (tables := _TABLES.get(sql.dialect(driver))):
+                return
+            query = (
+                f"SELECT 1 FROM {TABLE}, ({_AGES.format(tables)}) a "
+                "WHERE run = %s AND part = '' AND own_table = a.own AND newest_table < a.oldest"
+            )
+            is_left = sql.rows(driver, query, [self._key])
+        if is_left:
+            raise LeaseError(
+                f"{self._run} did not begin: every table but {TABLE} was replaced after its last attempt. If an older "
+                "dump was restored, use leasectl start-over. If the output is intact, set newest_table to NULL in "
+                f"{TABLE}"
+            )
+
     def take_over(self, transactions: Transactions) -> dict[str, Row]:
         """Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one."""
         claim = f"UPDATE {TABLE} SET fence = %s WHERE run = %s AND part = %s AND fence < %s"
@@ -87,6 +115,7 @@ class Record:
                 self._insert(driver, PERIOD)
             else:
                 self._require(_change(driver, claim, self._fence, self._key, PERIOD, self._fence))
+            self._note_tables(driver)
         parts = self.read(transactions).keys() - {PERIOD}
         with transactions.begin() as (_, driver, _):
             for part in sorted(parts):  # by key, because a range would wait for a paused holder's open chunk
@@ -122,6 +151,12 @@ class Record:
         with transactions.begin() as (_, driver, _):
             mark = f"UPDATE {TABLE} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
             _change(driver, mark, self._key)
+
+    def _note_tables(self, driver: Any) -> None:
+        if tables := _TABLES.get(sql.dialect(driver)):
+            ((own, _, newest),) = sql.rows(driver, _AGES.format(tables))
+            note = f"UPDATE {TABLE} SET own_table = %s, newest_table = %s WHERE run = %s AND part = ''"
+            _change(driver, note, own, newest, self._key)
 
     def _mark_of(self, part: str, last: Row) -> str:
         return f"{part} @{self._fence}.{last.commits}"

@@ -53,6 +53,14 @@ final class MemoryTable extends Table {
     }
 
     @Override
+    public void noteTables(Connection connection, String run) {}
+
+    @Override
+    public boolean isLeftOver(Connection connection, String run) {
+        return false;
+    }
+
+    @Override
     public synchronized void ended(boolean hasCommitted) {
         if (!hasCommitted) {
             undos.get().forEach(Runnable::run);

@@ -70,6 +70,9 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
     /** Null if another attempt must follow. */
     private <E extends Exception> JobOutcome attempt(Handler<Period, E> code) throws E {
         Map<String, Row> rows = history.readOrCreate();
+        if (rows != null && !rows.isEmpty()) {
+            history.refuseLeftover();
+        }
         if (rows != null && rows.containsKey(History.PERIOD) && rows.get(History.PERIOD).is("finished")) {
             return JobOutcome.ALREADY_FINISHED;
         }

@@ -83,6 +83,16 @@ public record History(Backend backend, Table table, Transactions transactions, S
         }
     }
 
+    void refuseLeftover() {
+        transact(null, open -> {
+            if (table.isLeftOver(open.connection(), run)) {
+                throw new LeaseException(run + " did not begin: every table but " + Table.NAME + " was replaced after "
+                        + "its last attempt. If an older dump was restored, use leasectl start-over. If the output is "
+                        + "intact, set newest_table to NULL in " + Table.NAME);
+            }
+        });
+    }
+
     /** Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one. */
     Map<String, Row> takeOver(long fence) {
         boolean isNew = !read().containsKey(PERIOD);
@@ -92,6 +102,7 @@ public record History(Backend backend, Table table, Transactions transactions, S
             } else if (!table.raiseFence(open.connection(), run, PERIOD, fence)) {
                 throw lost(fence);
             }
+            table.noteTables(open.connection(), run);
         });
         Map<String, Row> rows = read();
         transact(null, open -> {

@@ -15,7 +15,15 @@ public class Table {
     static final String NAME = "leasehold_job";
     private static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
             + "commits bigint NOT NULL, state varchar(10) NOT NULL, last_position text, basis text, fences %stext, "
-            + "PRIMARY KEY (run, part)";
+            + "own_table bigint, newest_table bigint, PRIMARY KEY (run, part)";
+    /** Numbers that grow with each table that is created: this one's, the application's lowest, and the highest. */
+    private static final String AGES = "SELECT MAX(CASE WHEN name = 'leasehold_job' THEN age END) AS own, "
+            + "MIN(CASE WHEN LEFT(name, 10) <> 'leasehold_' THEN age END) AS oldest, MAX(age) AS newest FROM (%s) t";
+    private static final Map<Dialect, String> TABLES = Map.of(
+            Dialect.MYSQL, "SELECT table_name AS name, UNIX_TIMESTAMP(create_time) AS age "
+                    + "FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'",
+            Dialect.POSTGRESQL, "SELECT relname AS name, oid::bigint AS age FROM pg_class WHERE relkind = 'r' AND "
+                    + "relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = to_regclass('leasehold_job'))");
     private static final String WHERE = " WHERE run = ? AND part = ?";
     private static final Set<String> MISSING = Set.of("42P01", "42501", "42S02", "42S04");
     private static final int MYSQL_DENIED = 1142;
@@ -57,6 +65,25 @@ public class Table {
 
     public boolean delete(Connection connection, String run, String part) throws SQLException {
         return change(connection, "DELETE FROM " + NAME + WHERE, run, part);
+    }
+
+    /** Notes in the period's row which tables exist, for {@link #isLeftOver}. */
+    public void noteTables(Connection connection, String run) throws SQLException {
+        String tables = TABLES.get(Dialect.of(connection));
+        if (tables != null) {
+            List<String> ages = Dialect.query(connection, AGES.formatted(tables)).get(0);
+            if (ages.get(0) != null) {
+                change(connection, "UPDATE " + NAME + " SET own_table = ?, newest_table = ?" + WHERE,
+                        Long.valueOf(ages.get(0)), Long.valueOf(ages.get(2)), run, History.PERIOD);
+            }
+        }
+    }
+
+    /** A dump that is older than this table replaces all the others, and leaves this one ahead of the output. */
+    public boolean isLeftOver(Connection connection, String run) throws SQLException {
+        String tables = TABLES.get(Dialect.of(connection));
+        return tables != null && Dialect.value(connection, "SELECT 1 FROM " + NAME + ", (" + AGES.formatted(tables)
+                + ") a" + WHERE + " AND own_table = a.own AND newest_table < a.oldest", run, History.PERIOD) != null;
     }
 
     /** A transaction that has used the methods above has ended on this thread. */
