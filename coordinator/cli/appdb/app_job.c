@@ -75,6 +75,8 @@ bool app_job_read(struct app_db *db, const char *run, struct app_job *ret_job, s
         query(db, embedded_query("job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
     if (ret_job->row_count > 0)
         buf_append_byte(&ret_job->json, ']');
+    if (!ret_job->has_table && strcmp(error->code, "42501") == 0) /* MySQL also says so if the table does not exist */
+        return error_prefix(error, "run 'leasectl guard grant' for this login");
     return ret_job->has_table || is_missing_table(error);
 }
 

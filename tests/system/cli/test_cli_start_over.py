@@ -10,7 +10,7 @@ import pytest
 
 import audit
 from fixtures import folder_of
-from leasectl import CONFIGURATION, NO, TEMPORARY, USAGE, YES, Leasectl, small_topics
+from leasectl import CONFIGURATION, NO, PERMISSION, TEMPORARY, USAGE, YES, Leasectl, small_topics
 from place import Place
 from stage import Stage
 from waiting import eventually
@@ -179,6 +179,14 @@ def test_start_over__corrects_a_finished_period_once_its_rows_are_gone(period):
     assert (period.shown()["state"], period.records()) == ("finished", 2)
     period.start_over().check(YES)
     assert period.begins_anew()
+
+
+@one_server
+def test_start_over__tells_a_login_without_the_job_table_what_it_needs(period, request):
+    url = period.shop.add_login(request)
+    period.shop.query(f"REVOKE ALL ON leasehold_job FROM {psycopg2.extensions.parse_dsn(url)['user']}")
+    period.begin().end("fail", retry=False)
+    assert "guard grant" in period.start_over(LEASE_APP_DATABASE=url).check(PERMISSION).err
 
 
 @one_server
