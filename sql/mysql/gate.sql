@@ -167,7 +167,7 @@ BEGIN
   END IF;
   IF v_is_expired THEN
     SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT =
-      'invalid gate arguments: a database has expired this fence; SET @lease_gate_database = DATABASE(), and call add_home once';
+      'invalid gate arguments: a database has expired this fence; SET @lease_gate_database = DATABASE(), and load effects.sql once';
   END IF;
 END //
 
@@ -630,7 +630,7 @@ BEGIN
       UPDATE home SET fence_floor = GREATEST(fence_floor, p_fence_floor) WHERE name = '';
       SELECT fence_floor, live_fences INTO v_floor, v_live FROM home WHERE name = p_database FOR UPDATE;
     ELSE
-      SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: the database is not in lease_gate.home; call add_home';
+      SIGNAL SQLSTATE '22023' SET MESSAGE_TEXT = 'invalid gate arguments: the database is not in lease_gate.home; load effects.sql';
     END IF;
     SELECT JSON_ARRAYAGG(u.fence) INTO v_kept
       FROM (SELECT j.fence, SUM(j.is_old) > 0 AS is_old, SUM(NOT j.is_old) > 0 AS is_new

@@ -3,6 +3,7 @@
 
 import contextlib
 import uuid
+from pathlib import Path
 
 import pytest
 
@@ -11,6 +12,7 @@ from mysql_guard import GUARD, SCHEMA, Shop, leasectl_for, load, run_client
 from waiting import eventually
 
 FOREVER = "9000-01-01"
+SCRIPTS = Path(__file__).resolve().parents[3] / "sql/mysql"
 
 
 class Home:
@@ -58,6 +60,16 @@ def test_homes__have_their_own_fences_and_effects(home, fence):
         assert [one.admit(own, "pay"), one.admit(own, "pay"), one.admit(own - 1)] == ["admit", "duplicate", "stale"]
     for one, own in ((first, 500), (second, fence)):
         assert [one.admit(own), one.admit(own + 1, "pay"), one.admit(own)] == ["admit", "duplicate", "stale"]
+
+
+def test_scripts__give_a_database_its_own_keys_without_leasectl(home):
+    first, second = home(), home()
+    first.shop.sql("DROP DATABASE IF EXISTS lease_gate")
+    for one, fence in ((first, 500), (second, 3)):
+        for script in ("gate.sql", "effects.sql"):
+            load(one.shop.database, (SCRIPTS / script).read_text(encoding="utf-8"))
+        assert [one.admit(fence, "pay"), one.admit(fence, "pay")] == ["admit", "duplicate"]
+        assert one.shop.sql("SELECT fence FROM leasehold_effect WHERE effect = 'pay'") == [(fence,)]
 
 
 def test_one_fence__writes_in_parallel_in_the_second_home_too(home):
@@ -190,7 +202,7 @@ def test_expire_in__forgets_only_its_home(home):
     second.expire(4, FOREVER)
     assert first.shop.sql("SELECT resource FROM lease_gate.resource ORDER BY 1") == [(b"both",), (b"first",)]
     assert first.shop.sql("SELECT * FROM lease_gate.effect") == []
-    assert "add_home" in first.shop.sql.refusal("CALL lease_gate.expire_in('nowhere', 5, '[]', NULL, 1)")
+    assert "effects.sql" in first.shop.sql.refusal("CALL lease_gate.expire_in('nowhere', 5, '[]', NULL, 1)")
 
 
 def test_call_without_a_home__is_refused_if_its_fence_may_have_expired(home):
