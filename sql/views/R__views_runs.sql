@@ -18,7 +18,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                   WHEN 'start-over' THEN 'discard its output, then add --output-discarded to this command'
                                          || CASE WHEN j.job IS NULL THEN '' ELSE ', and --app-database URL' END
                   WHEN 'wait' THEN 'a later attempt is running'
-                  WHEN 'timer' THEN 'the job goes on at its next call'
+                  WHEN 'timer' THEN 'the job tries again at its next call'
                   WHEN 'reopen' THEN '''leasectl retry'' lets it go on; or ''leasectl dismiss'' it'
                   WHEN 'keep' THEN 'a new generation would repeat its effects, so ''leasectl retry'' it first, then run it again;'
                                    ' or ''leasectl dismiss'' it'
