@@ -258,6 +258,7 @@ def test_signals_at_bad_moments(place, talk):
     assert one.child.wait() == 128 + signal.SIGTERM, "a drain that ends by itself, or by its limit, has another exit code"
     lock.rollback()
     lock.close()
+    del one.child.env["TSAN_OPTIONS"]
     one.start()
     talk.answers(origins)
     talk.balance()

@@ -124,14 +124,14 @@ def test_loss__an_outage_longer_than_the_ttl_ends_leases_and_then_work_goes_on(s
 
 def test_loss__a_finish_that_is_not_answered_is_sent_again_and_counts_once(stage):
     probe = stage.probes.pool(concurrency=1, credit=1, ttl_ms=30000, answer_ms=1000)
-    stage.request("file-1", "slow", ms=4000)         # in it, the coordinator goes
+    stage.request("file-1", "slow", ms=4000)         # in it, the coordinator is held up
     probe.wait_for("effect")
-    coordinator = stage.place.coordinators[0]
-    coordinator.kill()
+    lock = stage.place.database.connect()
+    lock.autocommit = False
+    lock.cursor().execute("LOCK TABLE lease.journal IN ACCESS EXCLUSIVE MODE")
     eventually(lambda: probe.stats()["resent"] >= 1, 60, "it was sent again")
-    coordinator.start()
-    outcome = probe.wait_for("settled")["outcome"]
-    assert outcome in ("finished", "final")      # the worker forgets its first sending after four times answer_ms
+    lock.close()      # a restart could outlast the four answer times for which a worker remembers a sending
+    assert probe.wait_for("settled")["outcome"] == "finished"
     stage.place.wait_idle()
     results = stage.place.reader("lease.results")
     results.read_all()
@@ -139,7 +139,7 @@ def test_loss__a_finish_that_is_not_answered_is_sent_again_and_counts_once(stage
                if record.value.get("command", {}).get("type") == "cleanup.finish" and record.value["outcome"] == "answered"]
     assert answers[0] == "finished" and set(answers[1:]) == {"final"}
     assert len(probe.find("settled")) == 1 and not probe.find("lost")
-    assert probe.stats()["stale"] == (outcome == "final")                  # the answers to the others found nobody
+    assert probe.stats()["stale"] == 0                                     # the answers to the others found nobody
 
 
 def test_loss__answers_and_grants_that_come_twice_change_nothing(stage):
