@@ -2,11 +2,11 @@
 
 import contextlib
 import os
-import tempfile
 
 import pytest
 
 from mysql import MARIADB, MYSQL, MysqlServer
+from system import temporary_folder
 from waiting import eventually
 
 __all__ = ["any_mysql_server", "mariadb_server", "mysql_database", "mysql_server"]
@@ -19,7 +19,7 @@ def chosen_flavor():
 
 @contextlib.contextmanager
 def running_server(flavor, *options):
-    with tempfile.TemporaryDirectory(prefix="mysql-") as folder:
+    with temporary_folder(in_memory=True) as folder:
         server = MysqlServer(folder, flavor, options)
         try:
             yield server.start()

@@ -88,12 +88,14 @@ def temporary_folder(in_memory=False):
     """A folder that goes at the end. Those of processes that died without a chance to tidy up go at the start."""
     parent = data_parent(in_memory)
     for old in glob.glob(f"{parent}/{FOLDER_PREFIX}*"):
-        if os.stat(old).st_uid == os.geteuid() and not _is_locked(old):
-            shutil.rmtree(old, ignore_errors=True)
+        with contextlib.suppress(FileNotFoundError):      # its owner has just removed it
+            if os.stat(old).st_uid == os.geteuid() and not _is_locked(old):
+                shutil.rmtree(old, ignore_errors=True)
     folder = tempfile.mkdtemp(prefix=FOLDER_PREFIX, dir=parent)
     os.chmod(folder, 0o711)
-    with open(os.path.join(folder, "lock"), "wb") as lock:
+    with open(os.path.join(folder, "lock.new"), "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
+        os.rename(lock.name, os.path.join(folder, "lock"))      # never seen unlocked, which would mean abandoned
         try:
             yield folder
         finally:
