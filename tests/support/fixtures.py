@@ -100,6 +100,13 @@ def small_place(bare_place):
     return small_topics(bare_place)
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_teardown(item):
+    """With -x, pytest 7 leaves wider fixtures to the session's end, where an error in one hides the test's own failure."""
+    if item.session.shouldfail:
+        item.session._setupstate.teardown_exact(None)
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item, call):
     """A failed test shows the end of its coordinators' logs."""
