@@ -60,12 +60,24 @@ def test_client__pins_in_the_logins_own(tenants, client):
 @pytest.mark.parametrize("tenants", ["mariadb"], indirect=True)
 def test_once__on_mysql_is_not_skipped_for_another_databases_effect(tenants, client):
     first, second, _ = tenants
-    name = f"once-{client}"
+    name = f"정산😀-{client}"
     with contextlib.closing(first.database.connect()) as other:
         run_on(other, "SET @lease_gate_database = DATABASE()")
         run_on(other, f"CALL lease_gate.require('settlement/{name}', {2**52}, '{uuid.uuid4()}', 'chunk-1')")
     assert [second.settler.settle(client, name, *rest) for rest in ((1, "fail"), (2, "finish"))] == [1, YES]
     assert second.settler.paid(name) == [1, 2]
+
+
+@pytest.mark.parametrize("tenants", ["mariadb"], indirect=True)
+def test_once__on_mysql_commits_korean_keys_over_a_legacy_character_set(place, tenants):
+    database = tenants[0].database
+    with client_of(place) as client, contextlib.closing(database.connect(charset="euckr", autocommit=False)) as legacy:
+        with client.run("settlement", "유월", database=False) as run:
+            for _ in range(2):
+                with run.transaction(legacy):
+                    if run.once(legacy, "지급"):
+                        run_on(legacy, "INSERT INTO payout VALUES ('euckr', 1, 1)")
+    assert tenants[0].settler.paid("euckr") == [1]
 
 
 def test_django__pins_in_the_one_that_its_connection_has_chosen(place, tenants):

@@ -9,9 +9,11 @@ from . import sql
 
 _REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
                 FROM lease_gate.require_each(%s::text[], %s::bigint, %s::uuid, %s::text)"""
-_RECORDED = "SELECT resource FROM lease_gate.effect WHERE effect = %s AND claim_id = %s AND resource IN ({})"
+_RECORDED = "SELECT resource FROM lease_gate.effect WHERE effect = {} AND claim_id = %s AND resource IN ({})"
+# MySQL's keys are UTF-8 bytes. The connection may have another character set, and that of DATABASE() lacks emoji.
+_UTF8 = "CONVERT(%s USING utf8mb4)"
 # Where another database on a MySQL server has used the resource, the effect is under a key that includes this one.
-_OWN_KEY = "UNHEX(SHA2(CONCAT(DATABASE(), '/', %s), 256))"
+_OWN_KEY = f"UNHEX(SHA2(CONCAT(DATABASE(), '/', {_UTF8}), 256))"
 
 
 class Pass(NamedTuple):
@@ -39,10 +41,13 @@ def require(
 
 
 def recorded(driver: sql.Connection, effect: str, claim_id: str, resources: list[str]) -> set[str]:
-    rows = sql.rows(driver, _RECORDED.format(", ".join(["%s"] * len(resources))), [effect, claim_id, *resources])
+    is_mysql = sql.dialect(driver) == sql.MYSQL
+    text = _UTF8 if is_mysql else "%s"
+    rows = sql.rows(driver, _RECORDED.format(text, ", ".join([text] * len(resources))), [effect, claim_id, *resources])
     found = {sql.text_of(resource) for (resource,) in rows}
-    others = set(resources) - found if sql.dialect(driver) == sql.MYSQL else set()
-    return found | {one for one in others if sql.rows(driver, _RECORDED.format(_OWN_KEY), [effect, claim_id, one])}
+    others = set(resources) - found if is_mysql else set()
+    under_own_key = _RECORDED.format(text, _OWN_KEY)
+    return found | {one for one in others if sql.rows(driver, under_own_key, [effect, claim_id, one])}
 
 
 def missing(driver: sql.Connection, passes: Iterable[Pass], claim_id: str) -> set[Pass]:

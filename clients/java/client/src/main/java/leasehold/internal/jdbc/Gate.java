@@ -14,8 +14,10 @@ import leasehold.internal.link.Wire;
 public final class Gate {
     /** Where another database on the server has used the resource, the effect is under a key that includes this one. */
     private static final String RECORDED_ON_MYSQL = """
-            SELECT 1 FROM lease_gate.effect WHERE resource IN (?, UNHEX(SHA2(CONCAT(DATABASE(), '/', ?), 256)))
-               AND effect = ? AND claim_id = ?""";
+            SELECT 1 FROM lease_gate.effect
+             WHERE resource IN (CONVERT(? USING utf8mb4),
+                                UNHEX(SHA2(CONCAT(DATABASE(), '/', CONVERT(? USING utf8mb4)), 256)))
+               AND effect = CONVERT(? USING utf8mb4) AND claim_id = ?""";
 
     /** Whether each resource was admitted, and PostgreSQL's id of the transaction, which is null on MySQL. */
     public record Admission(Boolean[] isNew, String xid) {}
