@@ -10,15 +10,24 @@
 /* Without that mode, MariaDB would create a misspelled account, with no password. */
 #define MYSQL_GRANT "/*M! SET STATEMENT sql_mode = 'NO_AUTO_CREATE_USER' FOR */ GRANT "
 
-/* The login follows each. */
-static const char *const grants[][2] = {
-    [APP_POSTGRESQL] = {"GRANT USAGE ON SCHEMA lease_guard TO ",
-                        "GRANT SELECT, INSERT, UPDATE, DELETE ON leasehold_job TO "},
-    [APP_MYSQL] = {MYSQL_GRANT "SELECT, EXECUTE ON lease_guard.* TO ",
-                   MYSQL_GRANT "SELECT, INSERT, UPDATE, DELETE ON leasehold_job TO "},
-};
+/* Not the gate's role, which reaches all of the server's databases, and which only an administrator could grant. */
+static const char gate_functions[] =
+    "GRANT EXECUTE ON FUNCTION lease_gate.version, lease_gate.admit, lease_gate.require, lease_gate.require_shared,\n"
+    "  lease_gate.admit_each(text[], bigint, uuid, text), lease_gate.admit_each(text[], bigint[], uuid[], text[]),\n"
+    "  lease_gate.require_each(text[], bigint, uuid, text), lease_gate.require_each(text[], bigint[], uuid[], text[])\n"
+    "  TO ";
 
-enum { STATEMENTS = 3 };
+enum { STATEMENTS_MAX = 5 };
+
+/* The login follows each. */
+static const char *const grants[][STATEMENTS_MAX] = {
+    [APP_POSTGRESQL] = {"GRANT USAGE ON SCHEMA lease_guard, lease_gate TO ", gate_functions,
+                        "GRANT SELECT ON lease_gate.effect TO ",
+                        "GRANT SELECT, INSERT, UPDATE, DELETE ON leasehold_job TO ", NULL},
+    [APP_MYSQL] = {MYSQL_GRANT "SELECT, EXECUTE ON lease_guard.* TO ",
+                   MYSQL_GRANT "SELECT, EXECUTE ON lease_gate.* TO ",
+                   MYSQL_GRANT "SELECT, INSERT, UPDATE, DELETE ON leasehold_job TO ", NULL},
+};
 
 static void append_login(enum app_dialect dialect, const char *login, struct buf *sql) {
     const char *at = dialect == APP_MYSQL ? strrchr(login, '@') : NULL;
@@ -34,10 +43,10 @@ static void append_login(enum app_dialect dialect, const char *login, struct buf
     buf_append_byte(sql, quote);
 }
 
-static void write_statements(enum app_dialect dialect, const char *login, struct buf statements[STATEMENTS]) {
+static void write_statements(enum app_dialect dialect, const char *login, struct buf statements[STATEMENTS_MAX]) {
     const char *table = embedded_query(dialect == APP_MYSQL ? "job_table_mysql" : "job_table");
     buf_append(&statements[0], table, strlen(table) - strlen("\n"));
-    for (size_t i = 1; i < STATEMENTS; i++) {
+    for (size_t i = 1; grants[dialect][i - 1] != NULL; i++) {
         buf_append_text(&statements[i], grants[dialect][i - 1]);
         append_login(dialect, login, &statements[i]);
     }
@@ -50,27 +59,29 @@ static bool check_granted(struct db *db, const char *login, struct error *error)
     buf_append_text(&sql, "SELECT FROM (VALUES (");
     guard_sql_literal(&sql, login);
     buf_append_text(&sql, ")) v (login) WHERE has_schema_privilege(login, 'lease_guard', 'USAGE') "
+                          "AND has_table_privilege(login, 'lease_gate.effect', 'SELECT') "
                           "AND has_table_privilege(login, 'leasehold_job', 'UPDATE')");
-    bool is_ok = db_query_text(db, buf_text(&sql), NULL, &rows, error) &&
-                 (db_rows(rows) > 0 ||
-                  error_set(error, ERROR_REJECT, "42501", "only the owner of lease_guard and leasehold_job can grant"));
+    bool is_ok =
+        db_query_text(db, buf_text(&sql), NULL, &rows, error) &&
+        (db_rows(rows) > 0 || error_set(error, ERROR_REJECT, "42501",
+                                        "only the owner of lease_guard, lease_gate and leasehold_job can grant"));
     db_result_free(rows);
     buf_release(&sql);
     return is_ok;
 }
 
 /* The table goes where the clients look for it: into the first schema of the database's search path. */
-static bool execute(struct app_db *db, const char *login, struct buf statements[STATEMENTS], struct error *error) {
+static bool execute(struct app_db *db, const char *login, struct buf statements[STATEMENTS_MAX], struct error *error) {
     struct db *postgresql = app_db_get_postgresql(db);
     bool is_ok = postgresql == NULL ||
                  (db_begin(postgresql, error) && db_execute(postgresql, "SET LOCAL search_path TO DEFAULT", error));
-    for (size_t i = 0; is_ok && i < STATEMENTS; i++)
+    for (size_t i = 0; is_ok && i < STATEMENTS_MAX && statements[i].size > 0; i++)
         is_ok = app_db_query(db, buf_text(&statements[i]), NULL, 0, NULL, error);
     return is_ok && (postgresql == NULL ||
                      (check_granted(postgresql, login, error) && db_commit(postgresql, error) == COMMIT_DONE));
 }
 
-static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS]) {
+static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS_MAX]) {
     struct error error;
     struct app_db *db = NULL;
     bool has_guard = false;
@@ -94,12 +105,12 @@ static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS]) {
 static enum cli_exit run(struct cli *cli) {
     if (cli->options.app_database == NULL)
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard grant --help'", "--app-database is required");
-    struct buf statements[STATEMENTS] = {BUF_INIT, BUF_INIT, BUF_INIT};
+    struct buf statements[STATEMENTS_MAX] = {0};
     write_statements(app_db_dialect_of(cli->options.app_database), cli->arguments.words[0], statements);
     bool prints = arguments_has(&cli->arguments, "print-sql");
     enum cli_exit code = prints ? CLI_YES : grant(cli, statements);
-    for (size_t i = 0; i < STATEMENTS; i++) {
-        if (prints)
+    for (size_t i = 0; i < STATEMENTS_MAX; i++) {
+        if (prints && statements[i].size > 0)
             fprintf(cli->out, "%s;\n", buf_text(&statements[i]));
         buf_release(&statements[i]);
     }
@@ -115,9 +126,9 @@ const struct cli_command command_guard_grant = {
     .name = "guard grant",
     .usage = "LOGIN",
     .summary = "let another login run jobs in an application's database",
-    .help = "Creates the table leasehold_job in --app-database, and lets the login use it and the guard. Run it\n"
-            "after 'leasectl guard add', as the tables' owner; on MySQL and MariaDB, that needs the grant option,\n"
-            "and the login is USER or USER@HOST. It grants nothing on the application's own tables.\n",
+    .help = "Creates the table leasehold_job in --app-database, and lets the login use it, the guard and the gate.\n"
+            "Run it after 'leasectl guard add', as an administrator; on PostgreSQL the guard's owner can too. On\n"
+            "MySQL and MariaDB, the login is USER or USER@HOST. It grants nothing on the application's own tables.\n",
     .examples = "$ leasectl guard grant app\n  the login app can settle, and use 'who' and 'cancel'\n",
     .options = options,
     .words_least = 1,

@@ -419,6 +419,8 @@ def test_guard_grant__is_all_that_another_login_needs(job, stack, place, how):
             shop.query(statement)
         with stack_of(Shop(shop.dialect, shop.login | {"user": name, "password": "secret"}, None), "driver") as driver:
             assert (job(database=driver.database), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
+            with job.client.run("settlement", job.name, database=driver.database) as run, driver.transaction(run):
+                assert run.once(driver.connection, "pay")
         url = re.sub("//.*@", f"//{urllib.parse.quote(name)}:secret@", shop.url)
         Leasectl.of(place, app_database=url)("guard", "grant", "root" if is_mysql else "pg_monitor").check(PERMISSION)
     finally:
