@@ -32,7 +32,8 @@ SELECT l.kind || '/' || $2::text,
        w.job,
        w.progress,
        w.code,
-       (SELECT string_agg(p.advice || '. Next: ' || p.command, '; ') FROM lease.run_problems AS p WHERE p.kind = l.kind AND p.lease = l.lease),
+       (SELECT string_agg(concat(p.advice, '. Next: ' || nullif(p.command, 'leasectl show ' || lease.shell_word(l.kind || '/' || l.lease))), '; ')
+          FROM lease.run_problems AS p WHERE p.kind = l.kind AND p.lease = l.lease),
        array_to_string(edits.list, '; '),
        to_json(edits.list),
        NULL,   -- a job's record: leasectl show reads it in the application's database

@@ -90,7 +90,9 @@ SELECT q.problem,
             coalesce(r.command, 'leasectl cases ' || lease.shell_word(kind || '/' || lease)), 'leasectl cases'
        FROM old_case AS c
        LEFT JOIN LATERAL (SELECT x.advice, x.command FROM lease.run_problems AS x
-                           WHERE x.kind = c.kind AND x.lease = c.lease AND x.problem = 'unfinished') AS r ON true)
+                           WHERE x.kind = c.kind AND x.lease = c.lease
+                             AND (x.problem = 'unfinished' OR x.problem = 'failed' AND EXISTS (
+                                    SELECT FROM lease.run_work AS w WHERE w.kind = c.kind AND w.lease = c.lease AND w.job IS NOT NULL))) AS r ON true)
     UNION ALL
     (SELECT 8.3, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
        FROM lease.run_problems WHERE problem = 'overdue' ORDER BY since LIMIT 6)

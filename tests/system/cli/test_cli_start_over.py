@@ -292,6 +292,15 @@ def test_show_and_jobs__say_how_far_the_work_came(period):
 
 
 @one_server
+def test_stuck__leaves_a_job_to_its_timer_after_a_failure_and_a_crash(period, stage):
+    period.begin().pay().end("fail", retry=True).begin(ttl_ms=2000)
+    stage.event("lapsed", "settlement", period.name)
+    stage.place.database.query("UPDATE lease.lease SET since = since - interval '1 h' WHERE lease = %s", (period.name,))
+    for advice in (period.stuck()["case"]["detail"], period.shown()["advice"]):
+        assert advice.endswith("the job tries again at its next call")
+
+
+@one_server
 def test_metrics__name_the_period_and_its_progress(period, stage):
     period.begin().pay().end("release")
     series = [
