@@ -97,6 +97,15 @@ def test_databases__that_ran_one_script_share_locks_until_one_is_taken_over(shop
         assert (take(twin, [1]).extend(700_000), twin.sql.tries(EDIT.format(1))) == ("intact", False)
 
 
+def test_copy__is_named_while_it_shares_the_originals_locks(shop, twin):
+    load(twin.database, run_client(shop.database.server, "mysqldump", shop.database.name))
+    assert f"LOCK TABLES in {twin.database.name} " in shop.leasectl("guard", "check").check(YES).err
+    protect(twin)
+    assert "LOCK TABLES" not in shop.leasectl("guard", "check").check(YES).err
+    with locked(twin, "share"):
+        assert shop.sql.tries(EDIT.format(1))
+
+
 def test_scripts__wait_for_no_open_write_of_another_database(shop, twin):
     commands = (("add", *GUARD), ("fence", "paid"))
     scripts = [shop.leasectl("guard", *words, "--print-sql").check(YES).out for words in commands]
