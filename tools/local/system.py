@@ -227,6 +227,7 @@ def stay_up(options):
             tell(f"""everything is ready; Ctrl-C stops it
 
 {exports}
+  export PATH={shlex.quote(os.path.dirname(place.program("leasectl")))}:"$PATH"
 
   {ctl} send --help              how to send a command
   {ctl} tail results --follow    follow the results
