@@ -1,4 +1,4 @@
-"""The tests of this folder run on MariaDB, and through test_mysql_versions.py on MySQL."""
+"""The tests of this folder run on MariaDB, and through CMakeLists.txt on MySQL."""
 
 import contextlib
 
