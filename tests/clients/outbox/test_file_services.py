@@ -29,6 +29,8 @@ def trash_and_undelete(site, host):
     site.end_delay(gone)
     eventually(lambda: site.app.keys() == [kept], 60, "one grace period is over")
     assert "TooLate" in host.call(f"atomic undelete {gone}")
+    assert host.call(f"atomic trash {gone}") == "ok"
+    assert re.search("DoesNotExist|gone", host.call(f"atomic undelete {gone}"))
     assert host.call(f"atomic undelete {kept}") == "ok"
     site.settle()
     assert site.keys() == [kept]
@@ -64,6 +66,7 @@ def lose_the_store(site, host):
     site.end_delay(key)
     eventually(lambda: len(calls) >= 2, 60, "the deletion is retried")
     assert "TooLate" in host.call(f"atomic undelete {key}")
+    assert host.call(f"atomic trash {key}") == "ok" and "TooLate" in host.call(f"atomic undelete {key}")
     site.throttle.admits = bool
     site.settle()
 
