@@ -166,6 +166,9 @@ class Shop:
     def findings(self):
         return [finding["code"] for finding in self.leasectl("guard", "check", "-o", "json").json]
 
+    def dropped_procedures(self):
+        return self.sql("SHOW GLOBAL STATUS LIKE 'Com_drop_procedure'")
+
     def annexed(self, table):
         """The name of this database's own copy of a table of lease_guard."""
         return f"lease_guard.{table}_{hashlib.sha256(self.database.name.encode()).hexdigest()[:8]}"

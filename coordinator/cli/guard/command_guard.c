@@ -347,6 +347,7 @@ static enum cli_exit run_remove(struct cli *cli) {
 }
 
 #define TAKE_OVER {"take-over", 0, NULL, "MySQL: make the triggers and procedures run as this login"}
+#define BESIDE_RUNS {"beside-runs", 0, NULL, "MySQL: upgrade or take over procedures although live runs may then fail"}
 
 static const struct argument_option no_options[] = {{0}};
 static const struct argument_option add_options[] = {
@@ -358,6 +359,7 @@ static const struct argument_option add_options[] = {
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
     {"label", 0, "TEXT", "what error messages call a row"},
     TAKE_OVER,
+    BESIDE_RUNS,
     REPLICAS_READY_OPTION,
     {"dry-run", 0, NULL, "show what would be protected, and change nothing"},
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
@@ -371,6 +373,7 @@ static const struct argument_option check_options[] = {
 static const struct argument_option fence_options[] = {
     {"column", 0, "COLUMN", "the bigint column that holds the fence (default: " GUARD_FENCE_COLUMN ")"},
     TAKE_OVER,
+    BESIDE_RUNS,
     REPLICAS_READY_OPTION,
     {"print-sql", 0, NULL, "print the SQL for Flyway, Liquibase or a DBA, and change nothing"},
     {0},

@@ -113,6 +113,10 @@ static void install_file(struct buf *script, const char *path, bool replaces, bo
     buf_release(&file);
 }
 
+void mysql_script_refuse_live_runs(struct buf *script) {
+    add_file(script, mysql_embedded("guard/between_runs.sql"));
+}
+
 void mysql_script_install(struct buf *script, int from_version, bool takes_over) {
     mysql_script_add(script, "SET @lease_guard_from = %d", from_version);
     for (size_t i = 0; i < sizeof installed_files / sizeof *installed_files; i++)

@@ -32,6 +32,8 @@ void mysql_script_append_part(const char *path, const char *annex, struct buf *s
 /* Fails unless the login may read the table, as its triggers must. MySQL would tell only at the first write. */
 void mysql_script_try_reading(struct buf *script, const char *database, const struct mysql_table *table);
 
+/* Fails while a pin is live on the server. It comes before any replacement of procedures. */
+void mysql_script_refuse_live_runs(struct buf *script);
 /* Creates what is missing, and replaces the procedures that have changed since that version of the guard. The script
  * refuses to run on an older one. With `takes_over` it also replaces those that run as their definer; triggers call
  * none. */

@@ -98,13 +98,14 @@ bool mysql_session_find_reads(struct mysql_session *session, struct mysql_reads 
 /* ---- the session ---- */
 
 static void keep_installed(void *context, const struct app_row *row) {
-    enum { DATABASE, TABLES, GATE, PROCEDURES, TRIGGERS };
+    enum { DATABASE, TABLES, GATE, PROCEDURES, TRIGGERS, OTHER_DEFINERS };
     struct mysql_session *session = context;
     snprintf(session->database.text, sizeof session->database.text, "%s", row->values[DATABASE]);
     session->has_tables = strcmp(row->values[TABLES], "2") == 0;
     session->has_gate = strcmp(row->values[GATE], "1") == 0;
     session->procedures = strtoul(row->values[PROCEDURES], NULL, 10);
     session->has_triggers = strcmp(row->values[TRIGGERS], "0") != 0;
+    session->has_other_definer = strcmp(row->values[OTHER_DEFINERS], "0") != 0;
 }
 
 bool mysql_session_changes_nothing(const struct mysql_session *session) {
@@ -193,10 +194,24 @@ bool mysql_session_find_drops(struct mysql_session *session, const char *sql, co
     return app_db_query(session->db, sql, parameters, count, &(struct app_reader){add_drop, &drops}, &session->error);
 }
 
+static bool adds_with(const struct mysql_session *session, const char *option) {
+    return session->cli->command != &command_guard_remove && arguments_has(&session->cli->arguments, option);
+}
+
 static bool takes_over(const struct mysql_session *session) {
-    const struct cli *cli = session->cli;
-    return session->lacks_definer ||
-           (cli->command != &command_guard_remove && arguments_has(&cli->arguments, "take-over"));
+    return session->lacks_definer || adds_with(session, "take-over");
+}
+
+/* Without their definer, the procedures already fail every run. A printed script may run as any login. */
+static void add_installation(const struct mysql_session *session, long from_guard, long from_gate, struct buf *script) {
+    bool changes_definer = session->lacks_definer || (adds_with(session, "take-over") &&
+                                                      (session->has_other_definer || adds_with(session, "print-sql")));
+    bool replaces =
+        changes_definer || from_guard < MYSQL_GUARD_VERSION || (session->has_gate && from_gate < MYSQL_GATE_VERSION);
+    if (replaces && !session->lacks_definer && !adds_with(session, "beside-runs"))
+        mysql_script_refuse_live_runs(script);
+    mysql_script_install(script, (int)from_guard, changes_definer);
+    mysql_script_install_gate(script, (int)from_gate, changes_definer);
 }
 
 bool mysql_session_choose_annex(struct mysql_session *session, const char *type) {
@@ -257,13 +272,10 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
     struct buf script = BUF_INIT, title = BUF_INIT;
     mysql_script_begin(&script, prints ? PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
     mysql_script_leave_role(&script);
-    if (prints) { /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
-        mysql_script_install(&script, session->recorded > 0 ? (int)session->recorded : MYSQL_GUARD_VERSION,
-                             takes_over(session));
-        mysql_script_install_gate(&script, session->gate_version > 0 ? (int)session->gate_version : MYSQL_GATE_VERSION,
-                                  takes_over(session));
-    }
-    if (strcmp(action, "unguard") == 0 || strcmp(action, "unfence") == 0)
+    if (prints) /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
+        add_installation(session, session->recorded > 0 ? session->recorded : MYSQL_GUARD_VERSION,
+                         session->gate_version > 0 ? session->gate_version : MYSQL_GATE_VERSION, &script);
+    if (session->cli->command == &command_guard_remove)
         mysql_script_add_home(&script);
     else
         mysql_script_install_effects(&script);
@@ -286,8 +298,7 @@ bool mysql_session_upgrade(struct mysql_session *session) {
     if (session->is_upgraded || (session->version == MYSQL_GUARD_VERSION && !takes_over(session)))
         return true;
     struct buf install = BUF_INIT, script = BUF_INIT;
-    mysql_script_install(&install, (int)session->recorded, takes_over(session));
-    mysql_script_install_gate(&install, (int)session->gate_version, takes_over(session));
+    add_installation(session, session->recorded, session->gate_version, &install);
     mysql_script_leave_role(&script);
     for (size_t at = 0; at < install.size; at += strlen(install.data + at) + 1) {
         const char *statement = install.data + at;

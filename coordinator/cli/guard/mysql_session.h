@@ -17,6 +17,7 @@ struct mysql_session {
     bool has_gate;
     bool has_triggers;        /* of any guard or fenced table */
     bool lacks_definer;       /* of the procedures */
+    bool has_other_definer;   /* one of them runs as another login */
     bool has_broken_triggers; /* their definer cannot run them */
     bool is_upgraded;
     size_t procedures;

@@ -48,6 +48,8 @@ static bool install_postgresql(struct cli *cli, struct app_db *db, struct buf *s
  * would wait for each transaction that has called it. `database` is NULL in a printed script. */
 static void append_mysql(struct buf *script, long gate_version, size_t gate_procedures, const char *database) {
     mysql_script_begin(script, LOCK_WAIT_S);
+    if (gate_version < MYSQL_GATE_VERSION && gate_procedures > 0)
+        mysql_script_refuse_live_runs(script);
     if (gate_version != MYSQL_GATE_VERSION || gate_procedures < mysql_script_count_procedures_in("gate.sql"))
         mysql_script_install_gate(script, (int)gate_version, false);
     if (database != NULL) {

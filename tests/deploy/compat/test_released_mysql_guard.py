@@ -26,9 +26,9 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
         twin.leasectl("guard", "remove", "contract").check(DATA)
 
         if upgrade == "script":
-            load(twin.database, twin.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out)
+            load(twin.database, twin.leasectl("guard", "add", *GUARD, "--print-sql", "--beside-runs").check(YES).out)
         for shop in (old, twin):
-            shop.guard()
+            shop.guard(*GUARD, "--beside-runs")
         assert (old.sql("SHOW TRIGGERS"), old.findings(), twin.findings()) == (triggers, [], [])
         assert (old.sql.tries(EDIT), twin.sql.tries(EDIT), pin.close()) == (False, True, "unchanged")
 
@@ -38,6 +38,23 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
             assert (old.sql.tries(EDIT), again.digest, again.close()) == (False, pin.digest, "unchanged")
         assert len(old.sql("SHOW TRIGGERS")) == len(triggers) and old.sql("SHOW TRIGGERS") != triggers
         assert old.sql("SELECT COUNT(*) FROM lease_guard.guard") == [(2,)]
+
+
+def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_database, build):
+    with contextlib.closing(Shop(mysql_database, build)) as shop:
+        mysql_database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
+        leasectl_for(release.build(release.THIRD), mysql_database.url())("guard", "add", *GUARD).check(YES)
+        script = shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out
+        shop.pin().take([2], ttl_ms=0)
+        pin, drops = shop.pin(run="settlement/유월").take([1]), shop.dropped_procedures()
+        for words in (("add", *GUARD), ("fence", "paid"), ("remove", "contract")):
+            assert f"after the end of {pin.run}" in shop.leasectl("guard", *words).check(DATA).err
+        assert pin.run in shop.leasectl("outbox", "install").check(DATA).err
+        with pytest.raises(AssertionError, match=pin.run):
+            load(mysql_database, script)
+        assert (shop.dropped_procedures(), shop.sql.tries(EDIT), pin.close()) == (drops, False, "unchanged")
+        shop.guard()
+        assert (shop.sql("SELECT MAX(version) FROM lease_guard.version"), shop.findings()) == ([(2,)], [])
 
 
 @pytest.mark.parametrize("upgrade", ["guard", "outbox", "script"])

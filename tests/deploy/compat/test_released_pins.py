@@ -82,7 +82,7 @@ def test_live_pin__admits_no_edit_while_the_guard_is_upgraded(site, tmp_path):
         try:
             assert run.stdout.readline() == b"\n"
             editing = pool.submit(edit_until_the_end)
-            site.new.ctl("guard", "fence", "payout").check(YES)
+            site.new.ctl("guard", "fence", "payout", *["--beside-runs"] * site.new.is_mysql).check(YES)
         finally:
             is_upgraded.set()
             codes = editing.result()

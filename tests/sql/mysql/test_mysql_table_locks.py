@@ -6,8 +6,8 @@ import contextlib
 import pymysql
 import pytest
 
-from leasectl import YES
-from mysql_guard import GUARD, SCHEMA, Shop, load, run_client
+from leasectl import DATA, YES
+from mysql_guard import GUARD, SCHEMA, Shop, leasectl_for, load, run_client
 
 EDIT = "UPDATE contract SET rate = rate + 1 WHERE id = {}"
 LATER = "SET timestamp = UNIX_TIMESTAMP() + 3000"
@@ -95,6 +95,19 @@ def test_databases__that_ran_one_script_share_locks_until_one_is_taken_over(shop
     assert "LOCK TABLES" not in shop.leasectl("guard", "check").check(YES).err
     with locked(shop, "share"):
         assert (take(twin, [1]).extend(700_000), twin.sql.tries(EDIT.format(1))) == ("intact", False)
+
+
+def test_take_over__drops_no_procedure_under_another_databases_run(shop, twin, build, request):
+    pin, drops = take(shop, [1]), shop.dropped_procedures()
+    twin.guard(*GUARD, "--take-over")
+    shop.sql("CREATE USER heir IDENTIFIED BY 'secret'")
+    request.addfinalizer(lambda: shop.sql("DROP USER heir"))
+    shop.sql("GRANT ALL ON *.* TO heir")
+    heir = leasectl_for(build, twin.database.url("heir", "secret"))
+    assert pin.run in heir("guard", "add", *GUARD, "--take-over").check(DATA).err
+    assert (shop.dropped_procedures(), pin.close()) == (drops, "unchanged")
+    heir("guard", "add", *GUARD, "--take-over").check(YES)
+    assert shop.dropped_procedures() != drops
 
 
 def test_copy__is_named_while_it_shares_the_originals_locks(shop, twin):
