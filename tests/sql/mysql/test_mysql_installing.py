@@ -89,7 +89,7 @@ def test_older_routines__are_replaced_under_a_live_pin_and_newer_ones_are_kept(s
         "CREATE PROCEDURE lease_guard.close_pin(a bigint, b text) SELECT 'old', NULL"
     )
     assert (shop.findings(), pin.close()) == (["not_installed"], "old")
-    shop.guard()
+    shop.guard(*GUARD, "--beside-runs")
     assert (shop.findings(), shop.sql.tries(EDIT), pin.close()) == ([], False, "unchanged")
 
     script = shop.leasectl("guard", "add", *GUARD, "--print-sql").out

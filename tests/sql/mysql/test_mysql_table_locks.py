@@ -100,13 +100,13 @@ def test_databases__that_ran_one_script_share_locks_until_one_is_taken_over(shop
 def test_take_over__drops_no_procedure_under_another_databases_run(shop, twin, build, request):
     pin, drops = take(shop, [1]), shop.dropped_procedures()
     twin.guard(*GUARD, "--take-over")
-    shop.sql("CREATE USER heir IDENTIFIED BY 'secret'")
-    request.addfinalizer(lambda: shop.sql("DROP USER heir"))
-    shop.sql("GRANT ALL ON *.* TO heir")
-    heir = leasectl_for(build, twin.database.url("heir", "secret"))
-    assert pin.run in heir("guard", "add", *GUARD, "--take-over").check(DATA).err
+    shop.sql("CREATE USER dba IDENTIFIED BY 'secret'")
+    request.addfinalizer(lambda: shop.sql("DROP USER dba"))
+    shop.sql("GRANT ALL ON *.* TO dba")
+    dba = leasectl_for(build, twin.database.url("dba", "secret"))
+    assert pin.run in dba("guard", "add", *GUARD, "--take-over").check(DATA).err
     assert (shop.dropped_procedures(), pin.close()) == (drops, "unchanged")
-    heir("guard", "add", *GUARD, "--take-over").check(YES)
+    dba("guard", "add", *GUARD, "--take-over").check(YES)
     assert shop.dropped_procedures() != drops
 
 
