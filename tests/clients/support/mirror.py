@@ -28,6 +28,7 @@ class Mirror:
         topics = [self.prefix + topic for topic in ("cleanup.events", "settlement.events", "lease.renewals")]
         topics += [self.place.prefix + topic for topic in ("lease.grants", "lease.results")]
         self._producer = Producer({"bootstrap.servers": brokers})
+        self._producer.list_topics(timeout=60)  # or the first record of each topic waits a second for metadata
         self._consumer = Consumer({"bootstrap.servers": brokers, "group.id": "mirror", "enable.auto.commit": False})
         self._consumer.assign([TopicPartition(*at, end) for at, end in ends_of(brokers, topics).items()])
         self._thread.start()
