@@ -227,7 +227,7 @@ def test_guard__the_row_opens_with_the_expiry_and_without_a_coordinator(lane, ed
     for ttl in (300, 5000, 20000):      # the longer ones only if the machine stood still for the whole of it
         grant = run_over(lane, f"run for {ttl}", "album-contract/1", ttl=ttl)
         refused = 0
-        while edit(editor, EDIT) is not None:
+        while edit(editor, "UPDATE album_contract SET rate = rate - 1 WHERE id = 1") is not None:
             refused += 1
         assert lane.value("SELECT max(at) FROM lease.admitted_edit") >= grant.until
         lane.rollback()
