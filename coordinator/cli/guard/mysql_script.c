@@ -114,7 +114,7 @@ static void install_file(struct buf *script, const char *path, bool replaces, bo
 }
 
 void mysql_script_refuse_live_runs(struct buf *script) {
-    add_file(script, mysql_embedded("guard/between_runs.sql"));
+    add_file(script, mysql_embedded("queries/between_runs.sql"));
 }
 
 void mysql_script_install(struct buf *script, int from_version, bool takes_over) {
