@@ -178,10 +178,12 @@ class Cluster(kafka.GivenKafka):
         return "__consumer_offsets", min(code, 2**32 - code) % len(self.partitions("__consumer_offsets"))
 
     def is_whole(self):
-        """All brokers are there, and every copy is in step."""
+        """All brokers are there, and every copy is in step. Each is asked, since one that was frozen first answers with its old state."""
         try:
             assert len(self.metadata().brokers) == len(self.nodes), "a broker is not there"
-            behind = [place for place, one in self.partitions().items() if len(one.isrs) < len(one.replicas) or one.leader < 0]
+            views = [kafka.GivenKafka(node.address).admin().list_topics(timeout=5) for node in self.nodes]
+            behind = [(name, number) for view in views for name, topic in view.topics.items() for number, one in topic.partitions.items()
+                      if len(one.isrs) < len(one.replicas) or one.leader < 0]
         except KafkaException as error:
             raise AssertionError(str(error)) from error
         assert not behind, f"{len(behind)} partitions lack a copy, {behind[0]} is one"
