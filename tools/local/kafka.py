@@ -1,6 +1,7 @@
 """A throwaway single-node Kafka (a real KRaft broker from Maven's artifacts), or a given one."""
 import base64
 import fcntl
+import functools
 import glob
 import hashlib
 import os
@@ -55,6 +56,13 @@ def cache_folder():
 
 
 def _sum_of(path):
+    status = os.stat(path)
+    return _sum_of_version(path, status.st_size, status.st_ctime_ns)
+
+
+@functools.cache
+def _sum_of_version(path, _size, _changed):
+    """Cached, because a test asks for the same 100 MB of jars each time it starts a Java program."""
     with open(path, "rb") as file:
         return hashlib.sha256(file.read()).hexdigest()
 
