@@ -1,4 +1,4 @@
-# ctest: LABEL failover TIMEOUT 600 TAKES 65
+# ctest: LABEL failover,slow TIMEOUT 600 TAKES 65
 """After a restore or a failover that lost commits, what was published as ended stays ended, and no generation is used
 twice. The commands are decided again in any order, so a cancel can overtake its request, and a finish is stale."""
 

@@ -93,7 +93,7 @@ class Application:
         return True
 
 
-@pytest.fixture(params=["postgresql", "mysql"])
+@pytest.fixture(params=[pytest.param("postgresql", marks=pytest.mark.slow), "mysql"])
 def app(request, stage, postgres, tmp_path):
     if request.param == "mysql":
         database = request.getfixturevalue("mysql_database")

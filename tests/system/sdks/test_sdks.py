@@ -1,4 +1,4 @@
-# ctest: LABEL sdks TIMEOUT 600 TAKES 40
+# ctest: LABEL sdks,slow TIMEOUT 600 TAKES 40
 """Each official CloudEvents SDK runs a settlement and a cleanup on PostgreSQL 17 without a superuser.
 
 A client reads one JSON order a line and replies with a line: it sends an event, or reads `count` records of a topic.
