@@ -144,7 +144,7 @@ static void note_in_model(int32_t index, const struct message *message) {
         model.fence = stamp.fence;
     model.is_past[index] = message->offset >= model.mark[index];
     bool is_before = !model.is_past[index];
-    if (stamp.is_mark) {
+    if (stamp.is_mark && message->value != NULL) { /* without a value it is a tombstone, which publishes a journal row */
         if (is_before && stamp.epoch > model.seen[index] && stamp.epoch < model.epoch)
             model.seen[index] = stamp.epoch;
         return;
