@@ -71,13 +71,13 @@ def test_the_live_page_draws_what_came_while_nobody_looked(browser, console, sta
     browser.wait_text("main tbody", "cleanup/seen-late")
 
 
-def test_the_live_page_comes_back_after_it_was_sent_away(browser, console):
-    browser.open("about:blank")
+def test_the_live_page_comes_back_after_it_was_sent_away(browser, showing):
+    """On a console that has had no stream yet: a closed one is noticed late, and would free a place for the page."""
     listeners = []
     try:
         while not listeners or listeners[-1].answer.status == 200:
-            listeners.append(Listener(console, after=0))
-        browser.open(console.url("/live"))
+            listeners.append(Listener(showing, after=0))
+        browser.open(showing.url("/live"))
         browser.wait_text("#pulse", "disconnected")
     finally:
         for listener in listeners:
@@ -238,11 +238,11 @@ def test_everything_is_readable_without_the_script(console, stage):
 def act(browser, action, expected, token=TOKEN):
     eventually(lambda: browser.all(f"[data-action={action}]"), 60)
     browser.press_enter_on(f"[data-action={action}]")
-    confirm(browser, action, expected, token)
+    confirm_action(browser, action, expected, token)
     browser.press_enter_on("#action-close")
 
 
-def confirm(browser, action, expected, token=TOKEN):
+def confirm_action(browser, action, expected, token=TOKEN):
     eventually(lambda: browser.find("#action [type=submit]").is_enabled(), 60)
     for name, text in (("actor", "ann"), ("reason", "endpoint fixed"), ("token", token)):
         field = browser.find(f"dialog [name={name}]")
@@ -321,8 +321,8 @@ def test_a_workers_items_die_and_are_retried_together(browser, console, stage):
     browser.press_enter_on("[data-action=retry]")
     browser.wait_text("#action [type=submit]", "Retry 3 leases")
     kill(grants[3])
-    confirm(browser, "retry-3", "4 match now")
+    confirm_action(browser, "retry-3", "4 match now")
     browser.wait_text("#action [type=submit]", "Retry 4 leases")
-    confirm(browser, "retry-4", "Result: 4 retried.")
+    confirm_action(browser, "retry-4", "Result: 4 retried.")
     browser.press_enter_on("#action-close")
     browser.wait_text("main", "No matching leases.")
