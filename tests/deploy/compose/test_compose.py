@@ -186,6 +186,6 @@ def test_a_deployment_made_with_the_released_file_keeps_its_secrets_and_grants(s
     assert code == 0
     stack.up()
     stack.wait_healthy(*COORDINATORS, limit=UP_LIMIT)
-    assert run(["sh", "-c", "sha256sum *"], cwd=folder) == before
+    assert set(before.splitlines()) <= set(run(["sh", "-c", "sha256sum *"], cwd=folder).splitlines())      # new profiles add theirs
     assert {mount["Destination"] for mount in stack.inspect("coordinator-1")["Mounts"]} == {"/run/secrets"}
     assert stack.run_in("coordinator-1", "sh", "-c", 'printf %s "$0" | leasectl send settlement.finish --grant - --wait=60', grant)[0] == 0
