@@ -159,6 +159,8 @@ class Coordinator:
         self.crash_log = os.path.join(place.folder, f"{name}.crashes")
         values = {"http": f"127.0.0.1:{self.port}", "instance": f"{socket.gethostname()}-{name}",
                   "session_timeout_ms": max(1500, place.kafka.session_timeout_min_ms())}
+        if "LEASE_TEST_VALGRIND" in os.environ:      # too slow for a short session, and for the idle limit that follows from it
+            del values["session_timeout_ms"]
         values.update(settings)
         environment = place.environment(**values)
         environment["LEASE_CRASH_LOG"] = self.crash_log
