@@ -63,34 +63,71 @@ BEGIN
 END
 $$;
 
+-- Whether a guard has all the related tables that lease.add_guard is given. It may have more.
+CREATE OR REPLACE FUNCTION lease.has_members(p_type text, p_children regclass[], p_references regclass[],
+  p_links lease.named_link[], p_reads lease.table_read[])
+RETURNS boolean LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN NOT EXISTS (
+    WITH whole AS (SELECT * FROM lease.guard_member m WHERE m.type = p_type AND m.columns IS NULL)
+    SELECT FROM (VALUES ('child', p_children), ('reference', p_references)) w (role, tables), unnest(w.tables) t
+     WHERE NOT EXISTS (SELECT FROM whole m WHERE (m.role, m.relation) = (w.role, coalesce(pg_partition_root(t), t)))
+    UNION ALL
+    SELECT FROM unnest(p_links) k
+     WHERE NOT EXISTS (SELECT FROM whole m, lease.member(p_type, m.parent_no) p
+                        WHERE (m.role, m.relation, m.own_columns) = (k.role, k.relation, k.columns)
+                          AND coalesce(p.relation = k.parent, p.no = 0)
+                          AND m.parent_columns = coalesce(k.parent_columns, lease.key_names(p.relation)))
+    UNION ALL
+    SELECT FROM lease.open_links o
+     WHERE o.type = p_type AND NOT o.is_member AND o.relation = ANY (lease.guardable_among(p_reads)));
+END
+$$;
+
 -- Guards a table and all columns of the related tables. Returns what is protected and what is not.
 -- p_reads, from lease.reads, adds the tables that queries read, and is the default for p_columns.
--- A dry run returns the same, changes nothing and locks none of the tables.
+-- A dry run returns the same, changes nothing and locks none of the tables. So does a repeated call.
 CREATE OR REPLACE FUNCTION lease.add_guard(p_table regclass, p_type text, p_columns text[] DEFAULT NULL,
   p_children regclass[] DEFAULT NULL, p_references regclass[] DEFAULT NULL, p_version_column text DEFAULT NULL,
   p_label text DEFAULT NULL, p_dry_run boolean DEFAULT false, p_links lease.named_link[] DEFAULT NULL,
   p_reads lease.table_read[] DEFAULT NULL)
 RETURNS TABLE (table_name text, is_protected boolean, detail text)
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+  v_key text;
+  is_repeated boolean;
 BEGIN
   PERFORM lease.assert_registrar();
   PERFORM lease.forget_dropped(lease.key_for(p_table, p_type));
   p_columns := coalesce(p_columns, lease.columns_to_guard(p_table, p_reads));
-  PERFORM lease.assert_guardable(p_table, p_type, p_columns);
-  p_type := lease.key_for(p_table, p_type);
-  PERFORM lease.register(p_table, p_type, p_columns, p_label);
-  PERFORM lease.register_side_rows(p_type);
-  PERFORM lease.set_version_column(p_type, p_version_column);
-  PERFORM lease.attach_members(p_type, p_children, p_references, p_links, p_reads);
-  PERFORM lease.assert_members(p_type);
-  PERFORM lease.dismiss_unread(p_type, p_reads);
-  RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = p_type
+  v_key := lease.key_for(p_table, p_type);
+  is_repeated := EXISTS (
+    SELECT FROM lease.guarded g
+     WHERE g.type = v_key AND g.relation = p_table AND g.has_side_rows AND g.columns @> p_columns AND g.columns <@ p_columns
+       AND g.label = coalesce(p_label, g.label)
+       AND (p_version_column IS NULL OR p_version_column = to_jsonb(g) ->> 'version_column'));   -- none if standalone
+  IF is_repeated THEN
+    PERFORM lease.refuse_guard(format('the guard of %s is damaged at %s: %s', p_type, d.table_name, d.finding), d.remedy)
+       FROM lease.side_guard_damage d WHERE d.type = v_key AND d.stops_starts;
+    PERFORM lease.refuse_guard(format('%s is already guarded as %s, with other related tables', p_table, p_type),
+                               'Add tables with lease.guard_related or lease.guard_linked; see leasectl guard check.')
+      WHERE NOT lease.has_members(v_key, p_children, p_references, p_links, p_reads);
+  ELSE
+    PERFORM lease.assert_guardable(p_table, p_type, p_columns);
+    PERFORM lease.register(p_table, v_key, p_columns, p_label);
+    PERFORM lease.register_side_rows(v_key);
+    PERFORM lease.set_version_column(v_key, p_version_column);
+    PERFORM lease.attach_members(v_key, p_children, p_references, p_links, p_reads);
+    PERFORM lease.assert_members(v_key);
+    PERFORM lease.dismiss_unread(v_key, p_reads);
+  END IF;
+  RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = v_key
                UNION ALL SELECT f.table_name, false, f.finding || '; ' || f.remedy FROM lease.unguarded_reads(p_reads, NULL) f;
   IF p_dry_run THEN
     RAISE EXCEPTION 'undoes the dry run' USING ERRCODE = 'LE000';
   END IF;
-  PERFORM lease.give_advice(p_type);
-  PERFORM lease.build_side_guard(p_type);
+  PERFORM lease.give_advice(v_key);
+  PERFORM lease.build_side_guard(v_key) WHERE NOT is_repeated;
 EXCEPTION WHEN SQLSTATE 'LE000' THEN   -- matches the whole class LE
   IF SQLSTATE <> 'LE000' THEN
     RAISE;

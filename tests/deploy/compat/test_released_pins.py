@@ -82,7 +82,10 @@ def test_live_pin__admits_no_edit_while_the_guard_is_upgraded(site, tmp_path):
         try:
             assert run.stdout.readline() == b"\n"
             editing = pool.submit(edit_until_the_end)
-            site.new.ctl("guard", "fence", "payout", *["--beside-runs"] * site.new.is_mysql).check(YES)
+            for step in (GUARD, ("guard", "fence", "payout")):
+                site.new.ctl(*step, *["--beside-runs"] * site.new.is_mysql).check(YES)
+            if not site.new.is_mysql:  # as a migration tool upgrades it
+                site.database.query(site.new.ctl(*GUARD, "--print-sql").check(YES).out)
         finally:
             is_upgraded.set()
             codes = editing.result()
