@@ -16,6 +16,8 @@ import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.jpa.repository.JpaRepository;
+import org.springframework.data.jpa.repository.Modifying;
+import org.springframework.data.jpa.repository.Query;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
@@ -83,5 +85,7 @@ interface Contracts extends JpaRepository<Contract, Long> {
 }
 
 interface Payouts extends JpaRepository<Payout, Long> {
+    @Modifying
+    @Query("delete from Payout p where p.period = ?1")
     void deleteByPeriod(String period);
 }
