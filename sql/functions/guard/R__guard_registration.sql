@@ -63,30 +63,9 @@ BEGIN
 END
 $$;
 
--- Whether a guard has all the related tables that lease.add_guard is given. It may have more.
-CREATE OR REPLACE FUNCTION lease.has_members(p_type text, p_children regclass[], p_references regclass[],
-  p_links lease.named_link[], p_reads lease.table_read[])
-RETURNS boolean LANGUAGE plpgsql AS $$
-BEGIN
-  RETURN NOT EXISTS (
-    WITH whole AS (SELECT * FROM lease.guard_member m WHERE m.type = p_type AND m.columns IS NULL)
-    SELECT FROM (VALUES ('child', p_children), ('reference', p_references)) w (role, tables), unnest(w.tables) t
-     WHERE NOT EXISTS (SELECT FROM whole m WHERE (m.role, m.relation) = (w.role, coalesce(pg_partition_root(t), t)))
-    UNION ALL
-    SELECT FROM unnest(p_links) k
-     WHERE NOT EXISTS (SELECT FROM whole m, lease.member(p_type, m.parent_no) p
-                        WHERE (m.role, m.relation, m.own_columns) = (k.role, k.relation, k.columns)
-                          AND coalesce(p.relation = k.parent, p.no = 0)
-                          AND m.parent_columns = coalesce(k.parent_columns, lease.key_names(p.relation)))
-    UNION ALL
-    SELECT FROM lease.open_links o
-     WHERE o.type = p_type AND NOT o.is_member AND o.relation = ANY (lease.guardable_among(p_reads)));
-END
-$$;
-
 -- Guards a table and all columns of the related tables. Returns what is protected and what is not.
 -- p_reads, from lease.reads, adds the tables that queries read, and is the default for p_columns.
--- A dry run returns the same, changes nothing and locks none of the tables. So does a repeated call.
+-- A dry run returns the same, changes nothing and locks none of the tables. So does a call with the same arguments.
 CREATE OR REPLACE FUNCTION lease.add_guard(p_table regclass, p_type text, p_columns text[] DEFAULT NULL,
   p_children regclass[] DEFAULT NULL, p_references regclass[] DEFAULT NULL, p_version_column text DEFAULT NULL,
   p_label text DEFAULT NULL, p_dry_run boolean DEFAULT false, p_links lease.named_link[] DEFAULT NULL,
@@ -107,11 +86,7 @@ BEGIN
        AND g.label = coalesce(p_label, g.label)
        AND (p_version_column IS NULL OR p_version_column = to_jsonb(g) ->> 'version_column'));   -- none if standalone
   IF is_repeated THEN
-    PERFORM lease.refuse_guard(format('the guard of %s is damaged at %s: %s', p_type, d.table_name, d.finding), d.remedy)
-       FROM lease.side_guard_damage d WHERE d.type = v_key AND d.stops_starts;
-    PERFORM lease.refuse_guard(format('%s is already guarded as %s, with other related tables', p_table, p_type),
-                               'Add tables with lease.guard_related or lease.guard_linked; see leasectl guard check.')
-      WHERE NOT lease.has_members(v_key, p_children, p_references, p_links, p_reads);
+    PERFORM lease.repeat_guard(v_key, p_children, p_references, p_links, p_reads);
   ELSE
     PERFORM lease.assert_guardable(p_table, p_type, p_columns);
     PERFORM lease.register(p_table, v_key, p_columns, p_label);

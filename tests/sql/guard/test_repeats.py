@@ -1,12 +1,14 @@
-# ctest: LABEL guard TIMEOUT 300 TAKES 4
+# ctest: LABEL guard TIMEOUT 300 TAKES 9
 """Adding a guard again, as an upgrade does, changes nothing. It is refused if the guard lacks what it asks for."""
+
+import re
 
 import psycopg2
 import pytest
 
 TABLES = """
 CREATE TABLE tariff (id int PRIMARY KEY, price int);
-CREATE TABLE deal (id int PRIMARY KEY, tariff_id int REFERENCES tariff, rate int, memo text);
+CREATE TABLE deal (id int PRIMARY KEY, tariff_id int REFERENCES tariff, rate int, memo text, other_id int);
 CREATE TABLE rebate (deal_id int REFERENCES deal, amount int);
 CREATE TABLE line (deal_id int, other_id int);
 """
@@ -23,6 +25,8 @@ WIDER = [
     "'{rate}', p_version_column => 'tariff_id'",
     "'{rate}', p_links => ARRAY[lease.link('line', '{other_id}')]",
     "'{rate}', p_links => ARRAY[lease.link('line', '{deal_id}', 'deal', '{rate}')]",
+    LINKED + " || lease.link('line', '{other_id}', 'line', '{deal_id}')",
+    "'{rate}', p_links => ARRAY[lease.link('deal', '{other_id}', 'deal')]",
     "p_reads => lease.reads('SELECT rate, amount FROM deal JOIN rebate ON deal_id = id')",
 ]
 
@@ -65,3 +69,84 @@ def test_a_damaged_guard__is_refused_with_its_remedy(database):
         add(database, LINKED)
     database.query(refused.value.diag.message_hint)
     assert add(database, LINKED) == first
+
+
+def reading(*queries):
+    return f"'{{rate,other_id}}', p_reads => lease.reads('{'; '.join(queries)}')"
+
+
+def refusal(database, arguments):
+    state = database.query(STATE)
+    with pytest.raises(psycopg2.Error) as refused:
+        add(database, arguments)
+    assert (refused.value.pgcode, database.query(STATE)) == ("LE020", state)
+    return refused.value.diag
+
+
+SECOND_KEY = "ALTER TABLE deal ADD FOREIGN KEY (other_id) REFERENCES tariff"
+FOLLOW_SECOND_KEY = f"{SECOND_KEY}; SELECT lease.guard_related('deal', 'tariff', 'reference')"
+PRICE = "SELECT rate, price FROM deal JOIN tariff t ON t.id = tariff_id"
+OTHER_PRICE = "SELECT price FROM deal JOIN tariff t ON t.id = other_id"
+REBATE = "SELECT amount FROM deal JOIN rebate ON deal_id = id"
+NAMED = "'{rate,other_id}', p_references => '{tariff}'"
+BELOW_TARIFF = NAMED + ", p_links => ARRAY[lease.link('line', '{other_id}', 'tariff')]"
+NOTHING = "SELECT"
+# What precedes the first call, its arguments, what follows it, the second call's arguments, and the missing table.
+GAPS = {
+    "the query reads a second key": (SECOND_KEY, reading(PRICE), NOTHING, reading(PRICE, OTHER_PRICE), "tariff"),
+    "the query reads a new key": (NOTHING, reading(PRICE), SECOND_KEY, reading(PRICE, OTHER_PRICE), "tariff"),
+    "the query reads another table": (NOTHING, reading(PRICE), NOTHING, reading(PRICE, REBATE), "rebate"),
+    "a table that was read is named": (SECOND_KEY, reading(PRICE), NOTHING, NAMED, "tariff"),
+    "a named table has a new key": (NOTHING, NAMED, SECOND_KEY, NAMED, "tariff"),
+    "a named table was taken out": (NOTHING, NAMED, "SELECT lease.ignore_related('deal', 'tariff')", NAMED, "tariff"),
+    "a link is new": (NOTHING, NAMED, NOTHING, BELOW_TARIFF, "line"),
+    "a link's parent has a new path": (NOTHING, BELOW_TARIFF, FOLLOW_SECOND_KEY, BELOW_TARIFF, "line"),
+}
+
+
+@pytest.mark.parametrize("gap", GAPS)
+def test_a_missing_link__is_refused_and_the_remedy_protects_what_a_new_guard_would(database, gap):
+    before, first, between, second, table = GAPS[gap]
+    database.query(before)
+    add(database, first)
+    database.query(between)
+    refused = refusal(database, second)
+    assert f"public.{table}" in refused.message_primary
+    database.query(re.search("SELECT [^;]*", refused.message_hint)[0])
+    mended = sorted(row for row in add(database, second) if row[1])
+    database.query("SELECT lease.unguard_table('deal')")
+    assert mended == sorted(row for row in add(database, second) if row[1])
+
+
+@pytest.mark.parametrize("arguments", [NAMED, reading(PRICE, OTHER_PRICE)])
+def test_a_link_that_is_dismissed_as_advised__is_not_asked_for_again(database, arguments):
+    first = add(database, arguments)
+    database.query(SECOND_KEY)
+    database.query(refusal(database, arguments).message_hint.split("otherwise: ")[1])
+    assert [row for row in add(database, arguments) if row[1]] == [row for row in first if row[1]]
+
+
+def test_a_read_table_that_was_taken_out__stays_out_and_is_listed(database):
+    add(database, reading(PRICE))
+    database.query("SELECT lease.ignore_related('deal', 'tariff')")
+    assert [row[1] for row in add(database, reading(PRICE)) if row[0] == "public.tariff"] == [False]
+
+
+def test_a_newly_read_link_that_no_guard_follows__is_listed_as_for_a_new_guard(database):
+    database.query("ALTER TABLE deal ADD FOREIGN KEY (other_id) REFERENCES deal")
+    wider = reading(PRICE, "SELECT p.rate FROM deal d JOIN deal p ON p.id = d.other_id")
+    first, repeated = add(database, reading(PRICE)), add(database, wider)
+    database.query("SELECT lease.unguard_table('deal')")
+    assert first != repeated == add(database, wider)
+
+
+def test_a_table_with_some_columns__is_refused_if_the_query_reads_others(database):
+    add(database, "'{rate,other_id}'")
+    database.query("ALTER TABLE tariff ADD tax int")
+    database.query("SELECT lease.guard_related('deal', 'tariff', 'reference', '{price}')")
+    add(database, reading(PRICE))
+    wider = reading(PRICE, "SELECT tax FROM tariff")
+    refused = refusal(database, wider)
+    assert "some columns of public.tariff" in refused.message_primary
+    database.query(re.search(r"SELECT .*\)", refused.message_hint)[0])
+    assert [row[1] for row in add(database, wider) if row[0] == "public.tariff"] == [True]

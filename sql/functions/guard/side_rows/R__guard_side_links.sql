@@ -127,6 +127,7 @@ $$;
 -- Follows one more foreign key to a wanted table, if there is one: children first, then references, then children of
 -- those. A table that was only read is added in one way and never in a cycle; its other links stay listed as open.
 -- A key whose columns the query does not read is followed last, and only to a table that nothing else links.
+-- One that a person has dismissed is followed only to a named table that the guard lacks.
 DROP FUNCTION IF EXISTS lease.follow_next_link(text, regclass[], regclass[], regclass[]);
 CREATE OR REPLACE FUNCTION lease.follow_next_link(p_type text, p_children regclass[], p_references regclass[],
   p_read regclass[], p_reads lease.table_read[])
@@ -144,6 +145,9 @@ BEGIN
    CROSS JOIN LATERAL (SELECT n.is_named IS TRUE
                               OR lease.is_link_read(p_reads, k.relation, k.own_columns, k.parent, k.parent_columns)) w (is_wanted)
    WHERE k.type = p_type AND (n.is_named OR k.relation = ANY (p_read))
+     AND (n.is_named AND had.members = 0
+          OR NOT EXISTS (SELECT FROM lease.guard_ignored i
+                          WHERE (i.type, i.relation) = (k.type, k.relation) AND i.link IN ('', k.link) AND NOT i.is_assumed))
      AND (had.members = 0
           OR w.is_wanted AND k.relation <> ALL (lease.path_to(p_type, k.parent_no))
              AND NOT (k.is_shared AND had.has_other_way)
@@ -165,7 +169,12 @@ CREATE OR REPLACE FUNCTION lease.attach_members(p_type text, p_children regclass
 RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
   v_read constant regclass[] := lease.guardable_among(p_reads);
-  v_unused lease.named_link[] := p_links;
+  v_unused lease.named_link[] := ARRAY(
+    SELECT w FROM unnest(p_links) w
+     WHERE NOT EXISTS (SELECT FROM lease.guard_member m, lease.member(p_type, m.parent_no) p
+                        WHERE (m.type, m.role, m.relation, m.own_columns) = (p_type, w.role, w.relation, w.columns)
+                          AND coalesce(p.relation = w.parent, p.no = 0)
+                          AND m.parent_columns = coalesce(w.parent_columns, lease.key_names(p.relation))));
   v_members int;
   k lease.named_link;
 BEGIN
