@@ -1,4 +1,4 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 70
+# ctest: LABEL compat TIMEOUT 1800 TAKES 70 BUSY
 """What 0.3.0 left in an application's database, and its clients, through the upgrade of coordinator and guard.
 
 The tests of one server share a deployment, and go through its steps in order.
