@@ -125,6 +125,21 @@ BEGIN
 END
 $$;
 
+-- A live run keeps its verdict when its guard grows, because it need not read the new table.
+CREATE OR REPLACE FUNCTION lease.warn_of_live_runs(p_type text, p_table regclass) RETURNS void
+LANGUAGE plpgsql SET client_min_messages = notice AS $$
+DECLARE
+  v_fences constant bigint[] := lease.runs_over(ARRAY[p_type]);
+  r record;
+BEGIN
+  FOR r IN SELECT l.kind, l.lease FROM lease.guard_run l
+            WHERE l.fence = ANY (v_fences) AND l.state = 'held' ORDER BY l.fence LOOP
+    RAISE WARNING '%/% began before this link to % was guarded, and will not notice edits made until now', r.kind, r.lease, p_table
+      USING HINT = 'If it reads those rows, cancel it, discard its output and use leasectl start-over.';
+  END LOOP;
+END
+$$;
+
 -- Adds a table to a guard as a 'child' or a 'reference'. NULL stands for all columns, and for all foreign keys.
 CREATE OR REPLACE FUNCTION lease.guard_related(p_type text, p_table regclass, p_role text,
   p_columns text[] DEFAULT NULL, p_foreign_key name DEFAULT NULL)
@@ -137,18 +152,23 @@ BEGIN
     PERFORM lease.refuse_unlinked(p_type, p_table, p_role);
   END IF;
   PERFORM lease.build_side_guard(p_type);
+  PERFORM lease.warn_of_live_runs(p_type, p_table);
 END
 $$;
 
 -- Adds a table to a guard through a lease.link. NULL stands for all columns.
 CREATE OR REPLACE FUNCTION lease.guard_linked(p_type text, p_link lease.named_link, p_columns text[] DEFAULT NULL)
 RETURNS void LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  is_new boolean;
 BEGIN
   p_type := lease.side_guard_key(p_type);
   IF NOT lease.follow_named_link(p_type, p_link, p_columns) THEN
     PERFORM lease.refuse_guard(format('%s is not in the guard of %s', p_link.parent, p_type), 'Add that table first.');
   END IF;
+  is_new := EXISTS (SELECT FROM lease.guard_member m WHERE m.type = p_type AND m.parts IS NULL);
   PERFORM lease.build_side_guard(p_type);
+  PERFORM lease.warn_of_live_runs(p_type, p_link.relation) WHERE is_new;
 END
 $$;
 

@@ -225,6 +225,24 @@ def test_convert__keeps_live_runs_and_parked_edits(database, lane):
     assert database.query("SELECT rate, version FROM album_contract WHERE id = 1") == [(5, 1)]
 
 
+@pytest.mark.parametrize("is_live", [True, False])
+@pytest.mark.parametrize(
+    "call",
+    [
+        "guard_related('album-contract', 'share_ratio', 'child')",
+        "guard_linked('album-contract', lease.link('share_ratio', '{contract_id}'))",
+    ],
+)
+def test_adding_a_table__warns_of_a_live_run_that_began_without_it(database, lane, call, is_live):
+    database.query(label.TABLES + "SELECT lease.add_guard('album_contract', 'album-contract', '{rate}')")
+    grant = run_over(lane, "june", ONE)
+    if not is_live:
+        result(lane, grant.says("finish"))
+    lane.query(f"SELECT lease.{call}")
+    warnings = [notice for notice in lane.connection.notices if notice.startswith("WARNING")]
+    assert ["june" in warning and "share_ratio" in warning for warning in warnings] == [True] * is_live
+
+
 def test_findings__list_related_tables_until_they_are_guarded_or_ignored(database, lane):
     related = "SELECT array_agg(table_name ORDER BY table_name) FROM lease.guard_findings WHERE code LIKE 'related%'"
     database.query(label.TABLES + "SELECT lease.add_guard('album_contract', 'album-contract', '{rate}', '{track}')")
