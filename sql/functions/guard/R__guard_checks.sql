@@ -5,6 +5,9 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE FUNCTION lease.refuse_guard(p_why text, p_hint text) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
+  IF octet_length(p_why || p_hint) > 400 THEN   -- leasectl cuts an error at 480 bytes, but not this
+    RAISE INFO '%', p_hint;
+  END IF;
   RAISE EXCEPTION USING ERRCODE = 'LE020', MESSAGE = p_why, HINT = p_hint;
 END
 $$;

@@ -6,6 +6,8 @@ import re
 import psycopg2
 import pytest
 
+from contracts import run_over
+
 TABLES = """
 CREATE TABLE tariff (id int PRIMARY KEY, price int);
 CREATE TABLE deal (id int PRIMARY KEY, tariff_id int REFERENCES tariff, rate int, memo text, other_id int);
@@ -150,3 +152,10 @@ def test_a_table_with_some_columns__is_refused_if_the_query_reads_others(databas
     assert "some columns of public.tariff" in refused.message_primary
     database.query(re.search(r"SELECT .*\)", refused.message_hint)[0])
     assert [row[1] for row in add(database, wider) if row[0] == "public.tariff"] == [True]
+
+
+def test_the_refusal__names_a_run_that_is_live_without_the_link(database, lane):
+    add(database, reading(PRICE))
+    assert "start-over" not in refusal(database, reading(PRICE, REBATE)).message_hint
+    assert run_over(lane, "june", "deal/*")
+    assert re.search("/june .* start-over", refusal(database, reading(PRICE, REBATE)).message_hint)

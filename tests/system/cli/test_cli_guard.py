@@ -2,6 +2,7 @@
 """leasectl guard, from the dry run to the removal."""
 
 import json
+import re
 
 import psycopg2
 import pytest
@@ -98,3 +99,15 @@ def test_guard__starts_from_a_query_in_the_applications_own_database(small_place
             place.ctl("migrate", "--database", own.conninfo)
     finally:
         own.drop()
+
+
+def test_repeated_add__prints_its_whole_remedy_for_the_longest_names(small_place, postgres, request):
+    own, table, key = postgres.create_database("lease_app"), "정산" * 10, "k" * 63
+    request.addfinalizer(own.drop)
+    own.query(f"{TABLES} CREATE TABLE {table} ({key} int CONSTRAINT {key} REFERENCES deal)")
+    add = (*ADD, "--app-database", own.conninfo)
+    small_place.ctl(*add)
+    with pytest.raises(RuntimeError, match=r"(?s)ended with 65.*otherwise: leave it out of the arguments") as refused:
+        small_place.ctl(*add, "--child", table)
+    own.query(re.search("SELECT [^;]*", str(refused.value))[0])
+    small_place.ctl(*add, "--child", table)

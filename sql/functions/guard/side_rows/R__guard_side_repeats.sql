@@ -9,11 +9,14 @@ DECLARE
   v_parent constant regclass := (lease.member(m.type, m.parent_no)).relation;
   is_further constant boolean := EXISTS (SELECT FROM lease.guard_member x
                                           WHERE (x.type, x.role, x.relation) = (m.type, m.role, m.relation) AND x.no < m.no);
+  v_live constant bigint := lease.live_among(lease.runs_over(ARRAY[m.type]));
 BEGIN
   PERFORM lease.refuse_guard(
     format('%s is already guarded, without the link from %s (%s) to %s (%s)', m.type, v_parent,
            array_to_string(m.parent_columns, ', '), m.relation, array_to_string(m.own_columns, ', ')),
-    format('If runs read it: %s; otherwise: %s',
+    format('%sIf runs read it: %s; otherwise: %s',
+           (SELECT format('%s/%s is running without it: if it reads those rows, cancel it, discard its output and use '
+                          'leasectl start-over. ', l.kind, l.lease) FROM lease.guard_run l WHERE l.fence = v_live),
            CASE WHEN m.foreign_key IS NULL
                 THEN format('SELECT lease.guard_linked(%L, lease.link(%L, %L, %L, %L, %L))', m.type, m.relation, m.own_columns,
                             v_parent, m.parent_columns, m.role)
