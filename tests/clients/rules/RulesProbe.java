@@ -6,6 +6,9 @@ import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -25,6 +28,8 @@ import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.StatementType;
+import leasehold.internal.job.Calendar;
+import leasehold.internal.job.Decision;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
@@ -85,8 +90,30 @@ public final class RulesProbe {
                 yield Digests.of(orNull(cells.get(1)), map(sums, Digests.Rows::text), orNull(cells.get(3)),
                         () -> map(sums, Digests.Rows::oldText));
             }
+            case "decision" -> decide(cells.get(1), words(cells.get(2)));
+            case "calendar" -> listDue(cells);
             default -> ending(cells.get(1).equals("spring"), words(cells.get(2)), words(cells.get(3)), cells.get(4));
         };
+    }
+
+    private static Decision decide(String moment, List<String> words) {
+        Set<Decision.Fact> facts = Set.copyOf(map(words, word -> Decision.Fact.valueOf(constant(word))));
+        return moment.equals("begin") ? Decision.atBeginning(facts) : Decision.atEnd(facts);
+    }
+
+    /** The name and the bounds of each period that is due, or the error. */
+    private static Object listDue(List<String> cells) {
+        DateTimeFormatter iso = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ssxxx");
+        Instant now = Instant.parse(cells.get(5));
+        try {
+            var calendar = new Calendar(Calendar.Unit.valueOf(constant(cells.get(1))), cells.get(2), cells.get(3),
+                    Duration.ofHours(Long.parseLong(cells.get(4))));
+            calendar.requireNear(now);
+            return calendar.due(now).map(one -> List.of(one.name(), iso.format(one.start()), iso.format(one.end())))
+                    .toList();
+        } catch (IllegalArgumentException refusal) {
+            return refusal.getMessage();
+        }
     }
 
     /** What was sent, and whether the client raised an exception of its own. */

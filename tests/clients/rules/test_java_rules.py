@@ -28,6 +28,8 @@ QUESTIONS = [
     *(("rows", row[1]) for row in rows("digests", 3)),
     *(("digest", *row[:-1]) for row in DIGESTS),
     *(("ending", *row[:-1]) for row in ENDINGS),
+    *(("decision", *row[:2]) for row in rows("periods", 4)),
+    *(("calendar", *row[:5]) for row in rows("calendars", 8)),
 ]
 
 
@@ -60,6 +62,22 @@ def test_checks(answers, moment, facts, checks):
 def test_endings(answers, way, options, events, end, sent):
     raises = end in ("return", "finish") and sent.startswith("fail")
     assert answers["ending", way, options, events, end] == [sent, raises]
+
+
+@pytest.mark.parametrize(("moment", "facts", "action", "cause"), rows("periods", 4))
+def test_periods(answers, moment, facts, action, cause):
+    expected = {"action": action.upper().replace("-", "_"), "cause": cause.upper().replace("-", "NONE")}
+    assert answers["decision", moment, facts] == expected
+
+
+@pytest.mark.parametrize("row", rows("calendars", 8), ids=" ".join)
+def test_calendars(answers, row):
+    found, (due, *bounds) = answers[("calendar", *row[:5])], row[5:]
+    if due.startswith("refused "):
+        assert isinstance(found, str) and due.split()[1] in found
+    else:
+        assert (" ".join(name for name, _, _ in found) or "-") == due
+        assert (found[-1][1:] if found else ["-", "-"]) == bounds
 
 
 def test_digests__postgresql_gets_the_shared_statement(answers):

@@ -1,39 +1,57 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Frameworks;
 import leasehold.internal.job.Application;
+import leasehold.internal.job.CalendarCall;
 import leasehold.internal.job.Call;
+import leasehold.internal.job.Declared;
 import leasehold.internal.job.History;
+import leasehold.internal.job.LateChanges;
+import leasehold.internal.job.Output;
+import leasehold.internal.job.Reporter;
+import leasehold.internal.job.Span;
 import leasehold.internal.link.Wire;
 
-/** The options of a job's call for one period. Any number of hosts may make it any number of times. */
+/** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
 public final class JobCall {
     private static final int NAME_BYTES = 100;
 
     private final Leasehold client;
     private final String job;
+    /** Either the period or the calendar is null. */
     private final String period;
+    private final JobCalendar calendar;
+    private final List<Function<CalendarPeriod, ? extends Iterable<String>>> reads = new ArrayList<>();
+    private final List<Function<CalendarPeriod, Query>> watches = new ArrayList<>();
+    private final List<String> output = new ArrayList<>();
     private final List<Consumer<RunBuilder>> options = new ArrayList<>();
     private String kind = "settlement";
     private DataSource database;
     private Application application;
-    private boolean hasBasis;
+    private boolean allowsEmpty;
+    private int version;
+    private String after;
+    private Predicate<CalendarPeriod> ready;
 
-    JobCall(Leasehold client, String job, String period) {
-        if (Wire.checkName(job, NAME_BYTES).contains("/")) {
-            throw new IllegalArgumentException("invalid name \"" + job + "\": a job's name has no slash");
-        }
+    JobCall(Leasehold client, String job, String period, JobCalendar calendar) {
         this.client = client;
-        this.job = job;
-        this.period = Wire.checkName(period, NAME_BYTES);
+        this.job = checkJobName(job);
+        this.period = period == null ? null : Wire.checkName(period, NAME_BYTES);
+        this.calendar = calendar;
         database = client.database;
         application = client.application;
     }
@@ -44,14 +62,69 @@ public final class JobCall {
     }
 
     public JobCall reads(Iterable<String> resources) {
-        hasBasis = true;
-        return with(run -> run.resources(resources));
+        return reads(any -> resources);
+    }
+
+    /** The same, for resources that depend on the period. */
+    public JobCall reads(Function<CalendarPeriod, ? extends Iterable<String>> resources) {
+        reads.add(resources);
+        return this;
     }
 
     /** Adds a query whose rows must be the same for all of the period's chunks. */
     public JobCall watch(String sql, Object... parameters) {
-        hasBasis = true;
-        return with(run -> run.watch(sql, parameters));
+        return watch(any -> new Query(sql, parameters));
+    }
+
+    /** The same, with parameters that depend on the period. A calendar job also reports changes after the finish. */
+    public JobCall watch(String sql, Function<CalendarPeriod, List<?>> parameters) {
+        return watch(one -> new Query(sql, parameters.apply(one).toArray()));
+    }
+
+    /** For framework integrations. */
+    public JobCall watch(Function<CalendarPeriod, Query> query) {
+        watches.add(query);
+        return this;
+    }
+
+    /**
+     * Adds tables that the job writes, each as {@code table.column} with the column that holds the period's name. A
+     * table that several jobs share is followed by {@code WHERE} and a condition. The job then refuses to begin over
+     * rows that it did not write, notices when its rows are gone, and deletes them to start over, the last table first.
+     */
+    public JobCall output(String... tables) {
+        Stream.of(tables).map(Output::checkEntry).forEach(output::add);
+        return this;
+    }
+
+    /** Lets a period finish although the first table of its output has no row of it. */
+    public JobCall allowEmpty() {
+        allowsEmpty = true;
+        return this;
+    }
+
+    /** While this is false, the period waits and nothing is frozen. It must only read. */
+    public JobCall readyWhen(Predicate<CalendarPeriod> isReady) {
+        ready = Objects.requireNonNull(isReady);
+        return this;
+    }
+
+    /** Raise it with each change of the formula: a half-done period of a lower version starts over. 0 is none. */
+    public JobCall version(int number) {
+        version = (int) Wire.checkRange("version", number, 0, Integer.MAX_VALUE);
+        return this;
+    }
+
+    /**
+     * Waits until that job, of the same kind and in the same database, has finished the same period. This job then
+     * never deletes its output by itself, so it is the place to send money.
+     */
+    public JobCall after(String earlierJob) {
+        if (checkJobName(earlierJob).equals(job)) {
+            throw new IllegalArgumentException("invalid after \"" + job + "\": a job cannot follow itself");
+        }
+        after = earlierJob;
+        return this;
     }
 
     /** The database with the guarded rows and the output. The default is the client's. */
@@ -92,17 +165,27 @@ public final class JobCall {
         return this;
     }
 
-    /** Calls the code if the period has work left. Its exception fails the attempt, and is rethrown. */
+    /** Calls the code for each period that has work left. Its exception fails the attempt, and is rethrown. */
     public <E extends Exception> JobOutcome execute(Handler<JobPeriod, E> code) throws E {
-        if (!hasBasis) {
+        if (reads.isEmpty() && watches.isEmpty()) {
             throw new IllegalStateException("the job " + job + " must say what it depends on, with reads or watch");
         }
         if (Frameworks.manage(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("a job commits its own chunks, so call it outside a transaction");
         }
-        History history = historyOf(client, application, database, kind, job + "/" + period);
-        var call = new Call(history, client::holder, this::start, run -> (RunAttempt) run.attempt);
-        return call.execute(attempt -> code.handle(new JobPeriod(attempt, period)));
+        client.requireOpen();
+        History history = historyOf(client, application, database, kind, job);
+        client.stopping.enter();
+        try {
+            if (calendar == null) {
+                return settle(history, new Span(period, null, null), this::report, code);
+            }
+            var terms = new CalendarCall.Terms(calendar.periods, calendar.lateAfter, calendar.catchUp, after);
+            return new CalendarCall(history, terms, () -> client.backend.now(client.clock), this::report)
+                    .execute((span, reporter) -> settle(history, span, reporter, code), watches());
+        } finally {
+            client.stopping.leave();
+        }
     }
 
     static History historyOf(Leasehold client, Application application, DataSource named, String kind, String name) {
@@ -115,12 +198,55 @@ public final class JobCall {
                 kind + "/" + name);
     }
 
-    private Run start(boolean again, Predicate<JsonNode> givesUp) {
-        RunBuilder run = client.run(kind, job + "/" + period).waitUpTo(Duration.ofMinutes(1)).afresh(true)
+    private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
+            Handler<JobPeriod, E> code) throws E {
+        var declared = new Declared(kind, span, new Output(output, span.name()), allowsEmpty, version, after,
+                ready == null ? null : () -> ready.test(periodOf(span)),
+                () -> watches().keysOf(span, calendar.periods.following(span)));
+        var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
+                client::holder, (again, givesUp) -> start(span, again, givesUp), run -> (RunAttempt) run.attempt);
+        return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
+    }
+
+    private Run start(Span span, boolean again, Predicate<JsonNode> givesUp) {
+        RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
                 .again(again).resume(true).transactional(true).requireGuarded(true).ofJob(job, givesUp)
-                .database(database != null ? database : application.defaultDatabase());
+                .database(source());
+        reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
+        queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));
         options.forEach(option -> option.accept(run));
         return client.backend.isInTestTransaction() ? run.start() : application.start(run);
+    }
+
+    private JsonNode report(String name, ObjectNode data) {
+        return client.link().call(kind, "report", job + "/" + name, data.put("holder", client.holder()), "reported");
+    }
+
+    private LateChanges.Watches watches() {
+        return new LateChanges.Watches(source(), this::queriesOf);
+    }
+
+    /** PostgreSQL's driver cannot bind a ZonedDateTime, such as a period's start. */
+    private List<Query> queriesOf(Span span) {
+        return watches.stream().map(watch -> watch.apply(periodOf(span)))
+                .map(query -> calendar == null ? query : new Query(query.sql(), Stream.of(query.parameters())
+                        .map(one -> one instanceof ZonedDateTime time ? time.toOffsetDateTime() : one).toArray()))
+                .toList();
+    }
+
+    private DataSource source() {
+        return database != null ? database : application.defaultDatabase();
+    }
+
+    private static CalendarPeriod periodOf(Span span) {
+        return new CalendarPeriod(span.name(), span.start(), span.end());
+    }
+
+    private static String checkJobName(String name) {
+        if (Wire.checkName(name, NAME_BYTES).contains("/")) {
+            throw new IllegalArgumentException("invalid name \"" + name + "\": a job's name has no slash");
+        }
+        return name;
     }
 
     private JobCall with(Consumer<RunBuilder> option) {

@@ -2,13 +2,14 @@ package leasehold;
 
 /** What a call of a job found. None of these is an error. */
 public enum JobOutcome {
-    /** This call finished the period. */
+    /** This call finished the period; with a calendar, at least one, and none is owed now. */
     FINISHED,
+    /** With a calendar: no period was owed. */
     ALREADY_FINISHED,
     /** Another host or thread is working on it. */
     ELSEWHERE,
-    /** An operator has cancelled the period, or paused its kind. */
+    /** An operator has cancelled the period or paused its kind, or the application is shutting down. */
     STOPPED,
-    /** The job's code returned before its first chunk. A later call tries again. */
+    /** The period waits for its input or a newer version, or the code returned early. A later call tries again. */
     NOT_READY
 }

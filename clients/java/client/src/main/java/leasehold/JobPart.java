@@ -2,9 +2,11 @@ package leasehold;
 
 import java.io.Serializable;
 import java.sql.Connection;
+import java.time.ZonedDateTime;
 import leasehold.internal.attempt.Checks;
-import leasehold.internal.job.Call;
 import leasehold.internal.job.Chunks;
+import leasehold.internal.job.History;
+import leasehold.internal.job.RemotePart;
 
 /** A part of a job for another process. It holds no secret; send it as JSON, or serialized. */
 public record JobPart(Permit permit, String period, String name) implements Serializable {
@@ -18,13 +20,28 @@ public record JobPart(Permit permit, String period, String name) implements Seri
         return Chunks.lendConnection();
     }
 
+    /** See {@link JobPeriod#start}. Call it inside a chunk. */
+    public ZonedDateTime start() {
+        return Chunks.currentSpan().bounded().start();
+    }
+
+    /** See {@link JobPeriod#end}. Call it inside a chunk. */
+    public ZonedDateTime end() {
+        return Chunks.currentSpan().bounded().end();
+    }
+
     /** Like {@link JobPeriod#inChunks}, in the client's database. The client connects to no broker for it. */
     public <P> void inChunks(Leasehold client, P start, JobPeriod.Chunk<P> work) {
         Lease lease = Transaction.leaseOf(client, permit);
         if (!permit.hasPin()) {
             lease.attempt.checks = new Checks() { };
         }
-        Call.runPart(JobCall.historyOf(client, client.application, client.database, permit.kind(), permit.name()),
-                lease, lease.attempt, name, start, work);
+        History history = JobCall.historyOf(client, client.application, client.database, permit.kind(), permit.name());
+        client.stopping.enter();
+        try {
+            new RemotePart(history, lease, client.stopping, period).run(lease.attempt, name, start, work);
+        } finally {
+            client.stopping.leave();
+        }
     }
 }

@@ -1,6 +1,7 @@
 package leasehold;
 
 import java.sql.Connection;
+import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -34,19 +35,33 @@ public final class JobPeriod {
         void run() throws Exception;
     }
 
+    @FunctionalInterface
+    public interface Check {
+        /** It fails by returning false or throwing an AssertionError. Any other exception only fails the attempt. */
+        boolean holds() throws Exception;
+    }
+
     private static final String MAIN = "main";
     private static final int PARTS = 1000;
 
     private final Period attempt;
-    private final String period;
 
-    JobPeriod(Period attempt, String period) {
+    JobPeriod(Period attempt) {
         this.attempt = attempt;
-        this.period = period;
     }
 
     public String period() {
-        return period;
+        return attempt.span().name();
+    }
+
+    /** The period's first instant, in the calendar's zone. Throws if the job has no calendar. */
+    public ZonedDateTime start() {
+        return attempt.span().bounded().start();
+    }
+
+    /** The first instant after the period. */
+    public ZonedDateTime end() {
+        return attempt.span().bounded().end();
     }
 
     /** The value for the fence column of a fenced table. */
@@ -54,17 +69,30 @@ public final class JobPeriod {
         return attempt.run.fence();
     }
 
-    /** The connection of the chunk that this thread is in. Do not commit or close it. */
+    /** The connection of the chunk or check that this thread is in. Do not commit or close it. */
     public Connection connection() {
         return Chunks.lendConnection();
     }
 
     /**
      * Declares how to delete the period's output. It is called, in a transaction, only if committed chunks cannot be
-     * continued. Declare it before anything else.
+     * continued. Declare it before anything else. Without it, a job deletes the rows of its declared output.
      */
     public void onStartOver(Action discard) {
         attempt.onStartOver(discard);
+    }
+
+    /**
+     * Declares a check of the period's result, such as a control total. It runs after the job's code has returned, in
+     * a transaction, while the rows are still frozen. If it fails, the period waits for an operator.
+     */
+    public void check(Check check) {
+        attempt.check(null, check::holds);
+    }
+
+    /** The same, with a name that the operator sees. */
+    public void check(String name, Check check) {
+        attempt.check(Wire.checkName(name, 100), check::holds);
     }
 
     /** Calls the work until it returns null, beginning where the last attempt stopped or else at {@code start}. */
@@ -87,15 +115,14 @@ public final class JobPeriod {
 
     /** Runs {@code count} loops on as many threads, and waits for them. If one fails, the others stop. */
     public <P> void inParts(String name, int count, P start, PartChunk<P> work) {
-        Wire.checkRange("the number of parts", count, 1, PARTS);
-        attempt.divide(Wire.checkName(name, 100), count);
+        List<String> keys = divide(name, count);
         Executor threads = Transaction.isOfTest(attempt.run) ? Runnable::run // others would not see its transaction
                 : task -> Link.daemon("leasehold-part", task).start();
         var failure = new AtomicReference<Throwable>();
         List<CompletableFuture<Void>> loops = new ArrayList<>();
         for (int number = 0; number < count; number++) {
             int part = number;
-            Runnable loop = () -> attempt.inChunks(name + " " + (part + 1) + "/" + count, start, after -> {
+            Runnable loop = () -> attempt.inChunks(keys.get(part), start, after -> {
                 if (failure.get() != null) {
                     throw new NotCommittedException("another part has failed", null);
                 }
@@ -117,7 +144,21 @@ public final class JobPeriod {
 
     /** A loop for another process to run. Wait until that has ended it before the job's code returns. */
     public JobPart part(String name) {
-        attempt.handOut(Wire.checkName(name, 100));
-        return new JobPart(attempt.run.permit(), period, name);
+        return handOut(Wire.checkName(name, 100));
+    }
+
+    /** The same for {@code count} loops that divide one step. The job starts over if their number changes. */
+    public List<JobPart> parts(String name, int count) {
+        return divide(name, count).stream().map(this::handOut).toList();
+    }
+
+    private List<String> divide(String name, int count) {
+        Wire.checkRange("the number of parts", count, 1, PARTS);
+        return attempt.divide(Wire.checkName(name, 100), count);
+    }
+
+    private JobPart handOut(String key) {
+        attempt.handOut(key);
+        return new JobPart(attempt.run.permit(), period(), key);
     }
 }

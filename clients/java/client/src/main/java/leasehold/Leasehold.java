@@ -1,16 +1,19 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.Renewals;
 import leasehold.internal.basis.PinKeeper;
 import leasehold.internal.job.Application;
+import leasehold.internal.job.Stopping;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Kafka;
@@ -29,6 +32,7 @@ public final class Leasehold implements AutoCloseable {
         private DataSource database;
         private Application application = new Application() { };
         private Mapper mapper;
+        private Clock clock = Clock.systemUTC();
         private LeaseObserver observer = new LeaseObserver() { };
         private Tracing tracing = Tracing.NONE;
 
@@ -81,6 +85,12 @@ public final class Leasehold implements AutoCloseable {
             return this;
         }
 
+        /** Decides which periods of a calendar are due. Leases do not depend on it. */
+        public Builder clock(Clock clock) {
+            this.clock = clock;
+            return this;
+        }
+
         public Builder observer(LeaseObserver observer) {
             this.observer = observer;
             return this;
@@ -98,6 +108,8 @@ public final class Leasehold implements AutoCloseable {
 
     final List<Worker> workers = new CopyOnWriteArrayList<>();
     final Map<Object, PinKeeper> pinKeepers = new ConcurrentHashMap<>();
+    final Stopping stopping = new Stopping();
+    final Clock clock;
     final DataSource database;
     final Application application;
     final Backend backend;
@@ -114,6 +126,7 @@ public final class Leasehold implements AutoCloseable {
         payloads = new Payloads(options.mapper);
         observer = options.observer;
         tracing = options.tracing;
+        clock = options.clock;
         service = options.name;
         database = options.database;
         application = options.application;
@@ -135,7 +148,20 @@ public final class Leasehold implements AutoCloseable {
 
     /** A job does its work exactly once for each period. Its run is named {@code name/period}. */
     public JobCall job(String name, String period) {
-        return new JobCall(this, name, period);
+        return new JobCall(this, name, Objects.requireNonNull(period, "a job needs a period or a calendar"), null);
+    }
+
+    /** A job that settles each period of the calendar once it has ended, oldest first. */
+    public JobCall job(String name, JobCalendar calendar) {
+        return new JobCall(this, name, null, Objects.requireNonNull(calendar, "a job needs a period or a calendar"));
+    }
+
+    /**
+     * Makes this client's jobs stop before their next chunk, thaw their rows and return STOPPED, as all later calls do.
+     * It waits that long for them. Closing the client, and the JVM's shutdown, do the same.
+     */
+    public void stopJobs(Duration wait) {
+        stopping.request(wait);
     }
 
     public WorkerBuilder worker(String kind) {
@@ -195,14 +221,16 @@ public final class Leasehold implements AutoCloseable {
     }
 
     /**
-     * Drains the workers and disconnects. Open runs are lost, and left to expire as they may still be writing. A run
-     * whose ending waits for a transaction keeps the connection until then.
+     * Stops the jobs, drains the workers and disconnects. Open runs are lost, and left to expire as they may still be
+     * writing. A run whose ending waits for a transaction keeps the connection until then.
      */
     @Override
     public void close() {
         workers.forEach(Worker::stopClaiming);
         try {
+            stopJobs(Duration.ZERO);
             workers.forEach(Worker::close);
+            stopJobs(Stopping.PATIENCE);
         } finally {
             disconnect();
             backend.close();
@@ -218,7 +246,7 @@ public final class Leasehold implements AutoCloseable {
         return runs().link;
     }
 
-    private void requireOpen() {
+    void requireOpen() {
         if (isClosed) {
             throw new LeaseException("the client is closed");
         }

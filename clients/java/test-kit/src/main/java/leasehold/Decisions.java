@@ -34,6 +34,8 @@ final class Decisions {
     final Map<String, LeaseRow> rows = new LinkedHashMap<>();
     /** The type of resource that the items of a kind cover. */
     final Map<String, String> covers = new HashMap<>(Map.of("cleanup", "file"));
+    /** For each period, the code and reason of its job's last report, if that had any. */
+    final Map<String, String> reports = new HashMap<>();
     private final Map<String, Demand> demands = new HashMap<>();
     private final Consumer<ObjectNode> grants;
     private long lastFence;
@@ -130,11 +132,21 @@ final class Decisions {
             case "start" -> start(obtain(kind, subject, false), data, command);
             case "request" -> request(obtain(kind, subject, true), data, command.traceparent);
             case "claim" -> claim(kind, subject, data);
+            case "report" -> report(kind, subject, data);
             case "leave" -> answer(kind, subject, "unknown");
             case "cancel", "cover", "begin", "renew", "advance", "finish", "fail", "release" ->
                 rows.containsKey(label) ? change(rows.get(label), verb, data) : answer(kind, subject, "unknown");
             default -> answer(kind, subject, "malformed").put("detail", "the test kit has no command " + verb);
         };
+    }
+
+    private ObjectNode report(String kind, String subject, JsonNode data) {
+        String label = kind + "/" + subject;
+        reports.compute(label, (key, earlier) -> !data.has("code") ? null
+                : data.get("code").asText() + ": " + data.path("reason").asText());
+        LeaseRow row = rows.get(label);
+        return row == null ? answer(kind, subject, "reported")
+                : row.code == null ? row.answer("reported") : row.answer("reported").put("code", row.code);
     }
 
     private ObjectNode start(LeaseRow row, JsonNode data, Command command) {
@@ -163,6 +175,9 @@ final class Decisions {
                 row.earlier.hasCommits(), row.earlier.digest());
         ObjectNode grant = grant(row, data.get("holder").asText(), data.get("ttl_ms").asLong());
         grant.putObject("command").put("id", command.id);
+        Wire.flag(grant, "reopened", row.isReopened);
+        reports.remove(row.kind + "/" + row.name);
+        row.code = null;
         if (row.earlier.digest() != null) {
             grant.put("earlier_digest", row.earlier.digest());
         }
@@ -255,6 +270,7 @@ final class Decisions {
                 return row.current.exists() ? row.withBasis(row.answer("finished")) : row.answer("finished");
             case "fail":
                 retry(row);
+                row.code = data.path("code").textValue();
                 row.readyAt = Math.max(1, Link.now() + data.path("delay_ms").asLong());
                 row.state = data.path("retry").asBoolean() ? row.state : row.isItem ? "dead" : "failed";
                 return row.answer("failed");

@@ -6,6 +6,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Clock;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -37,6 +39,8 @@ final class InProcess implements Backend {
     /** The newest grant of each lease, and how to take it from its holder. */
     final Map<String, Runnable> losses = new ConcurrentHashMap<>();
     volatile TestLeasehold.Transactions transactions = new TestLeasehold.Transactions() { };
+    /** Null while the clients' own clocks apply. */
+    volatile Instant time;
     final MemoryOutbox outbox = new MemoryOutbox(this);
     final MemoryTable jobs = new MemoryTable();
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
@@ -154,6 +158,12 @@ final class InProcess implements Backend {
     }
 
     @Override
+    public Instant now(Clock clients) {
+        Instant set = time;
+        return set != null ? set : clients.instant();
+    }
+
+    @Override
     public String basisOf(JsonNode grant) {
         return edits.getOrDefault(Wire.label(grant), 0).toString();
     }
@@ -176,6 +186,8 @@ final class InProcess implements Backend {
 
     synchronized void forget() {
         decisions.rows.clear();
+        decisions.reports.clear();
+        time = null;
         gated.clear();
         effects.clear();
         jobs.clear();

@@ -28,6 +28,10 @@ final class LeaseRow {
     JsonNode payload;
     JsonNode result;
     String step;
+    /** That of the last failure, or of an operator's close. */
+    String code;
+    /** Whether an operator has retried it since it was last finished. */
+    boolean isReopened;
     String traceparent;
     Basis earlier = Basis.NONE;
     Basis current = Basis.NONE;
@@ -64,6 +68,8 @@ final class LeaseRow {
         generation = number;
         attempt = 0;
         step = null;
+        code = null;
+        isReopened = false;
         result = null;
         current = Basis.NONE;
         reopen();

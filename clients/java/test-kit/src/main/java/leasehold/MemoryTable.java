@@ -4,9 +4,12 @@ import java.sql.Connection;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import leasehold.internal.job.Row;
+import leasehold.internal.job.State;
 import leasehold.internal.job.Table;
 
 /** Takes the place of leasehold_job, so that a test's database needs no table and keeps nothing. */
@@ -21,8 +24,20 @@ final class MemoryTable extends Table {
     @Override
     public synchronized Map<String, Row> read(Connection connection, String run) {
         Map<String, Row> rows = new TreeMap<>(rowsOf(run));
-        rows.values().removeIf(row -> row.state().equals("torn")); // it belongs to an open transaction
+        rows.values().removeIf(row -> row.is(State.Part.TORN)); // it belongs to an open transaction
         return rows;
+    }
+
+    @Override
+    public synchronized Map<String, Row> readPeriods(Connection connection, List<String> wanted) {
+        Map<String, Row> rows = new TreeMap<>();
+        wanted.forEach(run -> rows.compute(run, (key, none) -> rowsOf(run).get("")));
+        return rows;
+    }
+
+    @Override
+    public synchronized Map<String, Row> readStates(Connection connection, String prefix) {
+        return withoutPrefix(prefix, readPeriods(connection, List.copyOf(runs.keySet())));
     }
 
     @Override
@@ -58,6 +73,11 @@ final class MemoryTable extends Table {
     @Override
     public boolean isLeftOver(Connection connection, String run) {
         return false;
+    }
+
+    @Override
+    public Set<String> findLeftovers(Connection connection, String prefix) {
+        return Set.of();
     }
 
     @Override

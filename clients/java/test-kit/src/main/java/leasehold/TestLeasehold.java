@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
@@ -36,6 +37,7 @@ public final class TestLeasehold implements AutoCloseable {
     }
 
     private static final long DAY_MS = TimeUnit.DAYS.toMillis(1);
+    private static final String CLOSED = "paid_elsewhere";
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     private final InProcess backend = new InProcess();
@@ -127,6 +129,47 @@ public final class TestLeasehold implements AutoCloseable {
                 throw RefusedException.of(result);
             }
         });
+    }
+
+    /** As {@code leasectl close --paid-elsewhere}, for a job's run named {@code job/period}, even before it begins. */
+    public void closePeriod(String kind, String name) {
+        synchronized (backend) {
+            backend.decisions.obtain(kind, name, false);
+        }
+        takeAway(kind, name, row -> {
+            if (row.is("finished")) {
+                throw RefusedException.of(row.answer("final"));
+            }
+            row.state = "cancelled";
+            row.code = CLOSED;
+        });
+    }
+
+    /** As {@code leasectl retry}, for a run or an item that was cancelled or has failed. */
+    public void retry(String kind, String name) {
+        synchronized (backend) {
+            LeaseRow row = row(kind, name);
+            if (!row.isFinal() || row.is("finished") || CLOSED.equals(row.code)) {
+                throw new IllegalStateException(kind + "/" + name + " is " + (CLOSED.equals(row.code) ? "closed"
+                        : row.state) + ", so it cannot be retried");
+            }
+            row.reopen();
+            row.attempt = row.isItem ? 0 : row.attempt;
+            row.code = null;
+            row.isReopened = true;
+        }
+    }
+
+    /** Sets the time by which calendar jobs find their periods due, until the next reset. Leases ignore it. */
+    public void setTime(Instant time) {
+        backend.time = time;
+    }
+
+    /** What a job has last reported about a period, such as "waiting: …". Null if nothing is in its way. */
+    public String report(String kind, String name) {
+        synchronized (backend) {
+            return backend.decisions.reports.get(kind + "/" + name);
+        }
     }
 
     /** Acts as if one of the run's rows had been edited, which a guard allows only while the run is not held. */

@@ -1,18 +1,38 @@
 package leasehold.spring;
 
 import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
+import leasehold.Leasehold;
 import org.slf4j.LoggerFactory;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
+import org.springframework.context.event.ContextClosedEvent;
 
-/** Makes shutdown wait for calls of {@link Leased} methods, which a scheduler on virtual threads does not do. */
-final class ActiveCalls implements SmartLifecycle {
+/**
+ * Makes shutdown wait for calls of {@link Leased} methods, which a scheduler on virtual threads does not do. It stops
+ * jobs as soon as the context closes, because a scheduler would wait for them to run to their end.
+ */
+final class ActiveCalls implements SmartLifecycle, ApplicationListener<ContextClosedEvent> {
+    private final ApplicationContext context;
     private final Duration drain;
     private int count;
     private volatile boolean isRunning;
+    private volatile Collection<Leasehold> closing = List.of();
 
-    ActiveCalls(Duration drain) {
+    ActiveCalls(ApplicationContext context, Duration drain) {
+        this.context = context;
         this.drain = drain;
+    }
+
+    @Override
+    public void onApplicationEvent(ContextClosedEvent event) {
+        if (event.getApplicationContext() == context) { // a child's events arrive here too
+            closing = context.getBeansOfType(Leasehold.class, false, false).values();
+            closing.forEach(client -> client.stopJobs(Duration.ZERO));
+        }
     }
 
     synchronized void enter() {
@@ -41,9 +61,14 @@ final class ActiveCalls implements SmartLifecycle {
     }
 
     @Override
-    public synchronized void stop() {
+    public void stop() {
         isRunning = false;
         long until = System.nanoTime() + drain.toNanos();
+        closing.forEach(client -> client.stopJobs(Duration.ofNanos(Math.max(1, until - System.nanoTime()))));
+        awaitCalls(until);
+    }
+
+    private synchronized void awaitCalls(long until) {
         try {
             while (count > 0 && until - System.nanoTime() > 0) {
                 TimeUnit.NANOSECONDS.timedWait(this, until - System.nanoTime());

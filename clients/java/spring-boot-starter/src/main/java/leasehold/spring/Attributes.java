@@ -32,11 +32,23 @@ final class Attributes {
     private final MethodBasedEvaluationContext context;
 
     Attributes(ConfigurableListableBeanFactory beans, String annotation, Method method, MethodInvocation call) {
+        this(beans, annotation, method, call.getThis(), call.getArguments());
+    }
+
+    Attributes(ConfigurableListableBeanFactory beans, String annotation, Method method, Object bean,
+            Object[] arguments) {
         this.beans = beans;
         this.annotation = annotation;
-        context = new MethodBasedEvaluationContext(
-                call.getThis(), method, call.getArguments(), new DefaultParameterNameDiscoverer());
+        context = new MethodBasedEvaluationContext(bean, method, arguments, new DefaultParameterNameDiscoverer());
         context.setBeanResolver(new BeanFactoryResolver(beans));
+    }
+
+    /** An argument of the same name takes precedence. */
+    Attributes offer(String variable, Object value) {
+        if (context.lookupVariable(variable) == null) {
+            context.setVariable(variable, value);
+        }
+        return this;
     }
 
     Object evaluate(String template) {

@@ -1,6 +1,7 @@
 package leasehold.spring;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import java.time.Clock;
 import java.util.HashMap;
 import java.util.Map;
 import leasehold.LeaseObserver;
@@ -27,6 +28,7 @@ record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties,
         }
         client.application(new ApplicationBeans(beans, uses.database() == null, ""));
         beans.getBeanProvider(LeaseObserver.class).ifUnique(client::observer);
+        beans.getBeanProvider(Clock.class).ifUnique(client::clock);
         beans.getBeanProvider(Tracing.class).ifUnique(client::tracing);
         return client.mapper(mapper());
     }

@@ -69,6 +69,11 @@ record Execution(Object job) {
         return call(step, "getStatus") == BatchStatus.STARTED;
     }
 
+    /** Whether it is this thread's step, and has completed. */
+    static boolean isOwnCompletedStep(Object step) {
+        return step == step() && call(step, "getStatus") == BatchStatus.COMPLETED;
+    }
+
     /** A fault-tolerant step would otherwise take a refused commit for a passing error, and drop the chunk. */
     static void stopStep() {
         Object step = step();

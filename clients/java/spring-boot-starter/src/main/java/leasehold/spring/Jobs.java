@@ -105,6 +105,7 @@ final class Jobs {
             if (method.equals("update")) {
                 followStep(call.getArguments()[0], client);
             }
+            StepOutput.beforeSaving(call.getArguments()[0]);
             return SplitCommits.around(call, Execution.ofStep(call.getArguments()[0]), repository);
         }
         if (method.equals("update") && !updated.isRunning()) {

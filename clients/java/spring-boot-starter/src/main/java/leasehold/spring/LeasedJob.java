@@ -5,14 +5,16 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
+import leasehold.Every;
 
 /**
  * Makes a bean's method a job, which does its work exactly once for each period. The method is called only while the
  * period has work left, and writes its output in the chunks of {@link CurrentJob#get}. It returns void, or a
  * {@link leasehold.JobOutcome}: the method's own value is then replaced by the call's.
  *
- * <p>Text attributes take {@code ${properties}}. Name, period, reads and watch also take {@code #{SpEL}} over the
- * arguments and beans.
+ * <p>Give it either a calendar, with every, first and zone, or one period. Text attributes take {@code ${properties}}.
+ * Name, period, first, zone and after also take {@code #{SpEL}} over the arguments and beans. So do reads, watch and
+ * ready, which have {@code #period} as well, and with a calendar {@code #start} and {@code #end}.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
@@ -20,7 +22,41 @@ import java.lang.annotation.Target;
 public @interface LeasedJob {
     String name();
 
-    String period();
+    /** The one period of this call, for a job without a calendar. */
+    String period() default "";
+
+    /** The length of the calendar's periods. A call settles each that has ended and is owed, oldest first. */
+    Every[] every() default {};
+
+    /** The first period to settle, such as 2026-06, 2026-W23 or 2026-06-01. Later ones are spelled like it. */
+    String first() default "";
+
+    /** Where days begin: UTC, or a region's name such as Asia/Seoul. */
+    String zone() default "";
+
+    /** See {@link leasehold.JobCalendar#delay}. */
+    String delay() default "";
+
+    /** See {@link leasehold.JobCalendar#lateAfter}. */
+    String lateAfter() default "";
+
+    /** See {@link leasehold.JobCalendar#catchUp}. -1 stands for the default. */
+    int catchUp() default -1;
+
+    /** The tables that it writes, such as {@code payout.period}. See {@link leasehold.JobCall#output}. */
+    String[] output() default {};
+
+    /** Whether a period may finish although the first table of its output has no row of it. */
+    boolean allowEmpty() default false;
+
+    /** An expression such as {@code #{@imports.isDone(#period)}}. While it is false, the period waits. */
+    String ready() default "";
+
+    /** See {@link leasehold.JobCall#version}. */
+    int version() default 0;
+
+    /** The job that must have finished the same period. See {@link leasehold.JobCall#after}. */
+    String after() default "";
 
     /** Guarded resources, such as {@code contract/*}. Each is a name, or an expression that gives several. */
     String[] reads();

@@ -2,17 +2,13 @@ package leasehold.spring;
 
 import java.lang.reflect.Method;
 import java.lang.reflect.UndeclaredThrowableException;
-import java.util.stream.Stream;
-import leasehold.JobCall;
 import leasehold.JobOutcome;
 import leasehold.JobPeriod;
-import leasehold.Leasehold;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
-import org.springframework.core.annotation.AnnotatedElementUtils;
 
 /** Turns a call of a {@link LeasedJob} method into a call of its job. */
 record LeasedJobInterceptor(ConfigurableListableBeanFactory beans) implements MethodInterceptor {
@@ -23,11 +19,13 @@ record LeasedJobInterceptor(ConfigurableListableBeanFactory beans) implements Me
             throw new IllegalStateException("a @LeasedJob method is not called for a finished period, so it must "
                     + "return void or JobOutcome: " + method);
         }
+        var job = new JobAttributes(beans, method);
         ActiveCalls active = beans.getBean(ActiveCalls.class);
         EndedTransaction ended = EndedTransaction.suspend();
+        SpareThread spare = job.hasPlan() ? SpareThread.lend(beans) : null;
         active.enter();
-        try (ended) {
-            JobOutcome outcome = describe(method, call).execute(period -> proceed(period, call));
+        try (ended; spare) {
+            JobOutcome outcome = job.describe(call).execute(period -> proceed(period, call));
             return method.getReturnType() == void.class ? null : outcome;
         } finally {
             active.leave();
@@ -46,21 +44,5 @@ record LeasedJobInterceptor(ConfigurableListableBeanFactory beans) implements Me
         } finally {
             CurrentJob.PERIOD.set(outer);
         }
-    }
-
-    private JobCall describe(Method method, MethodInvocation call) {
-        LeasedJob job = AnnotatedElementUtils.findMergedAnnotation(method, LeasedJob.class);
-        var attributes = new Attributes(beans, "@LeasedJob", method, call);
-        JobCall options = beans.getBean(Leasehold.class)
-                .job(attributes.evaluate(job.name()).toString(), attributes.evaluate(job.period()).toString())
-                .application(new ApplicationBeans(beans, true, beans.resolveEmbeddedValue(job.transactionManager())))
-                .kind(beans.resolveEmbeddedValue(job.kind())).reads(attributes.names(job.reads()))
-                .waitUpTo(attributes.duration(job.waitUpTo())).ttl(attributes.duration(job.ttl()))
-                .timeout(attributes.duration(job.timeout()));
-        Stream.of(job.watch()).forEach(query -> attributes.watch(query, options::watch));
-        if (!job.database().isEmpty()) {
-            options.database(attributes.database(job.database()));
-        }
-        return job.expectEvery().isEmpty() ? options : options.expectEvery(attributes.duration(job.expectEvery()));
     }
 }

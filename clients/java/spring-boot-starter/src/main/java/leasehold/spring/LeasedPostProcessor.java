@@ -38,6 +38,9 @@ final class LeasedPostProcessor extends AbstractBeanFactoryAwareAdvisingPostProc
         Set<Method> methods = AnnotatedMethods.find(type, annotation).keySet();
         if (!methods.isEmpty() && !checked.contains(type)) {
             SelfCalls.refuse(type, methods, annotation.getSimpleName());
+            if (annotation == LeasedJob.class) {
+                methods.forEach(method -> new JobAttributes(beans, method).checkConstants());
+            }
             checked.add(type);
         }
         return bean;

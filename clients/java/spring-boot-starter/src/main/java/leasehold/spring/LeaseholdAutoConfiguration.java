@@ -13,6 +13,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.dao.DataAccessException;
@@ -40,8 +41,8 @@ public class LeaseholdAutoConfiguration {
     }
 
     @Bean
-    ActiveCalls leaseholdActiveCalls(LeaseholdProperties properties) {
-        return new ActiveCalls(properties.drainTimeout());
+    ActiveCalls leaseholdActiveCalls(ApplicationContext context, LeaseholdProperties properties) {
+        return new ActiveCalls(context, properties.drainTimeout());
     }
 
     @Bean

@@ -8,7 +8,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import leasehold.Lease;
 import leasehold.LeaseException;
-import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.job.BatchStep;
 import leasehold.internal.job.Items;
 import leasehold.internal.job.Period;
 import org.springframework.transaction.TransactionExecution;
@@ -16,10 +16,7 @@ import org.springframework.transaction.TransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/**
- * One transaction of a Spring Batch step under a {@link LeasedJob}. It commits together with the step's position or, if
- * its writer has none, with a note that a later attempt must start over.
- */
+/** One transaction of a Spring Batch step under a {@link LeasedJob}, which it reports to the period. */
 final class StepOutput implements TransactionSynchronization {
     interface Writer<T> {
         void write(List<T> items) throws Exception;
@@ -31,15 +28,17 @@ final class StepOutput implements TransactionSynchronization {
 
     private final Period period;
     private final TransactionExecution execution;
-    private final Connection connection;
     private final String step = Execution.stepName();
-    private Items.Chunk items;
-    private Runnable onLooseCommit = () -> { };
+    private final BatchStep.Chunk chunk;
 
     private StepOutput(Period period, TransactionExecution execution, Connection connection) {
         this.period = period;
         this.execution = execution;
-        this.connection = connection;
+        try {
+            chunk = period.batchStep(step).begin(connection);
+        } catch (SQLException error) {
+            throw new LeaseException(period.run + " cannot follow the output of " + step, error);
+        }
     }
 
     /** Batch's own restart would skip steps and items by its own tables, so each attempt is a new instance. */
@@ -58,10 +57,24 @@ final class StepOutput implements TransactionSynchronization {
     /** Called when a transaction has begun. */
     static void follow(TransactionExecution execution) {
         Period period = periodOf(Jobs.leasesOfStep());
+        if (period != null && period.isHalted()) {
+            Execution.stopStep();
+        }
         if (period != null && OPEN.get() == null && !execution.getTransactionName().equals(ChunkTransactions.NAME)
                 && period.history.transactions() instanceof ChunkTransactions own && own.connection() != null) {
             OPEN.set(new StepOutput(period, execution, own.connection()));
             TransactionSynchronizationManager.registerSynchronization(OPEN.get());
+        }
+    }
+
+    /** Called before the job repository saves a step, in a chunk's transaction or after the last. */
+    static void beforeSaving(Object step) throws SQLException {
+        StepOutput output = OPEN.get();
+        Period period = periodOf(Jobs.leasesOfStep());
+        if (output != null) {
+            output.endWork();
+        } else if (period != null && Execution.isOwnCompletedStep(step)) {
+            period.endBatchStep(Execution.stepName());
         }
     }
 
@@ -73,9 +86,9 @@ final class StepOutput implements TransactionSynchronization {
                     ? "a LeasedWriter needs a step whose job was launched in a @LeasedJob method"
                     : "a LeasedWriter needs its step to have the transaction manager of the job's database");
         }
-        output.items = output.items != null ? output.items : output.period.itemsOf(output.step).new Chunk();
-        List<T> fresh = output.items.select(items, keyOf);
-        Runnable count = output.items.count(fresh, keyOf);
+        Items.Chunk position = output.chunk.items();
+        List<T> fresh = position.select(items, keyOf);
+        Runnable count = position.count(fresh, keyOf);
         if (!fresh.isEmpty()) {
             writer.write(fresh);
         }
@@ -84,15 +97,9 @@ final class StepOutput implements TransactionSynchronization {
 
     @Override
     public void beforeCommit(boolean isReadOnly) {
-        if (execution instanceof TransactionStatus status && !status.isRollbackOnly()) {
-            status.flush();
-        }
+        flushEntities();
         try {
-            if (items != null) {
-                items.beforeCommit(connection);
-            } else if (Interceptor.mayHaveWritten(connection)) {
-                onLooseCommit = period.noteLooseOutput(connection, step);
-            }
+            chunk.beforeCommit();
         } catch (SQLException | LeaseException error) {
             Execution.stopStep();
             throw error instanceof LeaseException refusal ? refusal
@@ -104,10 +111,23 @@ final class StepOutput implements TransactionSynchronization {
     public void afterCompletion(int status) {
         OPEN.remove();
         period.history.table().ended(status == STATUS_COMMITTED);
-        if (items != null) {
-            items.end(status == STATUS_COMMITTED);
-        } else if (status == STATUS_COMMITTED) {
-            onLooseCommit.run();
+        if (period.isHalted()) {
+            Execution.stopStep();
+        }
+        chunk.end(status == STATUS_COMMITTED);
+    }
+
+    /** Batch's own rows are no output. */
+    private void endWork() throws SQLException {
+        if (chunk.isProbing()) {
+            flushEntities();
+            chunk.endWork();
+        }
+    }
+
+    private void flushEntities() {
+        if (execution instanceof TransactionStatus status && !status.isRollbackOnly()) {
+            status.flush();
         }
     }
 

@@ -62,6 +62,11 @@ public final class Digests {
         return HexFormat.of().formatHex(sha256().digest(Wire.utf8(text)));
     }
 
+    /** The first 64 bits of {@link #hash}. */
+    public static long shortHash(String text) {
+        return ByteBuffer.wrap(sha256().digest(Wire.utf8(text))).getLong();
+    }
+
     private static MessageDigest sha256() {
         try {
             return MessageDigest.getInstance("SHA-256");

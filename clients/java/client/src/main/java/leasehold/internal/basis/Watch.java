@@ -38,6 +38,11 @@ public final class Watch {
         return replica == null || first.equals(replica.read(query::read)) ? first : null;
     }
 
+    /** In the form that a job stores. */
+    public String digestNow() {
+        return Digests.hash(read(query::read));
+    }
+
     String first() {
         return first;
     }

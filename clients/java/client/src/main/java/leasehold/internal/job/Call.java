@@ -10,22 +10,24 @@ import leasehold.FinalException;
 import leasehold.Handler;
 import leasehold.HeldException;
 import leasehold.JobOutcome;
-import leasehold.JobPeriod;
-import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.Run;
-import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.job.Decision.Action;
+import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
 /**
- * A call of a job: it finds out whether there is anything to do, and starts the period's run.
+ * A call of a job for one period: it finds out whether there is anything to do, and starts the period's run.
  *
  * @param starter takes whether the start has {@code again}, and which refusals end its wait
  */
-public record Call(History history, Supplier<String> holder, BiFunction<Boolean, Predicate<JsonNode>, Run> starter,
-        Function<Run, RunAttempt> attemptOf) {
+public record Call(History history, Declared declared, Reporter reporter, Stopping stopping, Supplier<String> holder,
+        BiFunction<Boolean, Predicate<JsonNode>, Run> starter, Function<Run, RunAttempt> attemptOf) {
+    /** One that finds before its first step that it must start over, one that finds it later, and the last. */
+    private static final int ATTEMPTS = 3;
+
     /** Ends the wait for the period's own lease once its holder has renewed it. A crashed holder is waited out. */
     private final class Patience implements Predicate<JsonNode> {
         private String seen;
@@ -33,8 +35,8 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
         @Override
         public boolean test(JsonNode result) {
             JsonNode other = result.path("held_by");
-            if (!isOwn(result)) {
-                return result.path("reason").asText().equals("paused");
+            if (stopping.isRequested() || !isOwn(result)) {
+                return isStopped(result);
             }
             String term = other.path("fence").asText() + " " + other.path("until").asText();
             seen = seen == null ? term : seen;
@@ -42,66 +44,82 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
         }
     }
 
-    /** For another process than the holder's, which reads no watched query. */
-    public static <P> void runPart(History history, Lease lease, Attempt attempt, String part, P start,
-            JobPeriod.Chunk<P> work) {
-        attempt.pacing = new JobCommits(false, () -> { });
-        Row first = history.read().get(part);
-        if (first == null || first.fence() != lease.fence()) {
-            throw history.lost(lease.fence());
-        }
-        new Chunks<>(history, lease, part, start, work).run(first, "ended", row -> { });
-    }
-
     public <E extends Exception> JobOutcome execute(Handler<Period, E> code) throws E {
-        JobOutcome outcome = attempt(code);
-        outcome = outcome != null ? outcome : attempt(code);
-        if (outcome == null) {
-            throw new LeaseException(history.run() + " has not finished: it had to start over twice in one call");
-        }
-        if (outcome == JobOutcome.STOPPED) {
-            Link.LOG.warn("{} was cancelled or paused by an operator", history.run());
+        JobOutcome outcome = settle(code);
+        if (outcome == JobOutcome.STOPPED && !stopping.isRequested()) {
+            Link.LOG.warn("{} was cancelled, closed or paused by an operator", history.run());
         } else {
             Link.LOG.info("{}: {}", history.run(), outcome);
         }
         return outcome;
     }
 
-    /** Null if another attempt must follow. */
-    private <E extends Exception> JobOutcome attempt(Handler<Period, E> code) throws E {
-        Map<String, Row> rows = history.readOrCreate();
-        if (rows != null && !rows.isEmpty()) {
-            history.refuseLeftover();
+    JobOutcome reportWaiting(String reason) {
+        Link.LOG.info("{} waits: {}", history.run(), reason);
+        return Reporter.isCancelled(reporter.tryToReport(declared.period().name(), Reporter.Code.WAITING, reason))
+                ? JobOutcome.STOPPED : JobOutcome.NOT_READY;
+    }
+
+    private <E extends Exception> JobOutcome settle(Handler<Period, E> code) throws E {
+        PeriodAttempt earlier = null;
+        for (int count = 0; count < ATTEMPTS; count++) {
+            Map<String, Row> rows = history.readOrCreate();
+            JobOutcome outcome = decideEarly(new PeriodRecord(history, rows == null ? Map.of() : rows));
+            if (outcome != null) {
+                return outcome;
+            }
+            PeriodAttempt attempt;
+            try {
+                attempt = new PeriodAttempt(this, starter.apply(false, new Patience()));
+            } catch (HeldException refusal) {
+                if (!isOwn(refusal.result()) && !isStopped(refusal.result())) {
+                    throw refusal;
+                }
+                return isStopped(refusal.result()) ? JobOutcome.STOPPED : JobOutcome.ELSEWHERE;
+            } catch (FinalException refusal) {
+                return afterEnd(refusal);
+            }
+            outcome = attempt.execute(code, rows == null, earlier);
+            if (outcome != null) {
+                return outcome;
+            }
+            if (earlier != null && earlier.hasWorked()) {
+                break;
+            }
+            earlier = attempt;
         }
-        if (rows != null && rows.containsKey(History.PERIOD) && rows.get(History.PERIOD).is("finished")) {
+        throw new LeaseException(history.run() + " has not finished: it had to start over twice in one call");
+    }
+
+    /** From the record alone, so that a period that waits freezes nothing. Null if it needs an attempt. */
+    private JobOutcome decideEarly(PeriodRecord record) {
+        if (record.period != null) {
+            refuseLeftover();
+        }
+        if (record.is(State.Whole.FINISHED)) {
             return JobOutcome.ALREADY_FINISHED;
         }
-        Run run;
-        try {
-            run = starter.apply(false, new Patience());
-        } catch (HeldException refusal) {
-            if (!isOwn(refusal.result()) && !"paused".equals(refusal.reason())) {
-                throw refusal;
-            }
-            return "paused".equals(refusal.reason()) ? JobOutcome.STOPPED : JobOutcome.ELSEWHERE;
-        } catch (FinalException refusal) {
-            return afterEnd(refusal);
+        if (record.is(State.Whole.CLOSED) || stopping.isRequested()) {
+            return JobOutcome.STOPPED;
         }
-        var period = new Period(run, attemptOf.apply(run), history);
-        try {
-            if (rows == null && run.attempt() > 1 && history.read().isEmpty()) {
-                throw period.disown("has had an attempt");
+        var findings = new Findings(record, declared);
+        if (!Decision.atBeginning(findings.facts).is(Action.FINISH)) {
+            findings.note(Fact.UNREADY, Readiness.find(history, declared).obstacle());
+        }
+        Decision decision = Decision.atBeginning(findings.facts);
+        if (decision.is(Action.WAIT)) {
+            return reportWaiting(findings.explain(decision.cause()));
+        }
+        return declared.hasCalendar() && Reporter.isCancelled(reporter.report(declared.period().name(), null, null))
+                ? JobOutcome.STOPPED : null;
+    }
+
+    private void refuseLeftover() {
+        if (history.isLeftOver()) {
+            if (!declared.isEmpty()) {
+                reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, History.LEFT_OVER);
             }
-            if (!period.begin()) {
-                return period.finish();
-            }
-            period.call(code);
-            return period.end();
-        } catch (Throwable error) {
-            if (period.fail(error)) {
-                return null;
-            }
-            throw error;
+            throw new LeaseException(history.run() + " did not begin: " + History.LEFT_OVER);
         }
     }
 
@@ -114,10 +132,13 @@ public record Call(History history, Supplier<String> holder, BiFunction<Boolean,
             throw new LeaseException(history.run() + " has failed and needs an operator: see leasectl stuck", refusal);
         }
         if (!history.markFinished()) {
-            Run run = starter.apply(true, new Patience());
-            throw new Period(run, attemptOf.apply(run), history).disown("has finished");
+            throw new PeriodAttempt(this, starter.apply(true, new Patience())).disown("has finished");
         }
         return JobOutcome.ALREADY_FINISHED;
+    }
+
+    private boolean isStopped(JsonNode refusal) {
+        return stopping.isRequested() || refusal.path("reason").asText().equals("paused");
     }
 
     private boolean isOwn(JsonNode result) {

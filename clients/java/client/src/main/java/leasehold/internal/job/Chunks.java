@@ -3,9 +3,9 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import java.sql.Connection;
 import java.util.Objects;
-import java.util.function.Consumer;
 import leasehold.JobPeriod.Chunk;
 import leasehold.Lease;
+import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -17,9 +17,24 @@ public final class Chunks<P> {
     private static final int POSITION_BYTES = 10000;
     private static final ThreadLocal<Scope> SCOPE = new ThreadLocal<>();
 
+    /** The attempt that a loop works for, in this process or another. */
+    interface Owner {
+        Span span();
+
+        /** Throws if the loop must end. */
+        void beforeChunk();
+
+        void committed(String part, Row row);
+
+        /** Returns the error to throw. */
+        LeaseException refuteCycle(String reason);
+    }
+
     /** What happens on a thread while it is in one of a job's transactions. */
     static final class Scope {
         Connection connection;
+        /** Null outside a chunk. */
+        Span span;
         boolean hasLentConnection;
         int otherCommits;
         /** Whether the user's code has returned, and the next commit is the job's own. */
@@ -33,16 +48,20 @@ public final class Chunks<P> {
 
     private final History history;
     private final Lease lease;
+    private final Owner owner;
     private final String part;
     private final P start;
     private final Chunk<P> work;
+    private final Positions positions = new Positions();
     private Row row;
+    private Counts.Part.Probe probe;
     private boolean hasWritten;
     private boolean isTorn;
 
-    Chunks(History history, Lease lease, String part, P start, Chunk<P> work) {
+    Chunks(History history, Lease lease, Owner owner, String part, P start, Chunk<P> work) {
         this.history = history;
         this.lease = lease;
+        this.owner = owner;
         this.part = part;
         this.start = Objects.requireNonNull(start, "the first position gives the type of all, so it cannot be null");
         this.work = work;
@@ -52,10 +71,20 @@ public final class Chunks<P> {
     public static Connection lendConnection() {
         Scope scope = SCOPE.get();
         if (scope == null) {
-            throw new IllegalStateException("a job has a connection only inside a chunk or its start-over function");
+            throw new IllegalStateException("a job has a connection only inside a chunk, a check or its start-over "
+                    + "function");
         }
         scope.hasLentConnection = true;
         return scope.connection;
+    }
+
+    /** That of the chunk that this thread is in. */
+    public static Span currentSpan() {
+        Scope scope = SCOPE.get();
+        if (scope == null || scope.span == null) {
+            throw new IllegalStateException("a part knows the bounds of its period only inside a chunk");
+        }
+        return scope.span;
     }
 
     static boolean hasLentConnection() {
@@ -85,29 +114,34 @@ public final class Chunks<P> {
         }
     }
 
-    /** Commits the chunks that follow {@code first}, and reports each new row. The last one has {@code lastState}. */
-    void run(Row first, String lastState, Consumer<Row> committed) {
-        for (row = first; !row.hasEnded(); committed.accept(row)) {
+    /** Commits the chunks that follow {@code first}. The last one has {@code lastState}. */
+    void run(Row first, Counts.Part counts, State.Part lastState) {
+        for (row = first; !row.hasEnded(); owner.committed(part, row)) {
+            owner.beforeChunk();
             Row[] next = {null};
             isTorn = false;
             try {
-                transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, lastState));
+                transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, counts, lastState));
             } catch (RuntimeException | Error error) {
-                recordTear(error);
+                if (isTorn) {
+                    Link.LOG.warn("{}: a chunk wrote only in other transactions and then failed, so it must start over",
+                            lease);
+                    recordTear(error);
+                }
                 throw error;
             }
+            probe.committed();
             row = next[0];
         }
     }
 
-    private void recordTear(Throwable failure) {
-        if (isTorn) {
-            Link.LOG.warn("{}: a chunk wrote only in other transactions and then failed, so it must start over", lease);
-            try {
-                history.transact(null, open -> history.add(open.connection(), mark(), Row.of(row.fence(), 1, "torn")));
-            } catch (RuntimeException error) {
-                failure.addSuppressed(error);
-            }
+    /** Makes the next attempt start over. */
+    void recordTear(Throwable failure) {
+        try {
+            history.transact(null,
+                    open -> history.add(open.connection(), mark(), Row.of(row.fence(), 1, State.Part.TORN)));
+        } catch (RuntimeException error) {
+            failure.addSuppressed(error);
         }
     }
 
@@ -116,8 +150,10 @@ public final class Chunks<P> {
         return part + " @" + row.fence() + "." + row.commits();
     }
 
-    private Row chunk(Transactions.Open open, Scope scope, String lastState) throws Exception {
-        history.table().insert(open.connection(), history.run(), mark(), Row.of(row.fence(), 1, "torn"));
+    private Row chunk(Transactions.Open open, Scope scope, Counts.Part counts, State.Part lastState) throws Exception {
+        history.table().insert(open.connection(), history.run(), mark(), Row.of(row.fence(), 1, State.Part.TORN));
+        scope.span = owner.span();
+        probe = counts.open(open.connection());
         String before = row.position() != null ? row.position() : textOf(start);
         P result;
         try {
@@ -128,20 +164,37 @@ public final class Chunks<P> {
             isTorn = !hasWritten && scope.otherCommits > AUDIT_COMMITS;
         }
         String after = result == null ? before : textOf(result);
-        if (result != null && after.equals(before)) {
-            throw new IllegalStateException("a chunk returned the position " + after + " that it began at; return null "
-                    + "to end");
+        if (result != null) {
+            requireNew(before, after);
         }
-        boolean isLoose = !hasWritten && (scope.otherCommits > 0 || !open.seesOthers() || row.is("loose"));
-        if (isLoose && !row.is("loose") && result != null) {
+        boolean wasLoose = row.is(State.Part.WROTE_APART);
+        boolean isLoose = !hasWritten && (scope.otherCommits > 0 || !open.seesOthers() || wasLoose);
+        if (isLoose && !wasLoose && result != null) {
             Link.LOG.warn("{}: a chunk wrote only in other transactions, so a crash will make it start over", lease);
+        }
+        probe.noteWrites(open.hasWrites());
+        if (isTorn || isLoose && result != null) {
+            probe.noteWritesApart();
         }
         if (!history.table().delete(open.connection(), history.run(), mark())) {
             throw new NotCommittedException(lease + ": a chunk went on after its transaction had rolled back", null);
         }
         scope.mustCompare = result == null;
-        String state = result == null ? lastState : isLoose ? "loose" : "working";
-        return history.replace(open.connection(), part, row, row.next(state, after));
+        State state = result == null ? lastState : isLoose ? State.Part.WROTE_APART : State.Part.WORKING;
+        Row next = row.next(state, after).noting(probe.measure(result == null));
+        return history.replace(open.connection(), part, row, next);
+    }
+
+    private void requireNew(String before, String after) {
+        if (after.equals(before)) {
+            throw new IllegalStateException("a chunk returned the position " + after + " that it began at; return null "
+                    + "to end");
+        }
+        positions.add(before);
+        if (positions.contains(after)) {
+            throw owner.refuteCycle("its part '" + part + "' returned to the position " + Wire.reason(after, 100)
+                    + ", so it has written rows twice; sort by the position, which must be unique");
+        }
     }
 
     @SuppressWarnings("unchecked")

@@ -22,6 +22,14 @@ import leasehold.internal.link.Link;
 public record History(Backend backend, Table table, Transactions transactions, String run) {
     /** The part whose row stands for the whole period. */
     static final String PERIOD = "";
+    static final String LEFT_OVER = "every table but " + Table.NAME + " was replaced after its last attempt. If an "
+            + "older dump was restored, use leasectl start-over. If the output is intact, set newest_table to NULL in "
+            + Table.NAME;
+
+    /** That of another run in the same database. */
+    public History of(String other) {
+        return new History(backend, table, transactions, other);
+    }
 
     /** One transaction, which the lease checks unless it is null. A checked exception is wrapped. */
     void transact(Lease lease, Transactions.Work work) {
@@ -54,6 +62,11 @@ public record History(Backend backend, Table table, Transactions transactions, S
         return rows;
     }
 
+    /** Null if there is none. */
+    Row readPeriod() {
+        return read().get(PERIOD);
+    }
+
     /** Null if the table did not exist. */
     Map<String, Row> readOrCreate() {
         try {
@@ -83,14 +96,33 @@ public record History(Backend backend, Table table, Transactions transactions, S
         }
     }
 
-    void refuseLeftover() {
-        transact(null, open -> {
-            if (table.isLeftOver(open.connection(), run)) {
-                throw new LeaseException(run + " did not begin: every table but " + Table.NAME + " was replaced after "
-                        + "its last attempt. If an older dump was restored, use leasectl start-over. If the output is "
-                        + "intact, set newest_table to NULL in " + Table.NAME);
+    boolean isLeftOver() {
+        boolean[] isLeftOver = {false};
+        transact(null, open -> isLeftOver[0] = table.isLeftOver(open.connection(), run));
+        return isLeftOver[0];
+    }
+
+    /** Writes the period's row unless another host has changed it from {@code last}, which is null for no row. */
+    void writeUnleased(Row last, Row next) {
+        try {
+            transact(null, open -> {
+                if (last == null) {
+                    table.insert(open.connection(), run, PERIOD, next);
+                } else {
+                    table.replace(open.connection(), run, PERIOD, last, next);
+                }
+            });
+        } catch (LeaseException error) {
+            if (last != null || readPeriod() == null) {
+                throw error;
             }
-        });
+        }
+    }
+
+    /** Records an operator's close, which the coordinator has told of. */
+    void close() {
+        Row period = readPeriod();
+        writeUnleased(period, period == null ? Row.of(0, 0, State.Whole.CLOSED) : period.next(State.Whole.CLOSED));
     }
 
     /** Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one. */
@@ -98,7 +130,7 @@ public record History(Backend backend, Table table, Transactions transactions, S
         boolean isNew = !read().containsKey(PERIOD);
         transact(null, open -> {
             if (isNew) {
-                table.insert(open.connection(), run, PERIOD, Row.of(fence, 0, "working"));
+                table.insert(open.connection(), run, PERIOD, Row.of(fence, 0, State.Whole.WORKING));
             } else if (!table.raiseFence(open.connection(), run, PERIOD, fence)) {
                 throw lost(fence);
             }
@@ -136,12 +168,11 @@ public record History(Backend backend, Table table, Transactions transactions, S
 
     /** Whether the period is complete. Under any fence, because the coordinator has finished the run. */
     boolean markFinished() {
-        Row period = read().get(PERIOD);
-        if (period != null && period.is("complete")) {
-            transact(null, open -> table.replace(open.connection(), run, PERIOD, period,
-                    period.next("finished", null)));
+        Row period = readPeriod();
+        if (period != null && period.is(State.Whole.COMPLETE)) {
+            writeUnleased(period, period.next(State.Whole.FINISHED));
         }
-        return period != null && (period.is("complete") || period.is("finished"));
+        return period != null && (period.is(State.Whole.COMPLETE) || period.is(State.Whole.FINISHED));
     }
 
     LeaseLostException lost(long fence) {

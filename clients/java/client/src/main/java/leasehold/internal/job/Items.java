@@ -74,7 +74,7 @@ public final class Items {
                 isOther = skipped.count == earlier.count && !hasCaughtUp();
             }
             if (isOther) {
-                period.spoil("the step " + step + " reads other items, or in another order");
+                period.misfit("the step " + step + " reads other items, or in another order");
             }
             return fresh;
         }
@@ -85,18 +85,24 @@ public final class Items {
             return () -> added = added.plus(items.size(), hashes);
         }
 
-        public void beforeCommit(Connection connection) throws SQLException {
-            if (added.count > 0) {
+        boolean hasAdded() {
+            return added.count > 0;
+        }
+
+        /** The note is null without declared output. */
+        void beforeCommit(Connection connection, Note note) throws SQLException {
+            if (hasAdded()) {
                 committing.lock();
                 Tally sum = written.plus(added.count, added.keys);
                 String position = Wire.object().put("items", sum.count).put("keys", sum.keys).toString();
-                next = row != null ? period.history.replace(connection, step, row, row.next("working", position))
-                        : period.history.add(connection, step,
-                                Row.of(period.run.fence(), 0, "working").next("working", position));
+                Row after = (row != null ? row : Row.of(period.run.fence(), 0, State.Part.WORKING))
+                        .next(State.Part.WORKING, position).noting(note);
+                next = row != null ? period.history.replace(connection, step, row, after)
+                        : period.history.add(connection, step, after);
             }
         }
 
-        public void end(boolean hasCommitted) {
+        void end(boolean hasCommitted) {
             if (!hasCommitted) {
                 synchronized (Items.this) {
                     skipped = skipped.plus(-left.count, -left.keys);
@@ -109,13 +115,13 @@ public final class Items {
                 committing.unlock();
             }
             if (hasCommitted && next != null) {
-                period.note(step, next);
+                period.committed(step, next);
             }
         }
     }
 
     private static long hash(Object key) {
         Objects.requireNonNull(key, "an item's key is null; use one that it has before it is written");
-        return Long.parseUnsignedLong(Digests.hash(key.toString()).substring(0, Long.BYTES * 2), 16);
+        return Digests.shortHash(key.toString());
     }
 }

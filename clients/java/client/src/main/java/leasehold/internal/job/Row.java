@@ -1,29 +1,39 @@
 package leasehold.internal.job;
 
-/**
- * A row of the table leasehold_job.
- *
- * @param state of a period: working, mixed, complete or finished. Of a part: working, loose, torn, ended or done
- */
+/** A row of the table leasehold_job, which docs/job-record.md describes. */
 public record Row(long fence, long commits, String state, String position, String basis, String fences) {
-    static Row of(long fence, long commits, String state) {
-        return new Row(fence, commits, state, null, null, null);
+    static Row of(long fence, long commits, State state) {
+        return new Row(fence, commits, state.stored(), null, null, null);
     }
 
-    boolean is(String some) {
-        return state.equals(some);
+    public boolean is(State some) {
+        return state.equals(some.stored());
     }
 
     boolean hasEnded() {
-        return is("ended") || is("done");
+        return is(State.Part.ENDED_ELSEWHERE) || is(State.Part.DONE);
+    }
+
+    /** Whether the part has committed writes that no position shows. */
+    boolean isUntrusted() {
+        return is(State.Part.WROTE_APART) || is(State.Part.TORN);
     }
 
     /** After one more commit. */
-    Row next(String newState, String newPosition) {
-        return new Row(fence, commits + 1, newState, newPosition, basis, fences);
+    Row next(State newState, String newPosition) {
+        return new Row(fence, commits + 1, newState.stored(), newPosition, basis, fences);
+    }
+
+    Row next(State newState) {
+        return next(newState, position);
     }
 
     Row over(String newBasis, String newFences) {
         return new Row(fence, commits, state, position, newBasis, newFences);
+    }
+
+    /** For a part's row. Null stands for a job without declared output. */
+    Row noting(Note note) {
+        return note == null ? this : over(note.text(), fences);
     }
 }

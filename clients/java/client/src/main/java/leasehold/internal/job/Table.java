@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -10,7 +11,7 @@ import java.util.TreeMap;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 
-/** The statements on leasehold_job, which docs/jobs.md describes. The test kit keeps the rows in memory instead. */
+/** The statements on leasehold_job, which docs/job-record.md describes. The test kit keeps the rows in memory. */
 public class Table {
     static final String NAME = "leasehold_job";
     private static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
@@ -24,24 +25,33 @@ public class Table {
                     + "FROM information_schema.tables WHERE table_schema = DATABASE() AND table_type = 'BASE TABLE'",
             Dialect.POSTGRESQL, "SELECT relname AS name, oid::bigint AS age FROM pg_class WHERE relkind = 'r' AND "
                     + "relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = to_regclass('leasehold_job'))");
+    private static final String VALUES = "fence, commits, state, last_position, basis, fences";
+    private static final String STATE = "fence, commits, state, NULL, NULL, NULL";
     private static final String WHERE = " WHERE run = ? AND part = ?";
     private static final Set<String> MISSING = Set.of("42P01", "42501", "42S02", "42S04");
     private static final int MYSQL_DENIED = 1142;
 
+    /** By part. */
     public Map<String, Row> read(Connection connection, String run) throws SQLException {
-        Map<String, Row> rows = new TreeMap<>();
-        for (List<String> row : Dialect.query(connection,
-                "SELECT part, fence, commits, state, last_position, basis, fences FROM " + NAME + " WHERE run = ?",
-                run)) {
-            rows.put(row.get(0), new Row(Long.parseLong(row.get(1)), Long.parseLong(row.get(2)), row.get(3),
-                    row.get(4), row.get(5), row.get(6)));
-        }
-        return rows;
+        return select(connection, "part, " + VALUES, "run = ?", run);
+    }
+
+    /** The rows of these periods, by run. */
+    public Map<String, Row> readPeriods(Connection connection, List<String> runs) throws SQLException {
+        String marks = String.join(", ", Collections.nCopies(runs.size(), "?"));
+        return select(connection, "run, " + VALUES, "part = '' AND run IN (" + marks + ")", runs.toArray());
+    }
+
+    /** The rows of the periods whose runs have the prefix, by the rest of the name. Only their states are read. */
+    public Map<String, Row> readStates(Connection connection, String prefix) throws SQLException {
+        return withoutPrefix(prefix,
+                select(connection, "run, " + STATE, "part = '' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
     public void insert(Connection connection, String run, String part, Row row) throws SQLException {
-        change(connection, "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position) "
-                + "VALUES (?, ?, ?, ?, ?, ?)", run, part, row.fence(), row.commits(), row.state(), row.position());
+        change(connection, "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position, basis) "
+                + "VALUES (?, ?, ?, ?, ?, ?, ?)", run, part, row.fence(), row.commits(), row.state(), row.position(),
+                row.basis());
     }
 
     /** False unless the row still has the fence and the number of commits of {@code last}. */
@@ -86,6 +96,14 @@ public class Table {
                 + ") a" + WHERE + " AND own_table = a.own AND newest_table < a.oldest", run, History.PERIOD) != null;
     }
 
+    /** The same for the periods whose runs have the prefix. Returns the rest of their names. */
+    public Set<String> findLeftovers(Connection connection, String prefix) throws SQLException {
+        String tables = TABLES.get(Dialect.of(connection));
+        return tables == null ? Set.of() : withoutPrefix(prefix, rowsOf(Dialect.query(connection, "SELECT run, "
+                + STATE + " FROM " + NAME + ", (" + AGES.formatted(tables) + ") a WHERE part = '' AND run LIKE ? "
+                + "ESCAPE '!' AND own_table = a.own AND newest_table < a.oldest", patternOf(prefix)))).keySet();
+    }
+
     /** A transaction that has used the methods above has ended on this thread. */
     public void ended(boolean hasCommitted) {}
 
@@ -98,6 +116,33 @@ public class Table {
     static boolean isMissing(Throwable error) {
         return error instanceof SQLException sql
                 && (MISSING.contains(String.valueOf(sql.getSQLState())) || sql.getErrorCode() == MYSQL_DENIED);
+    }
+
+    /** Also leaves out what LIKE has matched only by the column's collation. */
+    protected static Map<String, Row> withoutPrefix(String prefix, Map<String, Row> byRun) {
+        Map<String, Row> rows = new TreeMap<>();
+        byRun.keySet().stream().filter(run -> run.startsWith(prefix))
+                .forEach(run -> rows.put(run.substring(prefix.length()), byRun.get(run)));
+        return rows;
+    }
+
+    private static String patternOf(String prefix) {
+        return prefix.replaceAll("[!%_]", "!$0") + "%";
+    }
+
+    private static Map<String, Row> select(Connection connection, String columns, String condition, Object... values)
+            throws SQLException {
+        return rowsOf(Dialect.query(connection, "SELECT " + columns + " FROM " + NAME + " WHERE " + condition, values));
+    }
+
+    /** By their first column. */
+    private static Map<String, Row> rowsOf(List<List<String>> found) {
+        Map<String, Row> rows = new TreeMap<>();
+        for (List<String> row : found) {
+            rows.put(row.get(0), new Row(Long.parseLong(row.get(1)), Long.parseLong(row.get(2)), row.get(3),
+                    row.get(4), row.get(5), row.get(6)));
+        }
+        return rows;
     }
 
     private static boolean change(Connection connection, String sql, Object... values) throws SQLException {

@@ -3,6 +3,8 @@ package leasehold.internal.link;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Clock;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;
@@ -79,6 +81,11 @@ public interface Backend {
 
     default Table jobTable() {
         return new Table();
+    }
+
+    /** The time that decides which periods are due. */
+    default Instant now(Clock clients) {
+        return clients.instant();
     }
 
     /** Stands for the guarded rows of a job's run. */

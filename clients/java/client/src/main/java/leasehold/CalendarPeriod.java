@@ -1,0 +1,6 @@
+package leasehold;
+
+import java.time.ZonedDateTime;
+
+/** A period, with its bounds in the calendar's zone. The end is exclusive. Both are null if the job has no calendar. */
+public record CalendarPeriod(String name, ZonedDateTime start, ZonedDateTime end) {}

@@ -1,0 +1,8 @@
+package leasehold;
+
+/** A job's check failed, or a loop returned to a position. The period is not tried again until an operator says so. */
+public final class CheckFailedException extends LeaseException {
+    public CheckFailedException(String message) {
+        super(message);
+    }
+}

@@ -1,0 +1,42 @@
+package leasehold.internal.job;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.util.Locale;
+import java.util.function.Consumer;
+
+/** The row of a calendar job as a whole. Hosts write it without a lease, so a write may lose to another's. */
+final class CalendarRow {
+    private final History history;
+    private Row row;
+
+    /** The history is that of {@code kind/job}, and the row is null if there is none yet. */
+    CalendarRow(History history, Row row) {
+        this.history = history;
+        this.row = row;
+    }
+
+    JsonNode get(String key) {
+        return content().path(key);
+    }
+
+    /** The calendar whose first call was accepted, or null. Only its names have a meaning. */
+    Calendar accepted() {
+        return !get("every").isTextual() ? null : new Calendar(
+                Calendar.Unit.valueOf(get("every").asText().toUpperCase(Locale.ROOT)), get("first").asText(), "UTC",
+                Duration.ZERO);
+    }
+
+    void change(Consumer<ObjectNode> change) {
+        ObjectNode content = content();
+        change.accept(content);
+        Row next = (row != null ? row : Row.of(0, 0, State.CALENDAR)).next(State.CALENDAR, content.toString());
+        history.writeUnleased(row, next);
+        row = history.readPeriod();
+    }
+
+    private ObjectNode content() {
+        return Note.parse(row == null ? null : row.position());
+    }
+}

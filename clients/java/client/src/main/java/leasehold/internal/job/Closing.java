@@ -1,0 +1,93 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import leasehold.BasisChangedException;
+import leasehold.Lease;
+import leasehold.internal.job.Decision.Action;
+import leasehold.internal.job.Decision.Fact;
+
+/** The transaction that makes a period complete, if its output is there and its checks pass. Its rows are frozen. */
+record Closing(History history, Lease lease, Declared declared, PeriodRecord record, Findings findings,
+        Digested basis) {
+    /** The name is null if it has none. */
+    record Check(String name, Callable<Boolean> test) {}
+
+    private static final class Rollback extends RuntimeException {}
+
+    /** The period is complete if this returns FINISH. */
+    Decision decide(Map<String, Long> latest, List<Check> checks) {
+        Row[] complete = {null};
+        try {
+            Chunks.transact(history, lease, (open, scope) -> {
+                Map<String, Long> counts = inspect(open.connection(), latest);
+                for (int i = 0; i < checks.size() && mayFinish(); i++) {
+                    findings.note(Fact.REFUTED, findFailure(checks.get(i)));
+                }
+                if (!mayFinish()) {
+                    throw new Rollback();
+                }
+                open.flush();
+                Plan plan = record.plan().with("rows", counts)
+                        .with("watched", basis.toCompareLater(record.period.basis()));
+                complete[0] = history.replace(open.connection(), History.PERIOD, record.period,
+                        record.period.next(State.Whole.COMPLETE, plan.text()));
+                scope.mustCompare = true;
+            });
+            record.period = complete[0];
+        } catch (Rollback refused) {
+            if (findings.facts.contains(Fact.REFUTED)) {
+                compareBasis();
+            }
+        }
+        return Decision.atEnd(findings.facts);
+    }
+
+    private boolean mayFinish() {
+        return Decision.atEnd(findings.facts).is(Action.FINISH);
+    }
+
+    private Map<String, Long> inspect(Connection connection, Map<String, Long> latest) throws SQLException {
+        Map<String, Long> counts = declared.output().count(connection);
+        Note noted = record.sumNotes();
+        findings.noteCounts(new Note(noted.wrote() && !noted.hasRows(), latest), counts);
+        String first = counts.keySet().stream().findFirst().orElse(null);
+        if (first != null && counts.get(first) == 0 && !declared.allowsEmpty()) {
+            findings.note(Fact.EMPTY, "it ended without a row in " + first + "; if that is right, set allowEmpty or "
+                    + "close the period");
+        }
+        if (declared.after() != null) {
+            Row earlier = history.table().read(connection, declared.afterRun()).get(History.PERIOD);
+            if (!basis.afterDigest.equals(Readiness.of(declared.after(), earlier).afterDigest())) {
+                findings.note(Fact.UNREADY, "the job " + declared.after() + " has started this period over");
+            }
+        }
+        return counts;
+    }
+
+    private static String findFailure(Check check) throws Exception {
+        String failure = (check.name == null ? "its check" : "its check '" + check.name + "'") + " failed";
+        try {
+            return check.test.call() ? null : failure;
+        } catch (AssertionError error) {
+            return error.getMessage() == null ? failure : failure + ": " + error.getMessage();
+        }
+    }
+
+    /** A check that has read other rows than the chunks did says nothing about them. Only a write compares. */
+    private void compareBasis() {
+        Row same = record.period.next(State.Whole.WORKING);
+        try {
+            Chunks.transact(history, lease, (open, scope) -> {
+                history.replace(open.connection(), History.PERIOD, record.period, same);
+                scope.mustCompare = true;
+            });
+            record.period = same;
+        } catch (BasisChangedException changed) {
+            findings.note(Fact.CHANGED, "what it reads changed before its check");
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package leasehold.internal.job;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import leasehold.internal.attempt.Checks.Source;
+
+/**
+ * An attempt's basis, in the form of the period's row: a digest of the guarded rows, one of each watched query, and one
+ * of the earlier job. The version follows as a word, so that a client without plans never continues the period.
+ */
+final class Digested {
+    /** In the plan's {@code watched}, the key of the earlier job's digest. */
+    static final String AFTER = "after";
+
+    private final List<Source> sources;
+    private final Declared declared;
+    /** Null unless the job follows another. */
+    final String afterDigest;
+
+    Digested(List<Source> basis, Declared declared, String afterDigest) {
+        this.declared = declared;
+        this.afterDigest = afterDigest;
+        sources = new ArrayList<>(basis);
+        if (declared.after() != null) {
+            sources.add(new Source("the period of the job " + declared.after(), Objects.toString(afterDigest, "")));
+        }
+    }
+
+    String text() {
+        return sources.stream().map(Source::digest).collect(Collectors.joining(" "))
+                + (declared.version() > 0 ? " v" + declared.version() : "");
+    }
+
+    /** Names what differs from the stored basis. Null if nothing does. */
+    String findChange(String stored) {
+        List<String> old = digestsIn(stored);
+        String names = old.size() != sources.size() ? "the list of what it reads"
+                : IntStream.range(0, old.size()).filter(i -> !old.get(i).equals(sources.get(i).digest()))
+                        .mapToObj(i -> sources.get(i).name()).collect(Collectors.joining(" and "));
+        return names.isEmpty() ? null : names + " changed";
+    }
+
+    boolean followsSamePeriod(String stored) {
+        return declared.after() == null || digestsIn(stored).contains(afterDigest);
+    }
+
+    /** The digests that the output was computed from, and that a calendar job compares again after the finish. */
+    Map<String, String> toCompareLater(String stored) {
+        List<String> old = digestsIn(stored);
+        Map<String, String> digests = new HashMap<>();
+        if (declared.hasCalendar() && old.size() == sources.size()) {
+            List<String> keys = declared.watchKeys().get();
+            IntStream.range(0, keys.size()).filter(i -> keys.get(i) != null)
+                    .forEach(i -> digests.put(keys.get(i), old.get(i + 1)));
+            if (afterDigest != null) {
+                digests.put(AFTER, afterDigest);
+            }
+        }
+        return digests;
+    }
+
+    private static List<String> digestsIn(String stored) {
+        return Stream.of(Objects.toString(stored, "").split(" ")).filter(word -> !word.startsWith("v")).toList();
+    }
+}

@@ -1,0 +1,91 @@
+package leasehold.internal.job;
+
+import java.util.EnumMap;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import leasehold.internal.job.Decision.Cause;
+import leasehold.internal.job.Decision.Fact;
+
+/** The facts that an attempt has found for {@link Decision}, and the words for them. Not thread-safe. */
+final class Findings {
+    final Set<Fact> facts = EnumSet.noneOf(Fact.class);
+    private final Map<Fact, String> details = new EnumMap<>(Fact.class);
+    private final int version;
+    private int storedVersion;
+
+    Findings(PeriodRecord record, Declared declared) {
+        version = declared.version();
+        storedVersion = record.plan().version();
+        facts.addAll(record.facts(version));
+        if (declared.output().isDeclared() && declared.after() == null) {
+            facts.add(Fact.BUILT_IN);
+        }
+    }
+
+    /** Adds the fact unless the detail is null. */
+    void note(Fact fact, String detail) {
+        if (detail != null) {
+            facts.add(fact);
+            details.put(fact, detail);
+        }
+    }
+
+    /** Compares the output's present counts with what the record expects. */
+    void noteCounts(Note expected, Map<String, Long> counts) {
+        note(Fact.ROWS, describeRows(counts));
+        note(Fact.GONE, Counts.findLoss(expected.rows(), counts));
+        facts.remove(Fact.UNSEEN);
+        if (!counts.isEmpty() && expected.wrote() && !expected.hasRows() && describeRows(counts) == null) {
+            note(Fact.UNSEEN, "its chunks have changed rows, but its output " + String.join(", ", counts.keySet())
+                    + " has none of this period; the declared output may be wrong");
+        }
+    }
+
+    /** Names the first table that has any. Null if none has. */
+    static String describeRows(Map<String, Long> counts) {
+        return counts.keySet().stream().filter(entry -> counts.get(entry) > 0).findFirst()
+                .map(entry -> "its output " + entry + " has " + counts.get(entry) + " rows of this period")
+                .orElse(null);
+    }
+
+    /** There is work that no committed chunk has compared with the basis. */
+    void noteMoreWork() {
+        if (facts.remove(Fact.ALL)) {
+            facts.add(Fact.SOME);
+        }
+    }
+
+    void noteFunction() {
+        facts.remove(Fact.BUILT_IN);
+        facts.add(Fact.FUNCTION);
+    }
+
+    boolean canDiscard() {
+        return facts.contains(Fact.FUNCTION) || facts.contains(Fact.BUILT_IN);
+    }
+
+    /** The record has been reset. */
+    void forgetRecord() {
+        facts.retainAll(Set.of(Fact.FUNCTION, Fact.BUILT_IN));
+        storedVersion = version;
+    }
+
+    String explain(Cause cause) {
+        return switch (cause) {
+            case NONE -> "";
+            case UNREADY -> details.get(Fact.UNREADY);
+            case SUPERSEDED -> "version " + storedVersion + " has begun it, and this host has version " + version;
+            case EMPTY -> details.get(Fact.EMPTY);
+            case FOREIGN -> details.get(Fact.ROWS) + ", which the job did not write";
+            case MIXED -> "an earlier attempt has left output that cannot be continued";
+            case UNTRUSTED -> "it committed writes that its position does not show";
+            case GONE -> details.get(Fact.GONE);
+            case VERSION -> "its version changed from " + storedVersion + " to " + version;
+            case STEPS -> details.get(Fact.STEPS);
+            case BASIS -> details.get(facts.contains(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
+            case UNSEEN -> details.get(Fact.UNSEEN);
+            case CHECK -> details.get(Fact.REFUTED);
+        };
+    }
+}

@@ -1,0 +1,104 @@
+package leasehold.internal.job;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import javax.sql.DataSource;
+import leasehold.internal.basis.Digests;
+import leasehold.internal.basis.Query;
+import leasehold.internal.basis.Watch;
+import leasehold.internal.link.Link;
+
+/**
+ * Compares what a calendar job's latest finished periods have read with what is there now, and reports a difference.
+ *
+ * @param history that of {@code kind/job}
+ * @param after the job that it follows, or null
+ */
+public record LateChanges(History history, String after, Watches watches, Reporter reporter) {
+    public record Watches(DataSource database, Function<Span, List<Query>> of) {
+        /** Null for a query that the following period has too: that reads current rows, which are meant to change. */
+        public List<String> keysOf(Span period, Span following) {
+            List<String> shared = of.apply(following).stream().map(LateChanges::keyOf).toList();
+            return of.apply(period).stream().map(LateChanges::keyOf).map(key -> shared.contains(key) ? null : key)
+                    .toList();
+        }
+    }
+
+    private static final long FREE_MS = 100; // a longer comparison is followed by a pause
+    private static final long PAUSE_FACTOR = 100;
+
+    /** A failure only warns, because the call has done what it owes. */
+    void compare(List<Span> finished, CalendarRow jobRow, Instant now) {
+        if (finished.isEmpty() || now.getEpochSecond() < jobRow.get("compare_at").asLong()) {
+            return;
+        }
+        long began = Link.now();
+        try {
+            List<String> runs = new ArrayList<>(finished.stream().map(this::runOf).toList());
+            runs.addAll(after == null ? List.of() : finished.stream().map(this::afterRunOf).toList());
+            Map<String, Row> rows = new HashMap<>();
+            history.transact(null, open -> rows.putAll(history.table().readPeriods(open.connection(), runs)));
+            finished.forEach(period -> compare(period, rows.get(runOf(period)), rows.get(afterRunOf(period))));
+            long ms = Link.now() - began;
+            if (ms > FREE_MS) {
+                jobRow.change(row -> row.put("compare_at", now.plusMillis(PAUSE_FACTOR * ms).getEpochSecond()));
+            }
+        } catch (RuntimeException error) {
+            Link.LOG.warn("{} cannot look for late changes to its finished periods: {}", history.run(),
+                    error.toString());
+        }
+    }
+
+    private void compare(Span period, Row row, Row earlierJob) {
+        Plan plan = Plan.of(row);
+        if (plan.watched().isEmpty() || !row.is(State.Whole.FINISHED)) {
+            return;
+        }
+        ObjectNode digests = plan.watched().deepCopy();
+        List<String> changed = new ArrayList<>();
+        for (Query query : watches.of.apply(period)) {
+            var watch = new Watch(query, watches.database, null, false);
+            if (digests.has(keyOf(query)) && replace(digests, keyOf(query), watch.digestNow())) {
+                changed.add("the result of " + watch);
+            }
+        }
+        String redone = after == null ? null : Readiness.of(after, earlierJob).afterDigest();
+        if (redone != null && digests.has(Digested.AFTER) && replace(digests, Digested.AFTER, redone)) {
+            changed.add("the period of the job " + after);
+        }
+        if (!changed.isEmpty()) {
+            String reason = String.join(" and ", changed) + " changed after the period had finished";
+            Link.LOG.warn("{}: {}", runOf(period), reason);
+            reporter.report(period.name(), Reporter.Code.CHANGED, reason);
+            // Each change is reported once, so that an operator's dismissal lasts.
+            history.of(runOf(period)).writeUnleased(row,
+                    row.next(State.Whole.FINISHED, plan.with("watched", digests).text()));
+        }
+    }
+
+    /** Whether it was another. */
+    private static boolean replace(ObjectNode digests, String key, String digest) {
+        JsonNode before = digests.get(key);
+        digests.put(key, digest);
+        return !before.asText().equals(digest);
+    }
+
+    private static String keyOf(Query query) {
+        return Digests.hash(query.sql() + "\n" + Arrays.deepToString(query.parameters()));
+    }
+
+    private String runOf(Span period) {
+        return history.run() + "/" + period.name();
+    }
+
+    private String afterRunOf(Span period) {
+        return history.run().substring(0, history.run().lastIndexOf('/') + 1) + after + "/" + period.name();
+    }
+}

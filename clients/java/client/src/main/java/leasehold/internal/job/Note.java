@@ -1,0 +1,53 @@
+package leasehold.internal.job;
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.HashMap;
+import java.util.Map;
+import leasehold.internal.link.Wire;
+
+/**
+ * What a part's row says about declared output.
+ *
+ * @param wrote whether its chunks have changed any row
+ * @param rows the period's rows in each table, when the part last counted them
+ */
+record Note(boolean wrote, Map<String, Long> rows) {
+    /** A part that committed without a note, as before the output was declared, may have written. */
+    static Note of(Row part) {
+        JsonNode stored = parse(part == null ? null : part.basis());
+        return new Note(stored.path("wrote").asBoolean(part != null && part.commits() > 0),
+                countsIn(stored.path("rows")));
+    }
+
+    /** Empty unless the text is a JSON object. */
+    static ObjectNode parse(String text) {
+        try {
+            return text != null && Wire.JSON.readTree(text) instanceof ObjectNode object ? object : Wire.object();
+        } catch (JsonProcessingException other) {
+            return Wire.object();
+        }
+    }
+
+    static Map<String, Long> countsIn(JsonNode object) {
+        Map<String, Long> counts = new HashMap<>();
+        object.fieldNames().forEachRemaining(entry -> counts.put(entry, object.get(entry).asLong()));
+        return counts;
+    }
+
+    boolean hasRows() {
+        return rows.values().stream().anyMatch(count -> count > 0);
+    }
+
+    /** With the higher count of each table. */
+    Note merge(Note other) {
+        Map<String, Long> highest = new HashMap<>(rows);
+        other.rows.forEach((entry, count) -> highest.merge(entry, count, Math::max));
+        return new Note(wrote || other.wrote, highest);
+    }
+
+    String text() {
+        return Wire.object().put("wrote", wrote).set("rows", Wire.JSON.valueToTree(rows)).toString();
+    }
+}

@@ -1,0 +1,100 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Types;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Interceptor;
+
+/**
+ * The statements on the tables that a job declares as its output, for the rows of one period.
+ *
+ * @param entries each is {@code [schema.]table.column}, optionally followed by {@code WHERE condition}
+ */
+public record Output(List<String> entries, String period) {
+    private static final Pattern NAME = Pattern.compile("[\\p{L}_][\\p{L}\\p{N}_$]*|\"[^\"`]+\"|`[^\"`]+`");
+    private static final Pattern ENTRY =
+            Pattern.compile("(?is)((?:(?:%1$s)\\.){1,2}(?:%1$s))(?:\\s+WHERE\\s+(\\S.*))?".formatted(NAME));
+    private static final Map<Dialect, String> CHANGES = Map.of(
+            Dialect.POSTGRESQL,
+            "SELECT '', coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_xact_user_tables",
+            Dialect.MYSQL,
+            "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')");
+
+    public static String checkEntry(String entry) {
+        match(entry);
+        return entry;
+    }
+
+    boolean isDeclared() {
+        return !entries.isEmpty();
+    }
+
+    /** By entry, in the declared order. */
+    Map<String, Long> count(Connection connection) throws SQLException {
+        Map<String, Long> counts = new LinkedHashMap<>();
+        for (String entry : entries) {
+            counts.put(entry, execute(connection, "SELECT count(*)", entry));
+        }
+        return counts;
+    }
+
+    /** The last entry first, because it may refer to the earlier ones. */
+    void delete(Connection connection) throws SQLException {
+        for (int i = entries.size() - 1; i >= 0; i--) {
+            execute(connection, "DELETE", entries.get(i));
+        }
+    }
+
+    /** A number that grows when the session changes a row of any table. Null if the server has none. */
+    static Long countChanges(Connection connection) throws SQLException {
+        String query = CHANGES.get(Dialect.of(connection));
+        return query == null ? null
+                : Dialect.query(connection, query).stream().mapToLong(row -> Long.parseLong(row.get(1))).sum();
+    }
+
+    private long execute(Connection connection, String verb, String entry) throws SQLException {
+        Dialect dialect = Dialect.of(connection);
+        return Interceptor.exempt(() -> {
+            try (PreparedStatement statement = connection.prepareStatement(verb + rowsOf(entry, dialect))) {
+                // Without a type, PostgreSQL converts the name to the column's.
+                statement.setObject(1, period, dialect == Dialect.POSTGRESQL ? Types.OTHER : Types.VARCHAR);
+                ResultSet result = statement.execute() ? statement.getResultSet() : null;
+                long count = result != null && result.next() ? result.getLong(1) : 0;
+                if (dialect == Dialect.MYSQL && statement.getWarnings() != null) { // it has compared something else
+                    throw statement.getWarnings();
+                }
+                return count;
+            } catch (SQLException error) {
+                throw new SQLException("cannot use the output \"" + entry + "\" for the period " + period + ": "
+                        + error.getMessage(), error.getSQLState(), error);
+            }
+        });
+    }
+
+    private static String rowsOf(String entry, Dialect dialect) {
+        Matcher parts = match(entry);
+        String quote = dialect == Dialect.MYSQL ? "`" : "\"";
+        List<String> names = NAME.matcher(parts.group(1)).results().map(MatchResult::group)
+                .map(name -> name.replaceAll("[\"`]", quote)).toList();
+        return " FROM " + String.join(".", names.subList(0, names.size() - 1)) + " WHERE " + String.join(".", names)
+                + " = ?" + (parts.group(2) == null ? "" : " AND (" + parts.group(2) + "\n)");
+    }
+
+    private static Matcher match(String entry) {
+        Matcher parts = ENTRY.matcher(entry);
+        if (!parts.matches()) {
+            throw new IllegalArgumentException("invalid output \"" + entry + "\": name a table and its period column, "
+                    + "such as payout.period, optionally followed by WHERE and a condition");
+        }
+        return parts;
+    }
+}

@@ -1,0 +1,103 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.EnumSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.Collectors;
+import leasehold.internal.job.Decision.Fact;
+import leasehold.internal.link.Wire;
+
+/** A period's rows in leasehold_job, as an attempt has read or written them. One thread at a time changes its row. */
+final class PeriodRecord {
+    static final int PROGRESS_CHARACTERS = 200;
+
+    final Map<String, Row> parts;
+    /** Null if the period has no record. */
+    volatile Row period;
+    private final History history;
+
+    PeriodRecord(History history, Map<String, Row> rows) {
+        this.history = history;
+        parts = new ConcurrentSkipListMap<>(rows);
+        period = parts.remove(History.PERIOD);
+    }
+
+    boolean is(State.Whole state) {
+        return period != null && period.is(state);
+    }
+
+    Plan plan() {
+        return Plan.of(period);
+    }
+
+    /** Those that need nothing but the record, and the code's version. */
+    Set<Fact> facts(int version) {
+        Set<Fact> facts = EnumSet.noneOf(Fact.class);
+        Map.of(State.Whole.MUST_START_OVER, Fact.MIXED, State.Whole.COMPLETE, Fact.COMPLETE, State.Whole.FINISHED,
+                Fact.FINISHED).forEach((state, fact) -> facts.addAll(is(state) ? Set.of(fact) : Set.of()));
+        if (hasOutput()) {
+            boolean isUntrusted = parts.values().stream().anyMatch(Row::isUntrusted);
+            facts.add(isUntrusted ? Fact.UNTRUSTED : areAllDone() ? Fact.ALL : Fact.SOME);
+        }
+        if (version != plan().version()) {
+            facts.add(version > plan().version() ? Fact.NEWER : Fact.OLDER);
+        }
+        return facts;
+    }
+
+    boolean hasOutput() {
+        return parts.values().stream().anyMatch(row -> row.commits() > 0);
+    }
+
+    /** The last chunk of each part has compared the basis, so all were computed from the same one. */
+    boolean areAllDone() {
+        return parts.values().stream().allMatch(row -> row.is(State.Part.DONE));
+    }
+
+    /** Whether any part has written, and the highest counts. */
+    Note sumNotes() {
+        return parts.values().stream().map(Note::of).reduce(new Note(false, Map.of()), Note::merge);
+    }
+
+    void update(Row next) {
+        history.transact(null, open -> history.replace(open.connection(), History.PERIOD, period, next));
+        period = next;
+    }
+
+    /** From now on, changing the basis back does not let the output be continued. */
+    void spoil() {
+        if (!is(State.Whole.MUST_START_OVER)) {
+            update(period.next(State.Whole.MUST_START_OVER));
+        }
+    }
+
+    /** Writes a period without chunks. Pass the result to {@link #forget} after the commit. */
+    Row reset(Connection connection, Declared declared, String basis) throws SQLException {
+        String fences = Long.toString(period.fence());
+        String plan = Plan.of(null).declaring(declared, fences).text();
+        Row next = history.replace(connection, History.PERIOD, period,
+                period.next(State.Whole.WORKING, plan).over(basis, fences));
+        for (String part : parts.keySet()) {
+            history.table().delete(connection, history.run(), part);
+        }
+        return next;
+    }
+
+    void forget(Row reset) {
+        period = reset;
+        parts.clear();
+    }
+
+    String describe() {
+        String text = parts.entrySet().stream().filter(part -> !part.getValue().is(State.Part.TORN)).map(part -> {
+            Row row = part.getValue();
+            return (parts.size() == 1 ? "" : part.getKey() + ": ") + (row.hasEnded() ? "done" : row.commits()
+                    + (row.commits() == 1 ? " chunk" : " chunks")
+                    + (row.position() == null ? "" : ", at " + row.position()));
+        }).collect(Collectors.joining("; "));
+        return Wire.reason(text.isEmpty() ? "0 chunks" : text, PROGRESS_CHARACTERS);
+    }
+}

@@ -1,0 +1,34 @@
+package leasehold.internal.job;
+
+import leasehold.internal.basis.Digests;
+
+/**
+ * Whether a period has what it needs from outside.
+ *
+ * @param obstacle why it must wait, or null
+ * @param afterDigest stands for the finished period of the job that it follows; null if there is none
+ */
+record Readiness(String obstacle, String afterDigest) {
+    static final Readiness READY = new Readiness(null, null);
+
+    /** Calls the user's function, outside any transaction of the job. */
+    static Readiness find(History history, Declared declared) {
+        Readiness earlier = ofEarlierJob(history, declared);
+        return earlier.obstacle != null || declared.ready() == null || declared.ready().getAsBoolean() ? earlier
+                : new Readiness("its readiness function says no", earlier.afterDigest);
+    }
+
+    static Readiness ofEarlierJob(History history, Declared declared) {
+        return declared.after() == null ? READY : of(declared.after(), history.of(declared.afterRun()).readPeriod());
+    }
+
+    /** The row is that of the other job's period, or null. */
+    static Readiness of(String job, Row row) {
+        if (row != null && row.is(State.Whole.FINISHED)) {
+            return new Readiness(null, Digests.hash("after " + row.fence()));
+        }
+        return new Readiness(row != null && row.is(State.Whole.CLOSED)
+                ? "an operator has closed this period of the job " + job + ", so close this one too"
+                : "the job " + job + " has not finished this period", null);
+    }
+}

@@ -1,0 +1,77 @@
+package leasehold.internal.job;
+
+import java.util.Map;
+import leasehold.BasisChangedException;
+import leasehold.CheckFailedException;
+import leasehold.JobPeriod;
+import leasehold.Lease;
+import leasehold.LeaseException;
+import leasehold.NotCommittedException;
+import leasehold.internal.attempt.Attempt;
+
+/** A part in another process than the holder's. It reads no watched query, and has the rest from the period's plan. */
+public final class RemotePart implements Chunks.Owner {
+    private final History history;
+    private final Lease lease;
+    private final Stopping stopping;
+    private final Map<String, Row> rows;
+    private final Plan plan;
+    private final String period;
+    private boolean isSpoiled;
+
+    public RemotePart(History history, Lease lease, Stopping stopping, String period) {
+        this.history = history;
+        this.lease = lease;
+        this.stopping = stopping;
+        this.period = period;
+        rows = history.read();
+        plan = Plan.of(rows.get(History.PERIOD));
+    }
+
+    public <P> void run(Attempt attempt, String part, P start, JobPeriod.Chunk<P> work) {
+        attempt.pacing = new JobCommits(false, () -> { });
+        Row first = rows.get(part);
+        if (first == null || first.fence() != lease.fence()) {
+            throw history.lost(lease.fence());
+        }
+        var counts = new Counts(plan.output(period),
+                loss -> spoil(new BasisChangedException(lease + " cannot commit: " + loss, null)));
+        if (counts.output.isDeclared()) {
+            history.transact(null, open -> counts.latest = counts.output.count(open.connection()));
+        }
+        var chunks = new Chunks<>(history, lease, this, part, start, work);
+        try {
+            chunks.run(first, counts.new Part(first), State.Part.ENDED_ELSEWHERE);
+        } catch (RuntimeException error) {
+            if (isSpoiled) { // only the holder writes the period's row
+                chunks.recordTear(error);
+            }
+            throw error;
+        }
+    }
+
+    @Override
+    public Span span() {
+        return plan.span(period);
+    }
+
+    @Override
+    public void beforeChunk() {
+        if (stopping.isRequested()) {
+            throw new NotCommittedException(lease + " stops, because the application is shutting down", null);
+        }
+    }
+
+    @Override
+    public void committed(String part, Row row) {}
+
+    @Override
+    public LeaseException refuteCycle(String reason) {
+        return spoil(new CheckFailedException(lease + " cannot commit: " + reason));
+    }
+
+    private LeaseException spoil(LeaseException error) {
+        isSpoiled = true;
+        return error;
+    }
+}

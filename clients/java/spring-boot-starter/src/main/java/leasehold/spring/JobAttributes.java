@@ -1,0 +1,120 @@
+package leasehold.spring;
+
+import java.lang.reflect.Method;
+import java.time.Clock;
+import java.util.List;
+import java.util.function.Function;
+import java.util.stream.Stream;
+import leasehold.CalendarPeriod;
+import leasehold.JobCalendar;
+import leasehold.JobCall;
+import leasehold.Leasehold;
+import leasehold.internal.basis.Query;
+import leasehold.internal.job.Output;
+import leasehold.internal.link.Wire;
+import org.aopalliance.intercept.MethodInvocation;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+
+/** Turns the attributes of a {@link LeasedJob} method into the options of its job. */
+final class JobAttributes {
+    private static final String ANNOTATION = "@LeasedJob";
+
+    private final ConfigurableListableBeanFactory beans;
+    private final Method method;
+    private final LeasedJob job;
+
+    JobAttributes(ConfigurableListableBeanFactory beans, Method method) {
+        this.beans = beans;
+        this.method = method;
+        job = AnnotatedElementUtils.findMergedAnnotation(method, LeasedJob.class);
+    }
+
+    boolean hasPlan() {
+        return hasCalendar() || job.output().length > 0 || job.version() > 0 || !(job.after() + job.ready()).isEmpty();
+    }
+
+    /** At start-up. An expression can be checked only in a call. */
+    void checkConstants() {
+        try {
+            boolean hasTerms = !(job.first() + job.zone() + job.delay() + job.lateAfter()).isEmpty()
+                    || job.catchUp() != -1;
+            if (hasCalendar() ? job.every().length > 1 || !job.period().isEmpty()
+                    : job.period().isEmpty() || hasTerms) {
+                throw new IllegalArgumentException("give it either a calendar, with one every, first and zone, or a "
+                        + "period");
+            }
+            if (hasCalendar() && !isExpression(job.first()) && !isExpression(job.zone())) {
+                calendar(new Attributes(beans, ANNOTATION, method, null, new Object[0]))
+                        .requireNear(beans.getBeanProvider(Clock.class).getIfUnique(Clock::systemUTC).instant());
+            }
+            Stream.of(job.output()).map(beans::resolveEmbeddedValue).forEach(Output::checkEntry);
+            Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
+            if (!job.ready().isEmpty() && !isExpression(job.ready())) {
+                toBoolean(beans.resolveEmbeddedValue(job.ready()));
+            }
+        } catch (IllegalArgumentException error) {
+            throw new IllegalStateException("invalid " + ANNOTATION + " on " + method + ": " + error.getMessage(),
+                    error);
+        }
+    }
+
+    JobCall describe(MethodInvocation call) {
+        var attributes = new Attributes(beans, ANNOTATION, method, call);
+        Function<CalendarPeriod, Attributes> of = period -> new Attributes(beans, ANNOTATION, method, call)
+                .offer("period", period.name()).offer("start", period.start()).offer("end", period.end());
+        Leasehold client = beans.getBean(Leasehold.class);
+        String name = attributes.evaluate(job.name()).toString();
+        JobCall options = hasCalendar() ? client.job(name, calendar(attributes))
+                : client.job(name, attributes.evaluate(job.period()).toString());
+        options.application(new ApplicationBeans(beans, true, beans.resolveEmbeddedValue(job.transactionManager())))
+                .kind(beans.resolveEmbeddedValue(job.kind())).reads(period -> of.apply(period).names(job.reads()))
+                .waitUpTo(attributes.duration(job.waitUpTo())).ttl(attributes.duration(job.ttl()))
+                .timeout(attributes.duration(job.timeout())).version(job.version());
+        Stream.of(job.watch()).forEach(query -> options.watch(period -> toQuery(of.apply(period), query)));
+        Stream.of(job.output()).map(beans::resolveEmbeddedValue).forEach(options::output);
+        if (job.allowEmpty()) {
+            options.allowEmpty();
+        }
+        if (!job.ready().isEmpty()) {
+            options.readyWhen(period -> toBoolean(of.apply(period).evaluate(job.ready())));
+        }
+        if (!job.after().isEmpty()) {
+            options.after(attributes.evaluate(job.after()).toString());
+        }
+        if (!job.database().isEmpty()) {
+            options.database(attributes.database(job.database()));
+        }
+        return job.expectEvery().isEmpty() ? options : options.expectEvery(attributes.duration(job.expectEvery()));
+    }
+
+    private boolean hasCalendar() {
+        return job.every().length > 0;
+    }
+
+    private boolean isExpression(String attribute) {
+        return beans.resolveEmbeddedValue(attribute).contains("#{");
+    }
+
+    private JobCalendar calendar(Attributes attributes) {
+        JobCalendar calendar = JobCalendar.of(job.every()[0], attributes.evaluate(job.first()).toString(),
+                attributes.evaluate(job.zone()).toString());
+        calendar = job.delay().isEmpty() ? calendar : calendar.delay(attributes.duration(job.delay()));
+        calendar = job.lateAfter().isEmpty() ? calendar : calendar.lateAfter(attributes.duration(job.lateAfter()));
+        return job.catchUp() == -1 ? calendar : calendar.catchUp(job.catchUp());
+    }
+
+    private static Query toQuery(Attributes attributes, String template) {
+        Query[] query = {null};
+        attributes.watch(template, (sql, parameters) -> query[0] = new Query(sql, parameters));
+        return query[0];
+    }
+
+    private static boolean toBoolean(Object ready) {
+        if (!List.of("true", "false").contains(ready.toString())) {
+            throw new IllegalArgumentException("ready must give true or false, as #{@imports.isDone(#period)} would, "
+                    + "but it gives \"" + ready + "\"");
+        }
+        return Boolean.parseBoolean(ready.toString());
+    }
+}
