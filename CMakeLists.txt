@@ -75,6 +75,7 @@ add_subdirectory(worker/program)
 add_subdirectory(worker/daemon)
 add_subdirectory(worker/royalty)
 add_subdirectory(coordinator)
+add_custom_target(programs DEPENDS leasectl lease-coordinator lease-worker lease-royalty)
 
 # Pages for man(1), which the programs write themselves from the tables that they work by.
 include(GNUInstallDirs)

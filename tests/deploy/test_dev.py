@@ -129,6 +129,18 @@ def test_missing_packages__are_named_in_one_line_to_who_is_not_root(tmp_path):
     assert said.returncode == 69 and "no-such-package" in said.stderr
 
 
+@pytest.mark.parametrize("command", ["demo", "up"])
+def test_running_the_system__needs_no_package_of_the_tests(tmp_path, command):
+    shutil.copy(ROOT / "dev", tmp_path)
+    environment = stand_ins(tmp_path, dpkg_query="exit 1", apt_get="exit 1", id="echo 1000", sudo="exit 1")
+    for name in ("bash", "dirname", "readlink"):      # no other program, so that none stands in for its package
+        (tmp_path / "programs" / name).symlink_to(shutil.which(name))
+    said = subprocess.run([tmp_path / "dev", command], env=environment | {"PATH": str(tmp_path / "programs")}, capture_output=True, text=True, timeout=60)
+    named = set(said.stdout.split())
+    assert said.returncode == 69 and {"maven", "librdkafka-dev"} <= named
+    assert not named & {"prometheus", "spin", "zsh", "fish", "libcmocka-dev", "python3-pytest", "g++"}
+
+
 def test_without_dpkg__the_tools_themselves_are_looked_for(tmp_path):
     shutil.copy(ROOT / "dev", tmp_path)
     folder = tmp_path / "bin"
