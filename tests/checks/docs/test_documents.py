@@ -12,7 +12,16 @@ def text_of(*path):
 
 
 def sources(*folders, suffixes=(".c", ".h", ".py", ".sql")):
-    return [path for folder in folders for path in sorted((ROOT / folder).rglob("*")) if path.suffix in suffixes]
+    found = {folder: [path for path in sorted((ROOT / folder).rglob("*")) if path.suffix in suffixes] for folder in folders}
+    assert all(found.values()), f"a folder has no sources: {folders}"
+    return [path for paths in found.values() for path in paths]
+
+
+def find_some(pattern, text):
+    """A check of each match would pass if there were none."""
+    found = re.findall(pattern, text, re.M)
+    assert found, f"{pattern} matches nothing in {text[:200]!r}"
+    return found
 
 
 def facts_in(path):
@@ -20,15 +29,15 @@ def facts_in(path):
 
 
 def test_every_fact_that_a_test_names_is_explained():
-    explained = {int(number) for number in re.findall(r"^\| F([0-9]+) \|", text_of("tests", "README.md"), re.M)}
+    explained = {int(number) for number in find_some(r"^\| F([0-9]+) \|", text_of("tests", "README.md"))}
     named = {number: path.name for path in sources("tests") if path != pathlib.Path(__file__).resolve() for number in facts_in(path)}
     assert len(named) > 10
     assert {number: name for number, name in named.items() if number not in explained} == {}
 
 
 def test_every_fact_that_is_explained_is_named_by_the_tests_it_lists():
-    for number, files in re.findall(r"^\| F([0-9]+) \| .* \| (.*) \|$", text_of("tests", "README.md"), re.M):
-        for file in re.findall(r"`([a-z/]+/test_[a-z_]+\.(?:py|c))", files):
+    for number, files in find_some(r"^\| F([0-9]+) \|(.*)$", text_of("tests", "README.md")):
+        for file in find_some(r"`([^` ]+\.(?:py|c))[`:]", files):
             assert int(number) in facts_in(ROOT / "tests" / file), f"{file} does not name F{number}"
 
 
@@ -38,9 +47,9 @@ def test_code_says_facts_in_words():
 
 def points_listed():
     """(point, file of tests) for each that CONTRIBUTING.md's table has."""
-    rows = re.findall(r"^\| (`.*`) \| (.*) \|$", text_of("CONTRIBUTING.md").split("## Add a crash point")[1], re.M)
-    return [(point, file) for points, files in rows for point in re.findall(r"`([a-z]+\.[a-z_]+)`", points)
-            for file in re.findall(r"`(test_[a-z_]+\.py)`", files) or [None]]
+    rows = find_some(r"^\| (`.*`) \| (.*) \|$", text_of("CONTRIBUTING.md").split("## Add a crash point")[1])
+    return [(point, file) for points, files in rows for point in find_some(r"`([a-z]+\.[a-z_]+)`", points)
+            for file in find_some(r"`(test_[a-z_]+\.py)`", files)]
 
 
 def test_every_crash_point_is_listed():
