@@ -68,16 +68,23 @@ def test_restored_dump__takes_writes_and_one_command_repairs_it(shop, dumps_guar
     """mysqldump leaves out procedures unless it is given --routines."""
     server = shop.database.server
     names = [shop.database.name, *(["lease_guard"] if dumps_guard else [])]
-    pin = shop.pin().take([1], ttl_ms=0)
+    pin = shop.pin().take([1])
     dump = run_client(server, "mysqldump", "--hex-blob", "--databases", *names)
     assert pin.close() == "unchanged"
     for name in ("lease_guard", "lease_gate"):
         server.query(f"DROP DATABASE {name}")
     load(shop.database, dump)
-    for edit in (EDIT, "INSERT INTO share VALUES (9, 1, 'Cy')", "DELETE FROM line"):
-        shop.sql(edit)
+    edits = (EDIT, "INSERT INTO share VALUES (9, 1, 'Cy')", "DELETE FROM line")
+    if dumps_guard:  # the pin came back with the guard's tables, and holds only its own rows
+        assert [shop.sql.tries(edit) for edit in edits] == [False] * 3
+        assert shop.sql.tries("UPDATE contract SET rate = 60 WHERE id = 2")
+    else:
+        assert all(map(shop.sql.tries, edits))
     assert shop.findings() == ["not_installed"]
     shop.guard()
+    if dumps_guard:
+        assert (shop.sql.tries(EDIT), pin.close()) == (False, "unchanged")
+        assert all(map(shop.sql.tries, edits))
     shop.pin().take([1])
     assert not shop.sql.tries("UPDATE contract SET rate = 50")
 
