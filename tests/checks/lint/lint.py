@@ -135,6 +135,26 @@ def passes(step: Step) -> bool:
     return done.returncode == 0
 
 
+def shared_c_inputs() -> bytes:
+    """What clang-tidy's verdict depends on, besides its command line and the file."""
+    headers = [path for folder in ("common", "coordinator", "worker", "tests") for path in (ROOT / folder).rglob("*.h")]
+    paths = [*sorted(headers), ROOT / ".clang-tidy", ROOT / "build/compile_commands.json"]
+    return hashlib.sha256(run([CLANG_TIDY[0], "--version"]).encode() + b"".join(map(Path.read_bytes, paths))).digest()
+
+
+def passes_or_passed(step: Step, c_inputs: bytes) -> bool:
+    """clang-tidy takes most of the time, so a file that it accepted is not checked again until an input changes."""
+    tool, command = step
+    if tool != "clang-tidy":
+        return passes(step)
+    key = hashlib.sha256(c_inputs + repr(command).encode() + Path(command[-1]).read_bytes()).hexdigest()
+    accepted = ROOT / "build/lint-accepted" / key
+    if not accepted.exists() and passes(step):
+        accepted.parent.mkdir(exist_ok=True)
+        accepted.touch()
+    return accepted.exists()
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("action", choices=("lint", "format"))
@@ -156,8 +176,9 @@ def main() -> int:
     if options.action == "format":
         return 0 if all(map(passes, formatters(files))) else 1
     steps = list(checks(files))
+    c_inputs = shared_c_inputs()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        is_clean = all(list(pool.map(passes, steps)))
+        is_clean = all(list(pool.map(lambda step: passes_or_passed(step, c_inputs), steps)))
     tools = ", ".join(dict(steps)) or "no linter applies"
     print(f"lint: {'clean' if is_clean else 'FAILED'} ({len(files)} files; {tools})")
     return 0 if is_clean else 1

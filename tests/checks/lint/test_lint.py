@@ -34,6 +34,14 @@ def test_every_linter_reports_its_fault(tmp_path):
     assert not missed, done.stdout + done.stderr
 
 
+def test_an_accepted_file_is_checked_again_after_a_change(tmp_path):
+    codes = []
+    for content in ("int main(void) {\n    return 0;\n}\n", FAULTY["null.c"][0], FAULTY["null.c"][0]):
+        (tmp_path / "changed.c").write_text(content)
+        codes.append(run_lint(tmp_path, "lint", "changed.c").returncode)
+    assert codes == [0, 1, 1]
+
+
 def test_format_fixes_layout(tmp_path):
     (tmp_path / "tests").mkdir()
     (tmp_path / "tests/layout.py").write_text("print( 1 )\n")
