@@ -121,8 +121,12 @@ def run(argv, user=None, env=None, cwd=None, limit=600):
     environment = dict(os.environ)
     environment.update(env or {})
     argv = [str(word) for word in argv]
-    done = subprocess.run(prefix + argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          env=environment, cwd=cwd, timeout=limit)
+    try:
+        done = subprocess.run(prefix + argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              env=environment, cwd=cwd, timeout=limit)
+    except subprocess.TimeoutExpired as late:
+        so_far = (late.output or b"").decode("utf-8", "replace")
+        raise RuntimeError(f"{' '.join(argv)} did not end in {limit} s; its output so far:\n{so_far}") from None
     output = done.stdout.decode("utf-8", "replace")
     if done.returncode != 0:
         raise RuntimeError(f"{' '.join(argv)} ended with {done.returncode}:\n{output}")
