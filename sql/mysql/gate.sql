@@ -31,7 +31,7 @@ BEGIN
     SIGNAL SQLSTATE 'LE102' SET MESSAGE_TEXT = 'a newer version of lease_gate is installed';
   END IF;
 END //
-CALL lease_gate.refuse_downgrade(2) //
+CALL lease_gate.refuse_downgrade(3) //
 
 -- Fence 0: nothing was admitted yet, and there is only a floor.
 CREATE TABLE IF NOT EXISTS lease_gate.resource (
@@ -204,24 +204,43 @@ BEGIN
 END //
 
 -- Adds a key to the home's table. UUID() makes a mixed binary log record rows, which a filtered replica applies.
+--
+-- A key that is there, but unknown to `effect`, came with a dump, unless its passage shows that this gate admitted it.
+-- Then an operator has deleted it from `effect` to redo the work, as release 0.3.0 advised, and `duplicate` would skip
+-- that work. Admitting it would be wrong too, because the deletion may have been meant for another home.
 DROP PROCEDURE IF EXISTS lease_gate.keep //
 CREATE PROCEDURE lease_gate.keep(p_home varchar(64), p_resource varbinary(1300), p_effect varbinary(1300), p_fence bigint,
-                                 p_now datetime(6), p_replaced_at datetime(6), OUT o_is_new boolean) SQL SECURITY INVOKER
+                                 p_now datetime(6), p_replaced_at datetime(6), p_is_known boolean,
+                                 OUT o_is_new boolean) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_resource text DEFAULT CONCAT('X''', HEX(p_resource), '''');
   DECLARE v_effect text DEFAULT CONCAT('X''', HEX(p_effect), '''');
+  DECLARE v_own binary(32) DEFAULT UNHEX(SHA2(CONCAT(p_home, '/', p_resource), 256));
+  DECLARE v_fence bigint;
+  DECLARE v_was_deleted boolean;
   DECLARE CONTINUE HANDLER FOR 1062 SET o_is_new = false;
 
   SET o_is_new = true;
   CALL on_keys(p_home, CONCAT('INSERT INTO ^ VALUES (', v_resource, ', ', v_effect, ', IF(UUID() IS NULL, 0, ', p_fence,
                               '), ', QUOTE(p_now), ')'), true);
-  IF NOT o_is_new AND p_replaced_at IS NOT NULL THEN
-    CALL on_keys(p_home, CONCAT('SELECT admitted_at INTO @lease_gate_at FROM ^ WHERE resource = ', v_resource,
-                                ' AND effect = ', v_effect, ' LOCK IN SHARE MODE'), true);
+  IF NOT o_is_new AND (p_replaced_at IS NOT NULL OR NOT p_is_known) THEN
+    CALL on_keys(p_home, CONCAT('SELECT fence, admitted_at INTO @lease_gate_fence, @lease_gate_at FROM ^ WHERE resource = ',
+                                v_resource, ' AND effect = ', v_effect, ' LOCK IN SHARE MODE'), true);
     IF @lease_gate_at < p_replaced_at THEN
       CALL refuse_unknown(
         'all other tables are newer than this key. After a restore, start the run over; else rebuild leasehold_effect and set up again');
+    ELSEIF NOT p_is_known THEN
+      SET v_fence = @lease_gate_fence;
+      SELECT COUNT(*) > 0 INTO v_was_deleted FROM passage WHERE fence = v_fence AND resource = v_own LOCK IN SHARE MODE;
     END IF;
+  END IF;
+  IF v_was_deleted THEN
+    SELECT COUNT(*) = 2 AND MAX(@lease_gate_at < copied_at OR @lease_gate_at < keys_before) IS NOT TRUE
+      INTO v_was_deleted FROM home WHERE name IN ('', p_home) LOCK IN SHARE MODE;
+  END IF;
+  IF v_was_deleted THEN
+    CALL refuse_unknown(
+      'this key was deleted only from lease_gate.effect. If its output is gone, delete it from leasehold_effect too; or start over');
   END IF;
 END //
 
@@ -256,7 +275,7 @@ recording: BEGIN
   END IF;
   SET o_is_new = true;
   IF v_has_keys THEN
-    CALL keep(p_home, p_resource, p_effect, p_fence, v_now, p_replaced_at, o_is_new);
+    CALL keep(p_home, p_resource, p_effect, p_fence, v_now, p_replaced_at, v_known_at IS NOT NULL, o_is_new);
   END IF;
   IF o_is_new AND v_known_at IS NOT NULL THEN
     IF v_has_keys THEN
@@ -443,7 +462,7 @@ BEGIN
 END //
 
 -- Deletes what concerns only refused fences: of one home, or with NULL of all. A home's row stays while it has effects,
--- because it tells whose they are. A passage only chooses the lock, so any home's may go. EXISTS could become a scan,
+-- because it tells whose they are. No verdict needs a passage, so any home's may go. EXISTS could become a scan,
 -- which would wait for other homes' open effects.
 DROP PROCEDURE IF EXISTS lease_gate.forget //
 CREATE PROCEDURE lease_gate.forget(p_home varchar(64), p_floor bigint, p_live longtext, p_effects_before datetime(6),
@@ -658,10 +677,11 @@ DROP PROCEDURE IF EXISTS lease_gate.purge //
 CREATE PROCEDURE lease_gate.purge(p_below bigint, p_effects_before datetime(6), p_at_most int) SQL SECURITY INVOKER
   CALL expire(p_below, '[]', p_effects_before, p_at_most) //
 
--- A printed script may have left the procedures of version 1 in place.
+-- A printed script may have left the procedures of an older version in place. Their parameters tell which.
 INSERT IGNORE INTO lease_gate.version
-SELECT IF(COUNT(*) > 0, 2, 1) FROM information_schema.parameters
- WHERE specific_schema = 'lease_gate' AND specific_name = 'forget' AND parameter_name = 'p_home' //
+SELECT CASE WHEN NOT MAX(specific_name = 'forget' AND parameter_name = 'p_home') THEN 1
+            WHEN NOT MAX(specific_name = 'keep' AND parameter_name = 'p_is_known') THEN 2 ELSE 3 END
+  FROM information_schema.parameters WHERE specific_schema = 'lease_gate' //
 SET sql_mode = @lease_gate_sql_mode //
 
 DELIMITER ;

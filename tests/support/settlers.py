@@ -37,7 +37,7 @@ class Settler:
         else:
             command = self._script(*words)
         done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300, check=False)
-        print(client, *words, done.returncode, done.stderr[-1500:])
+        print(client, *words, done.returncode, done.stderr)
         return done.returncode
 
     def paid(self, name):

@@ -295,7 +295,8 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
 
 /* A replica's replicate-do-db judges DDL by the current database, so that must not be the application's. */
 bool mysql_session_upgrade(struct mysql_session *session) {
-    if (session->is_upgraded || (session->version == MYSQL_GUARD_VERSION && !takes_over(session)))
+    bool is_current = session->version == MYSQL_GUARD_VERSION && session->gate_version == MYSQL_GATE_VERSION;
+    if (session->is_upgraded || (is_current && !takes_over(session)))
         return true;
     struct buf install = BUF_INIT, script = BUF_INIT;
     add_installation(session, session->recorded, session->gate_version, &install);

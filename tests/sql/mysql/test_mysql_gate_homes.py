@@ -148,6 +148,38 @@ def test_lost_keys__are_not_taken_for_a_restore(home, loss):
         one.install()
 
 
+@pytest.mark.parametrize("keys", ["true", "effect = 'pay'"])
+def test_key_deleted_only_from_the_gate__is_refused_with_the_remedy(home, keys):
+    one = home().install()
+    assert [one.admit(5, effect) for effect in ("pay", "send")] == ["admit", "admit"]
+    one.shop.sql(f"DELETE FROM lease_gate.effect WHERE resource = '파일/1' AND {keys}")
+    for fence in (5, 6, 6):
+        session = one.shop.session().begin()
+        with pytest.raises(Exception, match="delete it from leasehold_effect too; or start over"):
+            one.admit(fence, "pay", session=session)
+        session("COMMIT")
+    one.shop.sql(f"DELETE FROM leasehold_effect WHERE resource = '파일/1' AND {keys}")
+    assert [one.admit(7, "pay"), one.admit(7, "pay")] == ["admit", "duplicate"]
+
+
+@pytest.mark.parametrize("is_set_up", [True, False])
+def test_fence_that_goes_on_at_a_new_gate__is_not_taken_for_a_deletion(home, is_set_up):
+    one = home().install()
+    assert [one.admit(5, effect) for effect in "ab"] == ["admit", "admit"]
+    one.shop.sql("DROP DATABASE lease_gate")
+    (one if is_set_up else home()).install()
+    assert [one.admit(5, "a"), one.admit(6, "b")] == ["duplicate", "duplicate"]
+
+
+def test_half_expired_key__is_not_taken_for_a_deletion(home):
+    one = home().install()
+    one.admit(5, "pay")
+    # As when expire_in has skipped the locked rows of the other tables.
+    one.shop.sql("UPDATE lease_gate.home SET keys_before = %s WHERE name = DATABASE()", FOREVER)
+    one.shop.sql("DELETE FROM lease_gate.effect")
+    assert one.admit(6, "pay") == "duplicate"
+
+
 def test_duplicate__leaves_the_snapshot_open(home):
     one = home().install()
     one.shop.sql("CREATE TABLE payout (amount int)")
