@@ -6,8 +6,11 @@ old.ctl("migrate"); old.coordinator().start(); old.program("lease-worker")
 
 import copy
 import subprocess
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+import pytest
 
 from cache import cached
 from optional import Missing, may_skip
@@ -19,9 +22,17 @@ if TYPE_CHECKING:
 COMMIT = "ea3b62276e1be43343d3094ed7dac3b120d252da"  # 0.1.0
 SECOND = "38dafd19750b8f24be6420ee6f1dd891b421d7ec"  # 0.2.0
 THIRD = "dfea9a8fb7bd55ac5c6b162de8c1690d4b0b71b1"  # 0.3.0
-LATEST = THIRD
+FOURTH = "94b0d43fb8c6b61a6b7cac58bceb7166d46d9f02"  # 0.4.0
+LATEST = FOURTH
+VERSIONS = {"0.1.0": COMMIT, "0.2.0": SECOND, "0.3.0": THIRD, "0.4.0": FOURTH}
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")
+
+
+def since(first: str) -> list[object]:
+    """The commits of that release and the later ones, as test parameters that are named by their versions."""
+    versions = list(VERSIONS)
+    return [pytest.param(VERSIONS[version], id=version) for version in versions[versions.index(first) :]]
 
 
 def require_history(commit: str = COMMIT) -> None:
@@ -87,9 +98,8 @@ def view_of(place: "Place", commit: str = COMMIT) -> "Place":
 
 if __name__ == "__main__":
     try:
-        build()
-        build(SECOND)
-        build(THIRD)
+        for released in [LATEST] if "--latest" in sys.argv else VERSIONS.values():
+            build(released)
     except RuntimeError as error:
         if not (isinstance(error, Missing) and may_skip()):  # otherwise the tests say so themselves
             raise SystemExit(f"dev: {error}") from error

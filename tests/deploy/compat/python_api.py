@@ -2,6 +2,9 @@
 
 import inspect
 import json
+from importlib import import_module
+from importlib.util import find_spec
+from types import ModuleType
 
 import leasehold
 
@@ -15,11 +18,11 @@ def parameters(member: object) -> list[tuple[str, str, str | None]]:
     ]
 
 
-def describe() -> dict[str, object]:
+def describe(module: ModuleType) -> dict[str, object]:
     api: dict[str, object] = {}
-    for name in leasehold.__all__:
-        value = getattr(leasehold, name)
-        api[name] = parameters(value.__init__ if value is leasehold.Client else value)
+    for name in module.__all__:
+        value = getattr(module, name)
+        api[name] = parameters(value.__init__ if name in ("Client", "Outbox", "Kit") else value)
         if not inspect.isclass(value):
             continue
         api |= {f"{name} is a {base.__name__}": [] for base in value.__mro__ if base.__name__ in leasehold.__all__}
@@ -29,4 +32,5 @@ def describe() -> dict[str, object]:
     return api
 
 
-print(json.dumps(describe()))
+modules = [leasehold, *[import_module(name) for name in ["leasehold.testing"] if find_spec(name)]]
+print(json.dumps({name: found for module in modules for name, found in describe(module).items()}))

@@ -1,5 +1,5 @@
 # ctest: LABEL compat TIMEOUT 300
-"""The current Java and Python clients offer everything that the released ones did."""
+"""The current clients and C headers offer everything that the released ones did."""
 
 import json
 import sys
@@ -8,12 +8,13 @@ from pathlib import Path
 import pytest
 
 import release
+from c_api import declarations
 from client_probes import java_library, java_probe
 from processes import run
 from signatures import java_members
 from spring_builds import kit, starter
 
-each_release = pytest.mark.parametrize("released", [release.SECOND, release.THIRD], ids=["0.2.0", "0.3.0"])
+each_release = pytest.mark.parametrize("released", release.since("0.2.0"))
 
 
 def python_api(tree):
@@ -22,8 +23,9 @@ def python_api(tree):
 
 
 def reachable(members):
-    """Without the types that are nested in one that is not public."""
-    return {(owner, member) for owner, member in members if (owner.split("$")[0], "exists") in members}
+    """Without the internal packages, and the types that are nested in one that is not public."""
+    offered = {(owner, member) for owner, member in members if ".internal." not in f"{owner} {member}"}
+    return {(owner, member) for owner, member in offered if (owner.split("$")[0], "exists") in members}
 
 
 def accepts_the_same_calls(old, new):
@@ -49,12 +51,19 @@ def test_java_client_keeps_its_public_members(released):
     assert reachable(old) - java_members(java_library(release.ROOT)) == set()
 
 
-@pytest.mark.slow
-def test_starter_and_test_kit_keep_their_public_members():
-    released = release.source(release.THIRD) / "clients/java"
-    old, new = (java_members(starter(*modules)[0]) | java_members(kit(*modules)[0]) for modules in ((released,), ()))
+@pytest.mark.parametrize("released", release.since("0.3.0"))
+def test_starter_and_test_kit_keep_their_public_members(released):
+    trees = (release.source(released) / "clients/java", release.ROOT / "clients/java")
+    old, new = (java_members(starter(modules)[0]) | java_members(kit(modules)[0]) for modules in trees)
     assert ("leasehold.TestLeasehold", "public void reset()") in old
     assert reachable(old) - new == set()
+
+
+@each_release
+def test_c_headers_keep_their_declarations(released):
+    old = declarations(release.source(released))
+    assert any("lease_worker_start(" in declaration for declaration in old)
+    assert old - declarations(release.ROOT) == set()
 
 
 @each_release

@@ -1,5 +1,5 @@
 # ctest: LABEL compat,slow TIMEOUT 900 TAKES 20
-"""A MySQL guard of 0.3.0, which belonged to the whole server, beside the guards of other databases."""
+"""The released guards and gates on MySQL. A guard of 0.3.0 belonged to the whole server."""
 
 import contextlib
 import uuid
@@ -40,10 +40,11 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
         assert old.sql("SELECT COUNT(*) FROM lease_guard.guard") == [(2,)]
 
 
-def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_database, build):
+@pytest.mark.parametrize("released", release.since("0.3.0"))
+def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_database, build, released):
     with contextlib.closing(Shop(mysql_database, build)) as shop:
         mysql_database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
-        leasectl_for(release.build(release.THIRD), mysql_database.url())("guard", "add", *GUARD).check(YES)
+        leasectl_for(release.build(released), mysql_database.url())("guard", "add", *GUARD).check(YES)
         script = shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out
         shop.pin().take([2], ttl_ms=0)
         pin, drops = shop.pin(run="settlement/유월").take([1]), shop.dropped_procedures()
@@ -57,21 +58,22 @@ def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_datab
         assert (shop.sql("SELECT MAX(version) FROM lease_guard.version"), shop.findings()) == ([(2,)], [])
 
 
+@pytest.mark.parametrize(("released", "version"), [("0.3.0", 1), ("0.4.0", 2)])
 @pytest.mark.parametrize("upgrade", ["guard", "outbox", "script"])
-def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgrade):
+def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgrade, released, version):
     def admit(fence, effect):
         shop.sql("SET @lease_gate_database = DATABASE()")
         return shop.sql("CALL lease_gate.admit('r', %s, %s, %s)", fence, str(uuid.UUID(int=fence)), effect)[0][0]
 
     with contextlib.closing(Shop(mysql_database, build)) as shop:
         mysql_database.script(SCHEMA)
-        leasectl_for(release.build(release.THIRD), mysql_database.url())("guard", "add", *GUARD).check(YES)
+        leasectl_for(release.build(release.VERSIONS[released]), mysql_database.url())("guard", "add", *GUARD).check(YES)
         load(mysql_database, shop.leasectl("outbox", "install", "--print-sql").check(YES).out)
-        assert (admit(5, "pay"), shop.sql("SELECT MAX(version) FROM lease_gate.version")) == ("admit", [(1,)])
+        assert (admit(5, "pay"), shop.sql("SELECT MAX(version) FROM lease_gate.version")) == ("admit", [(version,)])
         if upgrade == "script":
             load(mysql_database, shop.leasectl("guard", "add", *GUARD, "--print-sql").check(YES).out)
         else:
             shop.leasectl(upgrade, *(("add", *GUARD) if upgrade == "guard" else ("install",))).check(YES)
         assert [admit(4, "new"), admit(5, "pay"), admit(6, "new")] == ["stale", "duplicate", "admit"]
         assert shop.sql("SELECT home FROM lease_gate.resource") == [(mysql_database.name,)]
-        assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(2,)], [])
+        assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(3,)], [])

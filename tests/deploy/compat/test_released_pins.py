@@ -1,7 +1,7 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 70 BUSY
-"""What 0.3.0 left in an application's database, and its clients, through the upgrade of coordinator and guard.
+# ctest: LABEL compat TIMEOUT 3600 TAKES 400 BUSY
+"""What a release left in an application's database, and its clients, through the upgrade of coordinator and guard.
 
-The tests of one server share a deployment, and go through its steps in order.
+The tests of one release and server share a deployment, and go through its steps in order.
 """
 
 import contextlib
@@ -27,11 +27,11 @@ TABLES = [
     PAYOUT,
 ]
 GUARD = ("guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share")
-# The name of a run that crashes under 0.3.0, with that client, the one that continues it, and whether it has a watch.
+# For each run that crashes under the release: its client, the client that continues it, and whether it has a watch.
 CRASHES = {f"{client}-watched": (client, client, True) for client in CLIENTS}
 CRASHES |= {"java-to-leasectl": ("java", "leasectl", False), "java-to-python": ("java", "python", False)}
 CRASHES |= {"python-to-java": ("python", "java", False)} | {f"{one}-edited": (one, one, True) for one in CLIENTS}
-SERVERS = ["postgresql", *(pytest.param(server, marks=pytest.mark.slow) for server in ("mariadb", "mysql"))]
+SITES = [f"{version}-{server}" for version in ("0.3.0", "0.4.0") for server in ("postgresql", "mariadb", "mysql")]
 
 
 def basis_of(name):
@@ -40,14 +40,16 @@ def basis_of(name):
     return {"resource": f"contract/{number}", "watch": watch if CRASHES[name][2] else ""}
 
 
-@pytest.fixture(scope="module", params=SERVERS)
+@pytest.fixture(scope="module", params=SITES)
 def site(request, postgres, kafka, build):
-    server = postgres if request.param == "postgresql" else request.getfixturevalue(f"{request.param}_server")
+    version, flavor = request.param.split("-")
+    server = postgres if flavor == "postgresql" else request.getfixturevalue(f"{flavor}_server")
     database = server.create_database()
     request.addfinalizer(database.drop)
     for statement in TABLES:
         database.query(statement)
-    with released_deployment(Place(postgres, kafka, build, folder_of(request, build)), release.THIRD) as rolling:
+    place = Place(postgres, kafka, build, folder_of(request, build))
+    with released_deployment(place, release.VERSIONS[version]) as rolling:
         old, new = Settler(rolling.old, database, rolling.released), Settler(rolling.new, database)
         old.ctl(*GUARD).check(YES)
         with ThreadPoolExecutor(3) as pool:

@@ -1,5 +1,5 @@
 # ctest: LABEL compat,slow TIMEOUT 900 TAKES 60
-"""Programs of 0.2.0 and 0.3.0 against the current coordinator, with their own client libraries and the current ones."""
+"""Programs of each release since 0.2.0 against the current coordinator, with their own and current libraries."""
 
 import secrets
 
@@ -13,7 +13,7 @@ from rolling import released_deployment
 from waiting import eventually
 
 
-@pytest.fixture(scope="module", params=[release.SECOND, release.THIRD], ids=["0.2.0", "0.3.0"])
+@pytest.fixture(scope="module", params=release.since("0.2.0"))
 def site(request, postgres, kafka, build):
     with released_deployment(Place(postgres, kafka, build, folder_of(request, build)), request.param) as site:
         site.old.ctl("kind", "add", "sweep", "--mode", "pool", "--bundle", 20)

@@ -1,5 +1,5 @@
 # ctest: LABEL compat TIMEOUT 900 TAKES 45
-"""A rolling upgrade from 0.2.0 or 0.3.0, while programs built on its clients hold leases with the default TTL.
+"""A rolling upgrade from each release since 0.2.0, while programs on its clients hold leases with the default TTL.
 
 The tests share one upgraded deployment. The audit comes last so that it covers what the others did.
 """
@@ -94,7 +94,12 @@ def migrate_a_copy(site):
 
 
 @pytest.fixture(
-    scope="module", params=[pytest.param(release.SECOND, marks=pytest.mark.slow), release.THIRD], ids=["0.2.0", "0.3.0"]
+    scope="module",
+    params=[
+        pytest.param(commit, id=version, marks=() if commit == release.LATEST else pytest.mark.slow)
+        for version, commit in release.VERSIONS.items()
+        if version != "0.1.0"
+    ],
 )
 def site(request, postgres, kafka, build):
     folder = folder_of(request, build) / request.param[:7]
@@ -162,7 +167,8 @@ def test_generations_go_on(site, language):
 
 
 def test_bundles_in_every_state_go_on(site):
-    assert site.database.value("SELECT brake_after FROM lease.kinds WHERE kind = 'sweep'") == 0
+    brake_after = 10 if site.released == release.source(release.FOURTH) else 0  # as that release added the kind
+    assert site.database.value("SELECT brake_after FROM lease.kinds WHERE kind = 'sweep'") == brake_after
     assert send(site, "sweep.request", "finished-3") == "final"
     assert send(site, "sweep.request", "waiting-3") == "requested"
     failed = json.dumps({"failed": [{"items": [1], "reason": "busy", "retry": True}]})
