@@ -1,0 +1,52 @@
+# Runs one suite of ./dev test as root on Debian, where it installs what it needs.
+name: Suite
+
+on:
+  workflow_call:
+    inputs:
+      suite:
+        type: string
+        required: true
+      minutes:
+        type: number
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    name: ${{ inputs.suite }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: ${{ inputs.minutes }}
+    container:
+      image: debian:12
+      # The slow suites create network namespaces, mount small disks and start a container engine. That engine
+      # cannot keep its images on the container's own overlay, so the cache is a volume.
+      options: --init --shm-size 2g ${{ inputs.suite != 'default' && '--privileged' || '' }}
+      volumes:
+        - /var/cache/leasehold
+    env:
+      LEASE_CACHE: /var/cache/leasehold
+      LANG: C.UTF-8
+      SUITE: ${{ inputs.suite }}
+    steps:
+      - name: Install what the checkout and micromamba need
+        run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git procps
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linters and the upgrade tests read the releases
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run "$SUITE"
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ inputs.suite }}
+          path: |
+            build*/logs/
+            build*/test-files/**/*.log
+          retention-days: 14
