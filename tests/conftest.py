@@ -1,6 +1,7 @@
 """Offers the shared fixtures to every test."""
 
 import skips
+from default_suite import pytest_addoption, pytest_collection_modifyitems  # noqa: F401
 from fixtures import *  # noqa: F403
 from mysql_fixtures import *  # noqa: F403
 from store_fixtures import *  # noqa: F403

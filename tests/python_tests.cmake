@@ -1,14 +1,14 @@
 # Tests in Python on real parts, with a client stack of their own: every test_*.py below this folder.
 # Each says in its first lines how ctest runs it:
 #   # ctest: LABEL kafka TIMEOUT 120 TAKES 20
-# The label `sanitize` adds it to `./dev test sanitize`. `long` keeps it out of that and of the default run;
-# `slow` keeps it out of the default run only.
-# In a file without these two, `pytest.mark.slow` moves single tests or variants to a second ctest entry, which has the label `slow`.
+# The label `sanitize` adds it to `./dev test sanitize`, and `long` keeps it out of that.
+# A file without `long` gets the label `slow`, unless default_suite.txt lists all of its tests.
 # TAKES says in seconds about how long it runs, if that
 # is ten or more: the longest are started first, so that in the end no processor waits for one of them. Behind it, if need be:
 # BUSY: it works more than it waits, so it counts for two of those that run at a time (see run_tests in dev);
 # ALONE: it needs the whole machine, so nothing runs beside it.
-set(python /usr/bin/python3)
+set(pytest /usr/bin/python3 -m pytest -q -x -p no:cacheprovider --tb=short)
+include(default_suite.cmake)
 file(GLOB_RECURSE files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/test_*.py)
 list(FILTER files EXCLUDE REGEX "/tests/(deploy/compose|checks/messages)/") # their own CMakeLists.txt adds these
 foreach(file IN LISTS files)
@@ -38,14 +38,11 @@ foreach(file IN LISTS files)
     list(REMOVE_ITEM labels sanitize)
   endif()
   list(GET labels 0 label)
-  set(pytest ${python} -m pytest -q -x -p no:cacheprovider --tb=short ${file})
   set(properties TIMEOUT ${timeout} COST ${takes} PROCESSORS ${places} RUN_SERIAL ${is_alone} ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
   file(STRINGS ${file} has_slow_part LIMIT_COUNT 1 REGEX "pytest\\.mark\\.slow")
-  if(has_slow_part)
-    add_test(NAME ${label}.slow.${name} COMMAND ${pytest} -m slow)
-    set_tests_properties(${label}.slow.${name} PROPERTIES LABELS "${labels};slow" ${properties})
-    list(APPEND pytest -m "not slow")
+  if(NOT "long" IN_LIST labels AND (has_slow_part OR NOT file IN_LIST default_files))
+    list(APPEND labels slow)
   endif()
-  add_test(NAME ${label}.${name} COMMAND ${pytest})
+  add_test(NAME ${label}.${name} COMMAND ${pytest} ${file})
   set_tests_properties(${label}.${name} PROPERTIES LABELS "${labels}" ${properties})
 endforeach()

@@ -67,8 +67,8 @@ def sane_programs(reports):
 def folder_of(request, build):
     """A folder for logs and files of one test (or of one file of tests), in the build folder. It stays for a look afterwards."""
     path = pathlib.Path(build) / "test-files" / re.sub(r"[^A-Za-z0-9_.-]+", "_", request.node.nodeid.split("/")[-1])
-    if request.config.option.markexpr == "slow":  # the file's other tests may be running at the same time
-        path = path.with_name(f"{path.name}-slow")
+    if group := request.config.getoption("group", None):  # another group may be running tests of the same file
+        path = path.with_name(f"{path.name}-{group}")
     shutil.rmtree(path, ignore_errors=True)
     path.mkdir(parents=True)
     return path

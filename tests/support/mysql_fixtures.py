@@ -55,7 +55,7 @@ def mariadb_server():
 
 @pytest.fixture(scope="session")
 def mysql_server():
-    """From conda-forge, so only for tests with the labels `mysql` and `slow`."""
+    """From conda-forge, so a test that uses it is skipped without a conda client."""
     with running_server(MYSQL if chosen_flavor() == MARIADB else chosen_flavor()) as server:
         yield server
 

@@ -3,7 +3,7 @@ add_executable(message_probe message_probe.c)
 target_link_libraries(message_probe PRIVATE lease_common)
 add_test(NAME messages.test_messages
   COMMAND /usr/bin/python3 -m pytest -q -x -p no:cacheprovider --tb=short ${CMAKE_CURRENT_SOURCE_DIR})
-set(labels messages)
+set(labels messages default)
 if(LEASE_SANITIZE)
   list(APPEND labels sanitize)
 endif()
