@@ -125,6 +125,12 @@ struct command_item {
 
 /* One decoded record: one lease.input, or, over many items, one and one for each item. Text is NUL-terminated UTF-8 without NUL in it,
  * or NULL when absent; all of it, and the arrays, belong to the command and live until command_release. */
+/* The calendar of a job, in a report. Its texts are NULL if absent. */
+struct command_calendar {
+    const char *every, *first, *next, *zone, *after;
+    int64_t late_ms;
+};
+
 struct command {
     /* Where it came from; always there. */
     const char *topic;
@@ -180,7 +186,8 @@ struct command {
     int scheduled;          /* start: 0 or 1; -1 if absent */
     int start_over;         /* cancel, retry: likewise */
     const char *progress;   /* renew, fail */
-    const char *code;       /* fail: as it came; SQL ignores an unknown one */
+    const char *code;       /* fail: as it came; SQL ignores an unknown one. report: its code. cancel: its `close` */
+    struct command_calendar calendar; /* report; SQL gets it as the payload */
     const char **resources;
     size_t resource_count;
     const char **tables;

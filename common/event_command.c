@@ -97,6 +97,7 @@ void command_say_nothing(struct command *command) {
     command->recurring = command->afresh = command->rolled_back = command->committing = -1;
     command->read_digest = command->basis = NULL;
     command->job = command->progress = command->code = NULL;
+    command->calendar = (struct command_calendar){.late_ms = COMMAND_ABSENT};
     command->scheduled = command->start_over = command->verbatim = -1;
     command->resources = NULL;
     command->resource_count = 0;

@@ -151,6 +151,30 @@ static bool read_verdict(struct reading *reading, const struct member *member, c
     return read_checked(reading, member, value, check_verdict, "done, not_done, extend or release");
 }
 
+static enum event_reason check_closing(struct slice text) {
+    return check_choice(text, (const char *const[]){"paid_elsewhere", "abandoned", NULL});
+}
+
+static bool read_closing(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_closing, "paid_elsewhere or abandoned");
+}
+
+static enum event_reason check_report_code(struct slice text) {
+    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", NULL});
+}
+
+static bool read_report_code(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked or changed");
+}
+
+static enum event_reason check_every(struct slice text) {
+    return check_choice(text, (const char *const[]){"day", "week", "month", NULL});
+}
+
+static bool read_every(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_every, "day, week or month");
+}
+
 static bool read_reason(struct reading *reading, const struct member *member, const json_t *value) {
     return read_checked(reading, member, value, event_text_reason, EVENT_RULE_REASON);
 }
@@ -407,8 +431,20 @@ static const struct member cancel_members[] = {EDITOR, {"edit", read_id, true, A
 static const struct member leave_members[] = {HOLDER};
 #define ACTION {"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}
 static const struct member action_members[] = {ACTION};
-static const struct member restart_members[] = {
-    ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX},
+#define RESTART ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX}
+static const struct member restart_members[] = {RESTART};
+static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}};
+static const struct member report_members[] = {
+    HOLDER,
+    {"code", read_report_code, false, AT(code), 0, 0},
+    {"reason", read_failure, false, AT(why), 0, 0},
+    {"every", read_every, false, AT(calendar.every), 0, 0},
+    {"first", read_id, false, AT(calendar.first), 0, 0},
+    {"next", read_id, false, AT(calendar.next), 0, 0},
+    {"zone", read_id, false, AT(calendar.zone), 0, 0},
+    {"delay_ms", read_integer, false, AT(delay_ms), 0, LEASE_EXPECT_MS_MAX},
+    {"late_ms", read_integer, false, AT(calendar.late_ms), 0, LEASE_EXPECT_MS_MAX},
+    {"after", read_job, false, AT(calendar.after), 0, 0},
 };
 
 /* What stands between members, and defaults. */
@@ -429,6 +465,32 @@ static bool finish_restart(struct reading *reading) {
     const struct command *command = reading->decoder->command;
     return command->fence == COMMAND_ABSENT || command->start_over == 1 ||
            EVENT_REFUSE(reading->decoder, EVENT_UNKNOWN_MEMBER, "fence", "is allowed only with start_over: true");
+}
+
+/* SQL checks the calendar's days and its zone. */
+static bool finish_report(struct reading *reading) {
+    struct command *command = reading->decoder->command;
+    const struct command_calendar *calendar = &command->calendar;
+    const char *missing = calendar->first == NULL ? "first" : calendar->next == NULL ? "next" : calendar->zone == NULL ? "zone" : NULL;
+    if (calendar->every == NULL)
+        return true;
+    if (missing != NULL)
+        return EVENT_REFUSE(reading->decoder, EVENT_MISSING, missing, "a calendar needs every, first, next and zone");
+    struct buf json = BUF_INIT;
+    buf_append_byte(&json, '{');
+    json_text_put_string(&json, "every", calendar->every);
+    json_text_put_string(&json, "first", calendar->first);
+    json_text_put_string(&json, "next", calendar->next);
+    json_text_put_string(&json, "zone", calendar->zone);
+    json_text_put_string(&json, "after", calendar->after);
+    if (command->delay_ms != COMMAND_ABSENT)
+        buf_appendf(&json, ",\"delay_ms\":%" PRId64, command->delay_ms);
+    if (calendar->late_ms != COMMAND_ABSENT)
+        buf_appendf(&json, ",\"late_ms\":%" PRId64, calendar->late_ms);
+    buf_append_byte(&json, '}');
+    command->payload = command_copy(command, json.data, json.size);
+    buf_release(&json);
+    return true;
 }
 
 static bool finish_claim(struct reading *reading) {
@@ -531,13 +593,14 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RELEASE] = {ROWS(release_members), NULL},
     [LEASE_COMMAND_RESOLVE] = {ROWS(resolve_members), finish_resolve},
     [LEASE_COMMAND_EDIT] = {ROWS(edit_members), finish_edit},
-    [LEASE_COMMAND_CANCEL] = {ROWS(restart_members), finish_restart},
+    [LEASE_COMMAND_CANCEL] = {ROWS(close_members), finish_restart},
     [LEASE_COMMAND_LEAVE] = {ROWS(leave_members), NULL},
     [LEASE_COMMAND_RETRY] = {ROWS(restart_members), finish_restart},
     [LEASE_COMMAND_PAUSE] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_RESUME] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_DISMISS] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_RETIRE] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_REPORT] = {ROWS(report_members), finish_report},
 };
 static const struct members cancel_of_edit = {ROWS(cancel_members), NULL};
 

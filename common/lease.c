@@ -37,6 +37,7 @@ static const struct command_row command_rows[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RESUME] = {"resume", RUN | POOL},
     [LEASE_COMMAND_DISMISS] = {"dismiss", RUN | POOL},
     [LEASE_COMMAND_RETIRE] = {"retire", RUN},
+    [LEASE_COMMAND_REPORT] = {"report", RUN},
 };
 
 static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
@@ -70,6 +71,7 @@ static const char *const outcome_names[LEASE_OUTCOME_COUNT] = {
     [LEASE_OUTCOME_RESUMED] = "resumed",
     [LEASE_OUTCOME_DISMISSED] = "dismissed",
     [LEASE_OUTCOME_RETIRED] = "retired",
+    [LEASE_OUTCOME_REPORTED] = "reported",
 };
 
 static const char *const state_names[LEASE_STATE_COUNT] = {

@@ -66,6 +66,21 @@ CREATE TABLE lease.bundled_item (
   CONSTRAINT bundled_item_pkey PRIMARY KEY (lease, kind)
 );
 
+-- The periods that each job owes, as it last reported. Their leases are not purged.
+CREATE TABLE lease.calendar (
+  kind text COLLATE "C" NOT NULL,
+  job text COLLATE "C" NOT NULL,
+  every text NOT NULL,
+  first text COLLATE "C" NOT NULL,
+  next text COLLATE "C" NOT NULL,
+  zone text NOT NULL,
+  delay_ms bigint NOT NULL,
+  late_ms bigint NOT NULL,
+  after text COLLATE "C",
+  reported_at timestamp with time zone NOT NULL,
+  CONSTRAINT calendar_pkey PRIMARY KEY (job, kind)
+);
+
 CREATE TABLE lease.command (
   no smallint NOT NULL,
   command text COLLATE "C" NOT NULL,
@@ -585,6 +600,18 @@ CREATE TABLE lease.pending_rerun (
   CONSTRAINT pending_rerun_pkey PRIMARY KEY (lease, kind)
 );
 
+-- What is wrong with a period outside any attempt, until it is granted, ends or is dismissed.
+CREATE TABLE lease.period_report (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  job text COLLATE "C" NOT NULL,
+  code text NOT NULL,
+  since timestamp with time zone NOT NULL,
+  cause text,
+  CONSTRAINT period_report_pkey PRIMARY KEY (lease, kind),
+  CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text]))
+);
+
 -- The highest generation among the purged leases of each kind.
 CREATE TABLE lease.purged_generation (
   kind text COLLATE "C" NOT NULL,
@@ -852,7 +879,8 @@ CREATE TYPE lease.health AS (
   code text,
   commit_fence bigint,
   commit_generation integer,
-  unfinished_since timestamp with time zone
+  unfinished_since timestamp with time zone,
+  is_reopened boolean
 );
 
 CREATE TYPE lease.input AS (

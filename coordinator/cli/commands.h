@@ -39,6 +39,7 @@ extern const struct cli_command command_resume;
 extern const struct cli_command command_dismiss;
 extern const struct cli_command command_retire;
 extern const struct cli_command command_start_over;
+extern const struct cli_command command_close;
 extern const struct cli_command command_jobs;
 extern const struct cli_command command_workers;
 extern const struct cli_command command_dlq_show;

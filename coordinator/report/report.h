@@ -64,6 +64,7 @@ extern const struct report report_payload;
 extern const struct report report_selection;
 enum { SELECTION_LEASE, SELECTION_STATE, SELECTION_BUNDLE, SELECTION_COLUMNS };
 /* What leasectl start-over must know of a run. Not in `reports` either. An item has no fences. */
+extern const struct report report_start_over_followers; /* one column: a job */
 extern const struct report report_start_over;
 enum {
     START_OVER_CONDITION, START_OVER_HOLDER, START_OVER_FENCE, START_OVER_JOB, START_OVER_CODE, START_OVER_HAS_PIN,

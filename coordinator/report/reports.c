@@ -429,6 +429,14 @@ static const struct output_column start_over_columns[START_OVER_COLUMNS] = {
     {.name = "code"},      {.name = "has_pin"}, {.name = "has_commits"},                  {.name = "fences"},
 };
 
+static const struct output_column follower_columns[] = {{.name = "job"}};
+
+const struct report report_start_over_followers = {
+    .name = "start_over_followers",
+    COLUMNS(follower_columns),
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
+};
+
 const struct report report_start_over = {
     .name = "start_over",
     COLUMNS(start_over_columns),

@@ -22,6 +22,7 @@ struct options {
     const char *database; /* libpq conninfo, secret */
     const char *app_database; /* leasectl only: URL or conninfo, secret */
     const char *app_replica;  /* likewise */
+    const char *output_database; /* likewise */
     const char *forwarder_http; /* likewise */
     const char *http;
     const char *console;       /* NULL: there is none */

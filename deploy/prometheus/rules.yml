@@ -159,6 +159,27 @@ groups:
           summary: '{{ $labels.run }} is overdue'
           description: A job or a recurring run has not succeeded as often as it is expected to. It fails, hangs or is no longer started.
           runbook: '"leasectl jobs" shows its last success. Check its scheduler, or use "leasectl retire" if the job is gone for good.'
+      - alert: LeaseholdPeriodBlocked
+        expr: (label_replace(max by (run) (lease_run_problem{problem="blocked"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} is blocked'
+          description: A job refuses to begin this period, because it might pay it twice. Later periods wait for it.
+          runbook: '"leasectl stuck" names the cause and the remedy.'
+      - alert: LeaseholdPeriodOwed
+        expr: (label_replace(max by (run) (lease_run_problem{problem="owed"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} is owed and late'
+          description: The period is due, and its job has not settled it in time.
+          runbook: '"leasectl stuck" says what it waits for. "leasectl close" tells the job that it is not owed.'
+      - alert: LeaseholdPeriodChanged
+        expr: (label_replace(max by (run) (lease_run_problem{problem="late_change"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} has changed since it finished'
+          description: Rows that the job read for this period have changed, so its total is out of date.
+          runbook: 'Settle the difference in a later period and use "leasectl dismiss", or redo the period with "leasectl start-over".'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_dead) > 0
         labels: {severity: warning}

@@ -5,12 +5,14 @@ SET LOCAL ROLE lease_owner;
 
 -- Deletes leases that have been ended or free for keep_final, up to about p_limit items. True if more may be due.
 -- A run that is expected to succeed stays until it is retired, and one with unfinished work until it is dismissed.
--- So does a dead item, which may be the only record of its work.
+-- So does a dead item, which may be the only record of its work. A period stays if it was cancelled or closed, or if its
+-- job has a calendar: the job would otherwise settle it again after a restore.
 CREATE OR REPLACE FUNCTION lease.purge_leases(p_limit int, p_at timestamptz) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
   k lease.kind;
   v_purged int;
+  v_calendars text[];
 BEGIN
   FOR k IN SELECT * FROM lease.kind x
             WHERE (SELECT min(l.ended_at) FROM lease.lease l WHERE l.kind = x.kind AND l.ended_at IS NOT NULL) < p_at - x.keep_final
@@ -21,16 +23,19 @@ BEGIN
       CONTINUE WHEN (SELECT s.dedup_switched_at < p_at - s.dedup_window / 2 FROM lease.setting s);
       PERFORM lease.lock_bundles();
     END IF;
+    v_calendars := ARRAY(SELECT c.job FROM lease.calendar c WHERE c.kind = k.kind);
     WITH due AS (
            SELECT q.lease, sum(coalesce(q.items, 1)) OVER (ROWS UNBOUNDED PRECEDING) - coalesce(q.items, 1) AS before
              FROM (SELECT x.lease, x.items FROM lease.lease x WHERE x.kind = k.kind AND x.ended_at < p_at - k.keep_final
                       AND (x.state <> 'dead' OR x.dismissed_at IS NOT NULL)
                       AND (x.health).expect_every_ms IS NULL AND (x.health).unfinished_since IS NULL
+                      AND ((x.health).job IS NULL OR x.state <> 'cancelled' AND (x.health).job <> ALL (v_calendars))
                     ORDER BY x.ended_at LIMIT p_limit FOR UPDATE SKIP LOCKED) q
            UNION ALL
            SELECT q.lease, 0
              FROM (SELECT x.lease FROM lease.lease x WHERE x.kind = k.kind AND x.state = 'free' AND x.freed_at < p_at - k.keep_final
                       AND (x.health).expect_every_ms IS NULL AND (x.health).unfinished_since IS NULL
+                      AND ((x.health).job IS NULL OR x.state <> 'cancelled' AND (x.health).job <> ALL (v_calendars))
                     ORDER BY x.freed_at LIMIT p_limit FOR UPDATE SKIP LOCKED) q),
          gone AS (
            DELETE FROM lease.lease l WHERE l.kind = k.kind AND l.lease = ANY (ARRAY(SELECT d.lease FROM due d WHERE d.before < p_limit))

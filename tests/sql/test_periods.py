@@ -159,7 +159,7 @@ def test_commits__stay_listed_through_afresh_cancel_and_purge(lane, cure):
         assert lane.outcomes(act("dismiss")) == "dismissed"
     assert unfinished(lane) == []
     purge(lane)
-    assert lane.lease("settlement", JUNE) is None
+    assert (lane.lease("settlement", JUNE) is None) == (cure == "finish")  # a cancel lasts
 
 
 def test_commits__that_were_rolled_back_do_not_count(lane):
@@ -260,4 +260,4 @@ def test_restore__keeps_a_run_closed_until_its_start_over_is_replayed(lane):
     )
     outcomes = lane.outcomes(stop, period(again=True), act("retry"), act("retry", start_over=True, fence=70), at=9)
     assert outcomes == ["final", "final", "out_of_step", "retried"]
-    assert (lane.lease("settlement", JUNE)["generation"], unfinished(lane)) == (2, [])
+    assert (lane.lease("settlement", JUNE)["generation"], unfinished(lane)) == (2, [JUNE])

@@ -204,7 +204,7 @@ def test_the_outcomes_stand_in_the_order_of_precedence(lane):
     outcomes = [row[0] for row in lane.query("SELECT outcome FROM lease.outcomes ORDER BY precedence")]
     assert outcomes == ["malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step",
                         "waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released", "requested", "answered",
-                        "applied", "bounced", "cancelled", "retried", "paused", "resumed", "dismissed", "retired"]
+                        "applied", "bounced", "cancelled", "retried", "paused", "resumed", "dismissed", "retired", "reported"]
 
 
 # ---- outcomes that hang on more than the table ----
@@ -313,6 +313,6 @@ def test_outcome(lane, outcome):
 
 
 def test_every_outcome_has_a_test(lane):
-    assert {row[0] for row in lane.query("SELECT outcome FROM lease.outcomes")} == set(MAKERS) | ELSEWHERE | {"retried", "paused", "resumed", "dismissed", "retired"}      # in test_everyday.py, test_jobs.py
+    assert {row[0] for row in lane.query("SELECT outcome FROM lease.outcomes")} == set(MAKERS) | ELSEWHERE | {"retried", "paused", "resumed", "dismissed", "retired", "reported"}      # in test_everyday.py, test_jobs.py, test_calendars.py
     source = open(os.path.join(os.path.dirname(GOLDEN), "test_lanes.py"), encoding="utf-8").read()
     assert re.search(r'"busy"', source)

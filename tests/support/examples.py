@@ -71,13 +71,18 @@ GOOD = {
         {"editor": "ann", "follows": "m-1", "new": {"rate": None, "is_paid": True, "weeks": 3}, "park_ms": 2592000000},
         {"editor": "ann", "follows": "m-1", "old": {"note": ""}, "new": {"rate": "0.000000000000000000001"}, "park_ms": 1},
     ],
-    "cancel": [{"editor": "ann", "edit": "m-1"}, WORD, {}, {"start_over": True}],
+    "cancel": [{"editor": "ann", "edit": "m-1"}, WORD, {}, {"start_over": True}, {**WORD, "close": "abandoned"}],
     "leave": [{"holder": "run-1"}],
     "retry": [WORD, {}, {**WORD, "start_over": True, "fence": 7}],
     "pause": [WORD],
     "resume": [WORD],
     "dismiss": [WORD, {}],
     "retire": [WORD, {}],
+    "report": [
+        {"holder": "host-1", "code": "waiting", "reason": "the sales are not imported", "every": "month", "first": "2026-06", "next": "2026-09",
+         "zone": "Asia/Seoul", "delay_ms": 0, "late_ms": 43200000, "after": "terms"},
+        {"holder": "host-1"},
+    ],
 }
 
 

@@ -17,6 +17,7 @@ static void lease_outcomes__stand_in_their_order_of_precedence(void **state) {
         "malformed", "duplicate",  "unknown", "final",  "stale",   "lapsed",  "held",    "busy",     "incomplete", "out_of_step",
         "waiting",   "parked",     "empty",   "granted", "covered", "renewed", "advanced", "finished", "failed",     "released",
         "requested", "answered",   "applied", "bounced", "cancelled", "retried", "paused", "resumed", "dismissed", "retired",
+        "reported",
     };
     assert_int_equal(LENGTH(names), LEASE_OUTCOME_COUNT);
     for (unsigned i = 0; i < LEASE_OUTCOME_COUNT; i++) {
@@ -72,6 +73,7 @@ static void lease_commands__have_their_modes(void **state) {
         {LEASE_COMMAND_EDIT, false, false, true}, {LEASE_COMMAND_CANCEL, true, true, true},
         {LEASE_COMMAND_RETRY, true, true, false}, {LEASE_COMMAND_PAUSE, true, true, false}, {LEASE_COMMAND_RESUME, true, true, false},
         {LEASE_COMMAND_LEAVE, true, false, false}, {LEASE_COMMAND_DISMISS, true, true, false}, {LEASE_COMMAND_RETIRE, true, false, false},
+        {LEASE_COMMAND_REPORT, true, false, false},
     };
     assert_int_equal(LENGTH(rows), LEASE_COMMAND_COUNT);
     for (size_t i = 0; i < LENGTH(rows); i++) {

@@ -2,6 +2,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 
 #include "common/json_text.h"
+#include "coordinator/compose/document.h"
 #include "coordinator/report/embedded.h"
 
 #include <inttypes.h>
@@ -66,6 +67,7 @@ static void keep_part(void *context, const struct app_row *row) {
     append_fences(&job->fences, row->values[FENCE]);
     append_fences(&job->fences, row->values[FENCES]);
     append_part(job, row->values);
+    job->is_mixed |= row->values[PART][0] == '\0' && strcmp(row->values[STATE], "mixed") == 0;
     job->row_count++;
 }
 
@@ -90,6 +92,66 @@ bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct er
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
     return query(db, embedded_query("job_delete"), (const char *const[]){run, number}, 2, NULL, error);
+}
+
+bool app_job_mark_mixed(struct app_db *db, const char *run, bool has_record, int64_t fence, struct error *error) {
+    static const char update[] = "UPDATE leasehold_job SET state = 'mixed', fence = $2, commits = commits + 1,"
+                                 " last_position = NULL" /* the plan's version would hold back an older one */
+                                 " WHERE run = $1 AND part = '' AND fence <= $2",
+                      insert[] = "INSERT INTO leasehold_job (run, part, fence, commits, state)"
+                                 " VALUES ($1, '', $2, 0, 'mixed')";
+    char number[24];
+    snprintf(number, sizeof number, "%" PRId64, fence);
+    return query(db, has_record ? update : insert, (const char *const[]){run, number}, 2, NULL, error);
+}
+
+/* ---- the jobs that come after one ---- */
+
+struct search {
+    const char *job, *period; /* in the run's name; the period begins with its slash */
+    size_t kind_size;         /* with its slash */
+    app_job_fn *on_job;
+    void *context;
+};
+
+static void keep_follower(void *context, const struct app_row *row) {
+    const struct search *search = context;
+    const char *job = row->values[0] + search->kind_size, *period = strchr(job, '/');
+    struct document *plan = NULL;
+    struct error unread; /* a plan that is no JSON names no job */
+    if (period == NULL || strcmp(period, search->period) != 0 ||
+        !document_parse(row->values[1], row->sizes[1], &plan, &unread))
+        return;
+    const char *after = document_text(plan, "after");
+    size_t size = (size_t)(search->period - search->job);
+    if (after != NULL && strlen(after) == size && strncmp(after, search->job, size) == 0) {
+        struct buf name = BUF_INIT;
+        buf_append(&name, job, (size_t)(period - job));
+        search->on_job(search->context, buf_text(&name));
+        buf_release(&name);
+    }
+    document_free(plan);
+}
+
+static void append_literally(struct buf *pattern, const char *text, size_t size) {
+    for (size_t i = 0; i < size; i++)
+        buf_appendf(pattern, "%s%c", strchr("!%_", text[i]) != NULL ? "!" : "", text[i]);
+}
+
+bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_job, void *context,
+                            struct error *error) {
+    const char *job = strchr(run, '/') + 1;
+    struct search search = {job, strchr(job, '/'), (size_t)(job - run), on_job, context};
+    if (search.period == NULL)
+        return true;
+    struct buf pattern = BUF_INIT;
+    append_literally(&pattern, run, search.kind_size);
+    buf_append_byte(&pattern, '%');
+    append_literally(&pattern, search.period, strlen(search.period));
+    bool is_ok = query(db, embedded_query("job_followers"), (const char *const[]){buf_text(&pattern)}, 1,
+                       &(struct app_reader){keep_follower, &search}, error);
+    buf_release(&pattern);
+    return is_ok;
 }
 
 /* ---- fenced tables ---- */

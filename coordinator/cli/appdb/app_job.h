@@ -8,6 +8,7 @@
 struct app_job {
     bool has_table;
     size_t row_count;
+    bool is_mixed;
     struct buf fences;     /* of the attempts that may have written output, each after a comma */
     struct buf text, json; /* the period's state and each part's position; empty without rows */
 };
@@ -18,6 +19,16 @@ void app_job_release(struct app_job *job);
 
 /* Deletes the record in one statement. Rows of attempts above `fence` stay, so a late call cannot harm a successor. */
 bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct error *error) MUST_USE;
+
+/* Makes the job's next attempt discard the period's output first. Likewise, it leaves a later attempt's record alone.
+ */
+bool app_job_mark_mixed(struct app_db *db, const char *run, bool has_record, int64_t fence, struct error *error)
+    MUST_USE;
+
+/* Gives `on_job` each job that comes after the job of this period, and has begun the same period. */
+typedef void app_job_fn(void *context, const char *job);
+bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_job, void *context, struct error *error)
+    MUST_USE;
 
 /* Fails with the code has_output if a fenced table has a row with one of `fences`, which are digits and commas. */
 bool app_job_check_discarded(struct cli *cli, struct app_db *db, const char *fences, struct error *error) MUST_USE;

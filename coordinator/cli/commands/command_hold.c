@@ -150,7 +150,7 @@ static enum cli_exit run(struct cli *cli) {
                                                    "to keep out only other runs, add --force",
                                     "a hold blocks no edit of %s, which is guarded in the application's database", pinned);
     }
-    return send_composed(cli, &compose, wait_ms, true);
+    return send_composed(cli, &compose, wait_ms, true, NULL);
 }
 
 const struct cli_command command_hold = {

@@ -26,7 +26,9 @@ const struct cli_command command_jobs = {
         "A run is `failed` from a failure until its next success, or until 'leasectl dismiss'. It is `overdue` if\n"
         "it has not succeeded as often as its start said, until it succeeds or 'leasectl retire'.\n"
         "`refused`: its scheduled start could not be granted. `unfinished`: an attempt may have committed and did\n"
-        "not finish. A job has a row for each unfinished period, and one of its own if it must succeed regularly.\n",
+        "not finish. `blocked`: the job refuses to begin the period. `owed`: the period is late. `late_change`: it\n"
+        "has finished, and its watched rows have changed since. A job has a row for each such period, and one of its\n"
+        "own if it has a calendar or must succeed regularly.\n",
     .examples = "$ leasectl jobs\n  shows each job's last success and last error\n",
     .options = options,
     .run = run_jobs,

@@ -25,7 +25,7 @@ static enum cli_exit run(struct cli *cli) {
         return cli_fail_usage(cli, &error);
     }
     snprintf(type, sizeof type, "%s.%s", kind, cli->command->name);
-    return send_composed(cli, &compose, wait_ms, false);
+    return send_composed(cli, &compose, wait_ms, false, NULL);
 }
 
 const struct cli_command command_pause = {

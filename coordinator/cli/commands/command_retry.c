@@ -103,8 +103,10 @@ static enum cli_exit apply(struct cli *cli, const struct action *action, const s
     const char *values[SELECTION_COLUMNS];
     for (size_t i = 0; action->command == LEASE_COMMAND_CANCEL && i < rows->count; i++) {
         report_read(rows, i, values);
-        if (strcmp(values[SELECTION_STATE], "held") == 0)
-            pins_revoke(&revoker, settings.kind, values[SELECTION_LEASE], 0);
+        if (strcmp(values[SELECTION_STATE], "held") != 0)
+            continue;
+        revoker.holders++;
+        pins_revoke(&revoker, settings.kind, values[SELECTION_LEASE], 0);
     }
     bool is_ok = rows->count == 0 ||
                  (exchange_open(cli, &settings, &exchange, &error) && send_all(exchange, rows, data, &error));
@@ -237,7 +239,7 @@ const struct cli_command command_dismiss = {
     .usage = USAGE,
     .summary = "stop reporting a failed run or a dead item",
     .help = "The lease keeps its state, but leaves 'leasectl stuck' and the alerts, and a retry with --kind skips it.\n"
-            "By name, it also dismisses unfinished work and a refused start.\n"
+            "By name, it also dismisses unfinished work, a refused start and the report on a period.\n"
             "A run's next failure is reported again. --kind selects dead and failed leases; --state free selects\n"
             "runs that may be tried again.\n"
             "\n" FILTER_HELP,
@@ -253,7 +255,8 @@ const struct cli_command command_retire = {
     .usage = "KIND/NAME --actor NAME --reason TEXT",
     .summary = "stop expecting a recurring run",
     .help = "The run is no longer overdue, and its failure is dismissed. A later start that says how often it must\n"
-            "succeed is expected again. For a job, give KIND/JOB. Needs write access to the kind's topic.\n",
+            "succeed is expected again. For a job, give KIND/JOB: its periods are no longer listed as owed, unless it\n"
+            "is called again. Needs write access to the kind's topic.\n",
     .examples = "$ leasectl retire settlement/nightly --actor ann --reason 'replaced by the hourly job'\n"
                 "  ends the alerts for a job that was removed\n",
     .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), WORD_WAIT, {0}},

@@ -51,6 +51,7 @@ struct send {
 
     bool is_composed;  /* by another command of leasectl, which has no --source and --id */
     bool awaits_grant; /* `waiting` is not the end of it */
+    bool *ret_had_holder; /* may be NULL */
 
     struct watch *watch;
     int64_t until_ms; /* monotonic: it is given up then */
@@ -285,6 +286,8 @@ static bool take_result(struct send *send, const struct watch_record *record) {
     show_record(send, record);
     if (send->is_composed && outcome == LEASE_OUTCOME_OUT_OF_STEP)
         explain_out_of_step(send->cli, document_text(record->value, "state"));
+    if (send->ret_had_holder != NULL)
+        *send->ret_had_holder = document_text(record->value, "holder") != NULL;
     send->is_answered = true;
     send->outcome = outcome;
     send->code = lease_outcome_is_refusal(outcome) ? CLI_NO : CLI_YES;
@@ -411,8 +414,9 @@ static enum cli_exit send_and_wait(struct send *send) {
     return CLI_YES;
 }
 
-enum cli_exit send_composed(struct cli *cli, const struct compose *compose, int64_t wait_ms, bool awaits_grant) {
-    struct send send = {.cli = cli, .compose = *compose, .wait_ms = wait_ms, .is_composed = true, .awaits_grant = awaits_grant};
+enum cli_exit send_composed(struct cli *cli, const struct compose *compose, int64_t wait_ms, bool awaits_grant, bool *ret_had_holder) {
+    struct send send = {.cli = cli, .compose = *compose, .wait_ms = wait_ms, .is_composed = true, .awaits_grant = awaits_grant,
+                        .ret_had_holder = ret_had_holder};
     compose_make_id(send.id);
     send.compose.id = send.id;
     send.compose.source = "/leasectl";

@@ -1,4 +1,4 @@
-/* leasectl start-over: forgets a run's work after its output was discarded. R__decide_start_over.sql has the steps. */
+/* leasectl start-over: lets a run do its work anew. R__decide_start_over.sql has the steps. */
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
@@ -10,7 +10,10 @@
 #include <string.h>
 
 static const struct argument_option options[] = {
-    {"output-discarded", 0, NULL, "confirm that everything the run wrote has been removed; required"},
+    {"discard", 0, NULL, "let the job discard the period's output at its next call"},
+    {"output-discarded", 0, NULL, "confirm that everything the run wrote has been removed"},
+    {"record-deleted", 0, NULL, "confirm that the period's rows in leasehold_job have been deleted too"},
+    {"despite", 0, "JOBS", "go on although these jobs, separated by commas, have used the output"},
     WORD_WHO("recorded in the journal"),
     WORD_WAIT,
     {0},
@@ -24,8 +27,12 @@ struct restart {
     struct report_rows rows;
     const char *known[START_OVER_COLUMNS]; /* of the rows; all NULL if the coordinator has no such lease */
     struct app_db *db;                     /* of --app-database */
+    struct app_db *output_db;              /* of --output-database */
     struct app_db *own_db;                 /* the coordinator's, if the output may be there instead */
     bool has_pins;
+    bool job_discards, is_record_deleted; /* the options */
+    struct buf followers;                 /* the jobs that --despite must name, each after a comma */
+    bool is_unconfirmed;                  /* it lacks one of them */
     struct app_job record;
     char outcome[32]; /* of the last command */
     int64_t fence;    /* that the next command must find; 0: none */
@@ -35,14 +42,60 @@ static bool is(const char *text, const char *expected) {
     return text != NULL && strcmp(text, expected) == 0;
 }
 
+/* The database that has leasehold_job; NULL if none was given. */
+static struct app_db *record_db(const struct restart *restart) {
+    return restart->output_db != NULL ? restart->output_db : restart->db;
+}
+
 /* ---- checks ---- */
+
+static bool is_listed(const char *list, const char *name) {
+    size_t size = strlen(name);
+    for (const char *at = list; at != NULL && (at = strstr(at, name)) != NULL; at++)
+        if ((at == list || at[-1] == ',') && (at[size] == ',' || at[size] == '\0'))
+            return true;
+    return false;
+}
+
+static void note_follower(void *context, const char *job) {
+    struct restart *restart = context;
+    if (!is_listed(buf_text(&restart->followers), job))
+        buf_appendf(&restart->followers, ",%s", job);
+    restart->is_unconfirmed |= !is_listed(arguments_text(&restart->cli->arguments, "despite"), job);
+}
+
+/* The coordinator still knows of a follower whose record a restore has lost. */
+static bool ask_for_followers(struct restart *restart, struct db *db, struct error *error) {
+    enum { FOLLOWERS_MAX = 1000 };
+    struct report_rows rows = {0};
+    bool is_ok = report_ask(db, &report_start_over_followers, (const char *const[]){restart->kind, restart->name},
+                            FOLLOWERS_MAX, &rows, error);
+    for (size_t i = 0; is_ok && i < rows.count; i++) {
+        const char *job = NULL;
+        report_read(&rows, i, &job);
+        note_follower(restart, job);
+    }
+    report_release(&rows);
+    return is_ok;
+}
+
+static bool check_followers(struct restart *restart, struct error *error) {
+    if (restart->record.has_table &&
+        !app_job_find_followers(record_db(restart), restart->run, note_follower, restart, error))
+        return false;
+    return !restart->is_unconfirmed ||
+           error_set(error, ERROR_REJECT, "has_followers",
+                     "the job %s has begun this period from its output, and may have sent money",
+                     buf_text(&restart->followers) + 1);
+}
 
 static bool read_lease(struct restart *restart, struct error *error) {
     const char *const *known = restart->known;
     struct db *db = NULL;
     bool is_ok = cli_connect(restart->cli, 0, CLI_QUERY_MS, &db, error) &&
                  report_ask(db, &report_start_over, (const char *const[]){restart->kind, restart->name}, 1,
-                            &restart->rows, error);
+                            &restart->rows, error) &&
+                 ask_for_followers(restart, db, error);
     db_free(db);
     if (!is_ok || restart->rows.count == 0)
         return is_ok;
@@ -59,8 +112,12 @@ static bool read_application(struct restart *restart, struct error *error) {
     const struct options *settings = &restart->cli->options;
     const char *const *known = restart->known;
     if (settings->app_database != NULL && !(app_db_open(settings->app_database, CLI_UNBOUNDED, &restart->db, error) &&
-                                            app_reports_has_pins(restart->db, &restart->has_pins, error) &&
-                                            app_job_read(restart->db, restart->run, &restart->record, error)))
+                                            app_reports_has_pins(restart->db, &restart->has_pins, error)))
+        return false;
+    if (settings->output_database != NULL &&
+        !app_db_open(settings->output_database, CLI_UNBOUNDED, &restart->output_db, error))
+        return false;
+    if (record_db(restart) != NULL && !app_job_read(record_db(restart), restart->run, &restart->record, error))
         return false;
     bool may_be_here = restart->rows.count > 0 && known[START_OVER_JOB] == NULL && known[START_OVER_HAS_PIN] == NULL;
     return !may_be_here || (restart->db != NULL && !restart->has_pins) ||
@@ -70,9 +127,10 @@ static bool read_application(struct restart *restart, struct error *error) {
 /* In the wrong database nothing would be deleted, and the job would continue from its old position. */
 static const char *find_lack(const struct restart *restart) {
     const char *const *known = restart->known;
-    if (known[START_OVER_JOB] != NULL && !restart->record.has_table)
+    bool has_record = known[START_OVER_JOB] != NULL && !restart->is_record_deleted;
+    if (has_record && !restart->record.has_table)
         return "has no table leasehold_job";
-    if (known[START_OVER_JOB] != NULL && known[START_OVER_HAS_COMMITS] != NULL && restart->record.row_count == 0 &&
+    if (has_record && known[START_OVER_HAS_COMMITS] != NULL && restart->record.row_count == 0 &&
         !is(known[START_OVER_CODE], "record_lost") && !is(known[START_OVER_CODE], "outside_chunks"))
         return "has no record of it in leasehold_job";
     return known[START_OVER_HAS_PIN] != NULL && !restart->has_pins ? "has no guard that takes pins" : NULL;
@@ -83,8 +141,10 @@ static bool check_discarded(struct restart *restart, struct error *error) {
     struct buf fences = BUF_INIT;
     buf_appendf(&fences, "%s%s", journaled != NULL ? journaled : "", buf_text(&restart->record.fences));
     const char *list = buf_text(&fences) + (buf_text(&fences)[0] == ',');
-    bool is_ok = (restart->db == NULL || app_job_check_discarded(restart->cli, restart->db, list, error)) &&
-                 (restart->own_db == NULL || app_job_check_discarded(restart->cli, restart->own_db, list, error));
+    struct app_db *const databases[] = {restart->db, restart->output_db, restart->own_db};
+    bool is_ok = true;
+    for (size_t i = 0; is_ok && !restart->job_discards && i < sizeof databases / sizeof(struct app_db *); i++)
+        is_ok = databases[i] == NULL || app_job_check_discarded(restart->cli, databases[i], list, error);
     buf_release(&fences);
     return is_ok;
 }
@@ -94,6 +154,16 @@ static enum cli_exit fail_in_application(struct restart *restart, struct error *
     if (is(error->code, "has_output"))
         return cli_fail(restart->cli, CLI_NO, "discard all of the run's output, then repeat this command", "%s",
                         error->message);
+    if (is(error->code, "has_followers")) {
+        struct buf hint = BUF_INIT;
+        buf_appendf(&hint,
+                    "settle the difference in a later period instead; or add --despite %s, and reconcile what "
+                    "was sent with the new output yourself",
+                    buf_text(&restart->followers) + 1);
+        enum cli_exit code = cli_fail(restart->cli, CLI_NO, buf_text(&hint), "%s", error->message);
+        buf_release(&hint);
+        return code;
+    }
     if (is(error->code, "55P03") || is(error->code, "pin_busy"))
         return cli_fail(restart->cli, CLI_TEMPORARY,
                         "end that transaction ('leasectl stuck' names a holder's), discard any output that it has "
@@ -102,8 +172,15 @@ static enum cli_exit fail_in_application(struct restart *restart, struct error *
     return app_db_fail(restart->cli, error);
 }
 
+static bool is_sqlite(const char *url) {
+    return url != NULL && strncmp(url, "sqlite", strlen("sqlite")) == 0;
+}
+
 static enum cli_exit check(struct restart *restart) {
-    static const char where[] = "set --app-database to the database that has its output, with the application's login";
+    static const char where[] =
+        "set --app-database to the application's database, with its login, and --output-database if the output is in "
+        "another one. leasectl cannot open SQLite or H2: there, delete the period's output and its rows in "
+        "leasehold_job, and give --output-discarded and --record-deleted";
     const char *const *known = restart->known;
     struct cli *cli = restart->cli;
     struct error error;
@@ -113,10 +190,14 @@ static enum cli_exit check(struct restart *restart) {
         is(known[START_OVER_CONDITION], "unfenced"))
         return cli_fail(cli, CLI_TEMPORARY, "wait for its end or use 'leasectl cancel', then discard its output again",
                         "%s was not started over: it is held by %s", restart->run, known[START_OVER_HOLDER]);
-    if (cli->options.app_database == NULL && (known[START_OVER_JOB] != NULL || known[START_OVER_HAS_PIN] != NULL))
+    bool needs_record = known[START_OVER_JOB] != NULL && !restart->is_record_deleted;
+    if (cli->options.app_database == NULL &&
+        ((needs_record && cli->options.output_database == NULL) || known[START_OVER_HAS_PIN] != NULL))
         return cli_fail(cli, CLI_CONFIGURATION, where,
                         "%s was not started over: it has %s in the application's database", restart->run,
-                        known[START_OVER_JOB] != NULL ? "a job's record" : "pinned rows");
+                        needs_record ? "a job's record" : "pinned rows");
+    if (is_sqlite(cli->options.app_database) || is_sqlite(cli->options.output_database))
+        return cli_fail(cli, CLI_CONFIGURATION, where, "%s was not started over: its database is SQLite", restart->run);
     if (!read_application(restart, &error))
         return fail_in_application(restart, &error, "was not started over");
     if (restart->rows.count == 0 && restart->record.row_count == 0)
@@ -126,7 +207,12 @@ static enum cli_exit check(struct restart *restart) {
     const char *lack = find_lack(restart);
     if (lack != NULL)
         return cli_fail(cli, CLI_CONFIGURATION, where, "%s was not started over: this database %s", restart->run, lack);
-    return check_discarded(restart, &error) ? CLI_YES : fail_in_application(restart, &error, "was not started over");
+    if (restart->job_discards && known[START_OVER_JOB] == NULL && restart->record.row_count == 0)
+        return cli_fail(cli, CLI_USAGE, "remove what it wrote, then use --output-discarded",
+                        "%s is no period of a job, so nothing would discard its output", restart->run);
+    if (!check_followers(restart, &error) || !check_discarded(restart, &error))
+        return fail_in_application(restart, &error, "was not started over");
+    return CLI_YES;
 }
 
 /* ---- steps ---- */
@@ -174,7 +260,21 @@ static bool reread_record(struct restart *restart, struct error *error) {
     if (!restart->record.has_table)
         return true;
     app_job_release(&restart->record);
-    return app_job_read(restart->db, restart->run, &restart->record, error);
+    return app_job_read(record_db(restart), restart->run, &restart->record, error);
+}
+
+static bool refuse_newer(const struct restart *restart, struct error *error) {
+    return error_set(error, ERROR_REJECT, "newer_record",
+                     "leasehold_job has rows with a fence above %lld, so they are of a later attempt or of another "
+                     "coordinator",
+                     (long long)restart->fence);
+}
+
+/* An attempt that committed meanwhile does no harm, because the job discards all of the output. */
+static bool mark_record(struct restart *restart, struct error *error) {
+    return revoke_pin(restart, error) && reread_record(restart, error) &&
+           app_job_mark_mixed(record_db(restart), restart->run, restart->record.row_count > 0, restart->fence, error) &&
+           reread_record(restart, error) && (restart->record.is_mixed || refuse_newer(restart, error));
 }
 
 /* No attempt can begin or commit now, so this second check is final. */
@@ -188,13 +288,9 @@ static bool clear_record(struct restart *restart, struct error *error) {
     if (!is_ok)
         return false;
     if (restart->record.row_count > 0 &&
-        !(app_job_delete(restart->db, restart->run, restart->fence, error) && reread_record(restart, error)))
+        !(app_job_delete(record_db(restart), restart->run, restart->fence, error) && reread_record(restart, error)))
         return false;
-    return restart->record.row_count == 0 ||
-           error_set(error, ERROR_REJECT, "newer_record",
-                     "leasehold_job has rows with a fence above %lld, so they are of a later attempt or of another "
-                     "coordinator",
-                     (long long)restart->fence);
+    return restart->record.row_count == 0 || refuse_newer(restart, error);
 }
 
 static enum cli_exit take_steps(struct restart *restart) {
@@ -209,7 +305,9 @@ static enum cli_exit take_steps(struct restart *restart) {
                         is(restart->outcome, "busy") ? "a transaction of its last holder is open"
                                                      : "it was started or changed meanwhile",
                         restart->outcome);
-    if (!clear_record(restart, &error))
+    /* A follower records its plan before it looks at this period, so one that began since the first check is found now.
+     */
+    if (!(restart->job_discards ? mark_record : clear_record)(restart, &error) || !check_followers(restart, &error))
         return fail_in_application(restart, &error, halfway);
     if (!send_step(restart, LEASE_COMMAND_RETRY, &error)) {
         (void)error_prefix(&error, "%s may not run until this command is repeated", restart->run);
@@ -218,7 +316,8 @@ static enum cli_exit take_steps(struct restart *restart) {
     if (!is(restart->outcome, "retried"))
         return cli_fail(cli, CLI_TEMPORARY, "'leasectl show' gives its state",
                         "another operator is starting %s over, or has done so (%s)", restart->run, restart->outcome);
-    cli_note(cli, "%s was started over; its next start begins from nothing", restart->run);
+    cli_note(cli, "%s was started over; its next start %s", restart->run,
+             restart->job_discards ? "discards its output and begins anew" : "begins from nothing");
     return CLI_YES;
 }
 
@@ -228,10 +327,16 @@ static enum cli_exit run(struct cli *cli) {
     struct error error;
     if (!listing_split_lease(restart.run, restart.kind, &restart.name, &error))
         return cli_fail_usage(cli, &error);
-    if (!arguments_has(&cli->arguments, "output-discarded"))
+    restart.job_discards = arguments_has(&cli->arguments, "discard");
+    restart.is_record_deleted = arguments_has(&cli->arguments, "record-deleted");
+    if (!restart.job_discards && !arguments_has(&cli->arguments, "output-discarded"))
         return cli_fail(cli, CLI_USAGE,
-                        "'leasectl show' tells how far it came. Remove what it wrote, then add that option",
+                        "'leasectl show' tells how far it came. Remove what it wrote, then add that option. A job "
+                        "with declared output or a discard function removes it itself, with --discard",
                         "%s would do all its work again, so --output-discarded is required", restart.run);
+    if (restart.job_discards && (restart.is_record_deleted || arguments_has(&cli->arguments, "output-discarded")))
+        return cli_fail(cli, CLI_USAGE, "give --discard alone, or remove the output yourself",
+                        "--discard cannot be combined with --output-discarded or --record-deleted");
     if (!word_read_who(&cli->arguments, &actor, &reason, &error) ||
         !word_read_wait(&cli->arguments, &restart.wait_ms, &error))
         return cli_fail_usage(cli, &error);
@@ -240,28 +345,35 @@ static enum cli_exit run(struct cli *cli) {
         code = take_steps(&restart);
     app_job_release(&restart.record);
     app_db_free(restart.db);
+    app_db_free(restart.output_db);
     app_db_free(restart.own_db);
+    buf_release(&restart.followers);
     report_release(&restart.rows);
     return code;
 }
 
 const struct cli_command command_start_over = {
     .name = "start-over",
-    .usage = "KIND/NAME --output-discarded --actor NAME --reason TEXT",
-    .summary = "let a run begin anew after you have discarded its output",
-    .help = "Forgets the run's basis, progress and effect keys, and deletes a job's positions from leasehold_job. The\n"
-            "run may have finished, failed or been cancelled; a job's period may have been purged. It is then free,\n"
-            "in a new generation. If a timer could continue the run, cancel it before you discard its output.\n"
-            "\n"
-            "A job, or a run that pins rows, needs --app-database with a login that can read the fenced tables and\n"
-            "delete from leasehold_job. If the command is interrupted, the run cannot start until you repeat it.\n"
-            "Needs lease_reader, and write access to the kind's topic.\n"
-            "\n"
-            "Exit code 1: there is no such run, or a fenced table still has its rows. 75: it is held, it was started\n"
-            "meanwhile, or a transaction of its last holder is open.\n",
-    .examples =
-        "$ leasectl start-over settlement/royalties/2026-06 --output-discarded --actor ann --reason 'wrong rate'\n"
-        "  lets the job settle June again, after its payouts were deleted\n",
+    .usage = "KIND/NAME --discard|--output-discarded --actor NAME --reason TEXT",
+    .summary = "let a run or a job's period begin anew",
+    .help =
+        "Forgets the run's basis, progress and effect keys. The run may have finished, failed, or been cancelled or\n"
+        "closed; a job's period may have been purged. It is then free, in a new generation.\n"
+        "\n"
+        "With --discard, a job that has declared output or a discard function removes the period's output at its\n"
+        "next call. Otherwise remove it yourself and give --output-discarded, which deletes a job's record from\n"
+        "leasehold_job. If a timer could continue the run, cancel it before you remove its output.\n"
+        "\n"
+        "A job, or a run that pins rows, needs --app-database with a login that can read the fenced tables and\n"
+        "change leasehold_job; and --output-database, if the job writes to another database. If the command is\n"
+        "interrupted, the run cannot start until you repeat it. Needs lease_reader, and write access to the kind's\n"
+        "topic.\n"
+        "\n"
+        "Exit code 1: there is no such run, a fenced table still has its rows, or a job that comes after this one\n"
+        "has begun the period. 75: it is held, it was started meanwhile, or a transaction of its last holder is "
+        "open.\n",
+    .examples = "$ leasectl start-over settlement/royalties/2026-06 --discard --actor ann --reason 'wrong rate'\n"
+                "  lets the job delete June's payouts and settle June again\n",
     .options = options,
     .words_least = 1,
     .words_most = 1,

@@ -110,8 +110,10 @@ static bool revoke_run(struct pins_revoker *revoker, const char *run, int64_t fe
             return true;
         if (!app_db_call(revoker->db, "revoke_pin", &run, 1, &answer, error))
             return false;
-        if (strcmp(answer.outcome, "revoked") == 0)
+        if (strcmp(answer.outcome, "revoked") == 0) {
             cli_note(revoker->cli, "revoked the pin of %s in the application's database", run);
+            revoker->revoked++;
+        }
         if (strcmp(answer.outcome, "busy") != 0)
             return true;
         if (clock_monotonic_us() >= until_us)
@@ -138,6 +140,12 @@ void pins_revoke(struct pins_revoker *revoker, const char *kind, const char *nam
 
 enum cli_exit pins_end_revoking(struct pins_revoker *revoker, enum cli_exit code) {
     app_db_free(revoker->db);
+    if (revoker->error.kind == ERROR_NONE && revoker->revoked < revoker->holders)
+        cli_note(revoker->cli,
+                 "commits may follow in the application's database, until the holder learns of the cancel at its next "
+                 "renewal: %s",
+                 revoker->cli->options.app_database == NULL ? "--app-database was not given, so no pin was revoked"
+                                                            : "it has no pin in --app-database to revoke");
     if (revoker->error.kind == ERROR_NONE)
         return code;
     enum cli_exit failure = app_db_fail(revoker->cli, &revoker->error);

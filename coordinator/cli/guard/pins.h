@@ -40,6 +40,8 @@ struct pins_revoker {
     struct cli *cli;
     struct app_db *db;
     bool has_no_guard;
+    size_t holders; /* that the caller has cancelled */
+    size_t revoked;
     struct error error; /* the first; nothing is tried after it */
 };
 
@@ -47,7 +49,8 @@ struct pins_revoker {
  * this one; 0: any. A holder's open transaction is waited for up to --wait. */
 void pins_revoke(struct pins_revoker *revoker, const char *kind, const char *name, int64_t fence);
 
-/* Returns `code`, the coordinator's verdict, unless that is CLI_YES or CLI_NO and a pin could not be revoked. */
+/* Returns `code`, the coordinator's verdict, unless that is CLI_YES or CLI_NO and a pin could not be revoked. It
+ * warns of cancelled holders that had no pin to revoke. */
 enum cli_exit pins_end_revoking(struct pins_revoker *revoker, enum cli_exit code);
 
 #endif

@@ -82,5 +82,8 @@ enum cli_exit word_send_command(struct cli *cli, enum lease_command command, wor
     const struct word *word = fill == compose_word ? context : NULL;
     if (command == LEASE_COMMAND_CANCEL || (word != NULL && strcmp(word->verdict, "release") == 0))
         pins_revoke(&revoker, kind, compose.subject, word != NULL ? word->fence : 0);
-    return pins_end_revoking(&revoker, send_composed(cli, &compose, wait_ms, false));
+    bool had_holder = false;
+    enum cli_exit code = send_composed(cli, &compose, wait_ms, false, &had_holder);
+    revoker.holders = command == LEASE_COMMAND_CANCEL && code == CLI_YES && had_holder;
+    return pins_end_revoking(&revoker, code);
 }

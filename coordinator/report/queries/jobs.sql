@@ -1,25 +1,30 @@
--- $1 kind or NULL, $2 limit. Problems first. A refused start may have no lease.
+-- $1 kind or NULL, $2 limit. Problems first. A refused start or an owed period may have no lease.
 SELECT kind || '/' || lease,
        kind,
        lease,
-       CASE WHEN j.is_overdue THEN 'overdue' WHEN j.failures > 0 THEN 'failed' WHEN r.cause IS NOT NULL THEN 'refused'
-            WHEN p.problem IS NOT NULL THEN 'unfinished' ELSE 'ok' END,
-       CASE WHEN j.lease = j.job THEN 'job'
-            ELSE coalesce(j.state, (SELECT l.state FROM lease.leases AS l WHERE l.kind = r.kind AND l.lease = r.lease), 'absent') END,
+       CASE WHEN j.is_overdue THEN 'overdue' WHEN p.problem <> 'unfinished' THEN p.problem WHEN j.failures > 0 THEN 'failed'
+            WHEN r.cause IS NOT NULL THEN 'refused' ELSE coalesce(p.problem, 'ok') END,
+       CASE WHEN lease = coalesce(j.job, c.job) THEN 'job' ELSE coalesce(l.state, 'absent') END,
        to_char(j.succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        j.expect_every_ms,
        to_char(j.due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        coalesce(j.failures, 0),
        to_char(j.failed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       (SELECT e.error FROM lease.errors AS e WHERE j.failures > 0 AND e.lease = j.lease AND e.kind = j.kind ORDER BY e.number DESC LIMIT 1),
-       coalesce(j.job, r.job),
+       CASE WHEN p.problem <> 'unfinished' THEN p.advice
+            WHEN j.failures > 0 AND l.has_expired THEN 'the lease expired'
+            ELSE (SELECT e.error FROM lease.errors AS e WHERE j.failures > 0 AND e.lease = j.lease AND e.kind = j.kind ORDER BY e.number DESC LIMIT 1) END,
+       coalesce(j.job, r.job, c.job, CASE WHEN p.problem <> 'unfinished' THEN split_part(lease, '/', 1) END),
        j.progress,
        j.code,
        r.cause,
        to_char(p.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
   FROM lease.jobs AS j
   FULL JOIN lease.refused_starts AS r USING (kind, lease)
-  LEFT JOIN (SELECT kind, lease, problem, since FROM lease.run_problems WHERE problem = 'unfinished') AS p USING (kind, lease)
+  FULL JOIN (SELECT kind, job AS lease, job FROM lease.calendars) AS c USING (kind, lease)
+  FULL JOIN (SELECT kind, lease, problem, since, advice FROM lease.run_problems
+              WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change')) AS p USING (kind, lease)
+  LEFT JOIN LATERAL (SELECT x.state, x.state = 'free' AND x.claim_id IS NOT NULL AS has_expired FROM lease.leases AS x
+                      WHERE x.kind = coalesce(j.kind, r.kind, p.kind) AND x.lease = coalesce(j.lease, r.lease, p.lease)) AS l ON true
  WHERE $1::text IS NULL OR kind = $1
  ORDER BY j.is_overdue IS TRUE DESC, (j.failures > 0 OR r.cause IS NOT NULL OR p.problem IS NOT NULL) IS TRUE DESC, kind, lease
  LIMIT $2::bigint

@@ -1,7 +1,8 @@
 -- $1 limit. What keeps work from going on, worst first: the oldest five of each problem (of failed runs, the newest), and a line that says where the others are listed.
 -- Adding one: a branch here; its code in schemas/reports.json; its line in the help of 'leasectl stuck'. Each branch is found by an index, and gives six rows at most.
 -- A command must be safe when it is pasted alone. What could do harm stays in the detail, or lacks a required option.
-WITH old_case AS (   -- a run that has just expired may be continued
+WITH run_problem AS MATERIALIZED (SELECT * FROM lease.run_problems),
+old_case AS (   -- a run that has just expired may be continued
   SELECT * FROM lease.open_cases
    WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
    ORDER BY claimed_at LIMIT 6)
@@ -11,7 +12,8 @@ SELECT q.problem,
        CASE WHEN q.since IS NOT NULL THEN greatest(0, floor(extract(epoch FROM statement_timestamp() - q.since) * 1000))::bigint END,
        CASE WHEN q.n <= 5 THEN q.detail ELSE 'more of these are not shown' END,
        CASE WHEN q.n <= 5 THEN q.command ELSE q.list END
-  FROM (SELECT p.*, row_number() OVER (PARTITION BY p.rank ORDER BY CASE p.problem WHEN 'failed' THEN p.since END DESC, p.since, p.subject) AS n FROM (
+  FROM (SELECT p.*, row_number() OVER (PARTITION BY p.rank ORDER BY CASE p.problem WHEN 'failed' THEN p.since END DESC,
+                                                          p.problem = 'owed' AND p.detail LIKE 'it waits for %', p.since, p.subject) AS n FROM (
 
     -- Nobody hears of what is decided.
     (SELECT 1 AS rank, 'unpublished' AS problem, 'journal' AS subject, oldest_unpublished_at AS since,
@@ -89,24 +91,35 @@ SELECT q.problem,
                       ELSE format('claimed by %s before fencing: an operator must resolve it', holder) END,
             coalesce(r.command, 'leasectl cases ' || lease.shell_word(kind || '/' || lease)), 'leasectl cases'
        FROM old_case AS c
-       LEFT JOIN LATERAL (SELECT x.advice, x.command FROM lease.run_problems AS x
+       LEFT JOIN LATERAL (SELECT x.advice, x.command FROM run_problem AS x
                            WHERE x.kind = c.kind AND x.lease = c.lease
                              AND (x.problem = 'unfinished' OR x.problem = 'failed' AND EXISTS (
                                     SELECT FROM lease.run_work AS w WHERE w.kind = c.kind AND w.lease = c.lease AND w.job IS NOT NULL))) AS r ON true)
     UNION ALL
+    (SELECT 8.1, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM run_problem WHERE problem = 'blocked' ORDER BY since LIMIT 6)
+    UNION ALL
+    (SELECT 8.7, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM (SELECT *, row_number() OVER (PARTITION BY kind, split_part(lease, '/', 1) ORDER BY lease) AS place
+               FROM run_problem WHERE problem = 'owed') AS r
+      ORDER BY place, since LIMIT 6)   -- so that one job's backlog hides no other job
+    UNION ALL
+    (SELECT 8.8, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM run_problem WHERE problem = 'late_change' ORDER BY since LIMIT 6)
+    UNION ALL
     (SELECT 8.3, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
-       FROM lease.run_problems WHERE problem = 'overdue' ORDER BY since LIMIT 6)
+       FROM run_problem WHERE problem = 'overdue' ORDER BY since LIMIT 6)
     UNION ALL
     (SELECT 8.4, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
-       FROM lease.run_problems WHERE problem = 'refused' ORDER BY since LIMIT 6)
+       FROM run_problem WHERE problem = 'refused' ORDER BY since LIMIT 6)
     UNION ALL
     (SELECT 8.5, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
-       FROM lease.run_problems AS r
+       FROM run_problem AS r
       WHERE problem = 'unfinished' AND NOT EXISTS (SELECT FROM old_case AS c WHERE c.kind = r.kind AND c.lease = r.lease)
       ORDER BY since LIMIT 6)
     UNION ALL
     (SELECT 8.6, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
-       FROM lease.run_problems WHERE problem = 'failed' ORDER BY since DESC LIMIT 6)
+       FROM run_problem WHERE problem = 'failed' ORDER BY since DESC LIMIT 6)
     UNION ALL
     (SELECT 9, 'waiting', kind || '/' || lease, since, format('%s is queued to start it: %s', holder, coalesce(held_by || ' blocks it', behind || ' is ahead in the queue', CASE WHEN waits_for_room THEN 'its kind is at --max-held' END, 'another session has locked a row')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'

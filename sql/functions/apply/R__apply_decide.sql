@@ -72,6 +72,7 @@ BEGIN
       WHEN v_usual = 'renewed'   THEN lease.decide_renew(l, c, v_at)
       WHEN v_usual = 'finished'  THEN lease.decide_finish(l, c, k, v_at)
       WHEN c.start_over AND c.command = 'cancel' THEN lease.decide_start_over(l, c, v_at)
+      WHEN c.code IS NOT NULL AND c.command = 'cancel' THEN lease.decide_close(l, c, v_at)
       WHEN k.rerun AND c.again   THEN lease.decide_rerun(l, c, v_at)
       WHEN v_usual = 'requested' THEN lease.decide_request(l, c, v_at)
       WHEN v_usual = 'failed'    THEN lease.decide_fail(l, c, k, v_at)
@@ -151,6 +152,7 @@ BEGIN
       END IF;
       r.state := c.bundle_state;
     WHEN c.command IN ('pause', 'resume') THEN r := lease.decide_pause(c);
+    WHEN c.command = 'report' THEN r := lease.decide_report(c, p_at);
     WHEN c.command = 'claim' THEN r.outcome := 'waiting';   -- until lease.answer_claims knows better
     WHEN c.command = 'edit' THEN r := lease.decide_edit(c, k, p_at, p_leases);
     WHEN c.command = 'cancel' THEN r := lease.decide_cancel(c);

@@ -56,7 +56,8 @@ BEGIN
     CONTINUE WHEN c.is_item;
     IF c.names IS NOT NULL THEN
       batch.has_bulk := true;
-    ELSIF c.command IN ('start', 'request') AND NOT lease.is_new_name(c.subject, k.bundle_max IS NOT NULL)
+    ELSIF (c.command IN ('start', 'request', 'report') OR c.command = 'cancel' AND c.code IS NOT NULL)
+          AND NOT lease.is_new_name(c.subject, k.bundle_max IS NOT NULL)
           OR (c.command IN ('cancel', 'retry') OR c.verdict = 'done') AND k.bundle_max IS NOT NULL AND lease.is_bundle(c.subject) THEN
       inputs[i] := lease.refuse_name(c);
       CONTINUE;
@@ -69,6 +70,9 @@ BEGIN
       CONTINUE;
     ELSIF k.mode <> 'run' AND c.start_over THEN
       inputs[i] := lease.malformed(c, 'unknown_member', 'start_over', 'only a run can be started over');
+      CONTINUE;
+    ELSIF k.mode <> 'run' AND c.command = 'cancel' AND c.code IS NOT NULL THEN
+      inputs[i] := lease.malformed(c, 'unknown_member', 'close', 'only a period of a job can be closed');
       CONTINUE;
     ELSIF c.command = 'cancel' AND c.origin_topic IS NOT NULL AND (k.mode = 'edit') = (c.edit_id IS NULL) THEN
       inputs[i] := lease.malformed(c, CASE k.mode WHEN 'edit' THEN 'missing' ELSE 'unknown_member' END, 'editor',

@@ -3,7 +3,7 @@ SET LOCAL ROLE lease_owner;
 -- A run's fail has a known code or none. Older clients send only the sentence.
 CREATE OR REPLACE FUNCTION lease.code_of(c lease.input) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$
-  SELECT CASE WHEN c.code IN ('basis_changed', 'blocked', 'record_lost', 'outside_chunks') THEN c.code
+  SELECT CASE WHEN c.code IN ('basis_changed', 'blocked', 'record_lost', 'outside_chunks', 'check_failed') THEN c.code
               WHEN c.why LIKE '%discard that output, then start it afresh' THEN 'basis_changed' END
 $$;
 

@@ -14,11 +14,18 @@ BEGIN
     RETURN lease.refuse(l, c, 'stale', p_at);
   ELSIF c.start_over THEN
     l.health := lease.without_work(l.health);
-  ELSIF (l.health).code IN ('record_lost', 'outside_chunks', 'starting_over') THEN   -- no record says where to go on
+    l.health.is_reopened := NULL;
+    l.health.unfinished_since := CASE WHEN (l.health).job IS NOT NULL THEN p_at END;   -- the period is owed again
+  ELSIF (l.health).code IN ('record_lost', 'outside_chunks', 'starting_over')   -- no record says where to go on
+        OR lease.is_closed((l.health).code) THEN
     r.reason := 'needs_start_over';
     RETURN (l, r);
   ELSIF l.state = 'free' AND l.claim_id IS NOT NULL THEN   -- a crash, which nobody has counted yet
     l.health := lease.health_after(l.health, 'failed', p_at);
+  ELSIF l.state <> 'free' AND (l.health).job IS NOT NULL THEN   -- the operator may have corrected what it read
+    l.health.is_reopened := true;
+    l.health.unfinished_since := coalesce((l.health).unfinished_since, p_at);
+    l.health.code := nullif((l.health).code, 'check_failed');
   END IF;
   -- Without its payload, a worker could act on the wrong thing.
   IF EXISTS (SELECT FROM lease.recovered x WHERE x.lease = l.lease AND x.kind = l.kind AND x.lacks_payload

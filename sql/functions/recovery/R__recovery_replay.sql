@@ -31,7 +31,7 @@ END
 $$;
 
 -- 'final'. A request still supplies the payload that the topics lack, for an operator's retry, and a start or retire says
--- whether the run is expected, and of which job it is a period.
+-- whether the run is expected, and of which job it is a period. So does a close.
 CREATE OR REPLACE FUNCTION lease.decide_superseded(l lease.lease, c lease.input) RETURNS lease.decision
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -47,8 +47,10 @@ BEGIN
   IF c.command = 'retire' THEN
     PERFORM lease.retire_job(l);
     l.health := lease.health_expecting(l.health, NULL, NULL);
+  ELSIF c.command = 'cancel' AND c.code IS NOT NULL AND lease.is_closed((l.health).code) THEN
+    l.health.job := split_part(l.lease, '/', 1);
   ELSIF c.command = 'start' AND l.state <> 'absent' THEN
-    IF l.state = 'cancelled' AND c.job IS NOT NULL AND (l.health).job IS NULL THEN
+    IF l.state = 'cancelled' AND c.job IS NOT NULL AND (l.health).job IS NULL AND NOT lease.is_closed((l.health).code) THEN
       l.health.unfinished_since := coalesce((l.health).unfinished_since, l.ended_at);
     END IF;
     l.health := lease.note_schedule(l, c, coalesce(l.since, l.ended_at));

@@ -98,6 +98,9 @@ BEGIN
   IF (l.health).commit_generation < l.generation THEN
     v_basis := coalesce(v_basis, '{}') || '{"unfinished_predecessor": true}';
   END IF;
+  IF (l.health).is_reopened THEN
+    v_basis := coalesce(v_basis, '{}') || '{"reopened": true}';
+  END IF;
   RETURN lease.with_unguarded(v_basis, l.unguarded_types);
 END
 $$;

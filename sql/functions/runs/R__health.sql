@@ -53,12 +53,18 @@ $$;
 CREATE OR REPLACE FUNCTION lease.needs_start_over(p_code text) RETURNS boolean
 LANGUAGE sql IMMUTABLE AS $$ SELECT (p_code IN ('basis_changed', 'record_lost', 'outside_chunks', 'starting_over')) IS TRUE $$;
 
+-- Whether the code says that an operator has closed the period.
+CREATE OR REPLACE FUNCTION lease.is_closed(p_code text) RETURNS boolean
+LANGUAGE sql IMMUTABLE AS $$ SELECT (p_code IN ('paid_elsewhere', 'abandoned')) IS TRUE $$;
+
 CREATE OR REPLACE FUNCTION lease.health_with_code(h lease.health, p_code text, p_at timestamptz) RETURNS lease.health
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
   h.code := p_code;
   IF lease.needs_start_over(p_code) THEN
     h.unfinished_since := coalesce(h.unfinished_since, p_at);
+  ELSIF lease.is_closed(p_code) THEN
+    h.unfinished_since := NULL;
   END IF;
   RETURN h;
 END
@@ -74,4 +80,5 @@ BEGIN
 END
 $$;
 
+GRANT EXECUTE ON FUNCTION lease.needs_start_over, lease.is_closed TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -1,7 +1,8 @@
 SET LOCAL ROLE lease_owner;
 
--- What is kept about runs that a timer starts, outside their leases: a job's expectation, which outlasts its periods,
--- and the refusal of a start, whose lease may not exist. Both tables are locked after the leases.
+-- What is kept about runs that a timer starts, outside their leases: a job's expectation and calendar, which outlast
+-- its periods; and the refusal of a start or a report on a period, whose lease may not exist. These tables are locked after
+-- the leases.
 
 -- The run's health after a start that was granted at p_at. The expectation of a period belongs to its job.
 CREATE OR REPLACE FUNCTION lease.note_schedule(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.health
@@ -22,20 +23,55 @@ BEGIN
 END
 $$;
 
--- Ends the expectation of the job that has this name, or of which this is a period. False if there is none.
+-- Ends the expectation, the calendar and the reports of the job that has this name, or of which this is a period. False
+-- if there are none.
 CREATE OR REPLACE FUNCTION lease.retire_job(l lease.lease) RETURNS boolean
 LANGUAGE plpgsql AS $$
+DECLARE
+  v_job constant text := coalesce((l.health).job, l.lease);
+  was_known boolean;
 BEGIN
-  DELETE FROM lease.job j WHERE j.kind = l.kind AND j.job = coalesce((l.health).job, l.lease);
-  RETURN FOUND;
+  DELETE FROM lease.job j WHERE j.kind = l.kind AND j.job = v_job;
+  was_known := FOUND;
+  DELETE FROM lease.calendar c WHERE c.kind = l.kind AND c.job = v_job;
+  was_known := was_known OR FOUND;
+  DELETE FROM lease.period_report r WHERE r.kind = l.kind AND r.job = v_job;
+  RETURN was_known OR FOUND;
 END
 $$;
 
+-- Also the report on a period. False if there was neither.
 CREATE OR REPLACE FUNCTION lease.forget_refusal(l lease.lease) RETURNS boolean
 LANGUAGE plpgsql AS $$
+DECLARE
+  was_refused boolean;
 BEGIN
   DELETE FROM lease.refused_start r WHERE r.lease = l.lease AND r.kind = l.kind;
-  RETURN FOUND;
+  was_refused := FOUND;
+  IF strpos(l.lease, '/') > 0 THEN
+    DELETE FROM lease.period_report r WHERE r.lease = l.lease AND r.kind = l.kind;
+  END IF;
+  RETURN was_refused OR FOUND;
+END
+$$;
+
+-- Without a calendar, the timer that has finished this period no longer names the earlier ones that were not ready.
+-- Of those that only released their lease, the previous one is reported, so that a dismissal outlasts later successes.
+CREATE OR REPLACE FUNCTION lease.note_left_behind(l lease.lease, p_at timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF (l.health).job IS NULL OR EXISTS (SELECT FROM lease.calendar c WHERE c.job = (l.health).job AND c.kind = l.kind) THEN
+    RETURN;
+  END IF;
+  UPDATE lease.period_report r SET code = 'left'
+   WHERE r.kind = l.kind AND r.job = (l.health).job AND r.lease < l.lease AND r.code = 'waiting';
+  INSERT INTO lease.period_report (kind, lease, job, code, since)
+  SELECT x.kind, x.lease, (l.health).job, 'left', p_at
+    FROM (SELECT * FROM lease.lease y WHERE y.lease < l.lease AND y.lease > (l.health).job || '/' AND y.kind = l.kind
+           ORDER BY y.lease DESC LIMIT 1) x
+   WHERE x.state = 'free' AND x.claim_id IS NULL AND (x.health).job IS NOT NULL
+     AND (x.health).unfinished_since IS NULL AND (x.health).failed_at IS NULL AND (x.health).commit_generation IS NULL
+  ON CONFLICT DO NOTHING;
 END
 $$;
 
@@ -56,6 +92,9 @@ LANGUAGE plpgsql AS $$
 BEGIN
   l.health := lease.health_after(l.health, l.state, p_at);
   PERFORM lease.forget_refusal(l), lease.note_success(l);
+  IF l.state = 'finished' THEN
+    PERFORM lease.note_left_behind(l, p_at);
+  END IF;
   RETURN l.health;
 END
 $$;

@@ -362,7 +362,19 @@ void commands_write_data(const struct command *command, struct buf *json) {
     buf_append_byte(json, '{');
     if (command->command == LEASE_COMMAND_EDIT) {
         write_edit(command, json);
+    } else if (command->command == LEASE_COMMAND_REPORT) {
+        write_text(json, "holder", command->holder);
+        write_text(json, "code", command->code);
+        write_text(json, "reason", command->why);
+        write_text(json, "every", command->calendar.every);
+        write_text(json, "first", command->calendar.first);
+        write_text(json, "next", command->calendar.next);
+        write_text(json, "zone", command->calendar.zone);
+        write_text(json, "after", command->calendar.after);
+        write_number(json, "delay_ms", command->delay_ms);
+        write_number(json, "late_ms", command->calendar.late_ms);
     } else if (command->command >= LEASE_COMMAND_RETRY || (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {
+        write_text(json, "close", command->code);
         write_boolean(json, "start_over", command->start_over);
         write_number(json, "fence", command->fence);
         write_text(json, "actor", command->holder);

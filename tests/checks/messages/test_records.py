@@ -61,6 +61,7 @@ ROWS = {
     "resumed": asked("resume", payload='{"actor": "ann", "reason": "maintenance is over"}'),
     "dismissed": asked("dismiss", state="failed", payload='{"actor": "ann", "reason": "paid by hand"}'),
     "retired": asked("retire", state="finished", payload='{"actor": "ann", "reason": "the job was removed"}'),
+    "reported": asked("report", holder="host-1", state="cancelled", basis='{"code": "abandoned"}'),
     "dead": {**LATE, **CLEANUP, **CHANGE, "holder": "worker-1", "state": "dead", "attempt": 5},
     "imported": {**CLEANUP, **CHANGE, "holder": "host-3", "fence": 4294967297, "since_us": AT, "state": "held", "min_fence": 4294967297, "attempt": 3,
                  "payload": json.dumps({"actor": "ann", "reason": "cut-over", "table": "old.cleanup"})},

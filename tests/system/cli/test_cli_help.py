@@ -8,7 +8,7 @@ import pytest
 from leasectl import CONFIGURATION, NO, UNAVAILABLE, USAGE, YES, Leasectl
 
 COMMANDS = [
-    "run", "work", "request", "retry", "cancel", "dismiss", "retire", "start-over", "pause", "resume", "send",
+    "run", "work", "request", "retry", "cancel", "dismiss", "retire", "start-over", "close", "pause", "resume", "send",
     "ls", "show", "timeline", "who", "can-edit", "line", "edits", "tail",
     "stuck", "jobs", "workers", "top", "lag", "stats", "doctor",
     "cases", "resolve", "release", "extend", "hold", "leave",

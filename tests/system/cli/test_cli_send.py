@@ -181,7 +181,7 @@ def result_of(origin, event, outcome, **more):
 
 
 POSITIVE = ["waiting", "parked", "empty", "granted", "covered", "renewed", "advanced", "finished", "failed", "released", "requested",
-            "answered", "applied", "cancelled", "retried", "paused", "resumed", "dismissed", "retired"]
+            "answered", "applied", "cancelled", "retried", "paused", "resumed", "dismissed", "retired", "reported"]
 REFUSALS = ["malformed", "duplicate", "unknown", "final", "stale", "lapsed", "held", "busy", "incomplete", "out_of_step", "bounced"]
 
 

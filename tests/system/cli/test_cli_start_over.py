@@ -181,6 +181,83 @@ def test_start_over__corrects_a_finished_period_once_its_rows_are_gone(period):
     assert period.begins_anew()
 
 
+@pytest.mark.parametrize("record", ["kept", "lost"])
+def test_discard__leaves_the_output_to_the_job(period, record):
+    period.begin().pay().end("fail", retry=False, code="record_lost")
+    if record == "lost":
+        period.shop.query("DELETE FROM leasehold_job WHERE run = %s", (period.run,))
+    period.ctl("start-over", period.run, "--discard", "--output-discarded", *WHO).check(USAGE)
+    period.ctl("start-over", period.run, "--discard", *WHO).check(YES)
+    query = "SELECT state, fence FROM leasehold_job WHERE run = %s AND part = ''"
+    ((state, fence),) = period.shop.query(query, (period.run,))
+    assert "unfinished" in period.stuck()
+    assert state == "mixed" and period.grant["fence"] < fence < period.ask_start()["fence"]
+
+
+@pytest.mark.parametrize("witness", ["record", "coordinator"])
+def test_start_over__needs_the_name_of_a_job_that_has_used_the_output(period, stage, witness):
+    period.begin().pay().end("finish").discard()
+    sender, plan = f"send_{period.row}", {"after": period.job}
+    insert = "INSERT INTO leasehold_job VALUES (%s, '', 1, 1, 'working', %s, NULL, '1')"
+    period.shop.query(insert, (f"settlement/{sender}-july/2026-07", json.dumps(plan)))
+    period.shop.query(insert, (f"settlement/{sender}-other/2026-06", json.dumps({"after": period.job[:-1]})))
+    if witness == "record":
+        period.shop.query(insert, (f"settlement/{sender}/2026-06", json.dumps(plan)))
+    else:
+        calendar = {"every": "month", "first": "2026-06", "next": "2026-06", "zone": "UTC"}
+        stage.ask("settlement", "report", f"{sender}/2026-06", {"holder": "a"} | calendar | plan)
+        start = {"holder": "a", "job": sender, "ttl_ms": HOUR_MS}
+        grant = stage.grant(stage.ask("settlement", "start", f"{sender}/2026-06", start)["fence"])
+        stage.ask("settlement", "finish", f"{sender}/2026-06", stage.as_holder(grant))
+        stage.ask("settlement", "start", f"{sender}/2026-07", start)
+    words = ("start-over", period.run, "--output-discarded", *WHO, "--despite")
+    assert f"--despite {sender}, and" in period.ctl(*words, sender[:-1]).check(NO).err
+    assert period.shown()["state"] == "finished"
+    period.ctl(*words, f"other,{sender}").check(YES)
+    stage.ask("settlement", "retire", sender, {})
+
+
+@one_server
+def test_start_over__finds_the_record_in_another_database(period, postgres, request):
+    output = postgres.create_database("output")
+    request.addfinalizer(output.drop)
+    period.begin().pay().end("finish").discard()
+    output.query(TABLES[-1])
+    output.query("INSERT INTO leasehold_job VALUES (%s, '', 1, 1, 'finished', NULL, NULL, '1')", (period.run,))
+    period.shop.query("DELETE FROM leasehold_job WHERE run = %s", (period.run,))
+    assert "--output-database" in period.start_over().check(CONFIGURATION).err
+    period.start_over(LEASE_OUTPUT_DATABASE=output.uri()).check(YES)
+    assert not output.query("SELECT 1 FROM leasehold_job") and period.begins_anew()
+
+
+def test_start_over__takes_the_operators_word_for_a_database_that_it_cannot_open(stage):
+    ctl, start = Leasectl.of(stage.place), {"holder": "a", "job": "local", "ttl_ms": HOUR_MS}
+    grant = stage.grant(stage.ask("settlement", "start", "local/06", start)["fence"])
+    stage.ask("settlement", "finish", "local/06", stage.as_holder(grant))
+    words = ("start-over", "settlement/local/06", "--output-discarded", *WHO)
+    assert "--record-deleted" in ctl(*words, "--app-database", "sqlite:///shop.db").check(CONFIGURATION).err
+    ctl(*words, "--record-deleted").check(YES)
+    assert stage.ask("settlement", "start", "local/06", start)["outcome"] == "granted"
+
+
+@pytest.mark.parametrize("shop", ["postgresql", "mysql"], indirect=True)
+@pytest.mark.parametrize("is_reached", [False, True])
+def test_cancel__says_if_commits_may_follow(period, is_reached):
+    settings = {} if is_reached else {"LEASE_APP_DATABASE": None}
+    said = period.begin().ctl("cancel", period.run, *WHO, **settings).check(YES).err
+    assert ("commits may follow" in said, "revoked the pin" in said) == (not is_reached, is_reached)
+
+
+@one_server
+def test_close__needs_a_confirmation_and_lasts_until_a_start_over(period):
+    period.ctl("close", period.run, *WHO).check(USAGE)
+    period.ctl("close", period.run, "--abandoned", "--paid-elsewhere", *WHO).check(USAGE)
+    assert "commits may follow" not in period.ctl("close", period.run, "--abandoned", *WHO).check(YES).err
+    assert (period.ask_start()["outcome"], period.shown()["code"], period.stuck()) == ("final", "abandoned", {})
+    period.start_over().check(YES)
+    assert period.ask_start()["outcome"] == "granted"
+
+
 @one_server
 def test_start_over__tells_a_login_without_the_job_table_what_it_needs(period, request):
     url = period.shop.add_login(request)
@@ -292,12 +369,12 @@ def test_show_and_jobs__say_how_far_the_work_came(period):
 
 
 @one_server
-def test_stuck__leaves_a_job_to_its_timer_after_a_failure_and_a_crash(period, stage):
+def test_stuck__asks_for_a_call_after_a_failure_and_a_crash(period, stage):
     period.begin().pay().end("fail", retry=True).begin(ttl_ms=2000)
     stage.event("lapsed", "settlement", period.name)
     stage.place.database.query("UPDATE lease.lease SET since = since - interval '1 h' WHERE lease = %s", (period.name,))
     for advice in (period.stuck()["case"]["detail"], period.shown()["advice"]):
-        assert advice.endswith("the job tries again at its next call")
+        assert "only when the job is called for this period" in advice
 
 
 @one_server

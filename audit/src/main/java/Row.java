@@ -30,9 +30,9 @@ final class Row {
         return changesLease && is("cancelled");
     }
 
-    /** An operator has discarded the run's output: it is cancelled in a new generation, whatever its state was. */
+    /** An operator has discarded the run's output, or closed it: it is cancelled in a new generation, whatever its state was. */
     boolean isStartedOver() {
-        return isCancelled() && "start_over".equals(reason);
+        return isCancelled() && ("start_over".equals(reason) || "close".equals(reason));
     }
 
     /** Whether it promises that the item will run once more after it ends. */

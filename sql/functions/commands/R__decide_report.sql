@@ -1,0 +1,56 @@
+SET LOCAL ROLE lease_owner;
+
+-- A job's word on one of its periods, outside any attempt. It changes no lease, and tells the job the period's state.
+-- Outcomes in order: malformed; reported. Locks: the job's calendar, then its reports.
+CREATE OR REPLACE FUNCTION lease.decide_report(c lease.input, p_at timestamptz) RETURNS lease.result
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_calendar lease.calendar := json_populate_record(NULL::lease.calendar, c.payload::json);
+  l constant lease.lease := (SELECT x FROM lease.lease x WHERE x.kind = c.kind AND x.lease = c.subject);
+  r lease.result := lease.unapplied(l, c, 'reported');
+BEGIN
+  v_calendar.job := split_part(c.subject, '/', 1);
+  r.field := CASE WHEN strpos(c.subject, '/') < 2 THEN 'subject'
+                  WHEN v_calendar.every IS NULL THEN NULL
+                  WHEN lease.first_day(v_calendar, v_calendar.first) IS NULL THEN 'first'
+                  WHEN lease.first_day(v_calendar, v_calendar.next) IS NULL THEN 'next'
+                  WHEN lease.is_zone(v_calendar.zone) IS NOT TRUE THEN 'zone' END;
+  IF r.field IS NOT NULL THEN
+    r.outcome := 'malformed';
+    r.reason := 'out_of_range';
+    r.state := NULL;
+    RETURN r;
+  END IF;
+  IF v_calendar.every IS NOT NULL THEN
+    PERFORM lease.note_calendar(c.kind, v_calendar, p_at);
+  END IF;
+  IF v_calendar.every IS NOT NULL AND c.code IS DISTINCT FROM 'changed' THEN   -- one period at a time holds up the job
+    DELETE FROM lease.period_report x
+     WHERE x.kind = c.kind AND x.job = v_calendar.job AND x.code IN ('waiting', 'foreign', 'blocked') AND x.lease <> c.subject;
+  END IF;
+  IF c.code IN ('blocked', 'changed') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
+    INSERT INTO lease.period_report AS x VALUES (c.kind, c.subject, v_calendar.job, c.code, p_at, c.why)
+    ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause;
+  ELSIF c.code IS NULL THEN
+    DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');
+  END IF;
+  r.reason := c.why;
+  r.basis := CASE WHEN (l.health).code IS NOT NULL THEN jsonb_build_object('code', (l.health).code) END;
+  RETURN r;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.note_calendar(p_kind text, c lease.calendar, p_at timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+  late_default_ms constant bigint := 12 * 3600 * 1000;
+BEGIN
+  INSERT INTO lease.calendar
+  VALUES (p_kind, c.job, c.every, c.first, c.next, c.zone, coalesce(c.delay_ms, 0), coalesce(c.late_ms, late_default_ms), c.after, p_at)
+  ON CONFLICT (job, kind) DO UPDATE SET
+    every = EXCLUDED.every, first = EXCLUDED.first, next = EXCLUDED.next, zone = EXCLUDED.zone, delay_ms = EXCLUDED.delay_ms,
+    late_ms = EXCLUDED.late_ms, after = EXCLUDED.after, reported_at = p_at;
+END
+$$;
+
+RESET ROLE;

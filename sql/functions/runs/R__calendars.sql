@@ -1,0 +1,58 @@
+SET LOCAL ROLE lease_owner;
+
+-- The names and days of a calendar's periods. The clients follow tests/clients/rules/calendars.txt, and so does this.
+
+-- The pattern of to_char in which the first period is written. NULL if no calendar is spelled like that.
+CREATE OR REPLACE FUNCTION lease.spelling_of(p_every text, p_first text) RETURNS text
+LANGUAGE sql IMMUTABLE AS $$
+  SELECT CASE WHEN p_first ~ '^2[0-9]{3}-[0-9]{2}-[0-9]{2}$' THEN 'YYYY-MM-DD'
+              WHEN p_first ~ '^2[0-9]{7}$' THEN 'YYYYMMDD'
+              WHEN p_every = 'month' AND p_first ~ '^2[0-9]{3}-[0-9]{2}$' THEN 'YYYY-MM'
+              WHEN p_every = 'month' AND p_first ~ '^2[0-9]{5}$' THEN 'YYYYMM'
+              WHEN p_every = 'week' AND p_first ~ '^2[0-9]{3}-W[0-9]{2}$' THEN 'IYYY-"W"IW' END
+$$;
+
+-- The first day of the period with that name. NULL if the calendar would not spell a period so.
+CREATE OR REPLACE FUNCTION lease.first_day(c lease.calendar, p_period text) RETURNS date
+LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  v_spelling constant text := lease.spelling_of(c.every, c.first);
+  v_day date;
+BEGIN
+  IF lease.spelling_of(c.every, p_period) = v_spelling THEN
+    v_day := to_date(p_period, v_spelling);
+  END IF;
+  RETURN CASE WHEN to_char(v_day::timestamp, v_spelling) = p_period
+               AND CASE c.every WHEN 'month' THEN extract(day FROM v_day) = 1
+                                WHEN 'week' THEN (v_day - to_date(c.first, v_spelling)) % 7 = 0 ELSE true END THEN v_day END;
+EXCEPTION WHEN datetime_field_overflow THEN
+  RETURN NULL;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.is_zone(p_zone text) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  RETURN (p_zone = 'UTC' OR p_zone ~ '^[A-Za-z]+/') AND now() AT TIME ZONE p_zone IS NOT NULL;
+EXCEPTION WHEN invalid_parameter_value THEN
+  RETURN false;
+END
+$$;
+
+-- The calendar's periods from `next` on that are due at p_at.
+CREATE OR REPLACE FUNCTION lease.due_periods(c lease.calendar, p_at timestamptz) RETURNS TABLE (period text, due_at timestamptz)
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp ROWS 2 AS $$
+DECLARE
+  v_step constant interval := ('1 ' || c.every)::interval;
+  v_spelling constant text := lease.spelling_of(c.every, c.first);
+BEGIN
+  RETURN QUERY
+    SELECT to_char(d, v_spelling), p.due
+      FROM generate_series(lease.first_day(c, c.next)::timestamp, p_at AT TIME ZONE c.zone, v_step) d,
+           LATERAL (SELECT (d + v_step) AT TIME ZONE c.zone + c.delay_ms * interval '1 ms') p (due)
+     WHERE p.due <= p_at;
+END
+$$;
+
+GRANT EXECUTE ON FUNCTION lease.due_periods TO lease_coordinator, lease_reader;
+RESET ROLE;
