@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 60
-"""The programs of the job pages, each called twice. The pages stay short."""
+"""The programs of the job pages, each called twice."""
 
 from pathlib import Path
 

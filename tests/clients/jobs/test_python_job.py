@@ -138,8 +138,10 @@ def test_changed_basis_without_discard__waits_for_the_operator(place, job):
 
 def test_all_work_committed__finishes_although_rows_were_edited(place, job, monkeypatch):
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
-        note = leasehold._job.period.Period.note
-        patched.setattr(leasehold._job.period.Period, "note", lambda *more: note(*more) or 1 / (not more[2].has_ended))
+        note = leasehold._job.settlement.Settlement.note
+        patched.setattr(
+            leasehold._job.settlement.Settlement, "note", lambda *more: note(*more) or 1 / (not more[2].has_ended)
+        )
         job()
     job.shop.query("UPDATE contract SET rate = 60")
     assert (job(discard=job.discard), job.paid(), job.discards) == (Outcome.FINISHED, ALL_AT_70, 0)

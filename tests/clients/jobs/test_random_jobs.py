@@ -33,8 +33,11 @@ class Site:
         self.months, self.rate = [], 70
         self.hosts = [self.start(), self.start()]
 
+    def arguments(self):
+        return [str(self.random.getrandbits(32))]
+
     def start(self):
-        command = [*self.command, str(self.random.getrandbits(32))]
+        command = [*self.command, *self.arguments()]
         return subprocess.Popen(command, env=os.environ | self.environment, stdout=self.log, stderr=self.log)
 
     def close(self):

@@ -3,6 +3,7 @@
 
 import asyncio
 import contextlib
+import datetime
 import os
 import random
 import subprocess
@@ -217,6 +218,30 @@ def test_random_commands__are_answered_as_by_the_coordinator(place):
     with leasehold.testing.Kit() as kit:
         for number, (expected, found) in enumerate(zip(real, play(kit.client, seed), strict=True)):
             assert found == expected, real[:number]
+
+
+def test_job__follows_the_kits_clock_and_its_operator(kit, shop, stack, contract):
+    def work(chunk):
+        execute(chunk, f"INSERT INTO payout (contract_id, rate) VALUES ({contract}, {chunk.period})")
+        return leasehold.DONE
+
+    def settle(**options):
+        calendar = leasehold.Calendar("month", first="202606", zone="Asia/Seoul")
+        output = f"payout.rate WHERE contract_id = {contract}"
+        return kit.client.settle("royalties", calendar, work, reads=[], output=output, database=database, **options)
+
+    database = (lambda: stack.connection) if stack.connection in leasehold._attempt.managed.test_connections else None
+    database = database or stack.database
+    kit.set_time(datetime.datetime(2026, 9, 1, tzinfo=datetime.UTC))
+    assert settle(ready=lambda _: False) is leasehold.Outcome.NOT_READY
+    assert kit.report("settlement", "royalties/202606") == "its readiness function says no"
+    kit.close_period("settlement", "royalties/202606")
+    with pytest.raises(leasehold.CheckFailed):
+        settle(check=lambda _: False)
+    kit.change_basis("settlement", "royalties/202607")
+    kit.retry("settlement", "royalties/202607")
+    assert (settle(), stack.paid()) == (leasehold.Outcome.FINISHED, 2)
+    assert kit.lease("settlement", "royalties/202608").state == "finished"
 
 
 @pytest.mark.parametrize("is_edited", [False, True])

@@ -40,6 +40,26 @@ def test_check(moment, facts, expected):
     assert [check.name.lower() for check in found] == words(expected)
 
 
+@pytest.mark.parametrize(("moment", "facts", "action", "cause"), rows("periods", 4))
+def test_period(moment, facts, action, cause):
+    rules = leasehold._job.decision
+    decide = {"begin": rules.at_beginning, "end": rules.at_end}[moment]
+    found = decide({rules.Fact[one.upper().replace("-", "_")] for one in words(facts)})
+    assert [one.name.lower().replace("_", "-") for one in found if one] == [action, *words(cause)]
+
+
+@pytest.mark.parametrize(("every", "first", "zone", "hours", "time", "due", "start", "end"), rows("calendars", 8))
+def test_calendar(every, first, zone, hours, time, due, start, end):
+    is_refused = due.startswith("refused")
+    with pytest.raises(ValueError, match=due.split()[-1]) if is_refused else contextlib.nullcontext():
+        calendar = leasehold.Calendar(every, first=first, zone=zone, delay=3600 * int(hours))
+        periods = list(map(calendar._period, range(calendar._count_due(leasehold._wire.parse_time(time)))))
+    if not is_refused:
+        assert [one.name for one in periods] == words(due)
+        assert [calendar._number(one.name) for one in periods] == list(range(len(periods)))
+        assert [at.isoformat() for one in periods[-1:] for at in (one.start, one.end)] == words(start) + words(end)
+
+
 def test_digest__statement_is_that_of_the_table():
     assert digest.POSTGRESQL.split() == (HERE / "watch.sql").read_text(encoding="utf-8").split()
 

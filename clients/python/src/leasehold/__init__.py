@@ -4,8 +4,20 @@ from ._basis.watch import Watch
 from ._batch import Batch, Entry
 from ._client import Client
 from ._enqueue import aenqueue, enqueue
-from ._errors import BasisChanged, Final, Held, LeaseError, LeaseLost, NotCommitted, Refused, TooLate, Unanswered
+from ._errors import (
+    BasisChanged,
+    CheckFailed,
+    Final,
+    Held,
+    LeaseError,
+    LeaseLost,
+    NotCommitted,
+    Refused,
+    TooLate,
+    Unanswered,
+)
 from ._item import Item
+from ._job.calendar import Calendar, Period
 from ._job.call import Outcome
 from ._job.chunks import DONE, Chunk, Part
 from ._lease import Lease
@@ -20,6 +32,8 @@ __all__ = [
     "DONE",
     "BasisChanged",
     "Batch",
+    "Calendar",
+    "CheckFailed",
     "Chunk",
     "Client",
     "Entry",
@@ -33,6 +47,7 @@ __all__ = [
     "Outbox",
     "Outcome",
     "Part",
+    "Period",
     "Permit",
     "Position",
     "Refused",

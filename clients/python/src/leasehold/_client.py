@@ -17,9 +17,14 @@ from ._db.database import Source
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
-from ._job import call
+from ._job.calendar import Calendar, Period
+from ._job.call import Call, Host, Outcome
+from ._job.catch_up import CatchUp
 from ._job.chunks import Part, Work, position_text
-from ._job.period import Plan
+from ._job.job import NAME_BYTES, Job, checks_of, for_period, steps_of
+from ._job.output import entries_of
+from ._job.stopping import Calls
+from ._job.transactions import Transactions
 from ._link.kafka import Kafka, log
 from ._link.link import Link
 from ._results import Results
@@ -59,6 +64,7 @@ class Client:
         self._renewals: Runs | None = None
         self._pid: int | None = None
         self._workers: weakref.WeakSet[Worker] = weakref.WeakSet()
+        self._calls = Calls()
         self._is_closed = False
 
     def __enter__(self) -> "Self":
@@ -140,45 +146,86 @@ class Client:
     def settle(
         self,
         name: str,
-        period: str,
+        period: str | Calendar,
         work: Work | Mapping[str, Work],
         *,
-        reads: str | Iterable[str],
+        reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]],
         watch: Any = None,
+        output: Any = None,
+        allow_empty: bool = False,
+        check: Work | Mapping[str, Work] | None = None,
+        ready: Work | None = None,
+        version: int = 0,
+        after: str | None = None,
         discard: Work | None = None,
         start: Any = 0,
         parts: int | Mapping[str, int] = 1,
         dispatch: Callable[[list[Part]], object] | None = None,
         database: Source = None,
+        guard_database: Source = None,
         expect_every: float | None = None,
         kind: str = "settlement",
         wait: float = 60,
         ttl: float = 30,
         timeout: float = 3600,
-    ) -> call.Outcome:
+    ) -> Outcome:
         """Does a job's work for a period exactly once, however often and on however many hosts it is called.
 
+        With a Calendar in place of a period's name, it settles each period that is owed, oldest first.
         `work` gets a Chunk, writes in its transaction, and returns the position for the next call or DONE. The first
-        position is `start`. A dict of such functions is a sequence of steps. `reads` are the guarded resources.
-        If those or `watch` have changed after a failed attempt, `discard` deletes the period's output first.
+        position is `start`. A dict of such functions is a sequence of steps. `reads` are the guarded resources; it
+        and `watch` may be functions of a Period. `output` is the period's column in each table that the job fills.
+        If what it reads or `version` has changed after a failed attempt, it deletes the period's output first, or
+        calls `discard`. It waits until `ready` returns true and the job `after` has finished the same period, and
+        finishes only if `check` returns true. Those functions get a Chunk too.
         A step's `parts` run on threads, unless `dispatch` has other processes run them and waits for that.
+        `database` has the output, and also the guarded rows unless they are in `guard_database`.
         """
-        if "/" in check_name(name, 100):
-            raise ValueError(f"invalid name {name!r}: a job's name has no slash")
         source = database or self._database or _frameworks.default_database()
         if not source:
             raise ValueError("a job needs the database of its output: pass database= to the client or the job")
-        plan = Plan.of(check_name(period, 100), work, parts, position_text(start), discard, dispatch)
-        label, resources = f"{name}/{period}", [reads] if isinstance(reads, str) else list(reads)
+        if not isinstance(period, str | Calendar):
+            raise TypeError(f"a job's period is a leasehold.Calendar or a name, not {type(period).__name__}")
+        steps, counts = steps_of(work, parts)
+        job = Job(
+            kind=kind,
+            name=check_name(name, NAME_BYTES),
+            calendar=period if isinstance(period, Calendar) else None,
+            steps=steps,
+            counts=counts,
+            start=position_text(start),
+            discard=discard,
+            dispatch=dispatch,
+            watch=watch,
+            guard_database=guard_database or source,
+            output=entries_of(output),
+            allow_empty=allow_empty,
+            checks=checks_of(check),
+            ready=ready,
+            version=version,
+            after=after,
+        )
         data = fields(job=name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
-        basis_of, terms = functools.partial(RunBasis, source, watch), Terms(ttl, timeout, None)
+        terms, declared = Terms(ttl, timeout, None), reads if callable(reads) else _listed(reads)
 
-        def begin(more: Json, gives_up: Callable[[Json], bool]) -> Run:
+        def begin(one: Period, more: Json, gives_up: Callable[[Json], bool]) -> Run:
+            basis_of = functools.partial(RunBasis, job.guard_database, for_period(watch, one))
+            label, resources = f"{name}/{one}", _listed(for_period(declared, one))
             return start_run(
                 self._connect(), kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
             )
 
-        return call.call(kind, label, plan, source, lambda: self.holder, begin)
+        def report(one: str, more: Json) -> Json:
+            return self._connect().link.call(
+                kind, "report", f"{name}/{one}", more | {"holder": self.holder}, "reported"
+            )
+
+        _frameworks.drop_unusable()
+        with self._calls.running() as stop, contextlib.closing(Transactions(source)) as transactions:
+            host = Host(lambda: self.holder, begin, report, stop)
+            if isinstance(period, Calendar):
+                return CatchUp(job, period, host, transactions).settle()
+            return Call(job, Period(check_name(period, NAME_BYTES)), host, transactions).settle()
 
     def worker(
         self,
@@ -267,8 +314,9 @@ class Client:
         return Results(self._kafka, positions or {}, from_end, self._timeout)
 
     def close(self) -> None:
-        """Drains the workers and disconnects. Open runs are lost, and left to expire as they may still be writing.
+        """Stops the jobs at their next chunk, drains the workers and disconnects.
 
+        Other open runs are lost, and left to expire as they may still be writing.
         A run whose ending waits for a transaction keeps the connection until then. In a forked child, does nothing.
         """
         if self._pid not in (None, os.getpid()):
@@ -277,6 +325,7 @@ class Client:
             workers = list(self._workers)
         for worker in workers:
             worker._stop_claiming()
+        self._calls.stop()
         for worker in workers:
             worker.close()
         with self._lock:
@@ -313,3 +362,7 @@ class Client:
             self._check_usable()
             self._renewals = self._renewals or Runs(self._new_link())
             return self._renewals
+
+
+def _listed(resources: str | Iterable[str]) -> list[str]:
+    return [resources] if isinstance(resources, str) else list(resources)

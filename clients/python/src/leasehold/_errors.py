@@ -86,6 +86,17 @@ class BasisChanged(LeaseError):
         return f"{name} finished, but its rows {f'may have changed: {doubt}' if doubt else 'changed'}"
 
 
+class CheckFailed(LeaseError):
+    """A job's result is wrong, so its period has failed until `leasectl retry`."""
+
+    def __init__(self, run: str, reason: str) -> None:
+        super().__init__(run, reason)
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"{self.args[0]} has not finished: {self.reason}. Correct the cause, then use leasectl retry"
+
+
 def refusal(result: Json) -> LeaseError:
     if result["outcome"] in ("stale", "lapsed"):
         return LeaseLost(str(Refused(result)))

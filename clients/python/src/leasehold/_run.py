@@ -77,7 +77,7 @@ class Run(Lease):
         self._is_recurring, self._has_resources = "recurring" in start, "resources" in start
         self._has_earlier_commits = bool(grant.get("earlier_commits"))
         self._warns_of_once = bool(grant.get("unfinished_predecessor"))
-        self._has_digest = False
+        self._is_reopened, self._has_digest = bool(grant.get("reopened")), False
         self._verdict: Json | None = None
         self._own_effects: set[str] | None = set() if "afresh" in start else None
         self._undo: list[Callable[[], None]] = []

@@ -112,6 +112,10 @@ class Basis:
         """A description and a digest of the guarded rows, and of each watched query, as they were after the grant."""
         return []
 
+    def watch_keys(self) -> list[str]:
+        """What identifies each watched query, in the order of `sources`."""
+        return []
+
     def note_renewal(self, is_renewed: bool) -> None:
         """Called under the link's lock."""
 

@@ -8,13 +8,13 @@ from .. import _frameworks
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, Hold, Moment, Route
 from .._db import sql
-from .._db.database import Database, Source
+from .._db.database import Source
 from .._errors import BasisChanged, LeaseError
 from .._link.kafka import log
 from .._link.link import clock
 from . import digest
 from .pin import BUSY_S, Pin, listed
-from .watch import Watcher
+from .watch import Watchers
 
 LAG_S = 5  # the least time for which a start waits for a replica
 UNAVAILABLE_S = 60  # how long a finish waits for a connection: longer than the usual timeout of a pool
@@ -24,15 +24,14 @@ class RunBasis(Basis):
     """That of one attempt. Without a database or a watched query, it checks nothing."""
 
     def __init__(self, database: Source = None, watch: Any = None, resources: Iterable[str] = ()) -> None:
-        self._databases: dict[Source, Database] = {}
+        self._databases = Watchers(database)
         self._attempt: Attempt
         self._pin: Pin | None = None
         self._types = {resource.partition("/")[0] for resource in resources}
         self._guarded: set[str] = set()
         self._rows: str | None = None
         try:
-            queries = watch if isinstance(watch, list | tuple) else [] if watch is None else [watch]
-            self._watchers = [Watcher(one, database or None, self._database_of) for one in queries]
+            self._watchers = self._databases.of(watch)
             self.has_content = self.has_watches = bool(self._watchers)
             if database:
                 self._find_pin(database, is_named=True)
@@ -50,7 +49,7 @@ class RunBasis(Basis):
         """A run without guarded rows needs an empty pin if a fenced table is to accept its rows."""
         types = self._types
         try:
-            database = self._database_of(source)
+            database = self._databases.database_of(source)
             guards = listed(database, "SELECT * FROM lease_guard.types", is_named, as_work=True) if types else []
             if guarded := {sql.text_of(row[0]): row for row in guards if sql.text_of(row[0]) in types}:
                 self._pin = Pin.of(database, guarded)
@@ -72,13 +71,16 @@ class RunBasis(Basis):
             self.disconnect()
             raise LeaseError(
                 f"the job reads {missing[0]}, but its database shows this login no guard of that type. Name the "
-                f"database that has it, or add it: leasectl guard add TABLE --type {missing[0]} --columns COLUMNS"
+                f"database that has it, or add it: leasectl guard add TABLE --type {missing[0]}"
             )
 
     def sources(self) -> list[tuple[str, str]]:
         rows = self._rows or (self._pin.digest_of_rows() if self._pin and self._guarded else "")
         watched = [(f"the result of {watcher}", watcher.text) for watcher in self._watchers]
         return [(f"the guarded rows of {', '.join(sorted(self._guarded))}", rows), *watched]
+
+    def watch_keys(self) -> list[str]:
+        return [watcher.key for watcher in self._watchers]
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float, earlier: str | None) -> str | None:
         """Comes after the grant and before any work. Returns the attempt's digest, if it has one."""
@@ -157,10 +159,4 @@ class RunBasis(Basis):
             (self._pin.drop if is_blocked else self._pin.close)()
 
     def disconnect(self) -> None:
-        for database in self._databases.values():
-            database.close()
-
-    def _database_of(self, source: Source) -> Database:
-        if source not in self._databases:
-            self._databases[source] = Database(source)
-        return self._databases[source]
+        self._databases.close()

@@ -1,5 +1,6 @@
 """Watched queries: an order-independent digest of their rows, which is compared with the first."""
 
+import hashlib
 import re
 import sys
 import time
@@ -70,6 +71,15 @@ class Watcher:
 
     def __str__(self) -> str:
         return " ".join((self._statement or "").split())[:200]
+
+    @property
+    def key(self) -> str:
+        """The same for the same statement and parameters."""
+        return hashlib.sha256(f"{self._statement}\n{self._parameters!r}".encode()).hexdigest()
+
+    def read_now(self) -> str:
+        """The digest of its present rows, outside any attempt."""
+        return self._primary.read(self._primary.scope_of_work(), self._digest)
 
     def take(self, until: float) -> bool:
         """Takes the first digest. False if the replica still differs from the primary at `until`."""
@@ -185,3 +195,25 @@ class Watcher:
 
     def _digest(self, driver: Any) -> str:
         return digest.of_query(driver, self._statement, self._parameters)
+
+
+class Watchers:
+    """Makes watchers, and owns the client's connections to the databases that they read."""
+
+    def __init__(self, default: Source) -> None:
+        self._default = default or None
+        self._databases: dict[Source, Database] = {}
+
+    def of(self, watch: Any) -> list[Watcher]:
+        """For none, one or a list."""
+        queries = watch if isinstance(watch, list | tuple) else [] if watch is None else [watch]
+        return [Watcher(one, self._default, self.database_of) for one in queries]
+
+    def database_of(self, source: Source) -> Database:
+        if source not in self._databases:
+            self._databases[source] = Database(source)
+        return self._databases[source]
+
+    def close(self) -> None:
+        for database in self._databases.values():
+            database.close()

@@ -1,17 +1,21 @@
-"""A call of a job: it finds out whether there is anything to do, and starts the period's run."""
+"""A call of a job for one period: it finds out whether there is anything to do, and starts the period's run."""
 
-import contextlib
 import enum
 from collections.abc import Callable
+from typing import NamedTuple
 
-from .. import _frameworks
-from .._db.database import Source
 from .._errors import Final, Held, LeaseError
 from .._link.kafka import log
 from .._run import Run
-from .._wire import Json
-from .period import Period, Plan
-from .record import PERIOD, Record, Row
+from .._wire import Json, fields, reason_of
+from . import decision
+from .calendar import Period
+from .decision import Action
+from .findings import Findings
+from .job import Job
+from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
+from .settlement import Foreign, Settlement, Waiting
+from .stopping import Stop, Stopped
 from .transactions import Transactions
 
 
@@ -22,6 +26,18 @@ class Outcome(enum.Enum):
     ALREADY_FINISHED = "has already finished"
     ELSEWHERE = "is being worked on elsewhere"
     STOPPED = "was cancelled or paused by an operator"
+    NOT_READY = "is not ready"
+
+
+class Host(NamedTuple):
+    """What a call needs from its client. The functions connect on first use."""
+
+    holder: Callable[[], str]
+    start: Callable[[Period, Json, Callable[[Json], bool]], Run]
+    """Takes the start's further fields, and a `gives_up` function."""
+    report: Callable[[str, Json], Json]
+    """Takes the period's name."""
+    stop: Stop
 
 
 class Patience:
@@ -43,38 +59,88 @@ class Patience:
         return blocker.get("holder") == self._holder or self._seen != (blocker.get("fence"), blocker.get("until"))
 
 
-def call(
-    kind: str, name: str, plan: Plan, database: Source, holder: Callable[[], str], start: Callable[..., Run]
-) -> Outcome:
-    """`start` takes the start's further fields and a `gives_up` function."""
-    label, record = f"{kind}/{name}", Record(f"{kind}/{name}")
-    _frameworks.drop_unusable()
-    with contextlib.closing(Transactions(database)) as transactions:
-        rows = record.read_or_create(transactions)
-        if rows:
-            record.refuse_leftover(transactions)
-        if rows and rows.get(PERIOD, Row()).state == "finished":
-            return _logged(label, Outcome.ALREADY_FINISHED)
-        patience = Patience(kind, name, holder())
+class Call:
+    def __init__(self, job: Job, period: Period, host: Host, transactions: Transactions) -> None:
+        self._job, self._period, self._host, self._transactions = job, period, host, transactions
+        self._label = job.run_of(period.name)
+        self._record = Record(self._label)
+        self.is_closed = False
+        """Whether the coordinator has said that an operator closed the period."""
+
+    def settle(self, is_table_new: bool = False) -> Outcome:
+        rows = self._record.read_or_create(self._transactions)
+        if rows and self._record.find_leftovers(self._transactions):
+            raise LeaseError(f"{self._label} did not begin: {LEFT_OVER}")
+        if rows and rows.get(PERIOD, Row()).state is PeriodState.FINISHED:
+            return self._logged(Outcome.ALREADY_FINISHED)
         try:
-            run = start({}, patience.has_ended)
+            return self._ask(rows or {}) or self._attempt(is_table_new or rows is None)
+        except Waiting as waiting:
+            self._report("waiting", str(waiting))
+            return self._logged(Outcome.NOT_READY, f": {waiting}")
+        except Foreign as foreign:
+            self._report("foreign", str(foreign))
+            raise LeaseError(
+                f"{self._label} did not begin: {foreign}. If they have paid the period, use leasectl close "
+                "--paid-elsewhere. Otherwise delete them"
+            ) from None
+        except Stopped:
+            log.warning("%s has stopped, because its process or client is ending", self._label)
+            return Outcome.STOPPED
+
+    def _ask(self, rows: dict[str, Row]) -> Outcome | None:
+        """Finds out without a lease, and so without freezing a row, whether the period must wait or is cancelled."""
+        findings = Findings(self._job, self._period, rows)
+        findings.add_readiness(self._transactions)
+        action, cause = decision.at_beginning(findings)
+        reason = findings.explain(cause) if cause and action is Action.WAIT else None
+        if not (reason or self._job.calendar):
+            return None
+        answer = self._report(reason and "waiting", reason)
+        if answer.get("state") == "cancelled":
+            self.is_closed = answer.get("code") in ("paid_elsewhere", "abandoned")
+            return Outcome.STOPPED if self.is_closed else self._logged(Outcome.STOPPED)
+        if reason and answer.get("state") not in ("finished", "failed"):  # those need more than patience
+            return self._logged(Outcome.NOT_READY, f": {reason}")
+        return None
+
+    def _attempt(self, is_table_new: bool) -> Outcome:
+        patience = Patience(self._job.kind, f"{self._job.name}/{self._period}", self._host.holder())
+        # A new SQLite file is a new trial of a program, and declared output shows that it has no payouts.
+        is_trial = is_table_new and self._job.deletes_output and self._transactions.is_sqlite
+
+        def start(**more: bool) -> Settlement:
+            stop = self._host.stop
+            run = self._host.start(self._period, dict(more), lambda result: stop.is_asked or patience.has_ended(result))
+            return Settlement(run, self._job, self._period, self._transactions, stop)
+
+        try:
+            settlement = start()
         except Held as refusal:
+            if self._host.stop.is_asked:
+                raise Stopped from refusal
             if not patience.is_own(refusal.result) and refusal.reason != "paused":
                 raise
-            return _logged(label, Outcome.STOPPED if refusal.reason == "paused" else Outcome.ELSEWHERE)
+            return self._logged(Outcome.STOPPED if refusal.reason == "paused" else Outcome.ELSEWHERE)
         except Final as refusal:
             if (state := refusal.result.get("state")) == "cancelled":
-                return _logged(label, Outcome.STOPPED)
-            if state != "finished":
-                raise LeaseError(f"{label} has failed and needs an operator: see leasectl stuck") from refusal
-            if record.read(transactions).get(PERIOD, Row()).state not in ("complete", "finished"):
-                Period(start({"again": True}, patience.has_ended), plan, transactions).disown("has finished")
-            record.mark_finished(transactions)
-            return _logged(label, Outcome.ALREADY_FINISHED)
-        Period(run, plan, transactions).settle(is_table_new=rows is None)
-    return _logged(label, Outcome.FINISHED)
+                return self._logged(Outcome.STOPPED)
+            row = self._record.read(self._transactions).get(PERIOD, Row())
+            if state == "finished" and row.state in (PeriodState.COMPLETE, PeriodState.FINISHED):
+                self._record.mark_finished(self._transactions)
+                return self._logged(Outcome.ALREADY_FINISHED)
+            if state != "finished" and not is_trial:
+                raise LeaseError(f"{self._label} has failed and needs an operator: see leasectl stuck") from refusal
+            settlement = start(again=True)
+            if not is_trial:
+                settlement.disown("has finished")
+            log.warning("%s had ended, but its SQLite file is new, so it begins again", self._label)
+        settlement.settle(is_table_new and not is_trial)
+        return self._logged(Outcome.FINISHED)
 
+    def _report(self, code: str | None, reason: str | None) -> Json:
+        return self._host.report(self._period.name, fields(code=code, reason=reason and reason_of(reason)))
 
-def _logged(label: str, outcome: Outcome) -> Outcome:
-    (log.warning if outcome is Outcome.STOPPED else log.info)("%s %s", label, outcome.value)
-    return outcome
+    def _logged(self, outcome: Outcome, detail: str = "") -> Outcome:
+        (log.warning if outcome is Outcome.STOPPED else log.info)("%s %s%s", self._label, outcome.value, detail)
+        return outcome

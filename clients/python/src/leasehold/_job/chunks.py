@@ -7,6 +7,7 @@ import inspect
 import json
 from collections.abc import Callable, Container, Iterator
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Final
 
 from .. import _frameworks
@@ -17,13 +18,16 @@ from .._attempt.ledger import Fact
 from .._basis import pin
 from .._db import sql
 from .._db.database import Source
-from .._errors import LeaseError, LeaseLost, NotCommitted
+from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommitted
 from .._link.kafka import log
-from .._wire import encode
-from .record import Record, Row
+from .._wire import Json, encode
+from .calendar import Period, zone_of
+from .output import Note, Output, Sampler
+from .record import PERIOD, PartState, PeriodState, Record, Row
 from .transactions import Open, Transactions, stand_in
 
 POSITION_BYTES = 10000
+POSITIONS_KEPT = 100_000  # of a part; after that, one for each doubling still finds any circle
 AUDIT_COMMITS = 1  # a chunk that commits more often elsewhere, and writes nothing itself, has its output there
 
 
@@ -38,12 +42,23 @@ DONE: Final = Done.DONE
 class Chunk:
     """One transaction of a job. Write on `connection`, and leave the commit to the job."""
 
-    def __init__(self, part: "Part", position: Any, connection: Any) -> None:
+    def __init__(self, part: "Part", position: Any, connection: Any, period: Period | None = None) -> None:
         self.period, self.fence, self.part, self.parts = part.period, part.fence, part.number, part.count
         self.position = position
         """What the previous chunk returned, as JSON restores it."""
         self._connection, self._has_lent = connection, False
         self._session: Any = None
+        self._period = period or Period(part.period)
+
+    @property
+    def period_start(self) -> datetime:
+        """The period's first instant, in the zone of the job's calendar."""
+        return self._period.start
+
+    @property
+    def period_end(self) -> datetime:
+        """The first instant after the period."""
+        return self._period.end
 
     @property
     def connection(self) -> Any:
@@ -66,7 +81,10 @@ Work = Callable[[Chunk], Any]
 class Progress:
     """What a part tells its attempt. This one is for another process, which reads no watched query."""
 
-    last_state = "ended"
+    last_state = PartState.ENDED
+
+    def check(self) -> None:
+        """Comes before each chunk, and raises to prevent it."""
 
     def defers(self, is_last: bool) -> bool:
         """Whether a chunk's commit leaves the comparison to a later one."""
@@ -101,11 +119,15 @@ class Part:
 
     @property
     def _key(self) -> str:
-        return self.step if self.count == 1 else f"{self.step} {self.number + 1}/{self.count}"
+        return key_of(self.step, self.number, self.count)
 
     @property
     def _record(self) -> Record:
         return Record(f"{self.kind}/{self.name}", self.fence)
+
+
+def key_of(step: str, number: int, count: int) -> str:
+    return step if count == 1 else f"{step} {number + 1}/{count}"
 
 
 class _Verified(Basis):
@@ -141,8 +163,8 @@ def position_text(position: Any) -> str:
     return text.decode()
 
 
-def call(work: Work, chunk: Chunk, attempt: Attempt, scope: ChunkScope) -> Any:
-    """Calls a user's function, and raises unless all that it wrote is ready to commit."""
+def ask(work: Work, chunk: Chunk) -> Any:
+    """Calls a user's function, and flushes its session."""
     with contextlib.ExitStack() as closing:
         closing.callback(lambda: chunk._session and chunk._session.close())
         result = work(chunk)
@@ -150,6 +172,12 @@ def call(work: Work, chunk: Chunk, attempt: Attempt, scope: ChunkScope) -> Any:
             chunk._session.flush()
     if inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result):
         raise TypeError("a job's function must have done its work when it returns, so it cannot be async or yield")
+    return result
+
+
+def call(work: Work, chunk: Chunk, attempt: Attempt, scope: ChunkScope) -> Any:
+    """Like `ask`, and raises unless all that the function wrote is ready to commit."""
+    result = ask(work, chunk)
     if Fact.REFUSED in attempt.ledger.facts:
         raise NotCommitted(f"{attempt} cannot commit: one of its writes was refused")
     if scope.has_pending_writes():
@@ -175,49 +203,93 @@ def transaction(transactions: Transactions, attempt: Attempt) -> Iterator[tuple[
 
 
 def work_through(part: Part, work: Work, attempt: Attempt, transactions: Transactions, progress: Progress) -> None:
-    record = part._record
-    if (row := record.read(transactions).get(part._key)) is None:
+    rows = part._record.read(transactions)
+    if part._key not in rows:
         raise LeaseLost(f"{attempt} has no record of its part {part._key!r}: it started over, or has another database")
-    has_written, is_seen = False, transactions.sees_writes
+    loop, row = _Loop(part, attempt, transactions, rows.get(PERIOD, Row()).plan), rows[part._key]
     while not row.has_ended:
-        before, is_torn = row.position or part.start, False
+        progress.check()
+        progress.note(part, row := loop.commit(work, row, progress))
+
+
+class _Loop:
+    """It takes the output and the bounds from the period's plan, which a part in another process can read too."""
+
+    def __init__(self, part: Part, attempt: Attempt, transactions: Transactions, plan: Json) -> None:
+        self._part, self._attempt, self._transactions, self._record = part, attempt, transactions, part._record
+        self._sampler = Sampler(Output(tuple(plan["output"]), part.period)) if "output" in plan else None
+        self._period = Period(part.period)
+        if "zone" in plan:
+            start, end = (
+                datetime.fromisoformat(plan[key]).astimezone(zone_of(plan["zone"])) for key in ("start", "end")
+            )
+            self._period = Period(part.period, (start, end))
+        self._positions = {hash(part.start)}
+        self._has_written = self._is_torn = self._is_spoiled = False
+
+    def commit(self, work: Work, row: Row, progress: Progress) -> Row:
         try:
-            with transaction(transactions, attempt) as (opened, scope):
-                record.open_chunk(opened.driver, part._key, row)
-                chunk = Chunk(part, json.loads(before), opened.connection)
-                try:
-                    result = call(work, chunk, attempt, scope)
-                finally:
-                    own = managed.joined(opened.handle).get(attempt)
-                    has_written |= bool(own and own.has_written) if is_seen else chunk._has_lent
-                    is_torn = not has_written and scope.other_commits > AUDIT_COMMITS
-                is_loose = not has_written and (scope.other_commits > 0 or not is_seen or row.state == "loose")
-                if is_loose and row.state != "loose" and result is not DONE:
-                    log.warning(
-                        "%s: a chunk wrote only in other transactions, so a crash will make it start over", attempt
-                    )
-                state = progress.last_state if result is DONE else "loose" if is_loose else "working"
-                advanced = record.advance(opened.driver, part._key, row, state, _position_after(before, result))
-                scope.is_deferred = progress.defers(result is DONE)
+            with transaction(self._transactions, self._attempt) as (opened, scope):
+                return self._work(work, row, progress, opened, scope)
         except BaseException:
-            if is_torn:
-                _record_tear(part, row, attempt, transactions)
+            if self._is_torn or self._is_spoiled:
+                self._record_damage(row)
             raise
-        progress.note(part, row := advanced)
 
+    def _work(self, work: Work, row: Row, progress: Progress, opened: Open, scope: ChunkScope) -> Row:
+        before, note, is_seen = row.position or self._part.start, row.basis, self._transactions.sees_writes
+        self._is_torn = False
+        self._record.open_chunk(opened.driver, self._part._key, row)
+        if self._sampler:
+            self._sampler.before_work(opened.driver, Note.of(note, row.commits))
+        chunk = Chunk(self._part, json.loads(before), opened.connection, self._period)
+        try:
+            result = call(work, chunk, self._attempt, scope)
+        finally:
+            own = managed.joined(opened.handle).get(self._attempt)
+            self._has_written |= bool(own and own.has_written) if is_seen else chunk._has_lent
+            self._is_torn = not self._has_written and scope.other_commits > AUDIT_COMMITS
+        was_loose = row.state is PartState.WROTE_ELSEWHERE
+        is_loose = not self._has_written and (scope.other_commits > 0 or not is_seen or was_loose)
+        if is_loose and not was_loose and result is not DONE:
+            log.warning(
+                "%s: a chunk wrote only in other transactions, so a crash will make it start over", self._attempt
+            )
+        state = progress.last_state if result is DONE else PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
+        after = before if result is DONE else self._move(before, position_text(result), row.commits)
+        if self._sampler:
+            sample, loss = self._sampler.after_work(opened.driver, Note.of(note, row.commits), result is DONE)
+            self._is_spoiled, note = loss is not None, sample.text
+            if loss:
+                raise BasisChanged.of(self._attempt, loss)
+        advanced = self._record.advance(opened.driver, self._part._key, row, state, after, note)
+        scope.is_deferred = progress.defers(result is DONE)
+        return advanced
 
-def _position_after(before: str, result: Any) -> str:
-    after = before if result is DONE else position_text(result)
-    if result is not DONE and after == before:
-        raise ValueError(f"a chunk returned the position {after} that it began at; return DONE to end")
-    return after
+    def _move(self, before: str, after: str, commits: int) -> str:
+        if after == before:
+            raise ValueError(f"a chunk returned the position {after} that it began at; return DONE to end")
+        if len(self._positions) < POSITIONS_KEPT or commits & (commits - 1) == 0:
+            self._positions.add(hash(before))
+        if hash(after) in self._positions:
+            self._is_spoiled = True
+            raise CheckFailed(
+                f"{self._part.kind}/{self._part.name}",
+                f"a chunk returned the earlier position {after[:100]}, so rows are paid again; a position must be "
+                "unique, and the rows must be read in its order",
+            )
+        return after
 
-
-def _record_tear(part: Part, row: Row, attempt: Attempt, transactions: Transactions) -> None:
-    log.warning("%s: a chunk wrote only in other transactions and then failed, so it must start over", attempt)
-    try:
-        with transactions.begin() as (_, driver, _):
-            part._record.update_period(driver)  # refused if there is a successor
-            part._record.open_chunk(driver, part._key, row)
-    except Exception as error:
-        log.warning("could not record that %s must start over: %s", attempt, error)
+    def _record_damage(self, row: Row) -> None:
+        if self._is_torn:
+            log.warning(
+                "%s: a chunk wrote only in other transactions and then failed, so it must start over", self._attempt
+            )
+        try:
+            with self._transactions.begin() as (_, driver, _):
+                state = PeriodState.MUST_START_OVER if self._is_spoiled else None
+                self._record.update_period(driver, state)  # refused if there is a successor
+                if self._is_torn:
+                    self._record.open_chunk(driver, self._part._key, row)
+        except Exception as error:
+            log.warning("could not record that %s must start over: %s", self._attempt, error)

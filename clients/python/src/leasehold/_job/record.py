@@ -1,14 +1,19 @@
-"""What a period has committed, in the table leasehold_job beside the output. docs/jobs.md describes the table.
+"""What a period has committed, in the table leasehold_job beside the output. docs/job-record.md describes it.
 
 Each write names the fence that it expects, so the database refuses an attempt that has a successor.
 """
 
 import contextlib
+import enum
+import json
+import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from .._db import sql
 from .._errors import LeaseError, LeaseLost, NotCommitted
+from .._wire import Json
+from .output import parse_object
 from .transactions import Transactions
 
 TABLE = "leasehold_job"
@@ -30,17 +35,49 @@ _TABLES: dict[str | None, str] = {
 }
 
 
+LEFT_OVER = (
+    "every table but leasehold_job was replaced after its last attempt. If an older dump was restored, use leasectl "
+    "start-over. If the output is intact, set newest_table to NULL in leasehold_job"
+)
+_OF_JOB = "run LIKE %s ESCAPE '!'"
+
+
+class PeriodState(enum.Enum):
+    WORKING = "working"
+    MUST_START_OVER = "mixed"
+    COMPLETE = "complete"  # and checked, but the coordinator may not know yet
+    FINISHED = "finished"
+    CLOSED = "closed"  # by an operator
+    CALENDAR = "calendar"  # the row of the job itself
+
+
+class PartState(enum.Enum):
+    WORKING = "working"
+    WROTE_ELSEWHERE = "loose"  # its chunks have written only in other transactions
+    COMMITTED_ITSELF = "torn"  # the mark of a chunk whose own code has committed
+    ENDED = "ended"  # in another process, which reads no watched query
+    COMPARED = "done"  # it has ended, and its last chunk has compared the basis
+
+
 class Row(NamedTuple):
     commits: int = 0
-    state: str = "working"
-    """Of a period: working, mixed, complete or finished. Of a part: working, loose, torn, ended or done."""
+    state: PeriodState | PartState = PeriodState.WORKING
     position: str | None = None
+    """Of a period: its plan."""
     basis: str | None = None
+    """Of a part: its note on the output."""
     fences: str | None = None
+    fence: int = 0
 
     @property
     def has_ended(self) -> bool:
-        return self.state in ("ended", "done")
+        return self.state in (PartState.ENDED, PartState.COMPARED)
+
+    @property
+    def plan(self) -> Json:
+        """Empty if a client without plans has started the period over since it was written."""
+        stored = parse_object(self.position)
+        return stored if self.fences and str(stored.get("since")) == self.fences.partition(",")[0] else {}
 
 
 def key_of(run: str) -> str:
@@ -61,9 +98,21 @@ class Record:
 
     def read(self, transactions: Transactions) -> dict[str, Row]:
         with transactions.begin() as (_, driver, _):
-            query = f"SELECT part, commits, state, last_position, basis, fences FROM {TABLE} WHERE run = %s"
-            found = sql.rows(driver, _marked(driver, query), [self._key])
-        return {sql.text_of(part): Row(*map(sql.text_of, rest)) for part, *rest in found}
+            return self.read_in(driver)
+
+    def read_in(self, driver: Any) -> dict[str, Row]:
+        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {TABLE} WHERE run = %s"
+        return {
+            part: Row(commits, (PartState if part else PeriodState)(state), *rest)
+            for part, commits, state, *rest in _select(driver, query, self._key)
+        }
+
+    def read_states(self, transactions: Transactions) -> dict[str, PeriodState]:
+        """For a job's own record: the state of each of its periods."""
+        with transactions.begin() as (_, driver, _):
+            found = _select(driver, f"SELECT run, state FROM {TABLE} WHERE part = '' AND {_OF_JOB}", self._pattern)
+        prefix = f"{self._key}/"  # SQLite's LIKE ignores case
+        return {run.removeprefix(prefix): PeriodState(state) for run, state in found if run.startswith(prefix)}
 
     def read_or_create(self, transactions: Transactions) -> dict[str, Row] | None:
         """None if the table did not exist."""
@@ -89,22 +138,20 @@ class Record:
                 f"{statement}"
             ) from error
 
-    def refuse_leftover(self, transactions: Transactions) -> None:
-        """A dump that is older than this table replaces all the others, and leaves this one ahead of the output."""
+    def find_leftovers(self, transactions: Transactions, of_periods: bool = False) -> list[str]:
+        """A dump that is older than this table replaces all the others, and leaves this one ahead of the output.
+
+        Returns this run if that has happened to it, or for a job's own record the names of such periods.
+        """
         with transactions.begin() as (_, driver, _):
             if not (tables := _TABLES.get(sql.dialect(driver))):
-                return
+                return []
             query = (
-                f"SELECT 1 FROM {TABLE}, ({_AGES.format(tables)}) a "
-                "WHERE run = %s AND part = '' AND own_table = a.own AND newest_table < a.oldest"
+                f"SELECT run FROM {TABLE}, ({_AGES.format(tables)}) a WHERE {_OF_JOB if of_periods else 'run = %s'} "
+                "AND part = '' AND own_table = a.own AND newest_table < a.oldest"
             )
-            is_left = sql.rows(driver, query, [self._key])
-        if is_left:
-            raise LeaseError(
-                f"{self._run} did not begin: every table but {TABLE} was replaced after its last attempt. If an older "
-                "dump was restored, use leasectl start-over. If the output is intact, set newest_table to NULL in "
-                f"{TABLE}"
-            )
+            found = _select(driver, query, self._pattern if of_periods else self._key)
+        return [run.removeprefix(f"{self._key}/") for (run,) in found]
 
     def take_over(self, transactions: Transactions) -> dict[str, Row]:
         """Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one."""
@@ -120,10 +167,34 @@ class Record:
         with transactions.begin() as (_, driver, _):
             for part in sorted(parts):  # by key, because a range would wait for a paused holder's open chunk
                 _change(driver, claim, self._fence, self._key, part, self._fence)
-        return self.read(transactions)
+        rows = self.read(transactions)
+        self._require(PERIOD in rows and all(row.fence == self._fence for row in rows.values()))
+        return rows
 
-    def update_period(self, driver: Any, **values: str) -> None:
-        self._update(driver, PERIOD, values, "")
+    def update_period(
+        self, driver: Any, state: PeriodState | None = None, plan: Json | None = None, **more: str
+    ) -> None:
+        values = {"state": state and state.value, "last_position": plan and json.dumps(plan, ensure_ascii=False)}
+        self._update(driver, PERIOD, {column: value for column, value in values.items() if value} | more, "")
+
+    def replace(self, transactions: Transactions, last: Row | None, state: PeriodState, text: str | None) -> None:
+        """Writes the period's row without a lease, unless another has changed it since it was `last`."""
+        update = (
+            f"UPDATE {TABLE} SET commits = commits + 1, state = %s, last_position = %s "
+            "WHERE run = %s AND part = '' AND commits = %s AND fence = %s"
+        )
+        try:
+            with transactions.begin() as (_, driver, _):
+                if last is None:
+                    self._insert(driver, PERIOD)
+                _change(driver, update, state.value, text, self._key, *((last.commits, last.fence) if last else (0, 0)))
+        except Exception:
+            if last is not None or PERIOD not in self.read(transactions):
+                raise
+
+    def close(self, transactions: Transactions) -> None:
+        last = self.read(transactions).get(PERIOD)
+        self.replace(transactions, last, PeriodState.CLOSED, last.position if last else None)
 
     def add_parts(self, driver: Any, parts: list[str]) -> None:
         self.update_period(driver)
@@ -132,17 +203,24 @@ class Record:
 
     def open_chunk(self, driver: Any, part: str, last: Row) -> None:
         """Adds a row that `advance` deletes. It remains only if the chunk's own code commits, and then fails."""
-        self._insert(driver, self._mark_of(part, last), 1, "torn")
+        self._insert(driver, self._mark_of(part, last), 1, PartState.COMMITTED_ITSELF)
 
-    def advance(self, driver: Any, part: str, last: Row, state: str, position: str | None) -> Row:
+    def advance(self, driver: Any, part: str, last: Row, state: PartState, position: str, note: str | None) -> Row:
         """Refused unless the part is still where the chunk began."""
         if not self._delete(driver, self._mark_of(part, last)):
             raise NotCommitted(f"{self._run}: a chunk went on after its transaction had rolled back")
-        self._update(driver, part, {"state": state, "last_position": position}, f" AND commits = {last.commits}")
-        return Row(last.commits + 1, state, position)
+        values = {"state": state.value, "last_position": position, "basis": note}
+        self._update(driver, part, values, f" AND commits = {last.commits}")
+        return Row(last.commits + 1, state, position, note)
 
-    def reset(self, driver: Any, basis: str, parts: Iterable[str]) -> None:
-        self.update_period(driver, state="working", basis=basis, fences=str(self._fence))
+    def annotate(self, driver: Any, part: str, note: str) -> None:
+        """Does nothing if there is a successor."""
+        update = f"UPDATE {TABLE} SET basis = %s WHERE run = %s AND part = %s AND fence = %s"
+        _change(driver, update, note, self._key, part, self._fence)
+
+    def reset(self, driver: Any, basis: str, plan: Json, parts: Iterable[str]) -> None:
+        plan = plan | {"since": self._fence}
+        self.update_period(driver, PeriodState.WORKING, plan, basis=basis, fences=str(self._fence))
         for part in parts:
             self._delete(driver, part)
 
@@ -151,6 +229,10 @@ class Record:
         with transactions.begin() as (_, driver, _):
             mark = f"UPDATE {TABLE} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
             _change(driver, mark, self._key)
+
+    @property
+    def _pattern(self) -> str:
+        return re.sub("[!%_]", r"!\g<0>", self._key) + "/%"
 
     def _note_tables(self, driver: Any) -> None:
         if tables := _TABLES.get(sql.dialect(driver)):
@@ -161,9 +243,9 @@ class Record:
     def _mark_of(self, part: str, last: Row) -> str:
         return f"{part} @{self._fence}.{last.commits}"
 
-    def _insert(self, driver: Any, part: str, commits: int = 0, state: str = "working") -> None:
+    def _insert(self, driver: Any, part: str, commits: int = 0, state: PartState = PartState.WORKING) -> None:
         insert = f"INSERT INTO {TABLE} (run, part, fence, commits, state) VALUES (%s, %s, %s, %s, %s)"
-        _change(driver, insert, self._key, part, self._fence, commits, state)
+        _change(driver, insert, self._key, part, self._fence, commits, state.value)
 
     def _delete(self, driver: Any, part: str) -> int:
         return _change(driver, f"DELETE FROM {TABLE} WHERE run = %s AND part = %s", self._key, part)
@@ -190,6 +272,10 @@ def _is_missing(error: Exception) -> bool:
 
 def _marked(driver: Any, statement: str) -> str:
     return statement.replace("%s", "?") if sql.is_from(driver, "sqlite3") else statement
+
+
+def _select(driver: Any, query: str, *values: object) -> list[list[Any]]:
+    return [list(map(sql.text_of, row)) for row in sql.rows(driver, _marked(driver, query), values)]
 
 
 def _change(driver: Any, statement: str, *values: object) -> int:

@@ -54,6 +54,11 @@ class Transactions:
         """False for a bare driver, whose statements pass no hook."""
         return isinstance(self.source, str) or hasattr(self.source, "raw_connection")
 
+    @property
+    def is_sqlite(self) -> bool:
+        with self.begin() as opened:
+            return sql.is_from(opened.driver, "sqlite3")
+
     def close(self) -> None:
         if self._own is not None and not block.is_in_test(sql.driver_of(self._own)):
             self._own.close()

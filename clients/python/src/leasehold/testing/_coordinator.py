@@ -49,6 +49,8 @@ class Record:
     _until: str = field(default="", repr=False)
     _attempts: dict[int, bool] = field(default_factory=dict, repr=False)  # those that count, and if they committed
     _is_changed: bool = field(default=False, repr=False)
+    _is_reopened: bool = field(default=False, repr=False)
+    _closing: str | None = field(default=None, repr=False)
 
 
 @dataclass
@@ -70,6 +72,7 @@ class Coordinator:
         self.lock = threading.RLock()
         self.records: dict[tuple[str, str], Record] = {}
         self.results: list[Json] = []
+        self.reports: dict[tuple[str, str], str] = {}
         self.covers = {"cleanup": "file"}
         self._attempts_max, self._publish = attempts, publish
         self._fences = itertools.count(1)
@@ -167,6 +170,8 @@ class Coordinator:
             return self._request(kind, name, record, data)
         if verb == "leave":
             return {"outcome": "left" if self._queue.pop((name, data["holder"]), None) else "unknown"}
+        if verb in ("report", "retry") or "close" in data:
+            return self._of_period(kind, verb, name, record, data)
         if verb not in ("cancel", "renew", "cover", "begin", "advance", "finish", "fail", "release"):
             return {"outcome": "malformed", "detail": f"the test kit has no command {verb}"}
         if record is None:
@@ -181,6 +186,23 @@ class Coordinator:
             return {"outcome": "stale"}
         decide: Callable[[Record, Json], Json] = getattr(self, f"_{verb}")
         return {"fence": data["fence"], "holder": record._grant["holder"]} | decide(record, data)
+
+    def _of_period(self, kind: str, verb: str, name: str, record: Record | None, data: Json) -> Json:
+        if verb == "report":
+            self.reports.pop((kind, name), None)
+            self.reports |= {(kind, name): data["reason"]} if "code" in data else {}
+            return fields(outcome="reported", state=record and record.state, code=record and record._closing)
+        if record and record.state == "finished":
+            return {"outcome": "final", "state": record.state}
+        if verb == "cancel":
+            record = record or self._begin_generation(kind, name, None, False, {})
+            record.state, record._closing = "cancelled", data["close"]
+            self.reports.pop((kind, name), None)
+            return {"outcome": "cancelled"}
+        if not record or record.is_item or record.state not in FINAL or record._closing:
+            return {"outcome": "out_of_step", "state": record.state} if record else {"outcome": "unknown"}
+        record.state, record._grant, record._is_reopened = "free", {}, True
+        return {"outcome": "retried"}
 
     def _begin_generation(self, kind: str, name: str, last: Record | None, is_item: bool, data: Json) -> Record:
         record = Record(kind, name, is_item, "ready" if is_item else "free", data.get("payload"))
@@ -238,7 +260,9 @@ class Coordinator:
         grant = self.grant(record, data["holder"], data["ttl_ms"])
         self._cover(record, {"resources": resources})
         grant |= self._basis(record) if record._attempts and (resources or record._is_changed) else {}
+        grant |= fields(reopened=record._is_reopened and "job" in data or None)
         record._attempts[grant["fence"]] = False
+        self.reports.pop((start.kind, start.subject), None)
         self._publish(True, grant | {"command": start.command})
         return grant | {"outcome": "granted"}
 

@@ -3,11 +3,12 @@
 import secrets
 from collections import Counter
 from collections.abc import Callable
+from datetime import datetime
 from typing import Any
 
 from .._db import sql
 from .._errors import LeaseLost
-from .._job import period, record
+from .._job import calendar, record, settlement
 from .._job.chunks import Part
 from .._job.transactions import is_in_test
 
@@ -16,16 +17,19 @@ class Jobs:
     def __init__(self, expire: Callable[[str, str], None]) -> None:
         self.crashes = Counter[tuple[str, str]]()
         """For each run, after how many more chunks it crashes."""
+        self.time: datetime | None = None
+        """At which calendars stand still."""
         self._expire = expire
 
     def replacements(self) -> dict[Any, dict[str, Any]]:
-        kit, define, note = secrets.token_hex(8), record.definition, period.Period.note
+        now = calendar.now
+        kit, define, note = secrets.token_hex(8), record.definition, settlement.Settlement.note
 
         def definition(driver: Any, source: object) -> str:
             is_temporary = sql.dialect(driver) == sql.MYSQL and is_in_test(source, driver)  # any other would commit
             return define(driver, source).replace("TABLE", "TEMPORARY TABLE" if is_temporary else "TABLE", 1)
 
-        def noting(attempt: period.Period, part: Part, row: record.Row) -> None:
+        def noting(attempt: settlement.Settlement, part: Part, row: record.Row) -> None:
             note(attempt, part, row)
             self.crashes[part.kind, part.name] -= 1
             if self.crashes[part.kind, part.name] == 0:
@@ -34,6 +38,7 @@ class Jobs:
 
         return {
             record: {"TABLE": "leasehold_test_job", "key_of": lambda run: f"{kit} {run}", "definition": definition},
-            period: {"uses_threads": lambda: False},
-            period.Period: {"note": noting},
+            calendar: {"now": lambda: self.time or now()},
+            settlement: {"uses_threads": lambda: False},
+            settlement.Settlement: {"note": noting},
         }

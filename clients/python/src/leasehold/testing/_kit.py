@@ -8,6 +8,7 @@ import sys
 import traceback
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 from unittest import mock
 
@@ -123,6 +124,25 @@ class Kit:
         """Cancels a lease as an operator would. Its holder knows at once."""
         self._apply(kind, "cancel", name, {}, "cancelled")
         self._lose(kind, name)
+
+    def retry(self, kind: str, name: str) -> None:
+        """Reopens a run that was cancelled or has failed, as `leasectl retry` would."""
+        self._apply(kind, "retry", name, {}, "retried")
+
+    def close_period(self, kind: str, name: str) -> None:
+        """Tells a job that it no longer owes the period, named job/period, as `leasectl close` would."""
+        self._apply(kind, "cancel", name, {"close": "paid_elsewhere"}, "cancelled")
+        self._lose(kind, name)
+
+    def set_time(self, time: datetime) -> None:
+        """Sets the clock by which calendars find the periods that are due. Leases keep the real one."""
+        if time.tzinfo is None:
+            raise ValueError("the time needs a zone, as in datetime(2026, 7, 1, tzinfo=timezone.utc)")
+        self._jobs.time = time
+
+    def report(self, kind: str, name: str) -> str | None:
+        """What a job has last said about a period that waits, is blocked or has changed since it finished."""
+        return self._coordinator.reports.get((kind, name))
 
     def change_basis(self, kind: str, name: str) -> None:
         """Acts as if a guarded row or a watched query of the run had changed, during an attempt or after it."""

@@ -1,0 +1,92 @@
+"""What the user has declared about a job."""
+
+import dataclasses
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from .._db.database import Source
+from .._wire import Json, check_name, fields
+from .calendar import Calendar, Period
+from .chunks import Part, Work
+
+NAME_BYTES = 100
+PARTS = 1000
+VERSION_MAX = 2**31 - 1
+
+
+@dataclasses.dataclass(frozen=True)
+class Job:
+    kind: str
+    name: str
+    calendar: Calendar | None
+    steps: Mapping[str, Work]
+    counts: Mapping[str, int]
+    start: str
+    discard: Work | None
+    dispatch: Callable[[list[Part]], object] | None
+    watch: Any
+    guard_database: Source
+    output: tuple[str, ...]
+    allow_empty: bool
+    checks: Mapping[str, Work]
+    ready: Work | None
+    version: int
+    after: str | None
+
+    def __post_init__(self) -> None:
+        for name in filter(None, (self.name, self.after)):
+            if "/" in check_name(name, NAME_BYTES):
+                raise ValueError(f"invalid name {name!r}: a job's name has no slash")
+        if self.after == self.name:
+            raise ValueError(f"the job {self.name} cannot come after itself")
+        if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:
+            raise ValueError(f"a job's version is a whole number that you raise with each change, not {self.version!r}")
+        if not all(callable(one) for one in (*self.checks.values(), self.ready) if one is not None):
+            raise TypeError("a job's check and ready are functions, which get a Chunk")
+
+    @property
+    def deletes_output(self) -> bool:
+        """A job that comes after another may have sent money, so its rows must stay."""
+        return self.discard is None and bool(self.output) and self.after is None
+
+    @property
+    def can_discard(self) -> bool:
+        return self.discard is not None or self.deletes_output
+
+    def run_of(self, period: str, job: str | None = None) -> str:
+        return f"{self.kind}/{job or self.name}/{period}"
+
+    def describe(self, period: Period) -> Json:
+        """The members of a period's plan that the user has declared."""
+        steps = [[step, self.counts[step]] for step in self.steps]
+        plan = fields(
+            version=self.version, steps=steps, sealed=True, output=list(self.output) or None, after=self.after
+        )
+        if self.calendar:
+            plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": self.calendar.zone}
+        return plan
+
+
+def steps_of(work: Work | Mapping[str, Work], parts: int | Mapping[str, int]) -> tuple[dict[str, Work], dict[str, int]]:
+    """The steps' functions, and their numbers of parts."""
+    steps = dict(work) if isinstance(work, Mapping) else {"main": work}
+    if not steps or not all(map(callable, steps.values())):
+        raise TypeError("a job's work is a function, or a dict of names and functions")
+    if not isinstance(parts, Mapping) and parts != 1 and len(steps) > 1:
+        raise TypeError("a job with several steps names those that have parts, as in parts={'pay': 4}")
+    counts = dict.fromkeys(steps, 1) | (dict(parts) if isinstance(parts, Mapping) else dict.fromkeys(steps, parts))
+    for step, count in counts.items():
+        if check_name(step, NAME_BYTES) not in steps or not 1 <= count <= PARTS:
+            raise ValueError(f"invalid parts: {step!r} must be a step, and {count} from 1 to {PARTS}")
+    return steps, counts
+
+
+def checks_of(check: Work | Mapping[str, Work] | None) -> dict[str, Work]:
+    if check is None or isinstance(check, Mapping):
+        return dict(check or {})
+    return {getattr(check, "__name__", "").replace("<lambda>", ""): check}
+
+
+def for_period(declared: Any, period: Period) -> Any:
+    """`reads` and `watch` may be functions of the period."""
+    return declared(period) if callable(declared) else declared

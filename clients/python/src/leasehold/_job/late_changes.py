@@ -1,0 +1,55 @@
+"""Compares what a calendar job's finished periods have read with the present rows, and reports each change once."""
+
+import contextlib
+import json
+from collections.abc import Callable
+
+from .._basis.watch import Watchers
+from .._link.kafka import log
+from .._wire import Json, reason_of
+from .calendar import Period
+from .findings import digest_of_earlier, digests_in, hash_of
+from .job import Job, for_period
+from .record import PERIOD, PeriodState, Record, Row
+from .transactions import Transactions
+
+_AFTER = "after"
+
+
+def choose(job: Job, period: Period, keys: list[str], basis: str | None) -> dict[str, str]:
+    """The digests of a period's basis that are worth comparing later. `keys` are those of its watched queries.
+
+    A query that the next period has too reads current rows, which are meant to change.
+    """
+    digests = digests_in(basis)
+    if not job.calendar or len(digests) != 1 + len(keys) + bool(job.after):
+        return {}
+    chosen = {_AFTER: digests[-1]} if job.after else {}
+    if keys and callable(job.watch):
+        following = job.calendar._period((job.calendar._number(period.name) or 0) + 1)
+        with contextlib.closing(Watchers(job.guard_database)) as watchers:
+            shared = {watcher.key for watcher in watchers.of(job.watch(following))}
+        chosen |= {key: digest for key, digest in zip(keys, digests[1:], strict=False) if key not in shared}
+    return chosen
+
+
+def compare(job: Job, periods: list[Period], transactions: Transactions, report: Callable[[str, Json], Json]) -> None:
+    with contextlib.closing(Watchers(job.guard_database)) as watchers:
+        for period in periods:
+            record = Record(run := job.run_of(period.name))
+            row = record.read(transactions).get(PERIOD, Row())
+            if row.state is not PeriodState.FINISHED or not (stored := row.plan.get("watched")):
+                continue
+            found = {
+                watcher.key: (f"the result of {watcher}", hash_of(watcher.read_now()))
+                for watcher in watchers.of(for_period(job.watch, period))
+                if watcher.key in stored
+            }
+            earlier = job.after and Record(job.run_of(period.name, job.after)).read(transactions).get(PERIOD)
+            if _AFTER in stored and (digest := digest_of_earlier(earlier or None)):
+                found[_AFTER] = f"the period of the job {job.after}", digest
+            if changed := [label for key, (label, digest) in found.items() if digest != stored[key]]:
+                log.warning("%s has finished, but %s has changed since", run, reason := " and ".join(changed))
+                report(period.name, {"code": "changed", "reason": reason_of(f"{reason} has changed since")})
+                plan = row.plan | {"watched": stored | {key: digest for key, (_, digest) in found.items()}}
+                record.replace(transactions, row, PeriodState.FINISHED, json.dumps(plan, ensure_ascii=False))

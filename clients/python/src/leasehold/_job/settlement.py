@@ -1,0 +1,310 @@
+"""One attempt at a period: it gathers the facts for the decision, and does what that says."""
+
+import contextlib
+import contextvars
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from typing import NoReturn
+
+from .. import _frameworks
+from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted
+from .._link.kafka import log
+from .._link.link import clock
+from .._run import Run
+from .._wire import fields, reason_of
+from . import chunks, decision, late_changes
+from .calendar import Period
+from .chunks import Chunk, Part, Work
+from .decision import Action, Cause, Fact
+from .findings import Findings, hash_of
+from .job import Job
+from .output import Note, Output, label_of
+from .record import PERIOD, TABLE, PartState, PeriodState, Record, Row
+from .stopping import Stop, Stopped
+from .transactions import Transactions
+
+REPORT_S = 5
+PROGRESS_CHARACTERS = 200
+_ADVICE = ". Delete the period's output and use leasectl start-over"
+
+
+class Waiting(Exception):
+    """The period is not ready, and its lease was released. The text says why."""
+
+
+class Foreign(Exception):
+    """The output has rows that the job did not write, and the lease was released."""
+
+
+class Settlement(chunks.Progress):
+    """Thread-safe once its parts are running."""
+
+    last_state = PartState.COMPARED
+
+    def __init__(self, run: Run, job: Job, period: Period, transactions: Transactions, stop: Stop) -> None:
+        self._run, self._attempt, self._job, self._period = run, run._attempt, job, period
+        self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period.name)
+        self._record = Record(job.run_of(period.name), run.fence)
+        self._rows: dict[str, Row] = {}
+        self._earlier: str | None = None
+        self._report_at, self._has_failed = 0.0, threading.Event()
+        self._is_mixed = self._is_blocked = False
+        grant = run.kind, run.name, period.name, run.fence, run.claim_id, run._has_pin
+        self._parts = [
+            Part(*grant, step, number, job.counts[step], job.start)
+            for step in job.steps
+            for number in range(job.counts[step])
+        ]
+
+    def disown(self, fact: str) -> NoReturn:
+        """Only an operator can tell whether the output was lost with the record, so the run fails for good."""
+        cause = (
+            f"it {fact}, but {TABLE} in this database does not show that. Was the database restored, or does another "
+            "one use the same job name? If the output is incomplete, use leasectl start-over"
+        )
+        try:
+            self._record.take_over(self._transactions)
+            self._set_mixed()
+        finally:
+            self._run._abort(cause, code="record_lost", retry=False)
+        raise LeaseError(f"{self._run} did not begin: {cause}")
+
+    def settle(self, is_table_new: bool) -> None:
+        try:
+            if is_table_new and self._run.attempt > 1 and not self._record.read(self._transactions):
+                self.disown("has had an attempt")
+            self._settle()
+        except (Waiting, Foreign, Stopped):
+            self._run.release()
+            self._count_again()
+            raise
+        except BaseException as error:
+            self._fail(error)
+            raise
+        self._run._finish_checked()
+        self._record.mark_finished(self._transactions)
+
+    def check(self) -> None:
+        if self._stop.is_asked or self._has_failed.is_set():
+            raise Stopped
+
+    def defers(self, is_last: bool) -> bool:
+        return not is_last and self._attempt.pace.is_spent
+
+    def note(self, part: Part, row: Row) -> None:
+        self._rows[part._key] = row
+        if clock() >= self._report_at:
+            self._report_at = clock() + REPORT_S
+            self._run._report(f"at least {self._describe()}"[:PROGRESS_CHARACTERS])
+
+    def _settle(self) -> None:
+        """A period that must start over at its end does so once in the same attempt."""
+        rows = self._record.take_over(self._transactions)
+        for is_last in (False, True):
+            if not self._begin(rows):
+                return
+            self._add_parts()
+            for step, work in self._job.steps.items():
+                if parts := [one for one in self._parts if one.step == step and not self._rows[one._key].has_ended]:
+                    self._work(parts, work)
+            if (cause := self._complete()) is None:
+                return
+            if is_last:
+                raise BasisChanged.of(self._run, cause)
+            log.warning("%s cannot finish: %s", self._run, cause)
+            rows = self._record.read(self._transactions)
+
+    def _fail(self, error: BaseException) -> None:
+        if isinstance(error, CheckFailed):
+            self._run._abort(error.reason, code="check_failed", retry=False, progress=self._describe())
+            return
+        is_changed = isinstance(error, BasisChanged)
+        if is_changed and self._attempt.pace.has_deferred:
+            self._spoil()
+        is_doomed = self._is_mixed or (self._has_output and not self._is_all_done)
+        is_blocked = self._is_blocked or (is_changed and not self._job.can_discard and is_doomed)
+        cause = str(error.args[1]).partition(_ADVICE)[0] if is_changed else error  # reports give their own advice
+        self._run._abort(cause, code="basis_changed" if is_blocked else None, progress=self._describe())
+        if isinstance(error, Exception) and not isinstance(error, LeaseError):
+            self._count_again()
+
+    @property
+    def _has_output(self) -> bool:
+        return any(row.commits for row in self._rows.values())
+
+    @property
+    def _is_all_done(self) -> bool:
+        """The last chunk of each part has compared the basis, so all were computed from the same one."""
+        return all(self._rows.get(part._key, Row()).state is PartState.COMPARED for part in self._parts)
+
+    def _sources(self) -> list[tuple[str, str]]:
+        sources = [(label, hash_of(text)) for label, text in self._attempt.basis.sources()]
+        return sources + [(f"the period of the job {self._job.after}", self._earlier or "-")] * bool(self._job.after)
+
+    def _begin(self, rows: dict[str, Row]) -> bool:
+        """False if the period is complete already."""
+        findings, job = Findings(self._job, self._period, rows), self._job
+        period, self._rows, self._is_mixed = rows.pop(PERIOD), rows, Fact.MIXED in findings
+        findings.add_readiness(self._transactions)
+        self._earlier = findings.earlier
+        findings.add_basis(sources := self._sources())
+        if self._run._is_reopened:
+            findings[Fact.REOPENED] = ""
+        if job.output:
+            with self._transactions.begin() as (_, driver, _):
+                findings.add_counts(self._output.check(driver))
+        action, cause = decision.at_beginning(findings)
+        basis = " ".join([digest for _, digest in sources] + [f"v{job.version}"] * bool(job.version))
+        if action is Action.BEGIN:
+            with self._transactions.begin() as (_, driver, _):
+                self._record.reset(driver, basis, job.describe(self._period), self._rows)
+            self._rows = {}
+        elif action is Action.CONTINUE:
+            log.info("%s continues after %s", self._run, self._describe())
+            fences = f"{period.fences},{self._run.fence}"
+            kept = {key: value for key, value in period.plan.items() if key not in ("output", "after")}
+            plan = kept | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
+            with self._transactions.begin() as (_, driver, _):
+                self._record.update_period(driver, plan=plan, fences=fences)
+        elif cause and action is Action.START_OVER:
+            self._start_over(findings.explain(cause), basis)
+        elif cause:
+            self._refuse(action, cause, findings.explain(cause))
+        if job.after and action is not Action.FINISH:  # leasectl start-over changes that row, and then seeks this plan
+            with self._transactions.begin() as (_, driver, _):
+                findings.add_earlier(driver, self._earlier)
+            if Fact.UNREADY in findings:
+                raise Waiting(findings[Fact.UNREADY])
+        return action is not Action.FINISH
+
+    def _complete(self) -> str | None:
+        """Checks the result, and returns why it must start over. The commit compares the basis, whatever was found."""
+        with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
+            rows = self._record.read_in(opened.driver)
+            findings, counts = Findings(self._job, self._period, rows), self._output.count(opened.driver)
+            findings.add_earlier(opened.driver, self._earlier)
+            findings.add_basis(self._sources())
+            findings.add_counts(counts)
+            for name, check in self._job.checks.items():
+                if decision.at_end(findings).action is Action.FINISH:
+                    findings.add_check(name, check, Chunk(self._parts[0], None, opened.connection, self._period))
+            action, cause = decision.at_end(findings)
+            period = rows.get(PERIOD, Row())
+            if action is Action.FINISH:
+                watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
+                plan = period.plan | fields(rows=counts or None, watched=watched or None)
+                self._record.update_period(opened.driver, PeriodState.COMPLETE, plan)
+            elif cause is Cause.EMPTY and not any(Note.of(row.basis, row.commits).wrote for row in self._rows.values()):
+                self._record.reset(opened.driver, period.basis or "", period.plan, self._rows)
+            else:
+                self._record.update_period(opened.driver, None if cause is Cause.CHECK else PeriodState.MUST_START_OVER)
+            scope.is_deferred = False
+        if cause and action is not Action.START_OVER:
+            self._refuse(action, cause, findings.explain(cause))
+        return findings.explain(cause) if cause else None
+
+    def _refuse(self, action: Action, cause: Cause, reason: str) -> NoReturn:
+        if action is Action.WAIT:
+            raise Waiting(reason)
+        if cause is Cause.FOREIGN:
+            raise Foreign(reason)
+        if cause is Cause.CHECK:
+            raise CheckFailed(self._job.run_of(self._period.name), reason)
+        self._is_blocked = True
+        hint = "" if self._job.can_discard or self._job.after else ", or declare the job's output"
+        raise BasisChanged.of(self._run, f"{reason}, after {self._describe()}{_ADVICE}{hint}")
+
+    def _start_over(self, cause: str, basis: str) -> None:
+        log.warning("%s starts over after %s: %s", self._run, self._describe(), cause)
+        self._set_mixed()  # in case the function commits a part of its work
+        with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
+            if self._job.discard:
+                chunk = Chunk(self._parts[0], None, opened.connection, self._period)
+                chunks.call(self._job.discard, chunk, self._attempt, scope)
+            else:
+                self._output.delete(opened.driver)
+            for entry, count in self._output.count(opened.driver).items():
+                if count:
+                    reason = f"its discard has left {count} rows of this period in {label_of(entry)}"
+                    self._refuse(Action.BLOCK, Cause.MIXED, reason)
+            self._record.reset(opened.driver, basis, self._job.describe(self._period), self._rows)
+            scope.is_deferred = False
+        self._rows, self._is_mixed = {}, False
+
+    def _count_again(self) -> None:
+        """Chunks count only now and then. With an exact count, the next attempt misses even a single row."""
+        if not (begun := [part._key for part in self._parts if self._rows.get(part._key, Row()).basis]):
+            return
+        try:
+            with self._transactions.begin() as (_, driver, _):
+                row = self._rows[begun[-1]]
+                note = Note.highest([Note.of(row.basis, row.commits), Note(False, self._output.count(driver))])
+                self._record.annotate(driver, begun[-1], note.text)
+        except Exception as error:
+            log.info("%s could not count its output: %s", self._run, error)
+
+    def _add_parts(self) -> None:
+        if missing := [part._key for part in self._parts if part._key not in self._rows]:
+            with self._transactions.begin() as (_, driver, _):
+                self._record.add_parts(driver, missing)
+            self._rows |= dict.fromkeys(missing, Row(state=PartState.WORKING))
+
+    def _work(self, parts: list[Part], work: Work) -> None:
+        self.check()
+        if self._job.dispatch:
+            self._attempt.pace.has_deferred = True
+            self._attempt.hand_out()
+            self._job.dispatch(parts)
+            self._rows = {key: row for key, row in self._record.read(self._transactions).items() if key != PERIOD}
+            if unfinished := [part._key for part in parts if not self._rows.get(part._key, Row()).has_ended]:
+                raise NotCommitted(f"{self._run}: dispatch returned before the part {unfinished[0]!r} had ended")
+        elif len(parts) > 1 and uses_threads():
+            self._work_on_threads(parts, work)
+        else:
+            for part in parts:
+                chunks.work_through(part, work, self._attempt, self._transactions, self)
+
+    def _work_on_threads(self, parts: list[Part], work: Work) -> None:
+        def through(part: Part) -> None:
+            try:
+                with contextlib.closing(Transactions(self._transactions.source)) as transactions:
+                    chunks.work_through(part, work, self._attempt, transactions, self)
+            except BaseException:
+                self._has_failed.set()
+                raise
+            finally:
+                _frameworks.close_connections()
+
+        with ThreadPoolExecutor(len(parts), "leasehold-part") as threads, contextlib.ExitStack() as stopping:
+            stopping.push(lambda kind, *_: self._has_failed.set() if kind else None)  # as after Ctrl-C
+            futures = [threads.submit(contextvars.copy_context().run, through, part) for part in parts]
+            errors = [error for future in futures if (error := future.exception())]
+        if errors:
+            raise min(errors, key=lambda one: (isinstance(one, Stopped), not isinstance(one, BasisChanged)))
+
+    def _set_mixed(self) -> None:
+        with self._transactions.begin() as (_, driver, _):
+            self._record.update_period(driver, PeriodState.MUST_START_OVER)
+        self._is_mixed = True
+
+    def _spoil(self) -> None:
+        """Chunks may have committed since the change, so undoing it must not let the work continue."""
+        try:
+            if not self._is_all_done:
+                self._set_mixed()
+        except Exception as error:
+            log.warning("could not record that %s must start over: %s", self._run, error)
+
+    def _describe(self) -> str:
+        def of(row: Row) -> str:
+            count = f"{row.commits} chunk{'s' * (row.commits != 1)}"
+            return "done" if row.has_ended else f"{count}, at {row.position}" if row.commits else count
+
+        rows = sorted(pair for pair in dict(self._rows).items() if pair[1].state is not PartState.COMMITTED_ITSELF)
+        text = "; ".join(of(row) if len(rows) == 1 else f"{key}: {of(row)}" for key, row in rows)
+        return reason_of(text or "0 chunks")[:PROGRESS_CHARACTERS]
+
+
+def uses_threads() -> bool:
+    """False in the test kit, because other threads would not see a test's transaction."""
+    return True

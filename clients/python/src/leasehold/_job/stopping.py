@@ -1,0 +1,84 @@
+"""Stops a client's jobs between two chunks, on SIGTERM or when the client closes, so that their rows thaw at once."""
+
+import contextlib
+import os
+import signal
+import threading
+from collections.abc import Iterator
+from types import FrameType
+
+from .._errors import LeaseError
+
+GRACE_S = 20  # for the open chunk; Kubernetes and systemd kill a process after 30 s or more
+
+
+class Stopped(LeaseError):
+    """Ends a part between two chunks."""
+
+
+class Stop:
+    """That of one call. It takes no lock, because a signal's handler sets it."""
+
+    is_asked = False
+
+
+class Calls:
+    """A client's running calls of jobs. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._changed = threading.Condition()
+        self._threads: dict[Stop, threading.Thread] = {}
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[Stop]:
+        stop = Stop()
+        with self._changed:
+            self._threads[stop] = threading.current_thread()
+        try:
+            with _catching_sigterm(stop):
+                yield stop
+        finally:
+            with self._changed:
+                del self._threads[stop]
+                self._changed.notify_all()
+
+    def stop(self) -> None:
+        """Waits for the calls of other threads."""
+        with self._changed:
+            for stop in self._threads:
+                stop.is_asked = True
+            self._changed.wait_for(lambda: set(self._threads.values()) <= {threading.current_thread()}, GRACE_S)
+
+
+@contextlib.contextmanager
+def _catching_sigterm(stop: Stop) -> Iterator[None]:
+    """The application's own handler runs at once. Without one, the process ends after the call or a second signal."""
+    previous = signal.getsignal(signal.SIGTERM)
+    if threading.current_thread() is not threading.main_thread() or previous in (signal.SIG_IGN, None):
+        yield
+        return
+    pid, is_caught = os.getpid(), False
+    deadline = threading.Timer(GRACE_S, os.kill, [pid, signal.SIGTERM])
+    deadline.daemon = True
+
+    def restore() -> None:
+        deadline.cancel()
+        if signal.getsignal(signal.SIGTERM) is handle:
+            signal.signal(signal.SIGTERM, previous)
+        if is_caught:
+            signal.raise_signal(signal.SIGTERM)
+
+    def handle(number: int, frame: FrameType | None) -> None:
+        nonlocal is_caught
+        stop.is_asked = True
+        if callable(previous):
+            previous(number, frame)
+            return
+        is_final, is_caught = is_caught or os.getpid() != pid, True  # a forked child has no call to end
+        (restore if is_final else deadline.start)()
+
+    signal.signal(signal.SIGTERM, handle)
+    try:
+        yield
+    finally:
+        restore()
