@@ -281,11 +281,13 @@ def test_commands_of_a_page__do_what_it_says(page, place, world):
 def test_the_client_in_the_readme__finishes_its_settlement(place, tmp_path):
     (_, _, program), _ = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
     environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "clients/python/src")}
-    for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):
-        assert subprocess.check_output([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, cwd=tmp_path, text=True).strip() == outcome
-    assert sqlite3.connect(tmp_path / "shop.db").execute("SELECT count(*), count(DISTINCT contract) FROM payout").fetchall() == [(1000, 1000)]
-    query = "SELECT state FROM lease.leases WHERE kind = 'settlement' AND lease = 'royalties/2026-05'"
-    eventually(lambda: place.database.query(query) == [("finished",)], LIMIT, "the settlement is finished")
+    for _ in ("a first time", "with a new file"):
+        for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):
+            assert subprocess.check_output([sys.executable, "-B", "-c", program], env=environment, timeout=LIMIT, cwd=tmp_path, text=True).strip() == outcome
+        assert sqlite3.connect(tmp_path / "shop.db").execute("SELECT count(*), count(DISTINCT contract) FROM payout GROUP BY period").fetchall() == [(1000, 1000)] * 2
+        (tmp_path / "shop.db").unlink()
+    query = "SELECT state FROM lease.leases WHERE kind = 'settlement' AND lease LIKE 'royalties/2%'"
+    eventually(lambda: place.database.query(query) == [("finished",)] * 2, LIMIT, "the settlement is finished")
 
 
 def test_the_tutorial__prints_what_it_shows(world):
