@@ -39,4 +39,4 @@ def test_jobs_and_batch(place, request, postgres, server, boot):
 @slow
 @pytest.mark.parametrize("boot", [3, 4])
 def test_kit(boot):
-    assert junit(boot, ["JobKitTest"], {}) == 3
+    assert junit(boot, ["JobKitTest"], {}) == 4

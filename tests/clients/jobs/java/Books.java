@@ -97,7 +97,7 @@ abstract class Books {
         leasectl(words);
     }
 
-    private static String leasectl(List<String> words) throws IOException, InterruptedException {
+    static String leasectl(List<String> words) throws IOException, InterruptedException {
         var command = new ArrayList<>(List.of(System.getenv("LEASECTL")));
         command.addAll(words);
         Process process = new ProcessBuilder(command).redirectErrorStream(true).start();

@@ -4,8 +4,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import jakarta.persistence.EntityManager;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import leasehold.CheckFailedException;
+import leasehold.Every;
+import leasehold.Handler;
+import leasehold.JobCalendar;
+import leasehold.JobCall;
 import leasehold.JobOutcome;
 import leasehold.JobPeriod;
 import leasehold.LeaseLostException;
@@ -61,6 +67,32 @@ class JobKitTest {
         assertEquals(JobOutcome.ALREADY_FINISHED, royalties.settle("a", this::pay));
         assertEquals(isEdited ? List.of(0, 1, 0, 1, 2, 3) : List.of(0, 1, 1, 2, 3), positions);
         assertEquals(3, jdbc.queryForObject("SELECT count(*) FROM settled", int.class));
+    }
+
+    @Test
+    void aCalendarFollowsTheKitsTimeAndOperator() {
+        jdbc.execute("CREATE TABLE IF NOT EXISTS earning (period varchar(20))");
+        List<String> approved = new ArrayList<>(List.of("2026-06"));
+        JobCall call = kit.client().job("a", JobCalendar.of(Every.MONTH, "2026-06", "UTC")).reads("contract/*")
+                .output("earning.period").readyWhen(period -> approved.contains(period.name()));
+        Handler<JobPeriod, RuntimeException> code = job -> {
+            job.step("pay", () -> jdbc.update("INSERT INTO earning VALUES (?)", job.period()));
+            job.check(() -> failsAt < 0);
+        };
+        kit.setTime(Instant.parse("2026-09-01T00:00:00Z"));
+        failsAt = 0;
+        assertThrows(CheckFailedException.class, () -> call.execute(code));
+        failsAt = -1;
+        kit.editRows("settlement", "a/2026-06");
+        kit.retry("settlement", "a/2026-06");
+        jdbc.update("INSERT INTO earning VALUES ('2026-06')"); // goes when the month starts over
+        assertEquals(JobOutcome.NOT_READY, call.execute(code));
+        assertEquals("waiting: its readiness function says no", kit.report("settlement", "a/2026-07"));
+        kit.closePeriod("settlement", "a/2026-07");
+        approved.add("2026-08");
+        assertEquals(JobOutcome.FINISHED, call.execute(code));
+        assertEquals(List.of("2026-06", "2026-08"),
+                jdbc.queryForList("SELECT * FROM earning ORDER BY 1", String.class));
     }
 
     @Test

@@ -133,6 +133,11 @@ public final class JobCall {
         return this;
     }
 
+    /** Says that the chunks read this replica of the database. See {@link RunBuilder#replica}. */
+    public JobCall replica(DataSource source) {
+        return with(run -> run.replica(source));
+    }
+
     /** Has the coordinator report the job as overdue if none of its periods finishes within this time. */
     public JobCall expectEvery(Duration interval) {
         return with(run -> run.expectEvery(interval));

@@ -95,6 +95,14 @@ public final class JobPeriod {
         attempt.check(Wire.checkName(name, 100), check::holds);
     }
 
+    /**
+     * Lets the period finish although these steps of a Spring Batch job have failed, if the Batch job completes. Call
+     * it before the launch. What such a step has committed stays, and its other items are never processed.
+     */
+    public void allowFailedSteps(String... names) {
+        attempt.batch.mayFail.addAll(List.of(names));
+    }
+
     /** Calls the work until it returns null, beginning where the last attempt stopped or else at {@code start}. */
     public <P> void inChunks(P start, Chunk<P> work) {
         inChunks(MAIN, start, work);

@@ -2,7 +2,9 @@ package leasehold.spring;
 
 import java.lang.reflect.InvocationTargetException;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -55,9 +57,10 @@ record Execution(Object job) {
         return of(call(step, "getJobExecution"));
     }
 
-    /** That of this thread's step. */
+    /** That of this thread's step, or null. */
     static String stepName() {
-        return (String) call(step(), "getStepName");
+        Object step = step();
+        return step == null ? null : (String) call(step, "getStepName");
     }
 
     /** Null unless the object is a JobParameters with that Long. */
@@ -115,6 +118,47 @@ record Execution(Object job) {
             return null;
         }
         return failures.isEmpty() ? new IllegalStateException("the job is " + status()) : (Throwable) failures.get(0);
+    }
+
+    /** The error of each step whose last execution did not complete. */
+    Map<String, Throwable> failedSteps() {
+        Map<String, Throwable> failed = new LinkedHashMap<>();
+        lastOfEachStep().forEach((name, step) -> {
+            String exit = ((ExitStatus) call(step, "getExitStatus")).getExitCode();
+            List<?> errors = (List<?>) call(step, "getFailureExceptions");
+            if (call(step, "getStatus") != BatchStatus.COMPLETED || exit.equals(ExitStatus.FAILED.getExitCode())) {
+                failed.put(name, errors.isEmpty() ? new IllegalStateException("its exit status is " + exit)
+                        : (Throwable) errors.get(0));
+            }
+        });
+        // The step that divides the work fails with a partition, but only the partition knows why.
+        String whole = failed.keySet().stream().filter(name -> !isPartition(name)).findFirst().orElse(null);
+        failed.keySet().stream().filter(Execution::isPartition).findFirst().filter(name -> whole != null)
+                .map(failed::get).ifPresent(cause -> failed.put(whole, cause));
+        failed.keySet().removeIf(name -> whole != null && isPartition(name));
+        return failed;
+    }
+
+    /** How many items each step has skipped, if any. Those of partitions count for the step that divides the work. */
+    Map<String, Long> skips() {
+        Map<String, Long> skips = new LinkedHashMap<>();
+        lastOfEachStep().forEach((name, step) -> skips.put(name, (Long) call(step, "getSkipCount")));
+        skips.values().removeIf(count -> count == 0);
+        if (!skips.keySet().stream().allMatch(Execution::isPartition)) {
+            skips.keySet().removeIf(Execution::isPartition);
+        }
+        return skips;
+    }
+
+    private Map<String, Object> lastOfEachStep() {
+        Map<String, Object> steps = new LinkedHashMap<>();
+        ((Collection<?>) call(job, "getStepExecutions"))
+                .forEach(one -> steps.put((String) call(one, "getStepName"), one));
+        return steps;
+    }
+
+    private static boolean isPartition(String step) {
+        return step.contains(":");
     }
 
     /** Frameworks wrap a refusal or not, according to where it meets a step. Callers should see one type. */

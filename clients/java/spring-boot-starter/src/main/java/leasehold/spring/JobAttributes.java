@@ -2,6 +2,7 @@ package leasehold.spring;
 
 import java.lang.reflect.Method;
 import java.time.Clock;
+import java.time.Instant;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -45,8 +46,10 @@ final class JobAttributes {
                         + "period");
             }
             if (hasCalendar() && !isExpression(job.first()) && !isExpression(job.zone())) {
-                calendar(new Attributes(beans, ANNOTATION, method, null, new Object[0]))
-                        .requireNear(beans.getBeanProvider(Clock.class).getIfUnique(Clock::systemUTC).instant());
+                JobCalendar calendar = calendar(new Attributes(beans, ANNOTATION, method, null, new Object[0]));
+                if (beans.getBeanNamesForType(Clock.class, true, false).length == 0) { // it may need this very bean
+                    calendar.requireNear(Instant.now());
+                }
             }
             Stream.of(job.output()).map(beans::resolveEmbeddedValue).forEach(Output::checkEntry);
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
@@ -84,6 +87,9 @@ final class JobAttributes {
         }
         if (!job.database().isEmpty()) {
             options.database(attributes.database(job.database()));
+        }
+        if (!job.replica().isEmpty()) {
+            options.replica(attributes.database(job.replica()));
         }
         return job.expectEvery().isEmpty() ? options : options.expectEvery(attributes.duration(job.expectEvery()));
     }

@@ -162,7 +162,13 @@ final class Jobs {
     private static void launch(Execution execution, Lease lease) {
         String name = "instance " + execution.instanceId() + " of the job " + execution.jobName();
         var work = Transaction.ofJob(lease, name);
-        add(execution, lease, () -> failOnError(execution,
-                () -> work.end(execution.status() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED)));
+        add(execution, lease, () -> {
+            Period period = Period.of(lease);
+            if (period != null) {
+                period.batch.end(execution.jobName(), execution.failure(), execution.failedSteps(), execution.skips());
+            }
+            failOnError(execution,
+                    () -> work.end(execution.status() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED));
+        });
     }
 }

@@ -70,6 +70,9 @@ public @interface LeasedJob {
     /** The name of the DataSource bean with the guarded tables; by default leasehold.database, or the primary one. */
     String database() default "";
 
+    /** The name of the DataSource bean that the chunks read, if that is a replica of the database. */
+    String replica() default "";
+
     /** The name of the manager that commits the output; by default that of the database, or the primary one. */
     String transactionManager() default "";
 

@@ -35,7 +35,7 @@ final class StepOutput implements TransactionSynchronization {
         this.period = period;
         this.execution = execution;
         try {
-            chunk = period.batchStep(step).begin(connection);
+            chunk = period.batch.step(step).begin(connection);
         } catch (SQLException error) {
             throw new LeaseException(period.run + " cannot follow the output of " + step, error);
         }
@@ -50,7 +50,7 @@ final class StepOutput implements TransactionSynchronization {
                 throw new IllegalStateException("launch a Spring Batch job under a @LeasedJob with the parameter "
                         + "addLong(\"fence\", job.fence()), so that each attempt is a new instance");
             }
-            period.launch();
+            period.batch.launch(Execution::stepName);
         }
     }
 
@@ -74,7 +74,7 @@ final class StepOutput implements TransactionSynchronization {
         if (output != null) {
             output.endWork();
         } else if (period != null && Execution.isOwnCompletedStep(step)) {
-            period.endBatchStep(Execution.stepName());
+            period.batch.endStep(Execution.stepName());
         }
     }
 
@@ -90,7 +90,7 @@ final class StepOutput implements TransactionSynchronization {
         List<T> fresh = position.select(items, keyOf);
         Runnable count = position.count(fresh, keyOf);
         if (!fresh.isEmpty()) {
-            writer.write(fresh);
+            output.chunk.write(() -> writer.write(fresh), output::flushEntities, FreshStart::hasUnsavedChanges);
         }
         count.run();
     }
@@ -119,7 +119,7 @@ final class StepOutput implements TransactionSynchronization {
 
     /** Batch's own rows are no output. */
     private void endWork() throws SQLException {
-        if (chunk.isProbing()) {
+        if (chunk.isWatched()) {
             flushEntities();
             chunk.endWork();
         }

@@ -60,6 +60,9 @@ public class Attempt {
     public interface Pacing {
         /** Whether this one leaves the comparisons to a later one, given what the pace says. */
         boolean defers(Collection<Connection> used, boolean isSpent);
+
+        /** Comes before a DELETE or TRUNCATE of the work. */
+        void beforeDelete();
     }
 
     private static final int CAUSES = 20; // a chain of causes can be a circle

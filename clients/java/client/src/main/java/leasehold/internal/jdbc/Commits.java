@@ -35,6 +35,7 @@ final class Commits {
     private Attempt writer;
     /** Whether a statement such as BEGIN or LOCK TABLES may have left a state that a commit of ours would end. */
     private boolean mayHaveState;
+    private long writes;
 
     Commits(Connection connection, Supplier<List<Attempt>> attempts) {
         this.connection = connection;
@@ -54,18 +55,27 @@ final class Commits {
         return progress == Progress.WROTE;
     }
 
-    Object execute(Statement statement, StatementType type, Call<Object, SQLException> call) throws SQLException {
+    long countWrites() {
+        return writes;
+    }
+
+    Object execute(Statement statement, StatementType type, boolean deletes, Call<Object, SQLException> call)
+            throws SQLException {
         boolean isAlone = connection.getAutoCommit();
         if (type == StatementType.READ && (isAlone || progress.compareTo(Progress.READ) >= 0)) {
             return call.run();
         }
         if (type == StatementType.WRITE && !isAlone && progress == Progress.WROTE) {
+            noteWrite(writer, deletes);
             return writeAgain(call);
         }
         List<Attempt> current = attempts.get();
         if (current.isEmpty()) {
             progress = progress == Progress.IDLE && !isAlone ? Progress.FOREIGN : progress;
             return call.run();
+        }
+        if (type.compareTo(StatementType.WRITE) >= 0) {
+            noteWrite(current.get(0), deletes);
         }
         Call<Object, SQLException> own = type == StatementType.READ ? call : () -> {
             current.get(0).beforeWrite.handle(connection);
@@ -99,6 +109,13 @@ final class Commits {
     Object end(Call<Object, SQLException> call) throws SQLException {
         progress = Progress.IDLE;
         return call.run();
+    }
+
+    private void noteWrite(Attempt attempt, boolean deletes) {
+        writes++;
+        if (deletes && attempt.pacing != null) {
+            attempt.pacing.beforeDelete();
+        }
     }
 
     /** The commit will be checked already, and finding the attempts costs more than inserting a row. */

@@ -11,6 +11,7 @@ import java.sql.Statement;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.CheckedConnection.Call;
 import leasehold.internal.attempt.Attempt;
@@ -19,6 +20,8 @@ import leasehold.internal.attempt.Attempt;
 public final class Interceptor implements InvocationHandler {
     /** Whether the thread is running the client's own statements, or is below a checked connection. */
     private static final ThreadLocal<Boolean> IS_EXEMPT = ThreadLocal.withInitial(() -> false);
+    private static final Pattern DELETE =
+            Pattern.compile("(?is)(?:\\s|(?>/\\*.*?\\*/)|--[^\\n]*+)*+(?:delete|truncate)\\b");
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
         @Override
         protected Class<?>[] computeValue(Class<?> type) {
@@ -62,6 +65,15 @@ public final class Interceptor implements InvocationHandler {
         return commitsOf(connection).map(Commits::hasWritten).orElse(true);
     }
 
+    /** A number that grows with each statement of leased work that writes. 0 if the connection is not intercepted. */
+    public static long countWrites(Connection connection) {
+        return commitsOf(connection).map(Commits::countWrites).orElse(0L);
+    }
+
+    private static boolean isDelete(Object[] arguments) {
+        return arguments != null && arguments[0] instanceof String sql && DELETE.matcher(sql).lookingAt();
+    }
+
     private static Optional<Commits> commitsOf(Connection connection) {
         return Proxy.isProxyClass(connection.getClass())
                 && Proxy.getInvocationHandler(connection) instanceof ByIdentity outer
@@ -82,7 +94,7 @@ public final class Interceptor implements InvocationHandler {
         if (result instanceof Statement statement) {
             boolean isPrepared = name.startsWith("prepare");
             StatementType type = !isPrepared ? null : IS_EXEMPT.get() ? StatementType.OTHER : typeOf(arguments[0]);
-            return proxy(statement, new CheckedStatement(statement, type));
+            return proxy(statement, new CheckedStatement(statement, type, isDelete(arguments)));
         }
         return result;
     }
@@ -95,10 +107,12 @@ public final class Interceptor implements InvocationHandler {
         private final Statement statement;
         /** Of the prepared text, or the strongest of a batch's. Null before either. */
         private StatementType type;
+        private boolean deletes;
 
-        CheckedStatement(Statement statement, StatementType type) {
+        CheckedStatement(Statement statement, StatementType type, boolean deletes) {
             this.statement = statement;
             this.type = type;
+            this.deletes = deletes;
         }
 
         @Override
@@ -111,12 +125,14 @@ public final class Interceptor implements InvocationHandler {
             if (name.equals("addBatch") && arguments != null) {
                 StatementType added = typeOf(arguments[0]);
                 type = type == null || added.compareTo(type) > 0 ? added : type;
+                deletes |= isDelete(arguments);
             }
             if (!name.startsWith("execute") || IS_EXEMPT.get()) {
                 return call.run();
             }
             StatementType executed = arguments != null && arguments[0] instanceof String sql ? typeOf(sql) : type;
-            return executed == null ? call.run() : exempt(() -> commits.execute(statement, executed, call));
+            return executed == null ? call.run()
+                    : exempt(() -> commits.execute(statement, executed, deletes || isDelete(arguments), call));
         }
     }
 

@@ -3,7 +3,10 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.function.BooleanSupplier;
+import leasehold.JobPeriod;
 import leasehold.LeaseException;
+import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -18,6 +21,10 @@ public final class BatchStep {
     private final Period period;
     private final String name;
     private final Counts.Part counts;
+    /** Whether an earlier attempt has left it a position. */
+    private final boolean hasEarlierItems;
+    /** Whether it has written in a chunk's own transaction. */
+    private volatile boolean hasWritten;
     /** Null until a LeasedWriter has been called. */
     private volatile Items items;
     /** What the step's last row without a position says. Null if it has none. */
@@ -27,12 +34,16 @@ public final class BatchStep {
     BatchStep(Period period, String name) {
         this.period = period;
         this.name = name;
-        counts = period.counts.new Part(period.record.parts.get(name));
+        Row row = period.record.parts.get(name);
+        counts = period.counts.new Part(row);
+        hasEarlierItems = row != null && row.commits() > 0;
     }
 
     /** Comes before the transaction's first statement. */
     public Chunk begin(Connection connection) throws SQLException {
-        return new Chunk(connection);
+        var chunk = new Chunk(connection);
+        period.batch.open.set(chunk);
+        return chunk;
     }
 
     /** Batch does not say which chunk is the last, so the output is counted after the step. */
@@ -54,20 +65,34 @@ public final class BatchStep {
         return items == null || items.hasCaughtUp();
     }
 
+    boolean hasReplayed() {
+        return hasEarlierItems && items != null;
+    }
+
     private synchronized Items openItems(Connection connection) {
         if (items == null) {
             period.admit(Steps.Step.ofKey(name), List.of(name), connection);
             items = new Items(period, name, period.record.parts.get(name));
             period.named.add(name);
+            if (period.batch.findReplayFault() != null) {
+                period.misfit(period.batch.findReplayFault());
+            }
         }
         return items;
     }
 
     /** One transaction. */
     public final class Chunk {
-        private final Connection connection;
+        final Connection connection;
+        /** Whether it began before the step had read the items of earlier attempts again. */
+        final boolean isReplay = hasEarlierItems && (items == null || !items.hasCaughtUp());
+        int otherCommits;
         private final Counts.Part.Probe probe;
         private Items.Chunk own;
+        /** What the connection's count of writes would be if only the wrapped writer had written. */
+        private long expectedWrites;
+        private boolean hasOtherWrites;
+        private boolean hasFailedWriter;
         private boolean hasEndedWork;
         private String looseKey;
         private Row looseRow;
@@ -75,6 +100,7 @@ public final class BatchStep {
         private Chunk(Connection connection) throws SQLException {
             this.connection = connection;
             probe = counts.open(connection);
+            expectedWrites = Interceptor.countWrites(connection);
         }
 
         /** Gives the step a position. */
@@ -83,41 +109,92 @@ public final class BatchStep {
             return own;
         }
 
-        /** Whether it still matters if this transaction changes a row. */
-        public boolean isProbing() {
-            return !hasEndedWork && probe.isProbing();
+        /** Calls the wrapped writer. The framework's buffered writes are sent, where it matters whose they are. */
+        public void write(JobPeriod.Action writer, Runnable flush, BooleanSupplier hasBuffered) throws Exception {
+            if (isReplay) {
+                flush.run();
+            }
+            long before = Interceptor.countWrites(connection);
+            boolean hadBuffered = hasBuffered.getAsBoolean();
+            try {
+                writer.run();
+                if (isReplay) {
+                    flush.run();
+                }
+            } catch (Exception error) {
+                hasFailedWriter |= Interceptor.countWrites(connection) != before
+                        || !hadBuffered && hasBuffered.getAsBoolean();
+                throw error;
+            } finally {
+                expectedWrites += Interceptor.countWrites(connection) - before;
+            }
+        }
+
+        /** Whether it still matters what this transaction writes. */
+        public boolean isWatched() {
+            return !hasEndedWork && (probe.isProbing() || hasEarlierItems || otherCommits > 0);
         }
 
         /** Comes after the user's writes have been flushed, and before Batch writes its own tables. Idempotent. */
         public void endWork() throws SQLException {
             if (!hasEndedWork) {
-                hasEndedWork = true;
+                noteWrites();
                 probe.noteWrites(Interceptor.mayHaveWritten(connection));
             }
         }
 
         public void beforeCommit() throws SQLException {
             endWork();
-            if (own != null) {
+            if (repeatsWrite()) {
+                period.misfit("the step '" + name + "' writes outside a LeasedWriter, which continuing would repeat");
+            }
+            if (hasFailedWriter) {
+                throw new NotCommittedException(period.run + ": the writer of the step '" + name + "' failed after it "
+                        + "had written, and Batch went on in the same transaction, so items may be written twice",
+                        null);
+            }
+            boolean isApart = !hasWritten && otherCommits > 0;
+            if (isApart) {
+                probe.noteWritesApart();
+            }
+            if (own != null && !isApart) {
                 own.beforeCommit(connection, own.hasAdded() ? probe.measure(false) : null);
-            } else if (Interceptor.mayHaveWritten(connection)) {
+            } else if (isApart || Interceptor.mayHaveWritten(connection)) {
                 addLooseRow(probe.measure(false));
             }
         }
 
         public void end(boolean hasCommitted) {
+            period.batch.open.remove();
             if (hasCommitted) {
                 probe.committed();
                 isUncounted = true;
+            } else {
+                noteWrites();
+                period.batch.isTorn |= repeatsWrite() || !hasWritten && otherCommits > Chunks.AUDIT_COMMITS;
             }
             if (own != null) {
                 own.end(hasCommitted);
-            } else if (hasCommitted && looseRow != null) {
+            }
+            if (hasCommitted && looseRow != null) {
                 loose = Note.of(looseRow);
                 period.committed(looseKey, looseRow);
-            } else if (hasCommitted && loose != null) {
+            } else if (hasCommitted && loose != null && own == null) {
                 period.history.backend().afterChunk(period.history.run());
             }
+        }
+
+        private void noteWrites() {
+            if (!hasEndedWork) {
+                hasEndedWork = true;
+                hasOtherWrites = Interceptor.countWrites(connection) != expectedWrites;
+                hasWritten |= Interceptor.mayHaveWritten(connection);
+            }
+        }
+
+        /** A processor and a listener also get the items that the writer leaves out. */
+        private boolean repeatsWrite() {
+            return hasOtherWrites && (isReplay || hasEarlierItems && own == null);
         }
 
         /** One row is enough, and one more each when the step first writes, and first finds rows of the period. */
@@ -125,7 +202,8 @@ public final class BatchStep {
             if (loose == null
                     || note != null && (note.wrote() && !loose.wrote() || note.hasRows() && !loose.hasRows())) {
                 long fence = period.run.fence();
-                looseKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "." + period.looseRows.incrementAndGet();
+                looseKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "."
+                        + period.batch.looseRows.incrementAndGet();
                 looseRow = period.history.add(connection, looseKey,
                         Row.of(fence, 1, State.Part.WROTE_APART).noting(note));
             }

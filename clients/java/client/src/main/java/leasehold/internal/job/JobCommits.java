@@ -2,11 +2,20 @@ package leasehold.internal.job;
 
 import java.sql.Connection;
 import java.util.Collection;
+import java.util.function.Consumer;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Interceptor;
 
-/** Follows the commits of a job's attempt. The action is called before one writes outside every chunk. */
-record JobCommits(boolean canCompare, Runnable onWriteOutside) implements Attempt.Pacing {
+/** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
+record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside, Runnable onDeleteOutside)
+        implements Attempt.Pacing {
+    @Override
+    public void beforeDelete() {
+        if (Chunks.scope() == null) {
+            onDeleteOutside.run();
+        }
+    }
+
     @Override
     public boolean defers(Collection<Connection> used, boolean isSpent) {
         Chunks.Scope scope = Chunks.scope();
@@ -15,7 +24,7 @@ record JobCommits(boolean canCompare, Runnable onWriteOutside) implements Attemp
             if (scope != null) {
                 scope.otherCommits++;
             } else {
-                onWriteOutside.run();
+                onWriteOutside.accept(used);
             }
         }
         return !canCompare || isSpent && !(isOwn && scope.mustCompare);

@@ -69,8 +69,9 @@ public record Output(List<String> entries, String period) {
                 statement.setObject(1, period, dialect == Dialect.POSTGRESQL ? Types.OTHER : Types.VARCHAR);
                 ResultSet result = statement.execute() ? statement.getResultSet() : null;
                 long count = result != null && result.next() ? result.getLong(1) : 0;
-                if (dialect == Dialect.MYSQL && statement.getWarnings() != null) { // it has compared something else
-                    throw statement.getWarnings();
+                SQLException warning = dialect == Dialect.MYSQL ? statement.getWarnings() : null;
+                if (warning != null) { // it has compared something else
+                    throw warning;
                 }
                 return count;
             } catch (SQLException error) {

@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -38,6 +39,7 @@ public final class Period implements Chunks.Owner {
 
     public final Run run;
     public final History history;
+    public final BatchWork batch = new BatchWork(this);
     final Declared declared;
     final PeriodRecord record;
     final Findings findings;
@@ -46,13 +48,10 @@ public final class Period implements Chunks.Owner {
     final List<Closing.Check> checks = new CopyOnWriteArrayList<>();
     final AtomicReference<Halt> halt = new AtomicReference<>();
     final AtomicLong commitsOutside = new AtomicLong();
-    final AtomicLong looseRows = new AtomicLong();
     /** The keys of the parts that the code has named. */
     final Set<String> named = ConcurrentHashMap.newKeySet();
     final Set<String> handedOut = ConcurrentHashMap.newKeySet();
-    final Map<String, BatchStep> batchSteps = new ConcurrentHashMap<>();
     Steps steps;
-    volatile boolean hasLaunched;
     /** The key of the part that committed last in this attempt, or null. */
     volatile String lastPart;
     /** The key of the loop that the code named last, or null. */
@@ -75,7 +74,7 @@ public final class Period implements Chunks.Owner {
         findings = new Findings(record, declared);
         steps = new Steps(record.plan(), record.parts);
         counts = new Counts(declared.output(), loss -> halt(Halt.Kind.LOSS, loss, true));
-        attempt.pacing = new JobCommits(true, this::noteWriteOutside);
+        attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete);
         attempt.pace.isSparing = true;
     }
 
@@ -124,23 +123,6 @@ public final class Period implements Chunks.Owner {
         attempt.pace.hasDeferred = true;
     }
 
-    /** Comes before a Spring Batch job, whose readers must not see output that will be discarded. */
-    public synchronized void launch() {
-        findings.noteMoreWork();
-        obey(false);
-        hasLaunched = true;
-    }
-
-    public BatchStep batchStep(String name) {
-        return batchSteps.computeIfAbsent(name, key -> new BatchStep(this, name));
-    }
-
-    public void endBatchStep(String name) {
-        if (batchSteps.containsKey(name)) {
-            batchSteps.get(name).end();
-        }
-    }
-
     /** Whether no further chunk may begin. */
     public boolean isHalted() {
         if (stopping.isRequested()) {
@@ -183,7 +165,7 @@ public final class Period implements Chunks.Owner {
     }
 
     boolean hasWorked() {
-        return !named.isEmpty() || hasLaunched;
+        return !named.isEmpty() || batch.hasLaunched;
     }
 
     /** Counts the output as the attempt finds it. */
@@ -241,14 +223,14 @@ public final class Period implements Chunks.Owner {
     }
 
     /** A step of Spring Batch passes the connection of its chunk, because the pool may have no other. */
-    synchronized void admit(Step step, List<String> keys, Connection batch) {
+    synchronized void admit(Step step, List<String> keys, Connection ofBatch) {
         keys.forEach(key -> Wire.checkName(key, PART_BYTES));
         if (!steps.named.containsKey(step.name()) && steps.hasCommits(step) && declared.output().isDeclared()) {
-            countAgain(batch);
+            countAgain(ofBatch);
         }
         // Batch's partitions come in any order, and the keys of their items show a new division.
-        boolean isInOrder = Thread.currentThread() == ownThread && !(batch != null && step.name().contains(":"));
-        findings.note(Fact.STEPS, steps.findMisfit(step, isInOrder, batch == null && findings.canDiscard()));
+        boolean isInOrder = Thread.currentThread() == ownThread && !(ofBatch != null && step.name().contains(":"));
+        findings.note(Fact.STEPS, steps.findMisfit(step, isInOrder, ofBatch == null && findings.canDiscard()));
         if (!record.parts.keySet().containsAll(keys)) {
             findings.noteMoreWork();
         }
@@ -332,8 +314,9 @@ public final class Period implements Chunks.Owner {
         counts.latest = firstCounts;
     }
 
-    private void noteWriteOutside() {
-        if (commitsOutside.getAndIncrement() == 0 && !hasLaunched) {
+    private void noteWriteOutside(Collection<Connection> used) {
+        batch.noteCommit(used);
+        if (commitsOutside.getAndIncrement() == 0 && !batch.hasLaunched) {
             Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
         }
     }

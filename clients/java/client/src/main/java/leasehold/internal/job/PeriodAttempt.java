@@ -143,8 +143,7 @@ final class PeriodAttempt {
         if (period.halt.get() != null) {
             period.beforeChunk();
         }
-        if (period.named.isEmpty() && period.lastPart == null
-                && (period.commitsOutside.get() > 0 || !period.hasLaunched)) {
+        if (!period.batch.hasLaunched && period.named.isEmpty() || hasOutputElsewhere()) {
             return endWithoutChunks();
         }
         requireAllWork();
@@ -154,12 +153,25 @@ final class PeriodAttempt {
                 .decide(period.counts.latest, period.checks);
         String reason = period.findings.explain(decision.cause());
         return switch (decision.action()) {
-            case FINISH -> finish();
+            case FINISH -> finishWork();
             case WAIT -> endEmpty(reason);
             case START_OVER -> throw period.halt(Halt.Kind.REPEAT, reason, true);
             default -> throw period.halt(decision.cause() == Cause.CHECK ? Halt.Kind.REFUTE : Halt.Kind.BLOCK, reason,
                     !Collections.disjoint(period.findings.facts, Set.of(Fact.GONE, Fact.UNREADY)));
         };
+    }
+
+    /** Steps of Spring Batch have written, but never in a transaction of the job's manager. */
+    private boolean hasOutputElsewhere() {
+        return period.named.isEmpty() && period.lastPart == null && period.batch.hasUnfollowedStep();
+    }
+
+    private JobOutcome finishWork() {
+        String skips = period.batch.describeSkips();
+        if (skips != null) {
+            Link.LOG.warn("{}: {}", run, skips);
+        }
+        return finish();
     }
 
     private JobOutcome finish() {
@@ -195,6 +207,9 @@ final class PeriodAttempt {
     }
 
     private void requireAllWork() {
+        if (period.batch.findFailure() != null) {
+            throw period.batch.findFailure();
+        }
         String cause = attempt.ledger.objection(true);
         if (cause != null) {
             throw new NotCommittedException(run + " has not finished: " + cause, null);
@@ -207,13 +222,16 @@ final class PeriodAttempt {
         }
         for (String part : period.named) {
             Row row = record.parts.get(part);
-            if (!period.batchSteps.containsKey(part) && (row == null || !row.hasEnded())) {
+            if (!period.batch.steps.containsKey(part) && (row == null || !row.hasEnded())) {
                 throw new NotCommittedException(run + " has not finished: its code returned before the part '" + part
                         + "' had ended", null);
             }
         }
+        if (period.batch.findReplayFault() != null) {
+            period.misfit(period.batch.findReplayFault());
+        }
         record.parts.forEach((part, row) -> {
-            BatchStep step = period.batchSteps.get(part);
+            BatchStep step = period.batch.steps.get(part);
             boolean isMissed = !period.named.contains(part) || step != null && !step.hasCaughtUp();
             if (isMissed && row.commits() > 0 && !row.isUntrusted()) {
                 period.misfit("it no longer has all of the part '" + part + "'");
@@ -228,12 +246,13 @@ final class PeriodAttempt {
         boolean hasChanged = period != null && attempt.checks.haveChanged()
                 && !(!period.named.isEmpty() && record.areAllDone());
         try {
-            if (period != null && halt == null && !period.hasWorked()
-                    && period.commitsOutside.get() > Chunks.AUDIT_COMMITS) {
+            if (period != null && halt == null && (hasOutputElsewhere()
+                    || !period.hasWorked() && period.commitsOutside.get() > Chunks.AUDIT_COMMITS)) {
                 failForGood(NO_CHUNK, "outside_chunks");
                 return null;
             }
-            if (halt != null && halt.spoils() || hasChanged && attempt.pace.hasDeferred) {
+            if (halt != null && halt.spoils() || hasChanged && attempt.pace.hasDeferred
+                    || period != null && period.batch.isTorn) {
                 record.spoil();
             } else if (period != null && period.lastPart != null && call.declared().output().isDeclared()) {
                 storeExactCounts(period.lastPart);
@@ -254,11 +273,17 @@ final class PeriodAttempt {
             more.put("code", "basis_changed");
         }
         try {
-            attempt.abort(halt != null ? halt.reason() : error.toString(), more);
+            attempt.abort(halt != null ? halt.reason() : describe(error), more);
         } catch (LeaseException second) {
             error.addSuppressed(second);
         }
         return null;
+    }
+
+    /** Code that has seen its Batch job fail may throw an error of its own, which says less. */
+    private String describe(Throwable error) {
+        Throwable ofBatch = period == null ? null : period.batch.findFailure();
+        return ofBatch == null ? error.toString() : ofBatch.getMessage().replace(run + " has not finished: ", "");
     }
 
     /** The last chunks may not have counted. A lower count is not stored: the next attempt must see the loss. */

@@ -1,0 +1,152 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import leasehold.NotCommittedException;
+
+/** The Spring Batch jobs of one attempt: how they ended, and what they wrote beside their chunks. Thread-safe. */
+public final class BatchWork {
+    private static final int CAUSES = 20; // a chain of causes can be a circle
+
+    public final Set<String> mayFail = ConcurrentHashMap.newKeySet();
+    final Map<String, BatchStep> steps = new ConcurrentHashMap<>();
+    final AtomicLong looseRows = new AtomicLong();
+    /** The chunk that a thread is in. */
+    final ThreadLocal<BatchStep.Chunk> open = new ThreadLocal<>();
+    volatile boolean hasLaunched;
+    /** Whether a chunk has failed in a way that no later attempt can continue. */
+    volatile boolean isTorn;
+    private final Period period;
+    private final Map<String, Long> skipped = new ConcurrentSkipListMap<>();
+    /** By the name of the Batch job, so that a later launch can make up for it. */
+    private final Map<String, NotCommittedException> failures = new ConcurrentSkipListMap<>();
+    /** The steps that have committed a write outside their chunks. */
+    private final Set<String> writers = ConcurrentHashMap.newKeySet();
+    private volatile Supplier<String> currentStep = () -> null;
+    /** The writes that a replay repeats, or makes from less than all items. */
+    private volatile boolean hasWritesInSteps;
+    private volatile boolean hasWritesAroundSteps;
+    private volatile boolean hasDeleted;
+
+    BatchWork(Period period) {
+        this.period = period;
+    }
+
+    /**
+     * Comes before a Batch job, whose readers must not see output that will be discarded.
+     *
+     * @param stepOfThread gives null outside a step
+     */
+    public void launch(Supplier<String> stepOfThread) {
+        synchronized (period) {
+            period.findings.noteMoreWork();
+            period.obey(false);
+        }
+        currentStep = stepOfThread;
+        hasLaunched = true;
+    }
+
+    public BatchStep step(String name) {
+        return steps.computeIfAbsent(name, key -> new BatchStep(period, name));
+    }
+
+    public void endStep(String name) {
+        if (steps.containsKey(name)) {
+            steps.get(name).end();
+        }
+    }
+
+    /**
+     * A flow can lead on from a failed step, and Batch then calls the job completed.
+     *
+     * @param failure null if the job completed
+     * @param failedSteps the error of each, in order
+     */
+    public void end(String job, Throwable failure, Map<String, Throwable> failedSteps, Map<String, Long> skips) {
+        skips.forEach((step, count) -> skipped.merge(step, count, Long::sum));
+        Map<String, Throwable> refused = new LinkedHashMap<>(failedSteps);
+        refused.keySet().removeAll(failure == null ? mayFail : Set.of());
+        String step = refused.keySet().stream().findFirst().orElse(null);
+        if (step == null && failure == null) {
+            failures.remove(job);
+            return;
+        }
+        Throwable cause = step != null ? refused.get(step) : failure;
+        failures.put(job, new NotCommittedException(period.run + " has not finished: "
+                + (step != null ? "the step '" + step + "' failed" : "the Batch job " + job + " did not complete")
+                + ": " + rootOf(cause) + (failure != null ? "" : ". If the period is right without that step, name it "
+                + "in allowFailedSteps"), cause));
+    }
+
+    /** Null if no Batch job has failed. */
+    NotCommittedException findFailure() {
+        return failures.values().stream().findFirst().orElse(null);
+    }
+
+    /** Null if no item was skipped. */
+    String describeSkips() {
+        return skipped.isEmpty() ? null : "it finished without the items that Spring Batch skipped: "
+                + skipped.entrySet().stream().map(one -> one.getValue() + " in the step '" + one.getKey() + "'")
+                        .collect(Collectors.joining(", "));
+    }
+
+    /** A write outside the job's own transactions is about to commit on these connections. */
+    void noteCommit(Collection<Connection> used) {
+        BatchStep.Chunk chunk = open.get();
+        if (chunk != null && used.contains(chunk.connection)) {
+            return;
+        }
+        String step = currentStep.get();
+        if (chunk != null) {
+            chunk.otherCommits++;
+            hasWritesInSteps |= chunk.isReplay;
+        } else if (step != null) {
+            writers.add(step);
+            hasWritesInSteps = true;
+        } else {
+            hasWritesAroundSteps = true;
+        }
+    }
+
+    /** Whether a step has written, and never used the job's transaction manager. */
+    boolean hasUnfollowedStep() {
+        return !steps.keySet().containsAll(writers);
+    }
+
+    void noteDelete() {
+        hasDeleted |= open.get() == null;
+    }
+
+    /**
+     * Why leaving out the items of earlier attempts may give a wrong result, or null. A job that cannot discard gets
+     * the benefit of the doubt for a listener that only keeps a history.
+     */
+    String findReplayFault() {
+        if (steps.values().stream().noneMatch(BatchStep::hasReplayed)) {
+            return null;
+        }
+        if (hasWritesInSteps) {
+            return "a step wrote outside its chunks, and continuing would repeat that or leave items out of it";
+        }
+        boolean mayHaveUndone = hasDeleted && !period.declared.output().isDeclared();
+        return hasWritesAroundSteps && (mayHaveUndone || period.findings.canDiscard())
+                ? "it wrote outside its steps, which may undo or miss the items of an earlier attempt" : null;
+    }
+
+    /** Batch wraps an error in its own, which say nothing about it. */
+    private static Throwable rootOf(Throwable error) {
+        return Stream.iterate(error, one -> one != null, Throwable::getCause).limit(CAUSES)
+                .filter(one -> !one.getClass().getName().startsWith("org.springframework.batch.")
+                        && !one.getClass().getSimpleName().equals("RetryException"))
+                .findFirst().orElse(error);
+    }
+}
