@@ -160,11 +160,11 @@ static bool read_closing(struct reading *reading, const struct member *member, c
 }
 
 static enum event_reason check_report_code(struct slice text) {
-    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", NULL});
+    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", NULL});
 }
 
 static bool read_report_code(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked or changed");
+    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked, changed or unprotected");
 }
 
 static enum event_reason check_every(struct slice text) {

@@ -609,7 +609,7 @@ CREATE TABLE lease.period_report (
   since timestamp with time zone NOT NULL,
   cause text,
   CONSTRAINT period_report_pkey PRIMARY KEY (lease, kind),
-  CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text]))
+  CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text, 'unprotected'::text]))
 );
 
 -- The highest generation among the purged leases of each kind.

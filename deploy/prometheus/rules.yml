@@ -180,6 +180,13 @@ groups:
           summary: '{{ $labels.run }} has changed since it finished'
           description: Rows that the job read for this period have changed, so its total is out of date.
           runbook: 'Settle the difference in a later period and use "leasectl dismiss", or redo the period with "leasectl start-over".'
+      - alert: LeaseholdJobUnprotected
+        expr: (label_replace(max by (run) (lease_run_problem{problem="unprotected"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} uses an unprotected table'
+          description: A job reads a table that is neither guarded nor watched, or writes one that its discard leaves, so a total can be wrong.
+          runbook: '"leasectl stuck" names the table and the remedy.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_dead) > 0
         labels: {severity: warning}

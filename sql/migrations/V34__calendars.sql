@@ -21,9 +21,9 @@ COMMENT ON TABLE lease.calendar IS 'The periods that each job owes, as it last r
 
 CREATE TABLE lease.period_report (
   kind  text COLLATE "C",
-  lease text COLLATE "C",
+  lease text COLLATE "C",   -- the period; for the code unprotected, the job
   job   text COLLATE "C" NOT NULL,
-  code  text NOT NULL CONSTRAINT report_has_known_code CHECK (code IN ('waiting', 'foreign', 'blocked', 'changed', 'left')),
+  code  text NOT NULL CONSTRAINT report_has_known_code CHECK (code IN ('waiting', 'foreign', 'blocked', 'changed', 'left', 'unprotected')),
   since timestamptz NOT NULL,
   cause text,
   PRIMARY KEY (lease, kind)

@@ -86,7 +86,8 @@ CREATE OR REPLACE VIEW lease.run_problems AS
      AND NOT EXISTS (SELECT FROM lease.period_report r WHERE r.lease = j.lease AND r.kind = j.kind))
   SELECT * FROM attempts
   UNION ALL
-  SELECT CASE r.code WHEN 'changed' THEN 'late_change' WHEN 'foreign' THEN 'blocked' WHEN 'blocked' THEN 'blocked' ELSE 'owed' END,
+  SELECT CASE r.code WHEN 'changed' THEN 'late_change' WHEN 'foreign' THEN 'blocked' WHEN 'waiting' THEN 'owed' WHEN 'left' THEN 'owed'
+                     ELSE r.code END,
          r.kind, r.lease, coalesce(o.due_at, r.since),
          CASE r.code
            WHEN 'changed' THEN concat('it has finished, but ', coalesce(r.cause, 'what it read has changed'), '. Settle the difference in a later',
@@ -94,12 +95,14 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            WHEN 'foreign' THEN concat(coalesce(r.cause, 'its output has rows that the job did not write'), '. If they have paid the period,',
                                       ' add --paid-elsewhere to this command. Otherwise delete them, and call the job again')
            WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
+           WHEN 'unprotected' THEN coalesce(r.cause, 'its chunks use a table that is not protected: see its log')
            WHEN 'waiting' THEN concat(coalesce(r.cause, 'it is not ready'), ': it is settled by the first call after that has changed.',
                                       ' If it never will, add --paid-elsewhere or --abandoned to this command')
            ELSE concat('it was not ready', ' (' || r.cause || ')', ', and a later period has finished. Call the job for this period by',
                        ' hand, or add --paid-elsewhere or --abandoned to this command') END,
          format(CASE r.code WHEN 'changed' THEN 'leasectl start-over %s --actor NAME --reason TEXT'
                             WHEN 'blocked' THEN 'leasectl timeline %s'
+                            WHEN 'unprotected' THEN 'leasectl dismiss %s --actor NAME --reason TEXT'
                             ELSE 'leasectl close %s --actor NAME --reason TEXT' END, lease.shell_word(r.kind || '/' || r.lease)), NULL
     FROM lease.period_report r LEFT JOIN owed o USING (kind, lease)
    WHERE r.code <> 'waiting' OR coalesce(o.is_late, r.since < statement_timestamp() - interval '12 hours')
@@ -128,7 +131,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          CASE WHEN j.state IS NULL THEN 'leasectl jobs --kind ' || j.kind
               ELSE 'leasectl timeline ' || lease.shell_word(j.kind || '/' || j.lease) END, j.progress
     FROM lease.jobs j WHERE j.is_overdue;
-COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, and periods that are blocked, owed or changed, with advice.';
+COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, periods that are blocked, owed or changed, and unprotected jobs, with advice.';
 
 -- `fences`: of the attempts that may have written the present output, as far as the journal goes back. Those are all
 -- attempts of a period, and otherwise those of the last generation that had any.

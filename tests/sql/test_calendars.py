@@ -127,6 +127,19 @@ def test_report__is_listed_until_a_grant(lane, code, problem):
     assert problems(lane) == {}
 
 
+@pytest.mark.parametrize("cure", ["dismiss", "grant"])
+def test_unprotected__is_listed_under_the_job_and_outlasts_the_finish(lane, cure):
+    grant = lane.grant_of(period(LAST))
+    lane.decide(report(LAST, code="unprotected", why="it reads exchange"), grant.says("finish"))
+    lane.decide(report(f"pay/{month(0)}"))
+    assert problems(lane) == {"pay": "unprotected: it reads exchange"}
+    assert lane.outcomes(act("dismiss", "pay") if cure == "dismiss" else period("pay/other")) in (
+        "dismissed",
+        "granted",
+    )
+    assert problems(lane) == {}
+
+
 @pytest.mark.parametrize("cure", ["dismiss", "redo"])
 def test_late_change__is_listed_until_it_is_dismissed_or_redone(lane, cure):
     lane.decide(lane.grant_of(period(LAST)).says("finish"))

@@ -28,7 +28,7 @@ const struct cli_command command_jobs = {
         "`refused`: its scheduled start could not be granted. `unfinished`: an attempt may have committed and did\n"
         "not finish. `blocked`: the job refuses to begin the period. `owed`: the period is late. `late_change`: it\n"
         "has finished, and its watched rows have changed since. A job has a row for each such period, and one of its\n"
-        "own if it has a calendar or must succeed regularly.\n",
+        "own if it has a calendar, must succeed regularly, or reads a table that is `unprotected`.\n",
     .examples = "$ leasectl jobs\n  shows each job's last success and last error\n",
     .options = options,
     .run = run_jobs,

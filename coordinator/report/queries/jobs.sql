@@ -4,7 +4,7 @@ SELECT kind || '/' || lease,
        lease,
        CASE WHEN j.is_overdue THEN 'overdue' WHEN p.problem <> 'unfinished' THEN p.problem WHEN j.failures > 0 THEN 'failed'
             WHEN r.cause IS NOT NULL THEN 'refused' ELSE coalesce(p.problem, 'ok') END,
-       CASE WHEN lease = coalesce(j.job, c.job) THEN 'job' ELSE coalesce(l.state, 'absent') END,
+       CASE WHEN lease = coalesce(j.job, c.job) OR p.problem = 'unprotected' THEN 'job' ELSE coalesce(l.state, 'absent') END,
        to_char(j.succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        j.expect_every_ms,
        to_char(j.due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
@@ -22,7 +22,7 @@ SELECT kind || '/' || lease,
   FULL JOIN lease.refused_starts AS r USING (kind, lease)
   FULL JOIN (SELECT kind, job AS lease, job FROM lease.calendars) AS c USING (kind, lease)
   FULL JOIN (SELECT kind, lease, problem, since, advice FROM lease.run_problems
-              WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change')) AS p USING (kind, lease)
+              WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change', 'unprotected')) AS p USING (kind, lease)
   LEFT JOIN LATERAL (SELECT x.state, x.state = 'free' AND x.claim_id IS NOT NULL AS has_expired FROM lease.leases AS x
                       WHERE x.kind = coalesce(j.kind, r.kind, p.kind) AND x.lease = coalesce(j.lease, r.lease, p.lease)) AS l ON true
  WHERE $1::text IS NULL OR kind = $1

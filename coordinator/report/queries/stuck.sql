@@ -107,6 +107,9 @@ SELECT q.problem,
     (SELECT 8.8, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
        FROM run_problem WHERE problem = 'late_change' ORDER BY since LIMIT 6)
     UNION ALL
+    (SELECT 8.9, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
+       FROM run_problem WHERE problem = 'unprotected' ORDER BY since LIMIT 6)
+    UNION ALL
     (SELECT 8.3, problem, kind || '/' || lease, since, advice, command, 'leasectl jobs'
        FROM run_problem WHERE problem = 'overdue' ORDER BY since LIMIT 6)
     UNION ALL

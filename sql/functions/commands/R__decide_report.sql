@@ -24,12 +24,13 @@ BEGIN
   IF v_calendar.every IS NOT NULL THEN
     PERFORM lease.note_calendar(c.kind, v_calendar, p_at);
   END IF;
-  IF v_calendar.every IS NOT NULL AND c.code IS DISTINCT FROM 'changed' THEN   -- one period at a time holds up the job
+  IF v_calendar.every IS NOT NULL AND coalesce(c.code, '') NOT IN ('changed', 'unprotected') THEN   -- one period at a time holds up the job
     DELETE FROM lease.period_report x
      WHERE x.kind = c.kind AND x.job = v_calendar.job AND x.code IN ('waiting', 'foreign', 'blocked') AND x.lease <> c.subject;
   END IF;
-  IF c.code IN ('blocked', 'changed') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
-    INSERT INTO lease.period_report AS x VALUES (c.kind, c.subject, v_calendar.job, c.code, p_at, c.why)
+  IF c.code IN ('blocked', 'changed', 'unprotected') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
+    INSERT INTO lease.period_report AS x
+    VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN v_calendar.job ELSE c.subject END, v_calendar.job, c.code, p_at, c.why)
     ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause;
   ELSIF c.code IS NULL THEN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');

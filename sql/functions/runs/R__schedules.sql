@@ -14,6 +14,8 @@ BEGIN
   IF h.job IS NULL THEN
     RETURN CASE WHEN c.expect_every_ms IS NULL THEN h ELSE lease.health_expecting(h, c.expect_every_ms, p_at) END;
   END IF;
+  -- The attempt reports it again if it still holds.
+  DELETE FROM lease.period_report r WHERE r.lease = h.job AND r.kind = l.kind;
   IF c.expect_every_ms IS NOT NULL THEN
     INSERT INTO lease.job AS j (kind, job, expect_every_ms, expected_since) VALUES (l.kind, h.job, c.expect_every_ms, p_at)
     ON CONFLICT (job, kind) DO UPDATE SET expect_every_ms = EXCLUDED.expect_every_ms
@@ -40,7 +42,7 @@ BEGIN
 END
 $$;
 
--- Also the report on a period. False if there was neither.
+-- Also the report on a period or a job. False if there was neither.
 CREATE OR REPLACE FUNCTION lease.forget_refusal(l lease.lease) RETURNS boolean
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -48,9 +50,7 @@ DECLARE
 BEGIN
   DELETE FROM lease.refused_start r WHERE r.lease = l.lease AND r.kind = l.kind;
   was_refused := FOUND;
-  IF strpos(l.lease, '/') > 0 THEN
-    DELETE FROM lease.period_report r WHERE r.lease = l.lease AND r.kind = l.kind;
-  END IF;
+  DELETE FROM lease.period_report r WHERE r.lease = l.lease AND r.kind = l.kind;
   RETURN was_refused OR FOUND;
 END
 $$;

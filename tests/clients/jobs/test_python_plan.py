@@ -211,8 +211,8 @@ def test_shared_output__is_told_apart_by_a_condition(job):
 
 @pytest.mark.parametrize("condition", ["true", "contract_id = 17"])
 def test_rows_that_are_gone__start_the_period_over(job, monkeypatch, condition):
-    monkeypatch.setattr(leasehold._job.output, "LEAST_S", 0)
-    monkeypatch.setattr(leasehold._job.output, "SHARE", 0)
+    monkeypatch.setattr(leasehold._job.notes, "LEAST_S", 0)
+    monkeypatch.setattr(leasehold._job.notes, "SHARE", 0)
     job.fail_at(20)
     job.shop.query(f"DELETE FROM settled WHERE {condition}")
     assert (job(), job.paid(), job.positions[0]) == (Outcome.FINISHED, ALL_AT_70, 0)

@@ -153,6 +153,7 @@ class Client:
         watch: Any = None,
         output: Any = None,
         allow_empty: bool = False,
+        exempt: str | Iterable[str] = (),
         check: Work | Mapping[str, Work] | None = None,
         ready: Work | None = None,
         version: int = 0,
@@ -178,6 +179,7 @@ class Client:
         If what it reads or `version` has changed after a failed attempt, it deletes the period's output first, or
         calls `discard`. It waits until `ready` returns true and the job `after` has finished the same period, and
         finishes only if `check` returns true. Those functions get a Chunk too.
+        `exempt` names tables that chunks may read unprotected, or that starting over may leave as they are.
         A step's `parts` run on threads, unless `dispatch` has other processes run them and waits for that.
         `database` has the output, and also the guarded rows unless they are in `guard_database`.
         """
@@ -200,6 +202,7 @@ class Client:
             guard_database=guard_database or source,
             output=entries_of(output),
             allow_empty=allow_empty,
+            exempt=tuple(_listed(exempt)),
             checks=checks_of(check),
             ready=ready,
             version=version,
@@ -364,5 +367,5 @@ class Client:
             return self._renewals
 
 
-def _listed(resources: str | Iterable[str]) -> list[str]:
-    return [resources] if isinstance(resources, str) else list(resources)
+def _listed(names: str | Iterable[str]) -> list[str]:
+    return [names] if isinstance(names, str) else list(names)

@@ -43,6 +43,15 @@ def _plain(value: object) -> object:
     return str(value) if isinstance(value, Decimal | UUID) else value
 
 
+def parse_object(text: str | None) -> Json:
+    """Empty unless the text is a JSON object."""
+    try:
+        found = json.loads(text or "")
+    except ValueError:
+        return {}
+    return found if isinstance(found, dict) else {}
+
+
 def millis(seconds: float | None) -> int | None:
     return None if seconds is None else round(seconds * 1000)
 

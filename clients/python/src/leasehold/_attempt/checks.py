@@ -5,9 +5,11 @@ from collections.abc import Callable, Container
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from .._db import sql
+
+T = TypeVar("T")
 
 
 class Moment(enum.Enum):
@@ -114,6 +116,17 @@ class Basis:
 
     def watch_keys(self) -> list[str]:
         """What identifies each watched query, in the order of `sources`."""
+        return []
+
+    def guarded_types(self) -> set[str]:
+        return set()
+
+    def watched_names(self) -> set[str]:
+        """The words in the watched queries that may be tables."""
+        return set()
+
+    def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
+        """Calls `ask` for each watched query, in a transaction in which the server has planned it."""
         return []
 
     def note_renewal(self, is_renewed: bool) -> None:

@@ -1,12 +1,12 @@
 """A run's basis in its databases: its guarded rows and watched queries."""
 
 import contextlib
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from typing import Any
 
 from .. import _frameworks
 from .._attempt.attempt import Attempt
-from .._attempt.checks import Basis, Check, Hold, Moment, Route
+from .._attempt.checks import Basis, Check, Hold, Moment, Route, T
 from .._db import sql
 from .._db.database import Source
 from .._errors import BasisChanged, LeaseError
@@ -81,6 +81,15 @@ class RunBasis(Basis):
 
     def watch_keys(self) -> list[str]:
         return [watcher.key for watcher in self._watchers]
+
+    def guarded_types(self) -> set[str]:
+        return self._guarded
+
+    def watched_names(self) -> set[str]:
+        return {name for watcher in self._watchers for _, name in watcher.names}
+
+    def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
+        return [found for watcher in self._watchers if (found := watcher.explain(ask)) is not None]
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float, earlier: str | None) -> str | None:
         """Comes after the grant and before any work. Returns the attempt's digest, if it has one."""

@@ -65,7 +65,7 @@ class Watcher:
             raise ValueError("a watched query reads a replica, which may lag: pass Watch(query, primary=...)")
         self._statement, self._parameters = self._compile(source)
         self._scopes: dict[Database, str | None] = {}
-        self._names: set[tuple[str | None, str]] = set()
+        self.names: set[tuple[str | None, str]] = set()
         self._tables: dict[str, str] = {}  # the schema of each table that the query does not qualify
         self.text = ""
 
@@ -80,6 +80,20 @@ class Watcher:
     def read_now(self) -> str:
         """The digest of its present rows, outside any attempt."""
         return self._primary.read(self._primary.scope_of_work(), self._digest)
+
+    def explain(self, ask: Callable[[Any], T]) -> T | None:
+        """None if it is known to be empty, or if the server refuses, as MySQL does for a view without SHOW VIEW."""
+
+        def work(driver: Any) -> T:
+            sql.rows(driver, f"EXPLAIN {self._statement}", self._parameters)
+            return ask(driver)
+
+        try:
+            return self._read(self._primary, work) if self._statement else None
+        except Exception as error:
+            if sql.number_of(error) not in (1142, 1345):
+                raise
+            return None
 
     def take(self, until: float) -> bool:
         """Takes the first digest. False if the replica still differs from the primary at `until`."""
@@ -132,7 +146,7 @@ class Watcher:
     def check_names(self, names: set[tuple[str | None, str]]) -> None:
         """Raises if the work reads a watched table in another schema."""
         for schema, name in names:
-            watched = {one or self._tables.get(name) for one, other in self._names if other.lower() == name.lower()} - {
+            watched = {one or self._tables.get(name) for one, other in self.names if other.lower() == name.lower()} - {
                 None
             }
             if watched and schema not in watched:
@@ -148,7 +162,7 @@ class Watcher:
         return route.home is None or bool(homes & {route.home, None})
 
     def _tables_in(self, driver: Any) -> dict[str, str]:
-        names = [name for schema, name in self._names if schema is None and _NAME.fullmatch(name)]
+        names = [name for schema, name in self.names if schema is None and _NAME.fullmatch(name)]
         if not names or not (dialect := sql.dialect(driver)):
             return {}
         found = sql.rows(driver, _TABLES[dialect].format(", ".join(["%s"] * len(names))), names)
@@ -189,7 +203,7 @@ class Watcher:
         return database.read(self._scopes[database], read, patience, level)
 
     def _first_digest(self, driver: Any) -> str:
-        self._names = statements.names(self._statement or "", sql.dialect(driver))
+        self.names = statements.names(self._statement or "", sql.dialect(driver))
         self._tables = self._tables_in(driver)
         return self._digest(driver)
 

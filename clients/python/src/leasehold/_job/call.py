@@ -112,7 +112,7 @@ class Call:
         def start(**more: bool) -> Settlement:
             stop = self._host.stop
             run = self._host.start(self._period, dict(more), lambda result: stop.is_asked or patience.has_ended(result))
-            return Settlement(run, self._job, self._period, self._transactions, stop)
+            return Settlement(run, self._job, self._period, self._transactions, stop, self._warn)
 
         try:
             settlement = start()
@@ -140,6 +140,13 @@ class Call:
 
     def _report(self, code: str | None, reason: str | None) -> Json:
         return self._host.report(self._period.name, fields(code=code, reason=reason and reason_of(reason)))
+
+    def _warn(self, reason: str) -> None:
+        log.warning("%s: %s", self._label, reason)
+        try:
+            self._report("unprotected", reason)
+        except LeaseError as error:
+            log.warning("cannot report that on %s, so leasectl stuck will miss it: %s", self._label, error)
 
     def _logged(self, outcome: Outcome, detail: str = "") -> Outcome:
         (log.warning if outcome is Outcome.STOPPED else log.info)("%s %s%s", self._label, outcome.value, detail)

@@ -6,14 +6,13 @@ from typing import NoReturn
 from .._errors import LeaseError
 from .._link.kafka import log
 from .._link.link import clock
-from .._wire import Json, fields, millis, reason_of
+from .._wire import Json, fields, millis, parse_object, reason_of
 from . import calendar as calendars
 from . import late_changes
 from .calendar import Calendar, days_after, read_name
 from .call import Call, Host, Outcome
 from .findings import hash_of
 from .job import Job
-from .output import parse_object
 from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
 from .transactions import Transactions
 

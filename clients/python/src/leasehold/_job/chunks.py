@@ -22,7 +22,8 @@ from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommi
 from .._link.kafka import log
 from .._wire import Json, encode
 from .calendar import Period, zone_of
-from .output import Note, Output, Sampler
+from .notes import Sampler
+from .output import Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .transactions import Open, Transactions, stand_in
 
@@ -217,7 +218,7 @@ class _Loop:
 
     def __init__(self, part: Part, attempt: Attempt, transactions: Transactions, plan: Json) -> None:
         self._part, self._attempt, self._transactions, self._record = part, attempt, transactions, part._record
-        self._sampler = Sampler(Output(tuple(plan["output"]), part.period)) if "output" in plan else None
+        self._sampler = Sampler(part.name.partition("/")[0], Output(tuple(plan.get("output", ())), part.period))
         self._period = Period(part.period)
         if "zone" in plan:
             start, end = (
@@ -237,11 +238,10 @@ class _Loop:
             raise
 
     def _work(self, work: Work, row: Row, progress: Progress, opened: Open, scope: ChunkScope) -> Row:
-        before, note, is_seen = row.position or self._part.start, row.basis, self._transactions.sees_writes
+        before, is_seen = row.position or self._part.start, self._transactions.sees_writes
         self._is_torn = False
         self._record.open_chunk(opened.driver, self._part._key, row)
-        if self._sampler:
-            self._sampler.before_work(opened.driver, Note.of(note, row.commits))
+        self._sampler.before_work(opened.driver, row.note)
         chunk = Chunk(self._part, json.loads(before), opened.connection, self._period)
         try:
             result = call(work, chunk, self._attempt, scope)
@@ -257,12 +257,11 @@ class _Loop:
             )
         state = progress.last_state if result is DONE else PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
         after = before if result is DONE else self._move(before, position_text(result), row.commits)
-        if self._sampler:
-            sample, loss = self._sampler.after_work(opened.driver, Note.of(note, row.commits), result is DONE)
-            self._is_spoiled, note = loss is not None, sample.text
-            if loss:
-                raise BasisChanged.of(self._attempt, loss)
-        advanced = self._record.advance(opened.driver, self._part._key, row, state, after, note)
+        note, loss = self._sampler.after_work(opened.driver, row.note, result is DONE)
+        if loss:
+            self._is_spoiled = True
+            raise BasisChanged.of(self._attempt, loss)
+        advanced = self._record.advance(opened.driver, self._part._key, row, state, after, note.text)
         scope.is_deferred = progress.defers(result is DONE)
         return advanced
 

@@ -8,7 +8,8 @@ from .calendar import Period
 from .chunks import Chunk, Part, Work, ask, key_of
 from .decision import Cause, Fact
 from .job import Job
-from .output import Counts, Note, find_loss, label_of
+from .notes import Note, find_loss
+from .output import Counts, label_of
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .transactions import Transactions
 
@@ -100,7 +101,7 @@ class Findings(dict[Fact, str]):
 
     def add_counts(self, counts: Counts) -> None:
         """A later step may delete rows of an earlier one, so the last step that has counted them is believed."""
-        notes = {key: Note.of(row.basis, row.commits) for key, row in self._parts.items()}
+        notes = {key: row.note for key, row in self._parts.items()}
         by_step = [Note.highest(notes[key] for key in keys if key in notes).rows for keys in self._keys]
         every = Note.highest(notes.values())
         expected = self._row.plan.get("rows") or next(filter(None, reversed(by_step)), every.rows)

@@ -28,6 +28,7 @@ class Job:
     guard_database: Source
     output: tuple[str, ...]
     allow_empty: bool
+    exempt: tuple[str, ...]
     checks: Mapping[str, Work]
     ready: Work | None
     version: int

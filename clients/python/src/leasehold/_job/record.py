@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 from .._db import sql
 from .._errors import LeaseError, LeaseLost, NotCommitted
-from .._wire import Json
-from .output import parse_object
+from .._wire import Json, parse_object
+from .notes import Note
 from .transactions import Transactions
 
 TABLE = "leasehold_job"
@@ -65,13 +65,17 @@ class Row(NamedTuple):
     position: str | None = None
     """Of a period: its plan."""
     basis: str | None = None
-    """Of a part: its note on the output."""
+    """Of a part: its note."""
     fences: str | None = None
     fence: int = 0
 
     @property
     def has_ended(self) -> bool:
         return self.state in (PartState.ENDED, PartState.COMPARED)
+
+    @property
+    def note(self) -> Note:
+        return Note.of(self.basis, self.commits)
 
     @property
     def plan(self) -> Json:

@@ -2,7 +2,9 @@
 
 import contextlib
 import contextvars
+import functools
 import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import NoReturn
 
@@ -12,13 +14,14 @@ from .._link.kafka import log
 from .._link.link import clock
 from .._run import Run
 from .._wire import fields, reason_of
-from . import chunks, decision, late_changes
+from . import chunks, coverage, decision, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
 from .decision import Action, Cause, Fact
 from .findings import Findings, hash_of
 from .job import Job
-from .output import Note, Output, label_of
+from .notes import Note
+from .output import Output, label_of
 from .record import PERIOD, TABLE, PartState, PeriodState, Record, Row
 from .stopping import Stop, Stopped
 from .transactions import Transactions
@@ -41,12 +44,16 @@ class Settlement(chunks.Progress):
 
     last_state = PartState.COMPARED
 
-    def __init__(self, run: Run, job: Job, period: Period, transactions: Transactions, stop: Stop) -> None:
+    def __init__(
+        self, run: Run, job: Job, period: Period, transactions: Transactions, stop: Stop, warn: Callable[[str], object]
+    ) -> None:
+        """`warn` tells operators of a table that nothing protects."""
         self._run, self._attempt, self._job, self._period = run, run._attempt, job, period
         self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period.name)
         self._record = Record(job.run_of(period.name), run.fence)
         self._rows: dict[str, Row] = {}
         self._earlier: str | None = None
+        self._warn, self._undiscarded = warn, list[str]()
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_blocked = False
         grant = run.kind, run.name, period.name, run.fence, run.claim_id, run._has_pin
@@ -101,13 +108,13 @@ class Settlement(chunks.Progress):
         """A period that must start over at its end does so once in the same attempt."""
         rows = self._record.take_over(self._transactions)
         for is_last in (False, True):
-            if not self._begin(rows):
-                return
-            self._add_parts()
-            for step, work in self._job.steps.items():
-                if parts := [one for one in self._parts if one.step == step and not self._rows[one._key].has_ended]:
-                    self._work(parts, work)
-            if (cause := self._complete()) is None:
+            if has_work := self._begin(rows):
+                self._add_parts()
+                for step, work in self._job.steps.items():
+                    if parts := [one for one in self._parts if one.step == step and not self._rows[one._key].has_ended]:
+                        self._work(parts, work)
+            self._report_tables()
+            if not has_work or (cause := self._complete()) is None:
                 return
             if is_last:
                 raise BasisChanged.of(self._run, cause)
@@ -137,9 +144,14 @@ class Settlement(chunks.Progress):
         """The last chunk of each part has compared the basis, so all were computed from the same one."""
         return all(self._rows.get(part._key, Row()).state is PartState.COMPARED for part in self._parts)
 
+    @functools.cached_property
+    def _digests(self) -> list[tuple[str, str]]:
+        return [(label, hash_of(text)) for label, text in self._attempt.basis.sources()]
+
     def _sources(self) -> list[tuple[str, str]]:
-        sources = [(label, hash_of(text)) for label, text in self._attempt.basis.sources()]
-        return sources + [(f"the period of the job {self._job.after}", self._earlier or "-")] * bool(self._job.after)
+        return self._digests + [(f"the period of the job {self._job.after}", self._earlier or "-")] * bool(
+            self._job.after
+        )
 
     def _begin(self, rows: dict[str, Row]) -> bool:
         """False if the period is complete already."""
@@ -194,7 +206,7 @@ class Settlement(chunks.Progress):
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
                 plan = period.plan | fields(rows=counts or None, watched=watched or None)
                 self._record.update_period(opened.driver, PeriodState.COMPLETE, plan)
-            elif cause is Cause.EMPTY and not any(Note.of(row.basis, row.commits).wrote for row in self._rows.values()):
+            elif cause is Cause.EMPTY and not any(row.note.wrote for row in self._rows.values()):
                 self._record.reset(opened.driver, period.basis or "", period.plan, self._rows)
             else:
                 self._record.update_period(opened.driver, None if cause is Cause.CHECK else PeriodState.MUST_START_OVER)
@@ -228,17 +240,28 @@ class Settlement(chunks.Progress):
                     reason = f"its discard has left {count} rows of this period in {label_of(entry)}"
                     self._refuse(Action.BLOCK, Cause.MIXED, reason)
             self._record.reset(opened.driver, basis, self._job.describe(self._period), self._rows)
+            if left := coverage.find_undiscarded(self._job, self._rows.values(), opened.driver):
+                if self._job.output:
+                    self._refuse(Action.BLOCK, Cause.MIXED, left)
+                self._undiscarded = [left]
+                self._warn(left)
             scope.is_deferred = False
         self._rows, self._is_mixed = {}, False
 
+    def _report_tables(self) -> None:
+        rows, basis = self._rows.values(), self._attempt.basis
+        if read := coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions):
+            self._warn(". Also, ".join([*self._undiscarded, read]))
+
     def _count_again(self) -> None:
         """Chunks count only now and then. With an exact count, the next attempt misses even a single row."""
-        if not (begun := [part._key for part in self._parts if self._rows.get(part._key, Row()).basis]):
+        begun = [part._key for part in self._parts if self._rows.get(part._key, Row()).commits]
+        if not (begun and self._job.output):
             return
         try:
             with self._transactions.begin() as (_, driver, _):
                 row = self._rows[begun[-1]]
-                note = Note.highest([Note.of(row.basis, row.commits), Note(False, self._output.count(driver))])
+                note = Note.highest([row.note, Note(False, self._output.count(driver))])
                 self._record.annotate(driver, begun[-1], note.text)
         except Exception as error:
             log.info("%s could not count its output: %s", self._run, error)

@@ -2,5 +2,6 @@
 
 from ._coordinator import Record
 from ._kit import Kit
+from ._rehearsal import Rehearsal
 
-__all__ = ["Kit", "Record"]
+__all__ = ["Kit", "Record", "Rehearsal"]

@@ -8,7 +8,7 @@ from typing import Any
 
 from .._db import sql
 from .._errors import LeaseLost
-from .._job import calendar, record, settlement
+from .._job import calendar, record, settlement, tables
 from .._job.chunks import Part
 from .._job.transactions import is_in_test
 
@@ -19,11 +19,15 @@ class Jobs:
         """For each run, after how many more chunks it crashes."""
         self.time: datetime | None = None
         """At which calendars stand still."""
-        self._expire = expire
+        self._expire, self._prefix = expire, secrets.token_hex(8)
+
+    def forget(self) -> None:
+        """Hides the records so far, as those of earlier tests are."""
+        self._prefix = secrets.token_hex(8)
 
     def replacements(self) -> dict[Any, dict[str, Any]]:
         now = calendar.now
-        kit, define, note = secrets.token_hex(8), record.definition, settlement.Settlement.note
+        define, note = record.definition, settlement.Settlement.note
 
         def definition(driver: Any, source: object) -> str:
             is_temporary = sql.dialect(driver) == sql.MYSQL and is_in_test(source, driver)  # any other would commit
@@ -37,8 +41,13 @@ class Jobs:
                 raise LeaseLost(f"{part.kind}/{part.name} has crashed, as the test asked")
 
         return {
-            record: {"TABLE": "leasehold_test_job", "key_of": lambda run: f"{kit} {run}", "definition": definition},
+            record: {
+                "TABLE": "leasehold_test_job",
+                "key_of": lambda run: f"{self._prefix} {run}",
+                "definition": definition,
+            },
             calendar: {"now": lambda: self.time or now()},
+            tables: {"find_touched": lambda *_: None},  # a test has no guards, and its transaction keeps old locks
             settlement: {"uses_threads": lambda: False},
             settlement.Settlement: {"note": noting},
         }

@@ -7,7 +7,7 @@ import json
 import sys
 import traceback
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from typing import TYPE_CHECKING, Any
 from unittest import mock
@@ -31,6 +31,7 @@ from ._coordinator import Coordinator, Record, find_fault
 from ._effects import Effects
 from ._jobs import Jobs
 from ._outbox import Outboxes
+from ._rehearsal import Director, Rehearsal, Stage
 from ._transport import LocalLink, LocalResults, Transport
 
 if TYPE_CHECKING:
@@ -159,6 +160,22 @@ class Kit:
             raise ValueError(f"chunks must be 1 or more, not {chunks}")
         self._jobs.crashes[kind, name] = chunks
 
+    def rehearse(
+        self,
+        reset: Callable[[], object],
+        job: Callable[[], object],
+        *,
+        ignore: Iterable[str] = (),
+        compare: Callable[[], object] | None = None,
+    ) -> Rehearsal:
+        """Raises AssertionError unless the job leaves the same tables after failures as without one.
+
+        `reset` empties the test's database and fills it with data for a few chunks. `job` calls `settle`, as your
+        timer would. `ignore` has tables, or columns as table.column. `compare` returns a further value to compare.
+        """
+        stage = Stage(self._forget, self._force_start_over, self.expire, self.state)
+        return Director(stage, reset, job, [ignore] if isinstance(ignore, str) else ignore, compare).rehearse()
+
     def covers(self, kind: str, resource_type: str) -> None:
         """As `leasectl kind set KIND --covers TYPE`. The kind cleanup covers file from the start."""
         self._coordinator.covers[kind] = resource_type
@@ -198,6 +215,17 @@ class Kit:
     def batch(self, items: Mapping[str, Json], *, kind: str = "test") -> Batch:
         """A batch of names and payloads to pass to a handler."""
         return Batch(self._grant([self._request(kind, *pair) for pair in items.items()], is_bundle=True)[0])
+
+    def _forget(self) -> None:
+        """Forgets all runs, and the records of jobs."""
+        self._jobs.forget()
+        with self._coordinator.lock:
+            self._coordinator.records = {key: one for key, one in self._coordinator.records.items() if one.is_item}
+
+    def _force_start_over(self, kind: str, name: str) -> None:
+        """As after a cancel, an edit and a retry, which start even a period over whose last chunk has committed."""
+        self.change_basis(kind, name)
+        self._coordinator.records[kind, name]._is_reopened = True
 
     def _apply(self, kind: str, verb: str, name: str, data: Json, expected: str) -> None:
         self._tick()

@@ -1,0 +1,52 @@
+"""Compares the tables that a period's chunks have used with those that the job protects and discards."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from .._attempt.checks import Basis
+from . import tables
+from .job import Job
+from .notes import Note
+from .output import table_of
+from .record import PERIOD, Record, Row
+from .transactions import Transactions
+
+
+def _declared(job: Job) -> frozenset[str]:
+    return tables.bare([*map(table_of, job.output), *job.exempt])
+
+
+def find_unprotected(
+    job: Job, period: str, parts: Iterable[Row], basis: Basis, transactions: Transactions
+) -> str | None:
+    """Describes what the chunks have read although an edit would go unnoticed. What they write is their own."""
+    touched = Note.highest(row.note for row in parts).touched
+    if not (left := touched.reads - touched.writes - _declared(job) - tables.bare(basis.watched_names())):
+        return None
+    with transactions.begin() as (_, driver, _):
+        if job.after:
+            earlier = Record(job.run_of(period, job.after)).read_in(driver).get(PERIOD, Row())
+            left -= tables.bare(map(table_of, earlier.plan.get("output", ())))
+        if left and job.guard_database is transactions.source:
+            left -= tables.find_guarded(driver, basis.guarded_types())
+        if left:
+            left -= tables.find_seemingly_read(driver, touched.writes)
+    for watched in basis.explain_watches(lambda driver: tables.find_touched(driver, job.name)) if left else ():
+        left -= watched.reads if watched else set()
+    if not left:
+        return None
+    return (
+        f"its chunks read {', '.join(sorted(left))}, which is neither guarded nor watched, so an edit could mix two "
+        "states of it in one period. Guard or watch it, or list it in the job's exempt"
+    )
+
+
+def find_undiscarded(job: Job, parts: Iterable[Row], driver: Any) -> str | None:
+    """In the discard's transaction, once that has run: describes what the chunks have written and it has not."""
+    left = Note.highest(row.note for row in parts).touched.writes - _declared(job)
+    if not (left and (discarded := tables.find_touched(driver, job.name)) and (left := left - discarded.writes)):
+        return None
+    return (
+        f"its chunks have written {', '.join(sorted(left))}, which its discard leaves as it is, so starting over "
+        "writes it twice. Undo that in a discard function, or list it in the job's exempt"
+    )

@@ -1,0 +1,280 @@
+"""Runs a job with and without failures, and compares the tables. docs/rehearsal.md describes it."""
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import Any, NamedTuple
+from unittest import mock
+
+from .._db.database import Source
+from .._errors import LeaseLost
+from .._job import chunks
+from .._job.chunks import Part
+from .._job.settlement import Settlement
+from ._snapshot import Key, Snapshot, Table, read_keys, read_tables
+
+CHUNKS_LEAST = 3  # of the longest step, counting the one that ends it
+CALLS = 3  # after a failure
+ROWS_SHOWN = 3
+_COMPARED = "the compared value"
+_COUNTER = re.compile(r"(.*_)?(version|fence)", re.IGNORECASE)
+_LIKE_A_KEY = re.compile(r"(.*_)?(id|no|seq|idx|key|at|time|ms)", re.IGNORECASE)
+
+Run = tuple[str, str]
+
+
+class Stage(NamedTuple):
+    """What a rehearsal needs from the kit."""
+
+    forget: Callable[[], None]
+    force_start_over: Callable[[str, str], None]
+    expire: Callable[[str, str], None]
+    state: Callable[[str, str], str | None]
+
+
+@dataclass(frozen=True)
+class Rehearsal:
+    """What a rehearsal that passed has covered. Read `ignored`: no amount of money belongs there."""
+
+    failures: int
+    tables: list[str]
+    ignored: list[str]
+    """Columns that were not compared, as table.column."""
+
+    def __str__(self) -> str:
+        return (
+            f"the job survived {self.failures} failures; compared {', '.join(self.tables)}; "
+            f"ignored {', '.join(self.ignored) or 'no column'}"
+        )
+
+
+class _Place(NamedTuple):
+    run: Run
+    step: str
+    number: int
+    total: int
+    is_inside: bool
+    starts_over: bool
+
+    def __str__(self) -> str:
+        event = "a failure inside" if self.is_inside else "a crash after"
+        chunk = f"chunk {self.number} of {self.total} (step {self.step} of {self.run[1]})"
+        return f"after {event} {chunk}, and {'starting over' if self.starts_over else 'continuing'}"
+
+
+class _Failure(Exception):
+    """What a rehearsal raises inside a chunk."""
+
+
+class Director:
+    """That of one rehearsal."""
+
+    def __init__(
+        self,
+        stage: Stage,
+        reset: Callable[[], object],
+        job: Callable[[], object],
+        ignore: Iterable[str],
+        compare: Callable[[], object] | None,
+    ) -> None:
+        self._stage, self._reset, self._job, self._compare = stage, reset, job, compare
+        self._named = set(ignore)
+        self._ignored: dict[str, set[str]] = defaultdict(set)
+        self._can_discard: dict[Run, bool] = {}
+        self._source: Source = None
+        self._chunks = Counter[tuple[Run, str]]()
+        self._place: _Place | None = None
+
+    def rehearse(self) -> Rehearsal:
+        with (
+            mock.patch.multiple(chunks._Loop, **self._wrap_chunks()),
+            mock.patch.object(Settlement, "_settle", self._wrap_attempts()),
+        ):
+            expected = self._run_undisturbed()
+            runs, places = [run for run in self._can_discard if self._is_finished(run)], list(self._choose_places())
+            self._prepare()
+            keys = read_keys(self._source)
+            self._ignore_generated(self._read(), expected, keys)
+            self._learn(expected, keys)
+            for place in places:
+                found = self._run_disturbed(place, runs)
+                if self._differences(expected, found):
+                    self._learn(expected, keys)  # a time in seconds may have been the same twice
+                if differences := self._differences(expected, found):
+                    causes = "\n".join(self._explain(place, name, *rows) for name, rows in differences.items())
+                    raise AssertionError(f"the job's result is wrong {place}\n{causes}")
+        ignored = sorted(f"{name}.{column}" for name, columns in self._ignored.items() for column in columns)
+        return Rehearsal(len(places), list(expected), ignored)
+
+    # ---- running ----
+
+    def _wrap_attempts(self) -> Callable[[Settlement], None]:
+        settle = Settlement._settle
+
+        def noting(attempt: Settlement) -> None:
+            self._can_discard[attempt._run.kind, attempt._run.name] = attempt._job.can_discard
+            self._source = self._source or attempt._transactions.source
+            settle(attempt)
+
+        return noting
+
+    def _wrap_chunks(self) -> dict[str, Any]:
+        work, commit = chunks._Loop._work, chunks._Loop.commit
+
+        def working(loop: chunks._Loop, *more: Any) -> Any:
+            row = work(loop, *more)
+            self._chunks[(loop._part.kind, loop._part.name), loop._part.step] += 1
+            if (place := self._find_place(loop._part)) and place.is_inside:
+                self._place = None
+                raise _Failure("the rehearsal has made this chunk fail")
+            if place and hasattr(connection := more[3].connection, "run_on_commit"):
+                connection.run_on_commit = []  # a crash comes before Django's hooks
+            return row
+
+        def committing(loop: chunks._Loop, *more: Any) -> Any:
+            row = commit(loop, *more)
+            if place := self._find_place(loop._part):
+                self._place = None
+                self._stage.expire(*place.run)
+                raise LeaseLost("the rehearsal has made the job crash")
+            return row
+
+        return {"_work": working, "commit": committing}
+
+    def _find_place(self, part: Part) -> _Place | None:
+        step = (part.kind, part.name), part.step
+        return self._place if self._place and self._place[:3] == (*step, self._chunks[step]) else None
+
+    def _prepare(self) -> None:
+        self._stage.forget()
+        self._chunks.clear()
+        self._reset()
+
+    def _is_finished(self, run: Run) -> bool:
+        return self._stage.state(*run) == "finished"
+
+    def _read(self) -> Snapshot:
+        tables = read_tables(self._source, self._named)
+        return tables | ({_COMPARED: _table_of(self._compare())} if self._compare else {})
+
+    def _run_undisturbed(self) -> Snapshot:
+        self._prepare()
+        outcome = self._job()
+        if not any(map(self._is_finished, self._can_discard)):
+            raise AssertionError(
+                f"the rehearsal's job finished no period even without a failure, and returned {outcome}. It needs "
+                "data, a period that is due (see set_time), and to be ready"
+            )
+        return self._read()
+
+    def _choose_places(self) -> Iterator[_Place]:
+        """In the first period of each job."""
+        if max(self._chunks.values(), default=0) < CHUNKS_LEAST:
+            raise AssertionError(
+                f"the rehearsal's data fills too few chunks to prove anything: a step must have {CHUNKS_LEAST} or "
+                "more, counting the one that returns DONE. Add rows, or use smaller chunks in the test"
+            )
+        firsts = {(kind, name.partition("/")[0]): (kind, name) for kind, name in reversed(self._can_discard)}
+        steps = [(run, step, count) for (run, step), count in self._chunks.items() if run in firsts.values()]
+        for starts_over in (False, True):
+            for run, step, count in (one for one in steps if self._can_discard[one[0]] or not starts_over):
+                for number in sorted({1, (count + 1) // 2, max(1, count - 1), count}):
+                    yield from (_Place(run, step, number, count, is_inside, starts_over) for is_inside in (True, False))
+
+    def _run_disturbed(self, place: _Place, runs: list[Run]) -> Snapshot:
+        self._prepare()
+        self._place = place
+        try:
+            self._job()
+        except Exception:
+            if self._place:
+                raise
+        if self._place:
+            raise AssertionError(f"the job has fewer chunks than in its first run, so reset is incomplete: {place}")
+        if place.starts_over:
+            self._stage.force_start_over(*place.run)
+        for _ in range(CALLS):
+            try:
+                outcome = self._job()
+            except Exception as error:
+                raise AssertionError(f"the job cannot finish {place}: {type(error).__name__}: {error}") from error
+            if all(map(self._is_finished, runs)):
+                return self._read()
+        raise AssertionError(f"the job does not finish {place}: it returns {outcome}")
+
+    # ---- comparing ----
+
+    def _ignore_generated(self, before: Snapshot, after: Snapshot, keys: list[Key]) -> None:
+        """A rollback uses up ids, and a redo raises a row's version, although two undisturbed runs agree on them."""
+        columns = {f"{name}.{column}" for name, table in after.items() for column in table.columns}
+        if unknown := sorted(one for one in self._named - columns if one.partition(".")[0] in after):
+            raise ValueError(f"the rehearsal cannot ignore {unknown[0]}: there is no such column")
+        grown = {name for name, table in after.items() if len(table.rows) > len(before.get(name, table).rows)}
+        primary = Counter(key.table for key in keys if key.target is None)
+        for name, table in after.items():
+            generated = {key.column for key in keys if key.table == name and key.target in grown}
+            generated |= {
+                key.column for key in keys if key.table == name in grown and not key.target and primary[name] == 1
+            }
+            generated |= {f"{other}_id" for other in grown}
+            self._ignored[name] = {
+                column
+                for column in table.columns
+                if column in generated or _COUNTER.fullmatch(column) or f"{name}.{column}" in self._named
+            }
+
+    def _learn(self, expected: Snapshot, keys: list[Key]) -> None:
+        """Ignores what differs between two undisturbed runs, unless that could hide a wrong amount."""
+        for name, again in self._run_undisturbed().items():
+            table = expected.get(name, Table(again.columns, []))
+            if len(table.rows) != len(again.rows):
+                raise _unsteady(f"{name} has {len(table.rows)} rows and then {len(again.rows)}")
+            for at, column in enumerate(table.columns):
+                if column in self._ignored[name] or table.values(column) == again.values(column):
+                    continue
+                is_key = _LIKE_A_KEY.fullmatch(column) or any(key[:2] == (name, column) for key in keys)
+                is_number = any(isinstance(row[at], int | float | Decimal) for row in table.rows)
+                if name == _COMPARED or (is_number and not is_key):
+                    raise _unsteady(f"{name if name == _COMPARED else f'{name}.{column}'} differs")
+                self._ignored[name].add(column)
+
+    def _differences(self, expected: Snapshot, found: Snapshot) -> dict[str, tuple[Counter[str], Counter[str]]]:
+        pairs = {
+            name: (table.without(self._ignored[name]), found[name].without(self._ignored[name]))
+            for name, table in expected.items()
+        }
+        return {name: pair for name, pair in pairs.items() if pair[0] != pair[1]}
+
+    def _explain(self, place: _Place, name: str, expected: Counter[str], found: Counter[str]) -> str:
+        if name == _COMPARED:
+            cause = "an effect outside the database is repeated or lost; give it a key, in a job of its own"
+        elif place.starts_over:
+            cause = "the discard does not undo what the chunks write there, or a variable outlives it"
+        elif place.is_inside and found.total() >= expected.total():
+            cause = (
+                "it is written outside the chunk's transaction, or from a total that is kept in a variable. If it is "
+                "only a log, add it to ignore"
+            )
+        else:
+            cause = (
+                "code outside the chunks clears it, a total is kept in a variable, or a hook writes it after the commit"
+            )
+        lines = [f"{name}: {found.total()} rows; {expected.total()} without a failure"]
+        for label, rows in (("missing", expected - found), ("extra", found - expected)):
+            lines += [f"  {label}: {row[:200]}" for row in sorted(rows)[:ROWS_SHOWN]]
+        return "\n".join([*lines, f"  likely cause: {cause}"])
+
+
+def _table_of(value: object) -> Table:
+    """A list or a dict is compared item by item, in any order."""
+    items = value.items() if isinstance(value, dict) else value if isinstance(value, list | set) else [value]
+    return Table(["item"], [(repr(item),) for item in items])
+
+
+def _unsteady(fact: str) -> AssertionError:
+    return AssertionError(
+        f"the rehearsal cannot compare runs: {fact} in two runs without a failure. Make reset restore it, and any "
+        "variable that it depends on; or, if it is no result of the job, add it to ignore"
+    )
