@@ -304,6 +304,9 @@ components:
               type: {pattern: '\.renew$'}
     result:
       title: A result or event
+      description: >-
+        A record with `job` is about that job's `period`. `finished` then has the version, counts and totals in `result`
+        (schemas/period.json), `replaces` if it is a correction, and `by_operator` if its output may be incomplete.
       contentType: application/json
       headers: {$ref: '#/components/schemas/resultHeaders'}
       bindings:

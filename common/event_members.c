@@ -402,7 +402,7 @@ static const struct member claim_members[] = {
 };
 static const struct member renew_members[] = {
     GRANT, TTL, {"digest", read_digest, false, AT(read_digest), 0, 0}, {"committing", read_boolean, false, AT(committing), 0, 0},
-    PROGRESS,
+    PROGRESS, {"started_over", read_progress, false, AT(why), 0, 0},
 };
 static const struct member advance_members[] = {GRANT, {"step", read_step, true, AT(step), 0, 0}};
 static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}};

@@ -880,7 +880,8 @@ CREATE TYPE lease.health AS (
   commit_fence bigint,
   commit_generation integer,
   unfinished_since timestamp with time zone,
-  is_reopened boolean
+  is_reopened boolean,
+  is_replaced boolean
 );
 
 CREATE TYPE lease.input AS (

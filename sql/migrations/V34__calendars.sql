@@ -31,6 +31,7 @@ CREATE TABLE lease.period_report (
 COMMENT ON TABLE lease.period_report IS 'What is wrong with a period outside any attempt, until it is granted, ends or is dismissed.';
 
 ALTER TYPE lease.health ADD ATTRIBUTE is_reopened boolean;   -- a period was retried after a cancel or a final failure
+ALTER TYPE lease.health ADD ATTRIBUTE is_replaced boolean;   -- it was started over after it had been purged
 
 UPDATE lease.lease l SET health.is_reopened = true
  WHERE (l.health).job IS NOT NULL AND l.state IN ('free', 'held')

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from rules import command, start
+from rules import command, resolve, start
 
 TABLE = Path(__file__).parents[1] / "clients" / "rules" / "calendars.txt"
 RULES = [[cell.strip() for cell in line.split("|")] for line in TABLE.read_text().splitlines() if line[0] != "#"]
@@ -179,6 +179,23 @@ def test_cancel__of_a_period_outlasts_the_purge_even_if_dismissed(lane):
     lane.decide(act("cancel"), act("dismiss"))
     purge(lane)
     assert lane.outcomes(period()) == "final"
+
+
+@pytest.mark.parametrize("is_purged", [False, True])
+def test_results__name_the_period_and_mark_a_correction(lane, is_purged):
+    named, grant = {"job": "pay", "period": OLD[4:]}, lane.grant_of(period())
+    lane.decide(grant.says("renew", why="its rows changed"))
+    assert last_basis(lane) == named | {"started_over": "its rows changed"}
+    lane.decide(grant.says("finish"))
+    assert last_basis(lane) == named
+    if is_purged:
+        purge(lane)
+    stopped = lane.decide(act("cancel", start_over=True, fence=None if is_purged else grant.fence))
+    assert last_basis(lane) == named | {"code": "starting_over"}
+    lane.decide(act("retry", start_over=True, fence=stopped.fence))
+    grant = lane.grant_of(period())
+    lane.decide(grant.fails(), resolve("settlement", OLD, "done", grant.fence))
+    assert last_basis(lane).items() >= (named | {"replaces": True, "by_operator": True}).items()
 
 
 @pytest.mark.parametrize("ending", ["cancel", "check_failed"])

@@ -47,7 +47,7 @@ GOOD = {
     ],
     "renew": [
         GRANT, {**GRANT, "ttl_ms": 1}, {**GRANT, "fence": 9007199254740991}, {**GRANT, "fence": 1},
-        {**GRANT, "digest": "0aF9" * 32, "committing": True, "progress": "12 chunks, at 1200"},
+        {**GRANT, "digest": "0aF9" * 32, "committing": True, "progress": "12 chunks, at 1200", "started_over": "its rows changed"},
         many(item()), many(item("a"), item("b/c", fence=1), ttl_ms=1), many(*(item("item-%04d" % i) for i in range(1000))),
     ],
     "advance": [{**GRANT, "step": "calculated"}, {**GRANT, "step": "a" * 64}],

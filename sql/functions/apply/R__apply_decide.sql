@@ -85,6 +85,9 @@ BEGIN
       WHEN c.command IN ('dismiss', 'retire') THEN lease.decide_dismiss(l, c, k, v_usual, v_at)
       ELSE lease.refuse(l, c, v_usual, v_at)
     END;
+    IF ((d.lease).health).job IS NOT NULL THEN
+      d.result := lease.about_period(d.result, l, c);
+    END IF;
     leases[v_slot] := d.lease;
     results[i] := d.result;
 

@@ -20,6 +20,7 @@ BEGIN
     RETURN lease.refuse(l, c, v_refusal, p_at);
   ELSIF l.state = 'absent' THEN
     l.health.job := split_part(l.lease, '/', 1);
+    l.health.is_replaced := true;
   END IF;
   DELETE FROM lease.basis_grant b WHERE b.lease = l.lease AND b.kind = l.kind;
   l := lease.in_state(lease.next_generation(l, c), 'cancelled', p_at);

@@ -25,6 +25,24 @@ BEGIN
 END
 $$;
 
+-- Adds what a consumer needs to a result that finishes a job's period, or withdraws its output. l is the period before
+-- the command. docs/job-results.md has the fields.
+CREATE OR REPLACE FUNCTION lease.about_period(r lease.result, l lease.lease, c lease.input) RETURNS lease.result
+LANGUAGE plpgsql IMMUTABLE AS $$
+DECLARE
+  v_job constant text := split_part(l.lease, '/', 1);
+  v_started_over constant text := CASE WHEN r.outcome = 'renewed' AND c.command = 'renew' THEN c.why END;
+BEGIN
+  IF r.outcome IN ('finished', 'cancelled') OR v_started_over IS NOT NULL THEN
+    r.basis := coalesce(r.basis, '{}') || jsonb_strip_nulls(jsonb_build_object(
+      'job', v_job, 'period', substr(l.lease, length(v_job) + 2), 'started_over', v_started_over,
+      'by_operator', nullif(r.outcome = 'finished' AND c.command = 'resolve', false),
+      'replaces', nullif(r.outcome = 'finished' AND ((l.health).succeeded_at IS NOT NULL OR (l.health).is_replaced), false)));
+  END IF;
+  RETURN r;
+END
+$$;
+
 -- Ends the expectation, the calendar and the reports of the job that has this name, or of which this is a period. False
 -- if there are none.
 CREATE OR REPLACE FUNCTION lease.retire_job(l lease.lease) RETURNS boolean

@@ -407,6 +407,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_text(json, "job", command->job);
         write_boolean(json, "scheduled", command->scheduled);
         write_text(json, "progress", command->progress);
+        write_text(json, "started_over", command->command == LEASE_COMMAND_RENEW ? command->why : NULL);
         write_text(json, "code", command->code);
         write_number(json, "wait_ms", command->wait_ms);
         write_number(json, "refresh", command->refresh);

@@ -384,7 +384,7 @@ def test_other_steps__start_over_before_any_write(job, order):
 def test_cancel__and_a_correction_never_finish_at_the_old_rates(job, monkeypatch, is_complete):
     with monkeypatch.context() as patched, pytest.raises((leasehold.LeaseError, ZeroDivisionError)):
         finish = leasehold.Run._finish_checked
-        patched.setattr(leasehold.Run, "_finish_checked", lambda run: (job.operate("cancel"), finish(run)))
+        patched.setattr(leasehold.Run, "_finish_checked", lambda *more: (job.operate("cancel"), finish(*more)))
         job(check=lambda _: is_complete or 1 / 0)
     job.operate("cancel", ok=(0, 1))
     job.shop.query("UPDATE contract SET rate = 60")

@@ -155,6 +155,7 @@ class Client:
         allow_empty: bool = False,
         exempt: str | Iterable[str] = (),
         check: Work | Mapping[str, Work] | None = None,
+        totals: Work | None = None,
         ready: Work | None = None,
         version: int = 0,
         after: str | None = None,
@@ -178,7 +179,8 @@ class Client:
         and `watch` may be functions of a Period. `output` is the period's column in each table that the job fills.
         If what it reads or `version` has changed after a failed attempt, it deletes the period's output first, or
         calls `discard`. It waits until `ready` returns true and the job `after` has finished the same period, and
-        finishes only if `check` returns true. Those functions get a Chunk too.
+        finishes only if `check` returns true. `totals` returns a dict of numbers for the published result. Those
+        functions get a Chunk too.
         `exempt` names tables that chunks may read unprotected, or that starting over may leave as they are.
         A step's `parts` run on threads, unless `dispatch` has other processes run them and waits for that.
         `database` has the output, and also the guarded rows unless they are in `guard_database`.
@@ -204,6 +206,7 @@ class Client:
             allow_empty=allow_empty,
             exempt=tuple(_listed(exempt)),
             checks=checks_of(check),
+            totals=totals,
             ready=ready,
             version=version,
             after=after,

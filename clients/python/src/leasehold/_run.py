@@ -238,10 +238,10 @@ class Run(Lease):
         _frameworks.join_open(attempt)
         self._after_transactions(ending)
 
-    def _finish_checked(self) -> None:
+    def _finish_checked(self, result: Json) -> None:
         """For a job, whose last transaction has confirmed the basis."""
         self._attempt.basis.give_up(is_blocked=False)
-        self._send_finish(fields(basis="unchanged" if self._has_digest else None))
+        self._send_finish(fields(basis="unchanged" if self._has_digest else None, result=result))
 
     def _send_finish(self, data: Json) -> Json:
         try:
@@ -249,6 +249,9 @@ class Run(Lease):
         except Unanswered:  # a late finish still keeps the work from being repeated
             self._renewals.link.tell(self.kind, "finish", self.name, self._attempt.credentials | data)
             raise
+
+    def _announce_discard(self, cause: str) -> None:
+        self._call("renew", {"ttl_ms": millis(self._attempt.terms.ttl), "started_over": reason_of(cause)}, "renewed")
 
     def _report(self, progress: str) -> None:
         data = {"ttl_ms": millis(self._attempt.terms.ttl), "progress": progress, **self._attempt.credentials}

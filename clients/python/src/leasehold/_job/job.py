@@ -30,6 +30,7 @@ class Job:
     allow_empty: bool
     exempt: tuple[str, ...]
     checks: Mapping[str, Work]
+    totals: Work | None
     ready: Work | None
     version: int
     after: str | None
@@ -42,8 +43,8 @@ class Job:
             raise ValueError(f"the job {self.name} cannot come after itself")
         if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:
             raise ValueError(f"a job's version is a whole number that you raise with each change, not {self.version!r}")
-        if not all(callable(one) for one in (*self.checks.values(), self.ready) if one is not None):
-            raise TypeError("a job's check and ready are functions, which get a Chunk")
+        if not all(callable(one) for one in (*self.checks.values(), self.totals, self.ready) if one is not None):
+            raise TypeError("a job's check, totals and ready are functions, which get a Chunk")
 
     @property
     def deletes_output(self) -> bool:

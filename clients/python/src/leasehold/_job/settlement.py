@@ -13,7 +13,7 @@ from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted
 from .._link.kafka import log
 from .._link.link import clock
 from .._run import Run
-from .._wire import fields, reason_of
+from .._wire import Json, fields, reason_of
 from . import chunks, coverage, decision, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
@@ -23,6 +23,7 @@ from .job import Job
 from .notes import Note
 from .output import Output, label_of
 from .record import PERIOD, TABLE, PartState, PeriodState, Record, Row
+from .result import result_of, totals_of
 from .stopping import Stop, Stopped
 from .transactions import Transactions
 
@@ -52,6 +53,7 @@ class Settlement(chunks.Progress):
         self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period.name)
         self._record = Record(job.run_of(period.name), run.fence)
         self._rows: dict[str, Row] = {}
+        self._plan: Json = {}  # once the period is complete
         self._earlier: str | None = None
         self._warn, self._undiscarded = warn, list[str]()
         self._report_at, self._has_failed = 0.0, threading.Event()
@@ -88,7 +90,7 @@ class Settlement(chunks.Progress):
         except BaseException as error:
             self._fail(error)
             raise
-        self._run._finish_checked()
+        self._run._finish_checked(result_of(self._plan))
         self._record.mark_finished(self._transactions)
 
     def check(self) -> None:
@@ -178,6 +180,8 @@ class Settlement(chunks.Progress):
             plan = kept | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
             with self._transactions.begin() as (_, driver, _):
                 self._record.update_period(driver, plan=plan, fences=fences)
+        elif action is Action.FINISH:
+            self._plan = period.plan
         elif cause and action is Action.START_OVER:
             self._start_over(findings.explain(cause), basis)
         elif cause:
@@ -197,15 +201,17 @@ class Settlement(chunks.Progress):
             findings.add_earlier(opened.driver, self._earlier)
             findings.add_basis(self._sources())
             findings.add_counts(counts)
+            chunk = functools.partial(Chunk, self._parts[0], None, opened.connection, self._period)
             for name, check in self._job.checks.items():
                 if decision.at_end(findings).action is Action.FINISH:
-                    findings.add_check(name, check, Chunk(self._parts[0], None, opened.connection, self._period))
+                    findings.add_check(name, check, chunk())
             action, cause = decision.at_end(findings)
             period = rows.get(PERIOD, Row())
             if action is Action.FINISH:
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
-                plan = period.plan | fields(rows=counts or None, watched=watched or None)
-                self._record.update_period(opened.driver, PeriodState.COMPLETE, plan)
+                totals = totals_of(chunks.ask(self._job.totals, chunk())) if self._job.totals else None
+                self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
+                self._record.update_period(opened.driver, PeriodState.COMPLETE, self._plan)
             elif cause is Cause.EMPTY and not any(row.note.wrote for row in self._rows.values()):
                 self._record.reset(opened.driver, period.basis or "", period.plan, self._rows)
             else:
@@ -229,6 +235,7 @@ class Settlement(chunks.Progress):
     def _start_over(self, cause: str, basis: str) -> None:
         log.warning("%s starts over after %s: %s", self._run, self._describe(), cause)
         self._set_mixed()  # in case the function commits a part of its work
+        self._run._announce_discard(cause)
         with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
             if self._job.discard:
                 chunk = Chunk(self._parts[0], None, opened.connection, self._period)

@@ -1,0 +1,192 @@
+# ctest: LABEL clients TIMEOUT 1200 TAKES 60
+"""The programs of the Python pages on jobs, run as they stand: the settlements, the transfers, the rehearsal, the ledger."""
+
+import contextlib
+import datetime
+import os
+import secrets
+import sqlite3
+import subprocess
+from decimal import Decimal
+
+import pytest
+
+from applications import python
+from frameworks import client_of, leasehold, stack_of, url_of
+from maven import snippets
+from processes import run
+from royalties import execute
+from shops import shop_on
+from waiting import eventually
+
+CONTRACTS = 2500
+LAST_MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
+WHO = ("--actor", "ann", "--reason", "a test")
+MODELS = """
+from django.db import models
+
+class Contract(models.Model):
+    rate = models.IntegerField()
+
+class Share(models.Model):
+    contract = models.ForeignKey(Contract, models.CASCADE)
+
+class Transfer(models.Model):
+    period, contract_id = models.CharField(max_length=10), models.BigIntegerField()
+"""
+BANK = """
+import pathlib
+
+def transfer(payee, amount, idempotency_key):
+    with pathlib.Path("bank.txt").open("a") as received:
+        print(idempotency_key, amount, file=received)
+    if payee == 150 and not pathlib.Path("failed").exists():
+        pathlib.Path("failed").touch()
+        raise TimeoutError("the bank does not answer")
+"""
+TABLES = """
+import os, sqlalchemy.ext.automap
+
+engine = sqlalchemy.create_engine(os.environ["SHOP_URL"])
+connect = engine.raw_connection
+base = sqlalchemy.ext.automap.automap_base()
+base.prepare(autoload_with=engine)
+Contract, Payout = base.classes.contract, base.classes.payout
+"""
+
+
+@pytest.fixture
+def shop(request):
+    with shop_on("any_mysql", request) as shop:
+        yield shop
+
+
+def for_today(program, name):
+    """With a first period that has just ended, and a name that the coordinator has not seen."""
+    return program.replace('first="2026-06"', f'first="{LAST_MONTH}"').replace('"royalties"', f'"{name}"')
+
+
+@pytest.fixture
+def project(shop, tmp_path):
+    """A Django project with the models and the jobs of the pages."""
+    model, jobs, _ = snippets("job-django.md", "python")
+    with stack_of(shop, "django") as stack:
+        database = stack.connection.settings_dict
+    files = {
+        "settings.py": f"DATABASES = {{'default': {database!r}}}\nINSTALLED_APPS = ['shop']\n",
+        "shop/__init__.py": "",
+        "shop/models.py": MODELS + model,
+        "shop/bank.py": BANK,
+        "shop/jobs.py": jobs,
+        "shop/transfers.py": snippets("job-money.md", "python")[0],
+        "test_jobs.py": snippets("rehearsal.md", "python")[0],
+    }
+    (tmp_path / "shop").mkdir()
+    for name, text in files.items():
+        (tmp_path / name).write_text(text)
+    return tmp_path
+
+
+def test_django__settles_and_then_sends(place, shop, project):
+    def manage(*words):
+        environment = place.environment() | {"DJANGO_SETTINGS_MODULE": "settings"}
+        return run([*python(), "-m", "django", *words], env=environment, cwd=project)
+
+    for file in (project / "shop/jobs.py", project / "shop/transfers.py"):
+        file.write_text(for_today(file.read_text(), "royalties"))
+    manage("migrate", "--run-syncdb")
+    shop.query("INSERT INTO shop_contract (rate) VALUES " + ", ".join(["(70)"] * CONTRACTS))
+    place.ctl(
+        "guard", "add", "shop_contract", "--type", "contract", "--child", "shop_share", "--app-database", shop.url
+    )
+    calls = """
+import contextlib
+from shop.jobs import settle_royalties
+from shop.transfers import send_royalties
+for job in (send_royalties, settle_royalties, settle_royalties, send_royalties, send_royalties):
+    with contextlib.suppress(TimeoutError):
+        print(job().name, end=" ")
+"""
+    assert "NOT_READY FINISHED ALREADY_FINISHED FINISHED" in manage("shell", "-c", calls)
+    received = (project / "bank.txt").read_text().splitlines()
+    assert set(received) == {f"royalties/{LAST_MONTH}/{number + 1} 70" for number in range(CONTRACTS)}
+    assert len(received) == CONTRACTS + 50 and "royalties" not in place.ctl("stuck", "-o", "jsonl")
+
+
+def test_rehearsal__passes_for_the_pages_job(project):
+    command = [*python(), "-m", "pytest", "-s", "--ds", "settings", "-p", "leasehold.testing._plugin", "test_jobs.py"]
+    assert "the job survived 16 failures" in run(command, cwd=project)
+
+
+@pytest.mark.parametrize("page", [0, 1], ids=["sqlalchemy", "driver"])
+def test_other_python(place, shop, tmp_path, page):
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop/tables.py").write_text(TABLES)
+    shop.query("DROP TABLE payout")
+    shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(10), contract_id int, amount int)")
+    shop.query("INSERT INTO contract (id, rate) VALUES " + ", ".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
+    shop.guard(place)
+    program = for_today(snippets("job-python.md", "python")[page], f"royalties-{page}")
+    environment = place.environment() | {"SHOP_URL": url_of(shop, "mysql+pymysql").render_as_string(False)}
+    calls = "\nprint(settle_royalties().name, settle_royalties().name)"
+    assert "FINISHED ALREADY_FINISHED" in run([*python(), "-c", program + calls], env=environment, cwd=tmp_path)
+    assert shop.query("SELECT count(DISTINCT contract_id), sum(amount) FROM payout") == [(CONTRACTS, 70 * CONTRACTS)]
+
+
+def test_ledger__ends_exact_after_a_start_over_a_correction_and_a_replay(place, shop, tmp_path):
+    def pay(chunk):
+        rows = f"SELECT id, rate, {chunk.period} FROM contract WHERE id = {chunk.position + 1}"
+        execute(chunk, f"INSERT INTO payout (contract_id, rate, fence) {rows}")
+        return leasehold.DONE if chunk.position == 2 else 1 // (chunk.position != fails_at) and chunk.position + 1
+
+    def settle(period):
+        def totals(chunk):
+            return {"amount": execute(chunk, f"SELECT sum(rate) / 100 FROM payout WHERE fence = {period}")[0][0]}
+
+        with contextlib.suppress(ZeroDivisionError):
+            options = {"reads": "contract/*", "output": "payout.fence", "totals": totals, "version": 3}
+            client.settle(job, period, pay, database=shop.connect, **options)
+
+    def read(query):
+        with contextlib.closing(sqlite3.connect(tmp_path / "ledger.db")) as ledger:
+            return ledger.execute(query).fetchall() if ledger.execute("PRAGMA table_info(entry)").fetchall() else []
+
+    def consume(group, states):
+        program = snippets("job-results.md", "python")[0].replace('"royalties"', f'"{job}"')
+        command = [*python(), "-c", program.replace('"ledger",', f'"{job}-{group}",')]
+        with subprocess.Popen(command, env=os.environ | place.environment(), cwd=tmp_path) as consumer:
+            try:
+                eventually(lambda: dict(read("SELECT name, state FROM period")) == states, 120, "the ledger follows")
+            finally:
+                consumer.kill()
+
+    job, where = f"royalties-{secrets.token_hex(3)}", ("--app-database", shop.url)
+    shop.query("INSERT INTO contract (id, rate) VALUES (1, 70), (2, 70), (3, 70)")
+    shop.guard(place)
+    with client_of(place) as client:
+        fails_at = 1
+        settle("5"), settle("6")
+        shop.query("UPDATE contract SET rate = 60")
+        fails_at = None
+        settle("5")
+        fence = place.database.value("SELECT fence FROM lease.leases WHERE lease = %s", [f"{job}/6"])
+        place.ctl("resolve", f"settlement/{job}/6", "--done", "--fence", str(fence), *WHO)
+        place.ctl("close", f"settlement/{job}/4", "--abandoned", *WHO)
+        place.ctl("start-over", f"settlement/{job}/5", "--discard", *WHO, *where)
+        consume("first", states := {"4": "abandoned", "5": "starting_over", "6": "needs a person"})
+        shop.query("UPDATE contract SET rate = 55")
+        settle("5")
+        consume("replay", states | {"5": "booked"})
+        with client.results() as results:
+            found = []
+            for result in results:
+                found += [result.data] * (result.data.get("job") == job and result.data["period"] == "5")
+                if found and found[-1].get("replaces"):
+                    break
+    assert [(period, Decimal(amount)) for period, amount in read("SELECT * FROM entry")] == [
+        ("5", Decimal("1.8")),
+        ("5", Decimal("-0.15")),
+    ]
+    assert [one["outcome"] for one in found] == ["renewed", "finished", "cancelled", "renewed", "finished"]
+    assert found[0]["started_over"] == "the guarded rows of contract changed" and "replaces" not in found[1]
+    assert found[-1]["result"] == {"version": 3, "rows": {"payout.fence": 3}, "totals": {"amount": "1.6500"}}
