@@ -5,6 +5,7 @@
 #include "coordinator/cli/guard/mysql_check.h"
 #include "coordinator/cli/guard/mysql_fence.h"
 #include "coordinator/cli/guard/mysql_guard.h"
+#include "coordinator/cli/guard/open_reads.h"
 #include "coordinator/cli/guard/pins.h"
 #include "coordinator/cli/guard/replicas.h"
 #include "coordinator/report/embedded.h"
@@ -118,6 +119,14 @@ static bool query(struct cli *cli, struct db *db, const struct statement *statem
            (statement->afterwards == NULL || db_execute(db, statement->afterwards, error));
 }
 
+static enum cli_exit report_open_reads(struct cli *cli, const struct db_result *protection) {
+    enum { TABLE = 1, DETAIL = 3 };
+    struct open_reads open = {.cli = cli};
+    for (size_t row = 0; row < db_rows(protection); row++)
+        open_reads_note(&open, db_text(protection, row, TABLE, NULL), db_text(protection, row, DETAIL, NULL));
+    return open_reads_conclude(&open);
+}
+
 /* Without a deadline, because writing side rows takes as long as the table is large. Lock waits stay bounded. */
 static enum cli_exit execute(struct cli *cli, struct statement statement) {
     struct error error;
@@ -136,12 +145,15 @@ static enum cli_exit execute(struct cli *cli, struct statement statement) {
         cli_print_rows(cli, statement.columns, rows);
     if (is_ok && has_guard && note != NULL)
         cli_note(cli, "%s", note);
+    enum cli_exit code = has_rows ? statement.exit_if_rows : CLI_YES;
+    if (is_ok && cli->command == &command_guard_add)
+        code = report_open_reads(cli, rows);
     db_result_free(rows);
     app_db_free(own);
     db_free(db);
     if (is_ok && !has_guard)
         return app_db_fail_unguarded(cli);
-    return !is_ok ? fail(cli, &error) : has_rows ? statement.exit_if_rows : CLI_YES;
+    return !is_ok ? fail(cli, &error) : code;
 }
 
 static enum cli_exit print_migration(struct cli *cli) {
@@ -191,10 +203,8 @@ static bool warn_of_items(struct cli *cli, const struct buf *types) {
 
 static enum cli_exit run_add(struct cli *cli) {
     const struct arguments *arguments = &cli->arguments;
-    if (!arguments_has(arguments, "type") ||
-        !(arguments_has(arguments, "columns") || arguments_has(arguments, "query")))
-        return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'",
-                        "--type is required, and so is --columns or --query");
+    if (!arguments_has(arguments, "type"))
+        return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'", "--type is required");
     struct buf type = BUF_INIT;
     buf_append(&type, arguments_text(arguments, "type"), strlen(arguments_text(arguments, "type")) + 1);
     bool is_for_items = cli->options.app_database != NULL && warn_of_items(cli, &type);
@@ -352,7 +362,7 @@ static enum cli_exit run_remove(struct cli *cli) {
 static const struct argument_option no_options[] = {{0}};
 static const struct argument_option add_options[] = {
     {"type", 0, "TYPE", "the resource type: a row is covered as TYPE/ID"},
-    {"columns", 0, "A,B", "the columns that runs read; on MySQL also TABLE.COLUMN of related tables"},
+    {"columns", 0, "A,B", "guard only these columns; on MySQL also TABLE.COLUMN of related tables"},
     {"query", 0, "FILE", "guard the columns and tables that these SELECT statements read; repeatable"},
     {"child", 0, "TABLE", "also guard a table with a foreign key to it or to another child; repeatable"},
     {"reference", 0, "TABLE", "also guard a table that one of these refers to; repeatable"},
@@ -393,9 +403,12 @@ const struct cli_command command_guard_add = {
             "coordinator's database, also with the roles lease_owner and lease_stamper. With --app-database, it\n"
             "first installs or upgrades the guard and the gate there. In SQL: lease.add_guard.\n"
             "\n"
+            "Without --columns and --query, it guards all columns, also those that are added later. With --query,\n"
+            "it guards what it can, and exits with status 1 if it leaves a table open that the query reads.\n"
+            "\n"
             "Without a foreign key, name the columns: --child 'share(contract_id)', --child\n"
             "'line(bill_id)=bill(id)' or --reference 'album(id)=contract(album_id)'.\n",
-    .examples = "$ leasectl guard add album_contract --type album-contract --columns rate,payee --child share_ratio\n"
+    .examples = "$ leasectl guard add album_contract --type album-contract --child share_ratio\n"
                 "  guards contracts and their share ratios\n"
                 "$ leasectl guard add album_contract --type album-contract --query settlement.sql\n"
                 "  guards what the settlement reads\n",

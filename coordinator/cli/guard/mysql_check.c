@@ -81,7 +81,7 @@ static bool count_tables(struct check *check) {
     bool is_ok = (session->version == 0 ||
                   mysql_session_query_number(session, "SELECT COUNT(*) FROM lease_guard.node WHERE " MYSQL_IS_HERE,
                                              NULL, &check->tables)) &&
-                 (session->version != MYSQL_GUARD_VERSION ||
+                 (session->version < MYSQL_FENCED_VERSION ||
                   mysql_session_query_number(
                       session, "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE " MYSQL_IS_HERE, NULL, &fenced));
     check->tables += fenced;
@@ -121,7 +121,7 @@ static bool check_guards(struct check *check) {
         return print_all(check, "SELECT NULL, NULL, 'not_installed', 'true', 'lease_guard or lease_gate is missing, "
                                 "incomplete or hidden from the login, or does not list this database', "
                                 "'run ''leasectl guard add'' again for each type'");
-    if (session->version != MYSQL_GUARD_VERSION)
+    if (session->version < MYSQL_FENCED_VERSION)
         return session->version == 0 || print_concerned(check, "CALL lease_guard.check_guards()");
     return print_concerned(check, "CALL lease_guard.check_guards(DATABASE())") &&
            (check->has_query || check_fences(check)) &&
@@ -150,7 +150,7 @@ enum cli_exit mysql_check_run(struct cli *cli, const struct output_column *colum
     mysql_reads_release(&reads);
     buf_release(&json);
     buf_release(&check.types);
-    if (is_ok && check.session.version > 0 && check.session.version != MYSQL_GUARD_VERSION)
+    if (is_ok && check.session.version > 0 && check.session.version < MYSQL_FENCED_VERSION)
         cli_note(cli, "until 'leasectl guard add' upgrades lease_guard, each commit of a run reads all covered rows");
     if (is_ok && check.findings == 0 && check.tables == 0)
         return mysql_session_close(&check.session, true, app_db_fail_unguarded(cli));

@@ -5,6 +5,7 @@
 #include "coordinator/cli/guard/mysql_keys.h"
 #include "coordinator/cli/guard/mysql_script.h"
 #include "coordinator/cli/guard/mysql_session.h"
+#include "coordinator/cli/guard/open_reads.h"
 
 #include <string.h>
 
@@ -92,24 +93,35 @@ static bool add_guard(struct mysql_session *session, const struct mysql_plan *pl
     return is_ok;
 }
 
-/* Of the plan and of what its query reads besides, or with `plan` NULL of the database's guards and fenced tables. */
-static bool print_protection(struct mysql_session *session, const struct mysql_plan *plan,
+/* The query for the protection's rows on what --query reads and neither the plan nor another guard has in full. */
+static void append_open_reads(const struct mysql_session *session, const struct mysql_plan *plan, struct buf *sql) {
+    struct buf others = BUF_INIT;
+    buf_appendf(&others, MYSQL_NODES_HERE " AND SUBSTRING_INDEX(type, '@', 1) <> '%s'", plan->type);
+    mysql_session_append_nodes(session, plan, buf_text(&others), sql);
+    buf_appendf(sql,
+                "%s SELECT DISTINCT '%s', table_name, 'false', CONCAT(finding, '; ', remedy) FROM finding WHERE "
+                "table_name NOT IN "
+                "(SELECT table_name FROM met WHERE type IS NOT NULL GROUP BY type, table_name HAVING MIN(is_guarded)) "
+                "ORDER BY 2",
+                mysql_embedded("queries/unguarded_reads.sql"), plan->type);
+    buf_release(&others);
+}
+
+/* Of the plan, or with `plan` NULL of the database's guards. `rest` is a query for further rows, or NULL. */
+static bool print_protection(struct mysql_session *session, const struct mysql_plan *plan, const char *rest,
                              const struct output_column *columns, size_t *ret_rows) {
-    struct buf sql = BUF_INIT, rest = BUF_INIT;
-    mysql_session_append_nodes(session, plan, MYSQL_NODES_HERE, &sql);
+    struct buf sql = BUF_INIT;
+    mysql_session_append_nodes(session, plan, plan == NULL ? MYSQL_NODES_HERE : NULL, &sql);
     buf_append_text(&sql, mysql_embedded("queries/protection.sql"));
-    if (plan == NULL && session->version >= MYSQL_FENCED_VERSION) {
-        buf_append_text(&rest, "CALL lease_guard.report_fenced_tables(DATABASE(), true)");
-    } else if (plan != NULL && arguments_has(&session->cli->arguments, "query")) {
-        mysql_session_append_nodes(session, plan, NULL, &rest);
-        buf_appendf(&rest, "%s SELECT '%s', table_name, 'false', CONCAT(finding, '; ', remedy) FROM finding ORDER BY 2",
-                    mysql_embedded("queries/unguarded_reads.sql"), plan->type);
-    }
-    bool is_ok = mysql_session_print(session, (const char *const[]){buf_text(&sql), rest.data, NULL}, columns,
+    bool is_ok = mysql_session_print(session, (const char *const[]){buf_text(&sql), rest, NULL}, columns,
                                      PROTECTION_COLUMNS, ret_rows);
     buf_release(&sql);
-    buf_release(&rest);
     return is_ok;
+}
+
+static void note_open_read(void *open, const struct app_row *row) {
+    enum { TABLE = 1, DETAIL = 3 };
+    open_reads_note(open, row->values[TABLE], row->values[DETAIL]);
 }
 
 enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *columns) {
@@ -122,19 +134,25 @@ enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *colum
     struct mysql_session session = {.cli = cli};
     struct mysql_reads reads = {0};
     struct mysql_plan *plan = NULL;
-    struct buf json = BUF_INIT;
+    struct buf json = BUF_INIT, open_sql = BUF_INIT;
+    struct open_reads open = {.cli = cli};
     size_t rows = 0;
     bool is_ok = check_type(&session, arguments_text(arguments, "type")) && mysql_session_open(&session) &&
                  mysql_session_find_reads(&session, &reads, &json) &&
-                 mysql_plan_make(session.db, arguments, session.database.text, &reads, &plan, &session.error) &&
-                 mysql_session_mind_replicas(&session) && (is_dry || add_guard(&session, plan, &json)) &&
-                 (prints || print_protection(&session, plan, columns, &rows));
+                 mysql_plan_make(session.db, arguments, session.database.text, &reads, &plan, &session.error);
+    if (is_ok && json.size > 0)
+        append_open_reads(&session, plan, &open_sql);
+    is_ok = is_ok && mysql_session_mind_replicas(&session) && (is_dry || add_guard(&session, plan, &json)) &&
+            (prints || print_protection(&session, plan, open_sql.data, columns, &rows)) &&
+            (json.size == 0 ||
+             mysql_session_query(&session, open_sql.data, NULL, &(struct app_reader){note_open_read, &open}));
     if (is_ok && is_dry)
         cli_note(cli, "dry run: nothing was changed");
     mysql_plan_free(plan);
     mysql_reads_release(&reads);
     buf_release(&json);
-    return mysql_session_close(&session, is_ok, CLI_YES);
+    buf_release(&open_sql);
+    return mysql_session_close(&session, is_ok, is_ok ? open_reads_conclude(&open) : CLI_NO);
 }
 
 static void add_removal(struct buf *steps, const char *procedure, const char *type, const char *home,
@@ -192,10 +210,12 @@ enum cli_exit mysql_guard_remove(struct cli *cli) {
 enum cli_exit mysql_guard_ls(struct cli *cli, const struct output_column *columns) {
     struct mysql_session session = {.cli = cli};
     size_t rows = 0;
-    bool is_ok = mysql_session_open(&session) &&
-                 (session.has_tables
-                      ? print_protection(&session, NULL, columns, &rows)
-                      : mysql_session_print(&session, (const char *const[]){NULL}, columns, PROTECTION_COLUMNS, &rows));
+    static const char fenced[] = "CALL lease_guard.report_fenced_tables(DATABASE(), true)";
+    bool is_ok =
+        mysql_session_open(&session) &&
+        (session.has_tables
+             ? print_protection(&session, NULL, session.version >= MYSQL_FENCED_VERSION ? fenced : NULL, columns, &rows)
+             : mysql_session_print(&session, (const char *const[]){NULL}, columns, PROTECTION_COLUMNS, &rows));
     if (is_ok && rows == 0)
         cli_note(cli, "no table is guarded");
     return mysql_session_close(&session, is_ok, CLI_YES);

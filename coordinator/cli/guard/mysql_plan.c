@@ -76,7 +76,9 @@ const struct mysql_column *mysql_plan_column(const struct mysql_plan *plan, size
 }
 
 bool mysql_plan_has_all_columns(const struct mysql_plan *plan, size_t no) {
-    return no > 0 && plan->nodes[no].role != MYSQL_CASCADE && mysql_plan_column(plan, no, 0) == NULL;
+    if (no == 0)
+        return plan->has_all_columns;
+    return plan->nodes[no].role != MYSQL_CASCADE && mysql_plan_column(plan, no, 0) == NULL;
 }
 
 bool mysql_plan_guards(const struct mysql_plan *plan, size_t no, const struct mysql_column *column) {
@@ -404,6 +406,7 @@ bool mysql_plan_make(struct app_db *db, const struct arguments *arguments, const
         .db = db, .plan = plan, .reads = reads, .text = arguments->words[0], .at = arguments->words[0]};
     plan->type = arguments_text(arguments, "type");
     plan->database = database;
+    plan->has_all_columns = !arguments_has(arguments, "columns") && !arguments_has(arguments, "query");
     if (!parse_root(&planner, error))
         return false;
     for (size_t i = 0; i < arguments->given_count; i++)

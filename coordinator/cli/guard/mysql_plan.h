@@ -41,6 +41,7 @@ struct mysql_plan {
     size_t table_count;
     struct mysql_node nodes[MYSQL_NODES_MAX]; /* parents first, and cascade nodes last */
     size_t node_count;
+    bool has_all_columns;                 /* of the root */
     struct mysql_columns columns;         /* of the root */
     struct mysql_columns related_columns; /* a related table with none of them has all its columns guarded */
 };

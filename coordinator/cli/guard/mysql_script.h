@@ -5,7 +5,7 @@
 #include "coordinator/cli/guard/mysql_plan.h"
 
 /* What the files of sql/mysql/ record in lease_guard.version and lease_gate.version. */
-enum { MYSQL_GUARD_VERSION = 2, MYSQL_GATE_VERSION = 3 };
+enum { MYSQL_GUARD_VERSION = 3, MYSQL_GATE_VERSION = 3 };
 enum { MYSQL_FENCED_VERSION = 2 }; /* the first with fenced tables, and with guards that belong to a database */
 
 enum { MYSQL_DEFINITION_SIZE = 9 };

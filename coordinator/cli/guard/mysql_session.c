@@ -79,9 +79,10 @@ void mysql_session_append_nodes(const struct mysql_session *session, const struc
     buf_append_text(sql, "WITH node (" MYSQL_NODE_COLUMNS ") AS (");
     if (plan != NULL)
         mysql_script_append_nodes(plan, sql);
-    else if (session->has_tables)
-        buf_appendf(sql, "SELECT " MYSQL_NODE_COLUMNS " FROM lease_guard.node WHERE %s", filter);
-    else
+    if (filter != NULL && session->has_tables)
+        buf_appendf(sql, "%sSELECT " MYSQL_NODE_COLUMNS " FROM lease_guard.node WHERE %s",
+                    plan != NULL ? " UNION ALL " : "", filter);
+    else if (plan == NULL)
         buf_append_text(sql, "SELECT '', 0, 0, '', '', '', '', '', '', 0, '', '', 0, '', '' FROM DUAL WHERE false");
     buf_append_text(sql, ")\n");
 }
@@ -234,7 +235,7 @@ bool mysql_session_replaces_triggers(const struct mysql_session *session) {
 bool mysql_session_mind_replicas(struct mysql_session *session) {
     bool is_first = !session->has_tables && session->cli->command != &command_guard_remove &&
                     !mysql_session_changes_nothing(session);
-    return session->version == MYSQL_GUARD_VERSION ||
+    return session->version >= MYSQL_FENCED_VERSION ||
            replicas_mind_log_readers(session->cli, session->db, is_first, &session->error);
 }
 

@@ -46,8 +46,8 @@ void mysql_keep_name(void *context, const struct app_row *row);
 bool mysql_session_print(struct mysql_session *session, const char *const *queries, const struct output_column *columns,
                          size_t count, size_t *ret_rows) MUST_USE;
 
-/* The start of a query over the nodes of the plan or, with `plan` NULL, over the installed ones that `filter` lets
- * pass. */
+/* The start of a query over the nodes of the plan, and over the installed ones that `filter` lets pass. Either may be
+ * NULL. */
 void mysql_session_append_nodes(const struct mysql_session *session, const struct mysql_plan *plan, const char *filter,
                                 struct buf *sql);
 /* With --query, finds what it reads, and puts that as JSON into `json` and @lease_guard_reads. */

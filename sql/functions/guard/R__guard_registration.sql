@@ -31,15 +31,42 @@ BEGIN
 END
 $$;
 
--- Takes over the table's present names.
+CREATE OR REPLACE FUNCTION lease.has_equality(p_type oid) RETURNS boolean
+LANGUAGE plpgsql STABLE AS $$
+BEGIN
+  EXECUTE format('SELECT FROM (SELECT NULL::%1$s AS c) q WHERE q.c IS NOT DISTINCT FROM NULL::%1$s GROUP BY q.c',
+                 (lease.base_of(p_type, -1)).name);
+  RETURN true;
+EXCEPTION WHEN undefined_function OR ambiguous_function OR insufficient_privilege THEN
+  RETURN false;
+END
+$$;
+
+-- What lease.guarded lists for a guard of all columns, whose member 0 lists none: those that parked edits can set.
+CREATE OR REPLACE FUNCTION lease.settable_columns(g lease.guarded) RETURNS text[]
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  SELECT coalesce(array_agg(a.attname::text ORDER BY a.attnum), lease.key_names(g.relation)) FROM pg_attribute a
+   WHERE a.attrelid = g.relation AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = '' AND a.attidentity <> 'a'
+     AND a.attname <> ALL (lease.key_names(g.relation)) AND a.attname IS DISTINCT FROM to_jsonb(g) ->> 'version_column'
+     AND CASE WHEN a.atttypid <> 0 THEN lease.has_equality(a.atttypid) END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.list_settable_columns(p_type text) RETURNS void
+LANGUAGE sql AS $$
+  UPDATE lease.guarded g SET columns = lease.settable_columns(g) FROM lease.guard_member m
+   WHERE g.type = p_type AND m.type = p_type AND m.no = 0 AND m.columns IS NULL AND g.columns <> lease.settable_columns(g)
+$$;
+
+-- Takes over the table's present names. p_columns NULL: all.
 CREATE OR REPLACE FUNCTION lease.refresh_registration(p_type text, p_columns text[]) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
   UPDATE lease.guarded g
-     SET schema_name = n.nspname, table_name = c.relname, columns = p_columns,
+     SET schema_name = n.nspname, table_name = c.relname, columns = coalesce(p_columns, g.columns),
          (key_columns, key_types) = (SELECT array_agg(q.name), array_agg(q.type) FROM lease.key_of(g.relation) q)
     FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
    WHERE g.type = p_type AND c.oid = g.relation;
+  PERFORM lease.list_settable_columns(p_type);
   PERFORM lease.complete_guard(p_type);
 END
 $$;
@@ -64,7 +91,8 @@ END
 $$;
 
 -- Guards a table and all columns of the related tables. Returns what is protected and what is not.
--- p_reads, from lease.reads, adds the tables that queries read, and is the default for p_columns.
+-- p_reads, from lease.reads, adds the tables that queries read, and is the default for p_columns. Without either, all
+-- columns are guarded, also those that are added later.
 -- A dry run returns the same, changes nothing and locks none of the tables. So does a call with the same arguments.
 CREATE OR REPLACE FUNCTION lease.add_guard(p_table regclass, p_type text, p_columns text[] DEFAULT NULL,
   p_children regclass[] DEFAULT NULL, p_references regclass[] DEFAULT NULL, p_version_column text DEFAULT NULL,
@@ -81,23 +109,32 @@ BEGIN
   p_columns := coalesce(p_columns, lease.columns_to_guard(p_table, p_reads));
   v_key := lease.key_for(p_table, p_type);
   is_repeated := EXISTS (
-    SELECT FROM lease.guarded g
-     WHERE g.type = v_key AND g.relation = p_table AND g.has_side_rows AND g.columns @> p_columns AND g.columns <@ p_columns
+    SELECT FROM lease.guarded g JOIN lease.guard_member m ON m.type = g.type AND m.no = 0
+     WHERE g.type = v_key AND g.relation = p_table
+       AND coalesce(m.columns @> p_columns AND m.columns <@ p_columns, m.columns IS NULL AND p_columns IS NULL)
        AND g.label = coalesce(p_label, g.label)
        AND (p_version_column IS NULL OR p_version_column = to_jsonb(g) ->> 'version_column'));   -- none if standalone
   IF is_repeated THEN
     PERFORM lease.repeat_guard(v_key, p_children, p_references, p_links, p_reads);
   ELSE
-    PERFORM lease.assert_guardable(p_table, p_type, p_columns);
-    PERFORM lease.register(p_table, v_key, p_columns, p_label);
+    PERFORM lease.assert_guardable(p_table, p_type, coalesce(p_columns, lease.key_names(p_table)));
+    PERFORM lease.register(p_table, v_key, coalesce(p_columns, lease.key_names(p_table)), p_label);
     PERFORM lease.register_side_rows(v_key);
+    UPDATE lease.guard_member m SET columns = NULL WHERE m.type = v_key AND p_columns IS NULL;
     PERFORM lease.set_version_column(v_key, p_version_column);
     PERFORM lease.attach_members(v_key, p_children, p_references, p_links, p_reads);
     PERFORM lease.assert_members(v_key);
     PERFORM lease.dismiss_unread(v_key, p_reads);
   END IF;
-  RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = v_key
-               UNION ALL SELECT f.table_name, false, f.finding || '; ' || f.remedy FROM lease.unguarded_reads(p_reads, NULL) f;
+  RETURN QUERY SELECT p.table_name, p.is_protected, p.detail FROM lease.guard_protection p WHERE p.type = v_key;
+  FOR table_name, is_protected, detail IN
+    SELECT DISTINCT f.table_name, false, f.finding || '; ' || f.remedy FROM lease.unguarded_reads(p_reads, NULL) f
+     WHERE NOT EXISTS (SELECT FROM lease.guarded g   -- one that has all that is read of the table
+                        WHERE f.table_name NOT IN (SELECT x.table_name FROM lease.unguarded_reads(p_reads, ARRAY[g.type]) x))
+  LOOP
+    RAISE WARNING '% is left open: %', table_name, detail;
+    RETURN NEXT;
+  END LOOP;
   IF p_dry_run THEN
     RAISE EXCEPTION 'undoes the dry run' USING ERRCODE = 'LE000';
   END IF;

@@ -4,7 +4,7 @@ SET LOCAL ROLE lease_owner;
 
 CREATE OR REPLACE VIEW lease.guard_protection AS
   WITH member AS (
-    SELECT g.type, g.has_side_rows, m.no, m.role, t.relation, CASE WHEN m.no > 0 THEN m.columns ELSE g.columns END AS columns,
+    SELECT g.type, g.has_side_rows, m.no, m.role, t.relation, CASE WHEN m.no >= 0 THEN m.columns ELSE g.columns END AS columns,
            coalesce(m.foreign_key::text COLLATE "default", format('%s = %s of %s', array_to_string(m.own_columns, ', '),
                                           array_to_string(m.parent_columns, ', '), p.relation)) AS link,
            m.own_columns || ARRAY(SELECT unnest(x.parent_columns) FROM lease.guard_member x

@@ -33,8 +33,9 @@ BEGIN
   DECLARE v_no int;
   DECLARE v_schema, v_table, v_names text;
   DECLARE v_from, v_row, v_rows mediumtext;
+  -- A guard of version 1 has no rules.
   DECLARE nodes CURSOR FOR
-    SELECT n.no, n.table_schema, n.table_name, COALESCE(r.digested, IF(n.no = 0, n.column_names, NULL))
+    SELECT n.no, n.table_schema, n.table_name, IF(n.no = 0 AND r.no IS NULL, n.column_names, r.digested)
       FROM node n LEFT JOIN node_rule r ON r.type = n.type AND r.no = n.no
      WHERE n.type = p_type AND n.role <> 'cascade' ORDER BY n.no;
   -- The LIMIT keeps the optimizer from merging the subquery, which would hash each row twice.

@@ -137,4 +137,4 @@ BEGIN
   COMMIT;
 END //
 
-INSERT IGNORE INTO lease_guard.version VALUES (2) //
+INSERT IGNORE INTO lease_guard.version VALUES (3) //

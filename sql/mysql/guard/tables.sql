@@ -19,7 +19,7 @@ BEGIN
        SET MESSAGE_TEXT = 'an older lease_guard is installed, which this script does not upgrade: print it from this server';
   END IF;
 END //
-CALL lease_guard.check_version(2) //
+CALL lease_guard.check_version(3) //
 
 -- ---- what is guarded ----
 

@@ -23,7 +23,7 @@ SELECT SUBSTRING_INDEX(type, '@', 1), name, is_protected, detail FROM (
     FROM named n
     JOIN information_schema.columns c
       ON HEX(c.table_schema) = HEX(n.table_schema) AND HEX(c.table_name) = HEX(n.table_name)
-   WHERE n.protects NOT LIKE '%UPDATE of any column (%'
+   WHERE n.protects NOT LIKE '%UPDATE of any column (%' AND n.protects <> 'DELETE, UPDATE of any column'
      AND NOT JSON_CONTAINS(n.column_names, JSON_QUOTE(CONVERT(c.column_name USING utf8mb4)))
    GROUP BY n.type, n.no, n.name
   UNION

@@ -10,6 +10,7 @@
 ), met AS (
   SELECT CONCAT(s.table_schema, '.', s.table_name) AS table_name, s.column_name, SUBSTRING_INDEX(n.type, '@', 1) AS type,
          s.column_name IS NULL OR n.protects LIKE '%UPDATE of any column (%'
+           OR n.protects = 'DELETE, UPDATE of any column'
            OR JSON_CONTAINS(n.column_names, JSON_QUOTE(s.column_name)) AS is_guarded
     FROM seen s LEFT JOIN node n
       ON HEX(n.table_schema) = HEX(s.table_schema) AND HEX(n.table_name) = HEX(s.table_name) AND n.role <> 'cascade'

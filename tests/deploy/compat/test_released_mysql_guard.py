@@ -55,7 +55,7 @@ def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_datab
             load(mysql_database, script)
         assert (shop.dropped_procedures(), shop.sql.tries(EDIT), pin.close()) == (drops, False, "unchanged")
         shop.guard()
-        assert (shop.sql("SELECT MAX(version) FROM lease_guard.version"), shop.findings()) == ([(2,)], [])
+        assert (shop.sql("SELECT MAX(version) FROM lease_guard.version"), shop.findings()) == ([(3,)], [])
 
 
 @pytest.mark.parametrize(("released", "version"), [("0.3.0", 1), ("0.4.0", 2)])

@@ -294,3 +294,37 @@ def test_query__follows_only_the_keys_that_it_reads(lane, editor):
         "pinned",
     )
     assert [edit(editor, f"UPDATE party SET iban = 'x' WHERE id = {party}") for party in (1, 2)] == ["LE010", None]
+
+
+def test_guard_without_columns__has_all_and_those_added_later(lane, editor):
+    add = f"SELECT detail FROM lease.add_guard('album_contract', '{TYPE}') WHERE table_name = 'shop.album_contract'"
+    lane.query(f"SELECT lease.unguard_table('{TYPE}'); DROP TRIGGER keep_history ON album_contract")
+    lane.query("DROP TRIGGER keep_time ON album_contract")
+    assert lane.query(add) == [("DELETE, UPDATE of any column",)]
+    lane.commit()
+    pin = Pin(lane)
+    assert pin.take("1") == "intact"
+    lane.query("ALTER TABLE album_contract ADD bonus int DEFAULT 1, ADD extra json")
+    assert lane.query(add) == [("DELETE, UPDATE of any column",)]
+    lane.commit()
+    changes = [
+        "memo = 'x' WHERE id = 1",
+        "bonus = 2 WHERE id = 1",
+        "extra = '1' WHERE id = 1",
+        "bonus = 2 WHERE id = 2",
+    ]
+    assert [edit(editor, f"UPDATE album_contract SET {one}") for one in changes] == ["LE010"] * 3 + [None]
+    editor.rollback()
+    assert (pin.verify(lane), pin.call("close_pin")) == (None, "unchanged")
+
+    digests = set()
+    for bonus in (1, 2, 1):
+        lane.query("UPDATE album_contract SET bonus = %s", (bonus,))
+        lane.commit()
+        later = Pin(lane)
+        assert later.take("1") == "intact"
+        digests.add(later.detail)
+        later.call("close_pin")
+    lane.query("ALTER TABLE album_contract DROP memo")
+    lane.commit()
+    assert (len(digests), Pin(lane).take("1")) == (2, "intact")

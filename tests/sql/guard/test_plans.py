@@ -3,7 +3,7 @@
 
 import pytest
 
-from leasectl import DATA, YES
+from leasectl import DATA, NO, YES
 from mysql_guard import leasectl_for
 
 # Each column named after a table, with or without a digit, is a foreign key to it.
@@ -114,14 +114,16 @@ def test_plan(database, leasectl, options):
 def test_plan__of_a_query(database, leasectl, tmp_path, query):
     file = tmp_path / "query.sql"
     file.write_text(query)
-    lines = leasectl("guard", "add", "sale", "--type", "sale", "--query", str(file), "-o", "json").check(YES).json
+    is_unlinked = "note" in query
+    added = leasectl("guard", "add", "sale", "--type", "sale", "--query", str(file), "-o", "json")
+    lines = added.check(NO if is_unlinked else YES).json
+    assert added.err.count("note is left open") == is_unlinked, added.err
     paths = paths_of(database)
     findings = [leasectl("guard", "check", *more, "-o", "json").json for more in ([], ["--query", str(file)])]
     leasectl("guard", "remove", "sale").check(YES)
     details = [line["detail"] for line in lines if not line["protected"]]
     editable = "".join(one.removeprefix("UPDATE of ") for one in details if one.startswith("UPDATE of "))
     assert (paths, editable) == (sorted(QUERIES[query][0].split()), QUERIES[query][1])
-    is_unlinked = "note" in query
     assert [one["code"] for one in findings[1] if one["code"] != "related_not_guarded"] == [
         "read_not_guarded"
     ] * is_unlinked
@@ -135,3 +137,17 @@ def test_type__that_items_cover_is_not_shown_as_protected(leasectl):
     leasectl("guard", "remove", "file").check(YES)
     for one in shown:
         assert "PROTECTED" not in one.out and "NOT BY ITEMS" in one.out and "items of cleanup" in one.check(YES).err
+
+
+def test_query__leaves_no_table_open_that_another_guard_has(database, leasectl, tmp_path):
+    file = tmp_path / "query.sql"
+    add = ("guard", "add", "sale", "--type", "sale", "--query", str(file))
+    file.write_text("SELECT s.about, r.price, r.fee FROM sale s, rate r")
+    database.query("CREATE TABLE rate (id int PRIMARY KEY, price int, fee int)")
+    for columns, code in ((("--columns", "price"), NO), ((), YES)):
+        leasectl("guard", "add", "rate", "--type", "rate", *columns).check(YES)
+        for more in (["--dry-run"], [], []):
+            assert ("rate is left open: the query reads fee" in leasectl(*add, *more).check(code).err) == (code == NO)
+        for type in ("sale", "rate"):
+            leasectl("guard", "remove", type).check(YES)
+    database.query("DROP TABLE rate")

@@ -20,6 +20,7 @@ UNION ALL SELECT xmin::text FROM pg_trigger ORDER BY 1
 """
 LINKED = "'{rate}', p_links => ARRAY[lease.link('line', '{deal_id}')]"
 WIDER = [
+    "NULL",
     "'{rate,memo}'",
     "'{rate}', '{rebate}'",
     "'{rate}', p_references => '{tariff}'",
@@ -52,7 +53,7 @@ def test_the_same_arguments__answer_the_same_and_change_nothing(database, argume
 def test_other_arguments__are_refused(database):
     add(database, LINKED)
     database.query("SELECT lease.guard_related('deal', 'tariff', 'reference', '{price}')")
-    for arguments in [*WIDER, "'{memo}'", "'{}'", "NULL"]:
+    for arguments in [*WIDER, "'{memo}'", "'{}'"]:
         with pytest.raises(psycopg2.Error) as refused:
             add(database, arguments)
         assert refused.value.pgcode == "LE020", arguments

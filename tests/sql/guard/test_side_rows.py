@@ -279,3 +279,21 @@ def test_coverage__the_requirement_binds_kinds_and_the_covers_of_a_queued_start(
     (grant,) = lane.grants_after(number)
     assert result(lane, grant.says("cover", resources=["typo/1"]))["reason"] == "not_guarded"
     assert lane.outcomes(grant.says("cover", resources=[TWO])) == "covered"
+
+
+def test_guard_without_columns__has_later_ones_and_takes_parked_edits(database, lane):
+    database.query(label.TABLES + "DROP TRIGGER keep_history ON album_contract")
+    database.query("SELECT lease.add_guard('album_contract', 'album-contract', p_version_column => 'version')")
+    database.query("SELECT lease.allow_edits('album-contract')")
+    grant = run_over(lane, "r", ONE)
+    assert "edits_outdated" not in codes(database)
+    database.query("ALTER TABLE album_contract ADD bonus int DEFAULT 1, ADD extra json")
+    for change in ("memo = 'x'", "bonus = 2", "extra = '1'", "version = 7"):
+        assert edit(lane, f"UPDATE album_contract SET {change} WHERE id = 1") == "LE010"
+    assert "edits_outdated" in codes(database)
+    database.query("SELECT lease.repair_guard('album-contract')")
+    assert "edits_outdated" not in codes(database)
+    database.query("""SELECT lease.ask_edit(%s, '{"bonus": 5}', '{"bonus": 1}')""", (ONE,))
+    assert result(lane, grant.says("finish"))["basis"] == "unchanged"
+    database.query("SELECT lease.serve_edits(10)")
+    assert database.query("SELECT bonus, version FROM album_contract WHERE id = 1") == [(5, 1)]

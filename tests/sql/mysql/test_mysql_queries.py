@@ -101,3 +101,28 @@ def test_bad_queries__are_refused_with_their_cause_and_change_nothing(bare_shop,
     reader = leasectl_for(build, shop.database.url("reader", "secret"))
     hidden = reader("guard", "add", *GUARD[:3], *query("SELECT * FROM contract, rates"), "--dry-run")
     assert "cannot see" in hidden.check(DATA).err
+
+
+@pytest.mark.parametrize("prints", [False, True])
+def test_add__without_columns_guards_all_and_those_added_later(bare_shop, query, prints):
+    shop, words = bare_shop, GUARD[:3]
+    if prints:
+        load(shop.database, shop.leasectl("guard", "add", *words, "--print-sql").check(YES).out)
+    listed = [one["detail"] for one in shop.guard(*words) if one["table"].endswith(".contract")]
+    assert listed == ["DELETE, UPDATE of any column"]
+    pin = shop.pin().take([1])
+    shop.sql("ALTER TABLE contract ADD bonus int DEFAULT 1")
+    shop.guard(*words)
+    edits = ["memo = 'x' WHERE id = 1", "bonus = 2 WHERE id = 1", "bonus = 2 WHERE id = 2"]
+    assert [shop.sql.tries(f"UPDATE contract SET {edit}") for edit in edits] == [False, False, True]
+    shop.leasectl("guard", "check", *query("SELECT bonus, memo FROM contract")).check(YES)
+    assert (pin.verify(shop.sql), pin.close()) == ("intact", "unchanged")
+
+    digests = set()
+    for bonus in (1, 2, 1):
+        shop.sql("UPDATE contract SET bonus = %s", bonus)
+        later = shop.pin().take([1])
+        digests.add(later.digest)
+        later.close()
+    shop.sql("ALTER TABLE contract DROP memo")
+    assert (len(digests), shop.pin().take([1]).close()) == (2, "unchanged")

@@ -17,7 +17,7 @@ INSERT INTO deal VALUES (1);
 """
 ADD = ("guard", "add", "deal", "--type", "deal", "--columns", "rate,payee", "--child", '"지분, 1"')
 MISTAKES = [
-    (ADD[:5], "64.*--columns"),
+    (ADD[:3], "64.*--type"),
     ((*ADD, "--child", "nowhere"), '65.*"nowhere" does not exist'),
     ((*ADD, "--reference", "unrelated"), "65.*no unguarded foreign key"),
     ((*ADD, "--columns", "Rate"), "65.*has no column"),
@@ -75,7 +75,7 @@ def test_guard__starts_from_a_query_in_the_applications_own_database(small_place
     )
     try:
         assert ("public.part", False) in [
-            (line["table"], line["protected"]) for line in place.ctl_json(*add, "--dry-run")
+            (line["table"], line["protected"]) for line in place.ctl_json(*add, "--dry-run", ok=(1,))
         ]
         with pytest.raises(RuntimeError, match="has no guard"):
             place.ctl("guard", "ls", *there)

@@ -16,7 +16,14 @@ CREATE OR REPLACE VIEW lease.guard_advice (type, table_name, code, finding, reme
          format('SELECT lease.set_version_column(%L, %L)', g.type, a.attname)
     FROM lease.guarded g JOIN pg_attribute a ON a.attrelid = g.relation
    WHERE g.takes_edits AND g.version_column IS NULL AND a.attname IN ('version', 'lock_version', 'row_version')
-     AND a.attname <> ALL (g.columns || g.key_columns)
+     AND (a.attname <> ALL (g.columns || g.key_columns)
+          OR EXISTS (SELECT FROM lease.guard_member m WHERE m.type = g.type AND m.no = 0 AND m.columns IS NULL))
+  UNION ALL
+  SELECT g.type, g.relation::text, 'edits_outdated',
+         'its columns have changed since parked edits were allowed, so those can bounce',
+         format('SELECT lease.repair_guard(%L)', g.type)
+    FROM lease.guarded g JOIN lease.guard_member m ON m.type = g.type AND m.no = 0 AND m.columns IS NULL
+   WHERE g.takes_edits AND g.columns <> lease.settable_columns(g)
   UNION ALL
   SELECT g.type, g.relation::text, 'trigger_may_fail',
          format('the trigger %I appears to write to a table, but %s fire it without privileges or a search_path',

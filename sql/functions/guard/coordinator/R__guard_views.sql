@@ -136,6 +136,6 @@ CREATE OR REPLACE VIEW lease.admitted_edits AS
 
 GRANT SELECT ON lease.guard_findings, lease.guarded_tables, lease.admitted_edits, lease.open_links, lease.link_advice,
   lease.side_guard_damage, lease.fenced_table_damage, lease.guard_advice, lease.guard_protection TO lease_coordinator, lease_reader;
-GRANT EXECUTE ON FUNCTION lease.guard_tree, lease.side_damage TO lease_coordinator, lease_reader;
+GRANT EXECUTE ON FUNCTION lease.guard_tree, lease.side_damage, lease.settable_columns TO lease_coordinator, lease_reader;
 GRANT EXECUTE ON FUNCTION lease.reads, lease.columns_named, lease.query_findings TO lease_reader;
 RESET ROLE;

@@ -36,6 +36,7 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET client_min_messages =
 DECLARE
   g lease.guarded; v_columns text; v_name constant text := quote_ident(p_type || '.edit');
 BEGIN
+  PERFORM lease.list_settable_columns((lease.registered(p_type)).type);
   g := lease.registered(p_type);
   PERFORM lease.assert_editable(g);
   v_columns := (SELECT string_agg(format('%I', c), ', ') FROM unnest(g.columns || g.version_column) c WHERE c IS NOT NULL);

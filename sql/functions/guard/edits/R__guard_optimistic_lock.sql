@@ -31,7 +31,9 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   g lease.guarded := lease.registered(p_type);
 BEGIN
-  UPDATE lease.guarded x SET version_column = p_column WHERE x.type = p_type RETURNING * INTO g;
+  UPDATE lease.guarded x SET version_column = p_column WHERE x.type = p_type;
+  PERFORM lease.list_settable_columns(p_type);
+  g := lease.registered(p_type);
   PERFORM lease.text_of_version_step(g);
   IF g.takes_edits THEN
     PERFORM lease.allow_edits(p_type);
