@@ -31,15 +31,15 @@ CREATE TABLE sale (
   amount decimal(12, 2) NOT NULL
 );
 CREATE TABLE payout (
-  period varchar(100) NOT NULL,
+  period varchar(100),
   sale_id bigint,
   payee varchar(100),
   amount decimal(20, 8) NOT NULL,
-  PRIMARY KEY (sale_id, payee),
+  PRIMARY KEY (period, sale_id, payee),
   FOREIGN KEY (sale_id) REFERENCES sale (id)
 );
 
--- Each contract pays 70 %, shared 60 to 40. July has 1,000 sales of 100, so its payouts add up to 70,000.
+-- Each contract pays 70 %, shared 60 to 40. July has 10,000 sales of 100, so its payouts add up to 700,000.
 INSERT INTO album_contract (id, rate) VALUES (1, 70);
 INSERT INTO album_share VALUES (1, 'artist', 0.6), (1, 'label', 0.4);
 INSERT INTO track_contract (id, rate) VALUES (1, 70);
@@ -48,5 +48,6 @@ INSERT INTO video_contract (id, rate) VALUES (1, 70);
 INSERT INTO video_share VALUES (1, 'artist', 0.6), (1, 'label', 0.4);
 INSERT INTO sale
 WITH RECURSIVE digit (d) AS (SELECT 0 UNION ALL SELECT d + 1 FROM digit WHERE d < 9)
-SELECT 100 * a.d + 10 * b.d + c.d + 1, '2026-07', CASE c.d WHEN 0 THEN 'album' WHEN 1 THEN 'video' ELSE 'track' END, 1, 100
-  FROM digit a, digit b, digit c;
+SELECT 1000 * a.d + 100 * b.d + 10 * c.d + e.d + 1, '2026-07',
+       CASE e.d WHEN 0 THEN 'album' WHEN 1 THEN 'video' ELSE 'track' END, 1, 100
+  FROM digit a, digit b, digit c, digit e;

@@ -1,19 +1,15 @@
 # ctest: LABEL clients,slow TIMEOUT 1200 TAKES 60
-"""The programs of the job pages, each called twice."""
-
-from pathlib import Path
+"""The programs of the Python job pages, each called twice."""
 
 import pytest
 
 from applications import python
 from frameworks import stack_of, url_of
-from java_client import JAVA, ROOT
-from kafka import JVM_QUICK
+from java_client import ROOT
 from maven import snippets
 from processes import run
 from royalties import fill
 from shops import shop_on
-from spring_builds import compile_java, join, libraries, starter
 
 CONTRACTS = 250
 MODELS = """
@@ -40,11 +36,6 @@ base = sqlalchemy.ext.automap.automap_base()
 base.prepare(autoload_with=engine)
 Contract, Payout = base.classes.contract, base.classes.payout
 """
-SPRING = """beans.factory.annotation context.annotation jdbc.core scheduling.annotation stereotype transaction
-batch.core.job batch.core.job.builder batch.core.job.parameters batch.core.launch batch.core.repository batch.core.step
-batch.core.step.builder batch.infrastructure.item"""
-IMPORTS = ["java.util", "javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]
-IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 
 @pytest.fixture(scope="module")
@@ -74,21 +65,6 @@ def test_python(place, shop, tmp_path):
     ):
         calls = f"\nprint(settle('{month}').name, settle('{month}').name)"
         assert "FINISHED ALREADY_FINISHED" in run([*python(), "-c", program + calls], env=environment, cwd=tmp_path)
-    assert paid(shop) == [(CONTRACTS, CONTRACTS)] * 3
-
-
-def test_java(place, shop, tmp_path):
-    spring, batch, plain = (snippets(f"job-{page}.md", "java")[0] for page in ("spring", "spring-batch", "java"))
-    imports = "".join(f"import {name}.*;" for name in IMPORTS)
-    (tmp_path / "Pages.java").write_text(f"package shop; {imports} {spring} {batch} class Plain {{ {plain} }}")
-    classpath = starter() + libraries(4)
-    classes = compile_java("guides", [Path(__file__).parent / "guides/Guided.java", tmp_path / "Pages.java"], classpath)
-    settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
-    settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
-    said = run(
-        [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings], env=place.environment()
-    )
-    assert "plain FINISHED" in said and "plain ALREADY_FINISHED" in said and "WARN leasehold" not in said
     assert paid(shop) == [(CONTRACTS, CONTRACTS)] * 3
 
 

@@ -19,7 +19,7 @@ from services import result_of, state_of, wait_for_state
 from spring_builds import mysql_jdbc_url
 from waiting import eventually
 
-SALES = 1000
+SALES = 10000
 
 
 @pytest.fixture(scope="module")
@@ -41,6 +41,8 @@ class Royalties:
         url = mysql_jdbc_url(database) if is_mysql else jdbc_url(database.conninfo)
         self.command = [*JAVA, *JVM_QUICK, "-jar", project / "target/royalties.jar", f"--server.port={self.port}"]
         self.command += [f"--spring.datasource.url={url}", "--royalties.pause=0s"]
+        self.command += [f"--royalties.job={database.name}"]  # both servers use one coordinator
+        self.run, self.address = f"{database.name}/2026-07", address
         self.command += [] if is_mysql else ["--royalties.ttl=15s"]
         self.starts = 0
 
@@ -64,25 +66,26 @@ class Royalties:
             return False
         return True
 
-    def new_period(self, name):
-        """Reuses the sales, and resets the contracts."""
-        period = f"{self.database.name}-{name}"
+    def reset(self):
+        """Makes July owed again, with the first sales and rates."""
         self.database.query("DELETE FROM payout")
-        self.database.query("UPDATE sale SET period = %s, amount = 100", [period])
+        self.database.query("UPDATE sale SET amount = 100")
         self.database.query("UPDATE track_contract SET rate = 70")
-        return period
+        if state_of(self.place, self.run):
+            who = ["--actor", "ann", "--reason", "a test", "--app-database", self.address]
+            self.place.ctl("start-over", f"settlement/{self.run}", "--output-discarded", *who)
 
     def paid(self):
         """The number of sales, and the total."""
         return tuple(self.database.query("SELECT count(DISTINCT sale_id), sum(amount) FROM payout")[0])
 
     @contextlib.contextmanager
-    def halfway(self, period):
-        """The job is blocked at sale 501 until the block ends."""
+    def halfway(self):
+        """The job is blocked at sale 5001 until the block ends."""
         with ThreadPoolExecutor() as threads, contextlib.closing(self.database.connect()) as brake:
             brake.cursor().execute("BEGIN")
-            brake.cursor().execute("SELECT id FROM sale WHERE id = 501 FOR UPDATE")
-            answer = threads.submit(self.call, "POST", f"/settlements/{period}")
+            brake.cursor().execute("SELECT id FROM sale WHERE id = 5001 FOR UPDATE")
+            answer = threads.submit(self.call, "POST", "/settlements")
             eventually(lambda: answer.done() or self.paid()[0] == SALES / 2, 120, "half is paid", every=0.1)
             assert not answer.done(), answer.result()
             yield answer, brake
@@ -100,43 +103,41 @@ def app(request, place, project):
 
 
 def test_edits__are_refused_on_every_path_until_the_settlement_ends(place, app):
-    period = app.new_period("a")
-    with app.halfway(period) as (settled, _):
+    app.reset()
+    with app.halfway() as (settled, _):
         for type in ("album", "track", "video"):
             status, problem = app.call("PUT", f"/contracts/{type}/1?rate=60")
-            assert (status, problem["run"]) == (409, f"royalties/{period}") and problem["holder"].startswith(
-                "royalties."
-            )
+            assert (status, problem["run"]) == (409, app.run) and problem["holder"].startswith("royalties.")
             assert app.call("PUT", f"/contracts/{type}/1/shares", {"artist": 1})[0] == 409
             assert not app.can(f"UPDATE {type}_contract SET rate = 60")
             assert not app.can(f"INSERT INTO {type}_share VALUES (1, 'agent', 0.1)")
-        assert app.call("POST", "/settlements/other")[0] == 409
+        assert app.call("POST", "/settlements") == (200, {"outcome": "ELSEWHERE"})
     assert settled.result() == (200, {"outcome": "FINISHED"})
-    assert app.paid() == (SALES, 70000) and result_of(place, f"royalties/{period}", "finished")["basis"] == "unchanged"
-    assert app.database.value("SELECT sum(amount) FROM payout WHERE payee = 'artist'") == 42000
+    assert app.paid() == (SALES, 700000) and result_of(place, app.run, "finished")["basis"] == "unchanged"
+    assert app.database.value("SELECT sum(amount) FROM payout WHERE payee = 'artist'") == 420000
     assert app.call("PUT", "/contracts/track/1?rate=60")[0] == 200
-    assert app.call("POST", f"/settlements/{period}") == (200, {"outcome": "ALREADY_FINISHED"})
+    assert app.call("POST", "/settlements") == (200, {"outcome": "ALREADY_FINISHED"})
 
 
 def test_sale__that_is_corrected_midway_stops_the_job(place, app):
-    period = app.new_period("b")
-    with app.halfway(period) as (settled, _):
-        app.database.query("UPDATE sale SET amount = 200 WHERE id = 1000")
-    assert settled.result()[0] == 409 and state_of(place, f"royalties/{period}") == "free"
-    assert app.call("POST", f"/settlements/{period}")[0] == 200
-    assert app.paid() == (SALES, 70070)
+    app.reset()
+    with app.halfway() as (settled, _):
+        app.database.query("UPDATE sale SET amount = 200 WHERE id = 10000")
+    assert settled.result()[0] == 409 and state_of(place, app.run) == "free"
+    assert app.call("POST", "/settlements")[0] == 200
+    assert app.paid() == (SALES, 700070)
 
 
 @pytest.mark.parametrize("fault", ["pause", "kill"])
 def test_fault__thaws_the_contracts_and_the_next_attempt_pays_at_one_rate(place, app, fault):
-    period = app.new_period(fault)
-    with app.halfway(period) as (settled, brake):
+    app.reset()
+    with app.halfway() as (settled, brake):
         os.kill(app.child.pid, signal.SIGSTOP if fault == "pause" else signal.SIGKILL)
         try:
             brake.cursor().execute("ROLLBACK")
             assert not app.can("UPDATE track_contract SET rate = 60")
             eventually(lambda: app.can("UPDATE track_contract SET rate = 60"), 60, "the contracts thaw", every=0.5)
-            wait_for_state(place, f"royalties/{period}", "free")
+            wait_for_state(place, app.run, "free")
         finally:
             if fault == "pause":
                 os.kill(app.child.pid, signal.SIGCONT)
@@ -145,9 +146,6 @@ def test_fault__thaws_the_contracts_and_the_next_attempt_pays_at_one_rate(place,
     else:
         app.child.kill()
         app.start()
-    assert app.paid() == (SALES / 2, 35000)
-    assert app.call("POST", f"/settlements/{period}")[0] == 200
-    assert (
-        app.paid() == (SALES, 800 * 60 + 200 * 70)
-        and result_of(place, f"royalties/{period}", "finished")["basis"] == "unchanged"
-    )
+    assert app.paid() == (SALES / 2, 350000)
+    assert app.call("POST", "/settlements")[0] == 200
+    assert app.paid() == (SALES, 8000 * 60 + 2000 * 70) and state_of(place, app.run) == "finished"

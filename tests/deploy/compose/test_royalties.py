@@ -49,14 +49,14 @@ def sql(stack, statement):
 
 def test_settlement__freezes_the_contracts_and_pays_at_one_rate(stack):
     with ThreadPoolExecutor(1) as pool:
-        settling = pool.submit(ask, stack, "POST", "/settlements/2026-07")
+        settling = pool.submit(ask, stack, "POST", "/settlements")
         eventually(lambda: settling.done() or sql(stack, "SELECT COUNT(*) FROM payout") != "0", 120, "a chunk is paid")
         status, problem = ask(stack, "PUT", EDIT)
         assert (status, problem["run"]) == (409, "royalties/2026-07")
         assert "(LE010)" in sql(stack, "UPDATE album_share SET ratio = 0.5")
         assert settling.result() == (200, {"outcome": "FINISHED"})
-    assert sql(stack, "SELECT SUM(amount) FROM payout") == "70000.00000000"
-    assert (ask(stack, "PUT", EDIT)[0], ask(stack, "POST", "/settlements/2026-07")[0]) == (200, 200)
+    assert sql(stack, "SELECT SUM(amount) FROM payout") == "700000.00000000"
+    assert (ask(stack, "PUT", EDIT)[0], ask(stack, "POST", "/settlements")[0]) == (200, 200)
 
 
 def test_second_up__keeps_the_data_and_the_guards(stack):
@@ -64,7 +64,7 @@ def test_second_up__keeps_the_data_and_the_guards(stack):
     stack.up("--wait", "royalties")
     stack.compose("run", "--rm", "--no-deps", "royalties-guard", "leasectl", "guard", "check")
     assert sql(stack, "SELECT rate FROM track_contract") == "60.00"
-    assert ask(stack, "POST", "/settlements/2026-07") == (200, {"outcome": "ALREADY_FINISHED"})
+    assert ask(stack, "POST", "/settlements") == (200, {"outcome": "ALREADY_FINISHED"})
 
 
 def test_containers__are_confined_and_show_no_password(stack, project):  # noqa: F811

@@ -6,18 +6,24 @@ import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import java.sql.Connection;
+import java.time.Clock;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import javax.sql.DataSource;
+import leasehold.JobPeriod;
 import leasehold.Leasehold;
-import org.springframework.batch.infrastructure.item.ItemReader;
+import org.springframework.batch.core.configuration.annotation.StepScope;
 import org.springframework.batch.infrastructure.item.ItemWriter;
+import org.springframework.batch.infrastructure.item.database.JpaPagingItemReader;
 import org.springframework.batch.infrastructure.item.database.builder.JpaPagingItemReaderBuilder;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.jpa.repository.JpaRepository;
-import org.springframework.data.jpa.repository.Modifying;
-import org.springframework.data.jpa.repository.Query;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
@@ -25,32 +31,77 @@ import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 @SpringBootApplication
 class Guided {
     @Bean
-    ItemReader<Contract> reader(EntityManagerFactory factory) {
-        return new JpaPagingItemReaderBuilder<Contract>().name("contracts").entityManagerFactory(factory).pageSize(100)
+    Clock clock() {
+        return Clock.fixed(Instant.parse("2026-08-01T00:00:00Z"), ZoneOffset.UTC);
+    }
+
+    @Bean
+    @StepScope
+    JpaPagingItemReader<Contract> contractReader(EntityManagerFactory factory) {
+        return new JpaPagingItemReaderBuilder<Contract>().name("contracts").entityManagerFactory(factory).pageSize(1000)
                 .queryString("select c from Contract c order by c.id").build();
     }
 
     @Bean
-    ItemWriter<Contract> writer(Payouts payouts) {
-        return chunk -> chunk.forEach(contract -> payouts.save(new Payout("batch", contract)));
+    @StepScope
+    ItemWriter<Contract> payoutWriter(Payouts payouts, @Value("#{jobParameters['month']}") String month) {
+        return chunk -> chunk.forEach(contract -> payouts.save(new Payout(month, contract)));
+    }
+
+    @Bean
+    Bank bank() {
+        return new Bank();
     }
 
     static void update(Connection connection, String sql, Object... values) {
         new JdbcTemplate(new SingleConnectionDataSource(connection, true)).update(sql, values);
     }
 
-    static List<Long> ids(Connection connection, String sql, Object... values) {
+    static List<Long> numbers(Connection connection, String sql, Object... values) {
         return new JdbcTemplate(new SingleConnectionDataSource(connection, true)).queryForList(sql, Long.class, values);
     }
 
     public static void main(String[] arguments) throws Exception {
-        try (var beans = SpringApplication.run(Guided.class, arguments); var client = Leasehold.builder().build()) {
-            for (int call = 0; call < 2; call++) {
-                beans.getBean(Royalties.class).settle();
-                beans.getBean(Launcher.class).settle("batch");
-                System.out.println("plain " + Plain.settle(client, beans.getBean(DataSource.class), "plain"));
+        try (var beans = SpringApplication.run(Guided.class, arguments);
+                var client = Leasehold.builder().clock(beans.getBean(Clock.class)).build()) {
+            var jdbc = beans.getBean(JdbcTemplate.class);
+            Transfers transfers = beans.getBean(Transfers.class);
+            Bank bank = beans.getBean(Bank.class);
+            transfers.send();
+            System.out.println("early " + bank.calls);
+            callTwice("batch", jdbc, beans.getBean(Launcher.class)::settle);
+            callTwice("plain", jdbc, () -> Settlement.settle(client, beans.getBean(DataSource.class)));
+            callTwice("spring", jdbc, beans.getBean(Royalties.class)::settle);
+            try {
+                transfers.send();
+            } catch (IllegalStateException outage) {
+                transfers.send();
             }
+            transfers.send();
+            System.out.println("sent " + bank.keys.size() + " in " + bank.calls + " calls");
         }
+    }
+
+    private static void callTwice(String page, JdbcTemplate jdbc, JobPeriod.Action job) throws Exception {
+        jdbc.update("DELETE FROM payout");
+        job.run();
+        job.run();
+        System.out.println(page + " " + jdbc.queryForList("SELECT concat(period, ' ', count(*)) FROM payout "
+                + "GROUP BY period ORDER BY period", String.class));
+    }
+}
+
+/** Its answer to the 25th call is lost. */
+class Bank {
+    final Set<String> keys = new HashSet<>();
+    int calls;
+
+    String transfer(String key, Payout payout) {
+        keys.add(key);
+        if (++calls == 25) {
+            throw new IllegalStateException("timeout");
+        }
+        return "receipt " + key;
     }
 }
 
@@ -78,14 +129,18 @@ class Payout {
         contractId = contract.id;
         rate = contract.rate;
     }
+
+    long getContractId() {
+        return contractId;
+    }
 }
 
 interface Contracts extends JpaRepository<Contract, Long> {
-    List<Contract> findTop100ByIdGreaterThanOrderById(long after);
+    List<Contract> findTop1000ByIdGreaterThanOrderById(long after);
 }
 
 interface Payouts extends JpaRepository<Payout, Long> {
-    @Modifying
-    @Query("delete from Payout p where p.period = ?1")
-    void deleteByPeriod(String period);
+    long countByPeriod(String period);
+
+    List<Payout> findTop20ByPeriodAndContractIdGreaterThanOrderByContractId(String period, long after);
 }

@@ -5,7 +5,6 @@ import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import org.springframework.batch.core.job.JobExecutionException;
 import org.springframework.http.HttpStatus;
-import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 import org.springframework.web.server.ResponseStatusException;
@@ -18,10 +17,10 @@ class SettlementController {
         this.settlements = settlements;
     }
 
-    @PostMapping("/settlements/{period}")
-    Map<String, JobOutcome> settle(@PathVariable String period) throws JobExecutionException {
+    @PostMapping("/settlements")
+    Map<String, JobOutcome> settle() throws JobExecutionException {
         try {
-            return Map.of("outcome", settlements.settle(period));
+            return Map.of("outcome", settlements.settle());
         } catch (LeaseException refusal) {
             throw new ResponseStatusException(HttpStatus.CONFLICT, refusal.getMessage());
         }

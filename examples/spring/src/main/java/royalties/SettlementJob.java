@@ -4,7 +4,6 @@ import jakarta.persistence.EntityManagerFactory;
 import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Map;
-import leasehold.spring.LeasedWriter6;
 import org.springframework.batch.core.configuration.annotation.StepScope;
 import org.springframework.batch.core.job.Job;
 import org.springframework.batch.core.job.builder.JobBuilder;
@@ -22,7 +21,7 @@ import org.springframework.transaction.PlatformTransactionManager;
 /** Pays a period's sales in chunks, while no contract can change. {@link Settlements} launches it. */
 @Configuration
 class SettlementJob {
-    private static final int CHUNK = 100;
+    private static final int CHUNK = 1000;
 
     private final JobRepository jobs;
     private final PlatformTransactionManager transactions;
@@ -41,13 +40,17 @@ class SettlementJob {
 
     @Bean
     Step pay(JpaPagingItemReader<Sale> sales, Contracts contracts, @Value("${royalties.pause}") Duration pause) {
-        return new StepBuilder("pay", jobs).<Sale, Sale>chunk(CHUNK).transactionManager(transactions).reader(sales)
-                .writer(new LeasedWriter6<Sale>(sale -> sale.id, chunk -> {
+        return new StepBuilder("pay", jobs)
+                .<Sale, Sale>chunk(CHUNK)
+                .transactionManager(transactions)
+                .reader(sales)
+                .writer(chunk -> {
                     for (Sale sale : chunk) {
                         write(sale, contracts.find(sale.contractType, sale.contractId).orElseThrow());
                     }
                     Thread.sleep(pause.toMillis());
-                })).build();
+                })
+                .build();
     }
 
     @Bean

@@ -1,5 +1,6 @@
 package royalties;
 
+import leasehold.Every;
 import leasehold.JobOutcome;
 import leasehold.JobPeriod;
 import leasehold.spring.CurrentJob;
@@ -9,9 +10,10 @@ import org.springframework.batch.core.job.JobExecutionException;
 import org.springframework.batch.core.job.parameters.JobParametersBuilder;
 import org.springframework.batch.core.launch.JobOperator;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.stereotype.Service;
 
-/** Settles each period exactly once. */
+/** Settles each month exactly once. */
 @Service
 class Settlements {
     private final JobOperator operator;
@@ -25,14 +27,33 @@ class Settlements {
     }
 
     /** Contracts are frozen. Sales have no guard, so that other periods can be recorded; this one's are watched. */
-    @LeasedJob(name = "royalties", period = "#{#period}", ttl = "${royalties.ttl}", waitUpTo = "0s",
+    @Scheduled(cron = "${royalties.cron}")
+    @LeasedJob(
+            name = "${royalties.job}",
+            every = Every.MONTH,
+            first = "2026-07",
+            zone = "Asia/Seoul",
+            version = 1,
             reads = {"album-contract/*", "track-contract/*", "video-contract/*"},
-            watch = "SELECT * FROM sale WHERE period = #{#period}")
-    public JobOutcome settle(String period) throws JobExecutionException {
+            watch = "SELECT * FROM sale WHERE period = #{#period}",
+            output = "payout.period",
+            ttl = "${royalties.ttl}",
+            waitUpTo = "0s")
+    public JobOutcome settle() throws JobExecutionException {
         JobPeriod job = CurrentJob.get();
-        job.onStartOver(() -> jdbc.update("DELETE FROM payout WHERE period = ?", period));
-        operator.start(settlement,
-                new JobParametersBuilder().addString("period", period).addLong("fence", job.fence()).toJobParameters());
+        operator.start(settlement, new JobParametersBuilder()
+                .addString("period", job.period())
+                .addLong("fence", job.fence())
+                .toJobParameters());
+        job.check("every sale is paid", () -> countUnpaid(job.period()) == 0);
         return JobOutcome.FINISHED;
+    }
+
+    private long countUnpaid(String period) {
+        return jdbc.queryForObject("""
+                SELECT count(*) FROM sale s
+                 WHERE s.period = ?
+                   AND NOT EXISTS (SELECT 1 FROM payout p WHERE p.period = s.period AND p.sale_id = s.id)""",
+                long.class, period);
     }
 }

@@ -1,0 +1,48 @@
+# ctest: LABEL clients,slow TIMEOUT 1200 TAKES 60
+"""The programs of the Java job pages, in the application guides/Guided.java."""
+
+from pathlib import Path
+
+from java_client import JAVA
+from kafka import JVM_QUICK
+from maven import snippets
+from processes import run
+from shops import shop_on
+from spring_builds import compile_java, join, libraries, starter
+
+CONTRACTS = 1100
+SPRING = """beans.factory.annotation context.annotation jdbc.core scheduling.annotation stereotype transaction
+batch.core.job batch.core.job.builder batch.core.job.parameters batch.core.launch batch.core.repository batch.core.step
+batch.core.step.builder batch.infrastructure.item"""
+IMPORTS = ["java.sql", "java.util", "javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]
+IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
+
+
+def write_pages(folder):
+    """Three of the pages have a job of the same name."""
+    programs = [snippets(f"job-{page}.md", "java")[0] for page in ("spring", "money-spring")]
+    programs += [snippets(f"job-{page}.md", "java")[0].replace("royalties", page) for page in ("spring-batch", "java")]
+    imports = "".join(f"import {name}.*;" for name in IMPORTS)
+    (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
+    return [Path(__file__).parent / "guides/Guided.java", folder / "Pages.java"]
+
+
+def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_path):
+    classpath = starter() + libraries(4)
+    classes = compile_java("guides", write_pages(tmp_path), classpath)
+    with shop_on("any_mysql", request) as shop:
+        shop.query("DROP TABLE payout")
+        shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int)")
+        shop.query(snippets("job-spring.md", "sql")[0])
+        shop.query(snippets("job-money-spring.md", "sql")[0])
+        shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
+        place.ctl(*snippets("job-spring.md", "text")[0].split()[1:-3], "--columns", "rate", "--app-database", shop.url)
+        settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
+        settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
+        command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]
+        said = run(command, env=place.environment())
+        assert shop.query("SELECT count(*) FROM transfer") == [(2 * CONTRACTS,)]
+    for page in ("spring", "batch", "plain"):
+        assert f"{page} [2026-06 {CONTRACTS}, 2026-07 {CONTRACTS}]" in said
+    assert "early 0" in said and f"sent {2 * CONTRACTS} in {2 * CONTRACTS + 5} calls" in said
+    assert not [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
