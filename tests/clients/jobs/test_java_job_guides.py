@@ -8,27 +8,30 @@ from kafka import JVM_QUICK
 from maven import snippets
 from processes import run
 from shops import shop_on
-from spring_builds import compile_java, join, libraries, starter
+from spring_builds import compile_java, join, kit, libraries, run_junit, starter
 
 CONTRACTS = 1100
 SPRING = """beans.factory.annotation context.annotation jdbc.core scheduling.annotation stereotype transaction
 batch.core.job batch.core.job.builder batch.core.job.parameters batch.core.launch batch.core.repository batch.core.step
-batch.core.step.builder batch.infrastructure.item"""
-IMPORTS = ["java.sql", "java.util", "javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]
+batch.core.step.builder batch.infrastructure.item boot.test.context"""
+IMPORTS = ["java.sql", "java.time", "java.util", "org.junit.jupiter.api"]
+IMPORTS += ["javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]
 IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
 
 def write_pages(folder):
     """Three of the pages have a job of the same name."""
-    programs = [snippets(f"job-{page}.md", "java")[0] for page in ("spring", "money-spring")]
-    programs += [snippets(f"job-{page}.md", "java")[0].replace("royalties", page) for page in ("spring-batch", "java")]
+    programs = []
+    for page in ("spring", "money-spring", "spring-batch", "java"):
+        name = '"royalties"' if page.endswith("spring") else f'"{page}"'
+        programs += [code.replace('"royalties"', name) for code in snippets(f"job-{page}.md", "java")]
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
     return [Path(__file__).parent / "guides/Guided.java", folder / "Pages.java"]
 
 
 def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_path):
-    classpath = starter() + libraries(4)
+    classpath = starter() + kit() + libraries(4)
     classes = compile_java("guides", write_pages(tmp_path), classpath)
     with shop_on("any_mysql", request) as shop:
         shop.query("DROP TABLE payout")
@@ -46,3 +49,14 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
         assert f"{page} [2026-06 {CONTRACTS}, 2026-07 {CONTRACTS}]" in said
     assert "early 0" in said and f"sent {2 * CONTRACTS} in {2 * CONTRACTS + 5} calls" in said
     assert not [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
+
+
+def test_pages__pass_their_rehearsals(tmp_path):
+    contracts = f"INSERT INTO contract (id, rate) SELECT x, 70 FROM system_range(1, {CONTRACTS})"
+    (tmp_path / "resources").mkdir()
+    (tmp_path / "resources/import.sql").write_text(contracts)  # Hibernate runs it
+    url = "jdbc:h2:mem:pages;DB_CLOSE_DELAY=-1;USER=sa"
+    environment = {"SPRING_DATASOURCE_URL": url, "SPRING_BATCH_JOB_ENABLED": "false", "LOGGING_LEVEL_ROOT": "OFF"}
+    classes = ["RoyaltiesTest", "LauncherTest", "SettlementTest"]
+    classpath = starter() + kit() + libraries(4)
+    assert run_junit(write_pages(tmp_path), classpath, classes, environment, [tmp_path / "resources"]) == len(classes)

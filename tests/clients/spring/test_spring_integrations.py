@@ -19,7 +19,8 @@ pytestmark = pytest.mark.parametrize("boot", [3, 4])
 
 
 def junit(boot, folder, classes, environment):
-    guides = [snippets("spring.md", "java")[0], *snippets("shedlock.md", "java"), *snippets("testing-java.md", "java")]
+    guides = [snippets("spring.md", "java")[0], *snippets("shedlock.md", "java")]
+    guides += snippets("testing-java.md", "java")[:2]
     (folder / "Guides.java").write_text("".join(["package shop;", *(f"import {it}.*;" for it in IMPORTS), *guides]))
     (folder / "schema.sql").write_text('CREATE TABLE bill ("month" text, id int)')
     (folder / "application.properties").write_text(PROPERTIES)

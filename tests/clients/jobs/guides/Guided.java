@@ -25,6 +25,7 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.jpa.repository.JpaRepository;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.SingleConnectionDataSource;
 
 /** The existing application of the Java job pages. It calls each of their programs twice, and prints a line. */
@@ -51,6 +52,10 @@ class Guided {
     @Bean
     Bank bank() {
         return new Bank();
+    }
+
+    static DataSource testDatabase() {
+        return new DriverManagerDataSource(System.getenv("SPRING_DATASOURCE_URL"));
     }
 
     static void update(Connection connection, String sql, Object... values) {

@@ -36,9 +36,9 @@ final class Decisions {
     final Map<String, String> covers = new HashMap<>(Map.of("cleanup", "file"));
     /** For each period, the code and reason of its job's last report, if that had any. */
     final Map<String, String> reports = new HashMap<>();
+    long lastFence;
     private final Map<String, Demand> demands = new HashMap<>();
     private final Consumer<ObjectNode> grants;
-    private long lastFence;
 
     Decisions(Consumer<ObjectNode> grants) {
         this.grants = grants;

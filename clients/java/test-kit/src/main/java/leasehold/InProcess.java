@@ -13,6 +13,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.ConcurrentHashMap;
@@ -24,7 +25,9 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.ChunkEnd;
 import leasehold.internal.job.Table;
+import leasehold.internal.job.Transactions;
 import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
@@ -41,6 +44,8 @@ final class InProcess implements Backend {
     volatile TestLeasehold.Transactions transactions = new TestLeasehold.Transactions() { };
     /** Null while the clients' own clocks apply. */
     volatile Instant time;
+    /** Null outside a rehearsal. */
+    volatile Play play;
     final MemoryOutbox outbox = new MemoryOutbox(this);
     final MemoryTable jobs = new MemoryTable();
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
@@ -169,19 +174,42 @@ final class InProcess implements Backend {
     }
 
     @Override
+    public void beforeFirstChunk(String run, Transactions database) {
+        Optional.ofNullable(play).ifPresent(one -> one.begin(run, database));
+    }
+
+    @Override
+    public void beforeCommit(ChunkEnd chunk) {
+        Optional.ofNullable(play).ifPresent(one -> one.beforeCommit(chunk));
+    }
+
+    @Override
     public void afterChunk(String run) {
+        Optional.ofNullable(play).ifPresent(one -> one.afterCommit(run));
         if (crashes.containsKey(run) && crashes.get(run).decrementAndGet() == 0) {
-            synchronized (this) {
-                decisions.lapse(decisions.rows.get(run));
-            }
-            losses.get(run).run();
-            throw new LeaseLostException(run + " has crashed, as the test asked", null);
+            throw crash(run);
         }
     }
 
     @Override
     public boolean isInTestTransaction() {
         return transactions.isTests();
+    }
+
+    /** Makes the run's lease expire. Returns the error that ends its holder's call. */
+    LeaseLostException crash(String run) {
+        synchronized (this) {
+            if (decisions.rows.get(run).is("held")) {
+                decisions.lapse(decisions.rows.get(run));
+            }
+        }
+        losses.get(run).run();
+        return new LeaseLostException(run + " has crashed, as the test asked", null);
+    }
+
+    /** Spring Batch refuses a fence that its tables have kept from an earlier test process. */
+    synchronized void useNewFences() {
+        decisions.lastFence = Math.max(decisions.lastFence, System.currentTimeMillis());
     }
 
     synchronized void forget() {

@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -16,15 +17,23 @@ import leasehold.internal.job.Table;
 final class MemoryTable extends Table {
     private final Map<String, Map<String, Row>> runs = new HashMap<>();
     private final ThreadLocal<Deque<Runnable>> undos = ThreadLocal.withInitial(ArrayDeque::new);
+    /** The rows by which chunks would show a tear, with the thread whose open transaction has them. */
+    private final Map<Row, Thread> marks = new IdentityHashMap<>();
 
     synchronized void clear() {
         runs.clear();
     }
 
+    /** As {@code leasectl start-over --discard}. */
+    synchronized void spoil(String run) {
+        rowsOf(run).computeIfPresent("", (key, row) -> new Row(row.fence(), row.commits() + 1,
+                State.Whole.MUST_START_OVER.stored(), row.position(), row.basis(), row.fences()));
+    }
+
     @Override
     public synchronized Map<String, Row> read(Connection connection, String run) {
         Map<String, Row> rows = new TreeMap<>(rowsOf(run));
-        rows.values().removeIf(row -> row.is(State.Part.TORN)); // it belongs to an open transaction
+        rows.values().removeIf(marks::containsKey);
         return rows;
     }
 
@@ -42,6 +51,9 @@ final class MemoryTable extends Table {
 
     @Override
     public synchronized void insert(Connection connection, String run, String part, Row row) {
+        if (row.is(State.Part.TORN)) {
+            marks.put(row, Thread.currentThread());
+        }
         put(run, part, row);
     }
 
@@ -86,6 +98,7 @@ final class MemoryTable extends Table {
             undos.get().forEach(Runnable::run);
         }
         undos.remove();
+        marks.values().removeIf(Thread.currentThread()::equals);
     }
 
     private boolean put(String run, String part, Row row) {

@@ -30,6 +30,9 @@ public final class TestLeasehold implements AutoCloseable {
             action.run();
         }
 
+        /** Runs the action, if it can, right after the commit and before any callback of the application. */
+        default void atCommit(Runnable action) {}
+
         /** The action learns whether it has committed. */
         default void afterCompletion(Consumer<Boolean> action) {
             afterCommit(() -> action.accept(true));
@@ -188,6 +191,25 @@ public final class TestLeasehold implements AutoCloseable {
     public void crashAfter(String kind, String name, int chunks) {
         Wire.checkRange("the number of chunks", chunks, 1, Integer.MAX_VALUE);
         backend.crashes.put(kind + "/" + name, new AtomicInteger(chunks));
+    }
+
+    /**
+     * Runs a job with and without crashes, and throws an AssertionError unless its database ends up the same each time.
+     * It resets the kit, except for its time.
+     *
+     * @param reset restores and commits the test's data, which must fill several chunks
+     * @param job calls the job as its timer would
+     */
+    public Rehearsal.Report rehearse(JobPeriod.Action reset, JobPeriod.Action job) throws Exception {
+        return rehearse(reset, job, options -> { });
+    }
+
+    /** The same, with tables to ignore or further values to compare. */
+    public Rehearsal.Report rehearse(JobPeriod.Action reset, JobPeriod.Action job, Consumer<Rehearsal> options)
+            throws Exception {
+        var rehearsal = new Rehearsal(this, backend, reset, job);
+        options.accept(rehearsal);
+        return rehearsal.run();
     }
 
     /** As {@code leasectl kind set KIND --covers TYPE}. The kind cleanup covers file from the start. */

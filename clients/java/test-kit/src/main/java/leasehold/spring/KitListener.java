@@ -48,6 +48,23 @@ final class KitListener extends AbstractTestExecutionListener implements TestLea
     }
 
     @Override
+    public void atCommit(Runnable action) {
+        if (SpringTransactions.LISTENER.isOpen(null)) {
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public int getOrder() {
+                    return HIGHEST_PRECEDENCE;
+                }
+
+                @Override
+                public void afterCommit() {
+                    action.run();
+                }
+            });
+        }
+    }
+
+    @Override
     public void afterCompletion(Consumer<Boolean> action) {
         if (isTests() || !SpringTransactions.LISTENER.isOpen(null)) {
             action.accept(true);

@@ -162,6 +162,9 @@ public final class BatchStep {
             } else if (isApart || Interceptor.mayHaveWritten(connection)) {
                 addLooseRow(probe.measure(false));
             }
+            if (own != null || isApart || Interceptor.mayHaveWritten(connection)) {
+                period.beforeCommit(name, false);
+            }
         }
 
         public void end(boolean hasCommitted) {

@@ -138,7 +138,7 @@ public final class BatchWork {
             return "a step wrote outside its chunks, and continuing would repeat that or leave items out of it";
         }
         boolean mayHaveUndone = hasDeleted && !period.declared.output().isDeclared();
-        return hasWritesAroundSteps && (mayHaveUndone || period.findings.canDiscard())
+        return hasWritesAroundSteps && (mayHaveUndone || period.canDiscard())
                 ? "it wrote outside its steps, which may undo or miss the items of an earlier attempt" : null;
     }
 

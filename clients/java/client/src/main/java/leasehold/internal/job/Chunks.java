@@ -24,6 +24,9 @@ public final class Chunks<P> {
         /** Throws if the loop must end. */
         void beforeChunk();
 
+        /** Comes last in a chunk's transaction. */
+        default void beforeCommit(String part, boolean endsLoop) {}
+
         void committed(String part, Row row);
 
         /** Returns the error to throw. */
@@ -182,7 +185,9 @@ public final class Chunks<P> {
         scope.mustCompare = result == null;
         State state = result == null ? lastState : isLoose ? State.Part.WROTE_APART : State.Part.WORKING;
         Row next = row.next(state, after).noting(probe.measure(result == null));
-        return history.replace(open.connection(), part, row, next);
+        history.replace(open.connection(), part, row, next);
+        owner.beforeCommit(part, result == null);
+        return next;
     }
 
     private void requireNew(String before, String after) {

@@ -60,7 +60,7 @@ public final class Period implements Chunks.Owner {
     private final Stopping stopping;
     private final Thread ownThread = Thread.currentThread();
     private Map<String, Long> firstCounts = Map.of();
-    private JobPeriod.Action discard;
+    private volatile JobPeriod.Action discard;
     private volatile long reportAt;
 
     Period(Call call, Run run, RunAttempt attempt, PeriodRecord record, String afterDigest) {
@@ -139,6 +139,11 @@ public final class Period implements Chunks.Owner {
     }
 
     @Override
+    public void beforeCommit(String part, boolean endsLoop) {
+        history.backend().beforeCommit(new ChunkEnd(history.run(), part, endsLoop, canDiscard()));
+    }
+
+    @Override
     public void committed(String part, Row row) {
         record.parts.put(part, row);
         lastPart = part;
@@ -162,6 +167,10 @@ public final class Period implements Chunks.Owner {
         } finally {
             WORKING.remove(run);
         }
+    }
+
+    boolean canDiscard() {
+        return discard != null || declared.output().isDeclared() && declared.after() == null;
     }
 
     boolean hasWorked() {
@@ -312,6 +321,7 @@ public final class Period implements Chunks.Owner {
         steps = new Steps(record.plan(), record.parts);
         firstCounts = Map.of();
         counts.latest = firstCounts;
+        history.backend().beforeFirstChunk(history.run(), history.transactions());
     }
 
     private void noteWriteOutside(Collection<Connection> used) {

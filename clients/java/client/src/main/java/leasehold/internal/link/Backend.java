@@ -11,7 +11,9 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.ChunkEnd;
 import leasehold.internal.job.Table;
+import leasehold.internal.job.Transactions;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 
 /** What a client talks to: Kafka or, in the test kit, a coordinator and a gate in this process. */
@@ -92,6 +94,11 @@ public interface Backend {
     default String basisOf(JsonNode grant) {
         return "";
     }
+
+    /** The job's run has no chunk, because it begins or has discarded its output. */
+    default void beforeFirstChunk(String run, Transactions database) {}
+
+    default void beforeCommit(ChunkEnd chunk) {}
 
     /** A chunk of the job's run has committed. */
     default void afterChunk(String run) {}

@@ -1,0 +1,102 @@
+package leasehold;
+
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import leasehold.internal.job.ChunkEnd;
+import leasehold.internal.job.Transactions;
+
+/** One pass of a rehearsal: it counts the job's chunks, and crashes it at one of them. Thread-safe. */
+final class Play {
+    /** One loop, or one step of Spring Batch, in one period. */
+    record Part(String run, String name, boolean canDiscard) {}
+
+    /** Chunks are numbered from 1. */
+    record Place(Part part, int chunk, int chunks, boolean isInside) {
+        @Override
+        public String toString() {
+            return (isInside ? "inside" : "after") + " chunk " + chunk + " of " + chunks + " of '" + part.name + "' in "
+                    + part.run;
+        }
+    }
+
+    /** How many chunks each part had, in the order in which the parts began. */
+    final Map<Part, Integer> chunks = new LinkedHashMap<>();
+    /** The tables when the crashing period, or else the first, began; and after each discard of the crashing one. */
+    final List<Snapshot> beginnings = new ArrayList<>();
+    /** Whether Spring's scheduler has called a job meanwhile. */
+    volatile boolean hasTimer;
+    private final InProcess backend;
+    private final Snapshot.Reader tables;
+    /** Null if it is undisturbed. */
+    private final Place place;
+    private final Set<String> runs = new TreeSet<>();
+    private final Map<Part, Integer> fullChunks = new LinkedHashMap<>();
+    private Thread crashing;
+    private boolean hasCrashed;
+
+    Play(InProcess backend, Snapshot.Reader tables, Place place) {
+        this.backend = backend;
+        this.tables = tables;
+        this.place = place;
+    }
+
+    synchronized boolean hasCrashed() {
+        return hasCrashed;
+    }
+
+    /** A loop's last chunk often finds nothing, so it does not count. */
+    synchronized boolean hasSeveralChunks() {
+        return fullChunks.values().stream().anyMatch(count -> count > 1);
+    }
+
+    synchronized Set<String> findFinished() {
+        Set<String> finished = new TreeSet<>(runs);
+        synchronized (backend) {
+            finished.removeIf(run -> !backend.decisions.rows.get(run).is("finished"));
+        }
+        return finished;
+    }
+
+    synchronized void begin(String run, Transactions database) {
+        runs.add(run);
+        hasTimer |= StackWalker.getInstance().walk(frames -> frames.anyMatch(
+                frame -> frame.getClassName().endsWith(".ScheduledMethodRunnable")));
+        if (place == null ? beginnings.isEmpty() : place.part.run.equals(run)) {
+            try {
+                tables.use(database);
+                beginnings.add(tables.read());
+            } catch (Exception error) {
+                throw new IllegalStateException("the rehearsal cannot read the tables: " + error, error);
+            }
+        }
+    }
+
+    synchronized void beforeCommit(ChunkEnd chunk) {
+        var part = new Part(chunk.run(), chunk.part(), chunk.canDiscard());
+        int number = chunks.merge(part, 1, Integer::sum);
+        fullChunks.merge(part, chunk.endsLoop() ? 0 : 1, Integer::sum);
+        if (hasCrashed || place == null || !part.equals(place.part) || number != place.chunk) {
+            return;
+        }
+        hasCrashed = true;
+        if (place.isInside) {
+            throw backend.crash(part.run);
+        }
+        crashing = Thread.currentThread();
+        backend.transactions.atCommit(() -> { // a dead process would run none of the application's callbacks
+            backend.jobs.ended(true);
+            backend.crash(part.run);
+        });
+    }
+
+    synchronized void afterCommit(String run) {
+        if (crashing == Thread.currentThread()) {
+            crashing = null;
+            throw backend.crash(run);
+        }
+    }
+}

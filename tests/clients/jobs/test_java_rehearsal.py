@@ -1,0 +1,31 @@
+# ctest: LABEL clients TIMEOUT 1800 TAKES 90
+"""Rehearses the job shapes of java/, each in a faulty and a corrected form, in the Java test kit. No broker runs."""
+
+import pytest
+
+from java_client import jdbc_url
+from royalties import java_sources
+from spring_builds import kit, libraries, mysql_jdbc_url, run_junit, starter
+
+TESTS = {"LoopShapesTest": 17, "BatchShapesTest": 8}
+
+
+def rehearse(boot, url):
+    passed = run_junit(java_sources(boot), starter() + kit() + libraries(boot), TESTS, {"DATABASE": url})
+    assert passed == sum(TESTS.values())
+
+
+def test_h2():
+    rehearse(4, "jdbc:h2:mem:shapes;DB_CLOSE_DELAY=-1;USER=sa")
+
+
+@pytest.mark.slow
+def test_postgresql(postgres, request):
+    database = postgres.create_database()
+    request.addfinalizer(database.drop)
+    rehearse(3, jdbc_url(database.conninfo))
+
+
+@pytest.mark.slow
+def test_mysql(mysql_database):
+    rehearse(4, mysql_jdbc_url(mysql_database))
