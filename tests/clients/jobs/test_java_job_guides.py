@@ -48,7 +48,8 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
     for page in ("spring", "batch", "plain"):
         assert f"{page} [2026-06 {CONTRACTS}, 2026-07 {CONTRACTS}]" in said
     assert "early 0" in said and f"sent {2 * CONTRACTS} in {2 * CONTRACTS + 5} calls" in said
-    assert not [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
+    warnings = [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
+    assert all("cannot see which tables" in line for line in warnings)  # MariaDB's default
 
 
 def test_pages__pass_their_rehearsals(tmp_path):

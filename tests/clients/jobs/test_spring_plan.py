@@ -9,37 +9,51 @@ import pytest
 
 from java_client import JAVA
 from kafka import JVM_QUICK
+from mysql import MARIADB
+from mysql_fixtures import running_server
 from processes import Child
-from royalties import java_sources, royalty_shop
+from royalties import CONTRACTS, fill, java_sources, royalty_shop
 from services import state_of
-from shops import shop_on
+from shops import mysql_shop, shop_on
 from spring_builds import CLIENTS, compile_java, join, kit, libraries, run_junit, starter
+from test_python_tables import MARIADB_OPTIONS
 from waiting import eventually
 
-TESTS = {"CalendarTest": 15, "PlanTest": 15, "BatchPlanTest": 16}
+TESTS = {"CalendarTest": 15, "PlanTest": 15, "BatchPlanTest": 16, "TablesTest": 7}
 slow = pytest.mark.slow
 
 
-def check(place, request, server, boot, classes):
+def check(place, shop, replica, boot, classes):
+    environment = {"DATABASE": shop.jdbc_url, "APP_DATABASE": shop.url, "LEASECTL": str(place.program("leasectl"))}
+    environment |= place.environment() | {"REPLICA": replica.jdbc_url}
+    classpath = starter() + kit() + libraries(boot)
+    assert run_junit(java_sources(boot), classpath, classes, environment) == sum(map(TESTS.get, classes))
+
+
+def check_on(server, place, request, boot, classes):
     with royalty_shop(server, request, place) as shop, shop_on(server, request) as replica:
-        environment = {"DATABASE": shop.jdbc_url, "APP_DATABASE": shop.url, "LEASECTL": str(place.program("leasectl"))}
-        environment |= place.environment() | {"REPLICA": replica.jdbc_url}
-        classpath = starter() + kit() + libraries(boot)
-        assert run_junit(java_sources(boot), classpath, classes, environment) == sum(map(TESTS.get, classes))
+        check(place, shop, replica, boot, classes)
 
 
 def test_calendars(place, request):
-    check(place, request, "postgresql", 4, ["CalendarTest"])
+    check_on("postgresql", place, request, 4, ["CalendarTest"])
 
 
 @slow
 def test_plans(place, request):
-    check(place, request, "postgresql", 4, ["PlanTest", "BatchPlanTest"])
+    check_on("postgresql", place, request, 4, ["PlanTest", "BatchPlanTest", "TablesTest"])
 
 
 @slow
 def test_all__on_mysql_and_boot_3(place, request):
-    check(place, request, "any_mysql", 3, TESTS)
+    check_on("mysql", place, request, 3, TESTS)
+
+
+@slow
+def test_plans__on_mariadb(place):
+    with running_server(MARIADB, *MARIADB_OPTIONS) as server:
+        shop, replica = (mysql_shop(server.create_database()).create() for _ in range(2))
+        check(place, fill(shop, place, CONTRACTS), replica, 4, ["PlanTest", "TablesTest"])
 
 
 @pytest.fixture

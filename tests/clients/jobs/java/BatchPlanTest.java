@@ -299,7 +299,8 @@ class BatchPlanTest extends Earnings {
         assertEquals(FINISHED, settle(june(), () -> only(batches.step("pay", IDS, this::payAll)
                 .processor(id -> id + 0 / (id % 20)).faultTolerant().skip(ArithmeticException.class).skipLimit(9)
                 .build())));
-        assertTrue(log.toString().contains("skipped: 2 in the step 'pay'"), log.toString());
+        assertTrue(log.toString().contains("skipped items: 2 in the step 'pay'"), log.toString());
+        assertListed(JUNE, "it has finished, but Spring Batch skipped items: 2", "dismiss");
     }
 
     @Test

@@ -61,7 +61,7 @@ abstract class Earnings extends Books {
         }
 
         @LeasedJob(name = "#{#name}", every = Every.MONTH, first = JUNE, zone = "Asia/Seoul", delay = "1h",
-                reads = "contract/*", output = OUTPUT)
+                reads = "contract/*", output = OUTPUT, exempt = "receipt")
         public JobOutcome settle(String name, Handler<JobPeriod, Exception> code) throws Exception {
             code.handle(CurrentJob.get());
             return null;

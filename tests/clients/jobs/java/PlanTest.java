@@ -197,6 +197,7 @@ class PlanTest extends Earnings {
 
     @Test
     void aBadOutputFailsBeforeAnyWork() {
+        OTHER.update("INSERT INTO earning VALUES ('2024-05', 1, 5)"); // MariaDB notices a wrong type only at a row
         assertSays("invalid output", assertThrows(IllegalArgumentException.class, () -> june().output("earning")));
         for (String output : List.of("earnings.period", "earning.month", "earning.rate")) {
             assertSays("cannot use the output \"" + output,

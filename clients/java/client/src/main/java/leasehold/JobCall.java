@@ -5,8 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -18,6 +20,7 @@ import leasehold.internal.jdbc.Frameworks;
 import leasehold.internal.job.Application;
 import leasehold.internal.job.CalendarCall;
 import leasehold.internal.job.Call;
+import leasehold.internal.job.Coverage;
 import leasehold.internal.job.Declared;
 import leasehold.internal.job.History;
 import leasehold.internal.job.LateChanges;
@@ -38,6 +41,7 @@ public final class JobCall {
     private final List<Function<CalendarPeriod, ? extends Iterable<String>>> reads = new ArrayList<>();
     private final List<Function<CalendarPeriod, Query>> watches = new ArrayList<>();
     private final List<String> output = new ArrayList<>();
+    private final List<String> exempt = new ArrayList<>();
     private final List<Consumer<RunBuilder>> options = new ArrayList<>();
     private String kind = "settlement";
     private DataSource database;
@@ -94,6 +98,15 @@ public final class JobCall {
      */
     public JobCall output(String... tables) {
         Stream.of(tables).map(Output::checkEntry).forEach(output::add);
+        return this;
+    }
+
+    /**
+     * Adds tables that the chunks may read although nothing protects them, or write although starting over leaves them,
+     * such as a list of countries or a log. The job reports any other.
+     */
+    public JobCall exempt(String... tables) {
+        exempt.addAll(List.of(tables));
         return this;
     }
 
@@ -207,7 +220,8 @@ public final class JobCall {
             Handler<JobPeriod, E> code) throws E {
         var declared = new Declared(kind, span, new Output(output, span.name()), allowsEmpty, version, after,
                 ready == null ? null : () -> ready.test(periodOf(span)),
-                () -> watches().keysOf(span, calendar.periods.following(span)));
+                () -> watches().keysOf(span, calendar.periods.following(span)),
+                new Coverage(exempt, source(), () -> typesOf(span), () -> queriesOf(span)));
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
                 client::holder, (again, givesUp) -> start(span, again, givesUp), run -> (RunAttempt) run.attempt);
         return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
@@ -237,6 +251,12 @@ public final class JobCall {
                 .map(query -> calendar == null ? query : new Query(query.sql(), Stream.of(query.parameters())
                         .map(one -> one instanceof ZonedDateTime time ? time.toOffsetDateTime() : one).toArray()))
                 .toList();
+    }
+
+    private Set<String> typesOf(Span span) {
+        Set<String> types = new HashSet<>();
+        reads.forEach(resources -> resources.apply(periodOf(span)).forEach(one -> types.add(one.split("/", 2)[0])));
+        return types;
     }
 
     private DataSource source() {

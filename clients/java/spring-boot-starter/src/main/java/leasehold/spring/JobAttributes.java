@@ -76,6 +76,7 @@ final class JobAttributes {
                 .timeout(attributes.duration(job.timeout())).version(job.version());
         Stream.of(job.watch()).forEach(query -> options.watch(period -> toQuery(of.apply(period), query)));
         Stream.of(job.output()).map(beans::resolveEmbeddedValue).forEach(options::output);
+        Stream.of(job.exempt()).map(beans::resolveEmbeddedValue).forEach(options::exempt);
         if (job.allowEmpty()) {
             options.allowEmpty();
         }

@@ -46,6 +46,9 @@ public @interface LeasedJob {
     /** The tables that it writes, such as {@code payout.period}. See {@link leasehold.JobCall#output}. */
     String[] output() default {};
 
+    /** Tables that need no protection and no discarding. See {@link leasehold.JobCall#exempt}. */
+    String[] exempt() default {};
+
     /** Whether a period may finish although the first table of its output has no row of it. */
     boolean allowEmpty() default false;
 

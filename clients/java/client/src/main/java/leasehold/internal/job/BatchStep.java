@@ -61,6 +61,11 @@ public final class BatchStep {
         }
     }
 
+    /** Also those of chunks that only read, and so store nothing. */
+    Touched touched() {
+        return counts.touched();
+    }
+
     boolean hasCaughtUp() {
         return items == null || items.hasCaughtUp();
     }
@@ -132,7 +137,7 @@ public final class BatchStep {
 
         /** Whether it still matters what this transaction writes. */
         public boolean isWatched() {
-            return !hasEndedWork && (probe.isProbing() || hasEarlierItems || otherCommits > 0);
+            return !hasEndedWork && (probe.isProbing() || probe.mayAsk() || hasEarlierItems || otherCommits > 0);
         }
 
         /** Comes after the user's writes have been flushed, and before Batch writes its own tables. Idempotent. */
@@ -140,6 +145,7 @@ public final class BatchStep {
             if (!hasEndedWork) {
                 noteWrites();
                 probe.noteWrites(Interceptor.mayHaveWritten(connection));
+                probe.noteTables(false);
             }
         }
 
@@ -200,10 +206,10 @@ public final class BatchStep {
             return hasOtherWrites && (isReplay || hasEarlierItems && own == null);
         }
 
-        /** One row is enough, and one more each when the step first writes, and first finds rows of the period. */
+        /** One row is enough, and one more each when the step first writes, finds rows, or uses another table. */
         private void addLooseRow(Note note) throws SQLException {
-            if (loose == null
-                    || note != null && (note.wrote() && !loose.wrote() || note.hasRows() && !loose.hasRows())) {
+            if (loose == null || note.wrote() && !loose.wrote() || note.hasRows() && !loose.hasRows()
+                    || !note.touched().equals(loose.touched())) {
                 long fence = period.run.fence();
                 looseKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "."
                         + period.batch.looseRows.incrementAndGet();

@@ -94,7 +94,7 @@ public final class BatchWork {
 
     /** Null if no item was skipped. */
     String describeSkips() {
-        return skipped.isEmpty() ? null : "it finished without the items that Spring Batch skipped: "
+        return skipped.isEmpty() ? null : "Spring Batch skipped items: "
                 + skipped.entrySet().stream().map(one -> one.getValue() + " in the step '" + one.getKey() + "'")
                         .collect(Collectors.joining(", "));
     }

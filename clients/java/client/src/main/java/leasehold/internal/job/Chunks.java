@@ -176,6 +176,7 @@ public final class Chunks<P> {
             Link.LOG.warn("{}: a chunk wrote only in other transactions, so a crash will make it start over", lease);
         }
         probe.noteWrites(open.hasWrites());
+        probe.noteTables(result == null);
         if (isTorn || isLoose && result != null) {
             probe.noteWritesApart();
         }

@@ -9,20 +9,26 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import leasehold.internal.link.Link;
 
-/** Follows the declared output while an attempt's chunks write it. Thread-safe. */
+/** Follows the declared output, and the tables that an attempt's chunks use, at a bounded cost. Thread-safe. */
 final class Counts {
     private static final long LEAST_MS = 250; // counting may take this long, or a fiftieth of the attempt's time
     private static final long SHARE = 50;
+    private static final long LEAST_ASKING_MS = 100; // the same for asking which tables a part uses
+    private static final long ASKING_SHARE = 100;
 
     final Output output;
     /** The newest committed counts. */
     volatile Map<String, Long> latest = Map.of();
     private final Function<String, RuntimeException> onLoss;
+    private final String job;
+    private volatile boolean canAsk;
     private final long since = Link.now();
     private final AtomicLong spentNanos = new AtomicLong();
 
     /** The function is told of rows that vanish under a part, and returns the error to throw. */
-    Counts(Output output, Function<String, RuntimeException> onLoss) {
+    Counts(History history, Output output, Function<String, RuntimeException> onLoss) {
+        job = history.job();
+        canAsk = !history.backend().isInProcess();
         this.output = output;
         this.onLoss = onLoss;
     }
@@ -38,6 +44,8 @@ final class Counts {
     final class Part {
         private final Map<String, Long> atFirst = latest;
         private final Set<String> grown = ConcurrentHashMap.newKeySet();
+        private final long began = Link.now();
+        private final AtomicLong askingNanos = new AtomicLong();
         private volatile Note note;
         /** The thread whose chunk counted last. Another's snapshot may be older than that count. */
         private volatile Thread counter;
@@ -45,6 +53,10 @@ final class Counts {
         /** The row may be null. */
         Part(Row row) {
             note = Note.of(row);
+        }
+
+        Touched touched() {
+            return note.touched();
         }
 
         /** Comes before the user's code. */
@@ -60,6 +72,7 @@ final class Counts {
             private final Long changes;
             private boolean wrote = before.wrote();
             private Map<String, Long> counted;
+            private Touched touched = Touched.NONE;
 
             private Probe(Connection connection) throws SQLException {
                 this.connection = connection;
@@ -72,6 +85,22 @@ final class Counts {
                         && (changes == null || !changes.equals(Output.countChanges(connection)));
             }
 
+            /** Comes after the user's code, too. */
+            void noteTables(boolean isLast) throws SQLException {
+                if (canAsk && isLast || mayAsk()) {
+                    long start = System.nanoTime();
+                    Touched found = Touched.find(connection, job);
+                    askingNanos.addAndGet(System.nanoTime() - start);
+                    canAsk &= found != null;
+                    touched = found != null ? found : touched;
+                }
+            }
+
+            boolean mayAsk() {
+                return canAsk && askingNanos.get() / 1_000_000
+                        < Math.max(LEAST_ASKING_MS, (Link.now() - began) / ASKING_SHARE);
+            }
+
             boolean isProbing() {
                 return output.isDeclared() && !wrote;
             }
@@ -80,28 +109,31 @@ final class Counts {
                 wrote = true;
             }
 
-            /** What to store with the position. Null without declared output. */
+            /** What to store with the position. */
             Note measure(boolean mustCount) throws SQLException {
-                if (!output.isDeclared()) {
-                    return null;
-                }
                 if (mustCount || spentNanos.get() / 1_000_000 < Math.max(LEAST_MS, (Link.now() - since) / SHARE)) {
-                    long began = System.nanoTime();
+                    long start = System.nanoTime();
                     counted = output.count(connection);
-                    spentNanos.addAndGet(System.nanoTime() - began);
+                    spentNanos.addAndGet(System.nanoTime() - start);
                     refuseLoss();
                 }
-                return new Note(wrote, counted != null ? counted : note.rows());
+                return toNote();
             }
 
             void committed() {
-                note = new Note(wrote || note.wrote(), counted != null ? counted : note.rows());
+                note = toNote();
                 if (counted != null) {
                     counted.keySet().stream().filter(entry -> counted.get(entry) > atFirst.getOrDefault(entry, 0L))
                             .forEach(grown::add);
                     latest = counted;
                     counter = Thread.currentThread();
                 }
+            }
+
+            private Note toNote() {
+                Note last = note;
+                return new Note(wrote || last.wrote(), counted != null ? counted : last.rows(),
+                        last.touched().merge(touched));
             }
 
             /** A part that has only ever lowered a count is one that deletes. */

@@ -13,7 +13,7 @@ import java.util.function.Supplier;
  * @param watchKeys for each watched query, its key in the plan if only this period has it, and otherwise null
  */
 public record Declared(String kind, Span period, Output output, boolean allowsEmpty, int version, String after,
-        BooleanSupplier ready, Supplier<List<String>> watchKeys) {
+        BooleanSupplier ready, Supplier<List<String>> watchKeys, Coverage coverage) {
     boolean hasCalendar() {
         return period.start() != null;
     }

@@ -2,6 +2,7 @@ package leasehold.internal.job;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import leasehold.Lease;
@@ -29,6 +30,11 @@ public record History(Backend backend, Table table, Transactions transactions, S
     /** That of another run in the same database. */
     public History of(String other) {
         return new History(backend, table, transactions, other);
+    }
+
+    /** As {@code kind/job}. */
+    String job() {
+        return String.join("/", List.of(run.split("/")).subList(0, 2));
     }
 
     /** One transaction, which the lease checks unless it is null. A checked exception is wrapped. */

@@ -89,7 +89,6 @@ public final class Items {
             return added.count > 0;
         }
 
-        /** The note is null without declared output. */
         void beforeCommit(Connection connection, Note note) throws SQLException {
             if (hasAdded()) {
                 committing.lock();

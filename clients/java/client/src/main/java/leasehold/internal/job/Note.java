@@ -5,20 +5,27 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import leasehold.internal.link.Wire;
 
 /**
- * What a part's row says about declared output.
+ * What a part's row says about the output.
  *
  * @param wrote whether its chunks have changed any row
  * @param rows the period's rows in each table, when the part last counted them
  */
-record Note(boolean wrote, Map<String, Long> rows) {
-    /** A part that committed without a note, as before the output was declared, may have written. */
+record Note(boolean wrote, Map<String, Long> rows, Touched touched) {
+    Note(boolean wrote, Map<String, Long> rows) {
+        this(wrote, rows, Touched.NONE);
+    }
+
+    /** A part that committed without a note, as an earlier release's does, may have written. */
     static Note of(Row part) {
         JsonNode stored = parse(part == null ? null : part.basis());
         return new Note(stored.path("wrote").asBoolean(part != null && part.commits() > 0),
-                countsIn(stored.path("rows")));
+                countsIn(stored.path("rows")),
+                new Touched(namesIn(stored.path("reads")), namesIn(stored.path("writes"))));
     }
 
     /** Empty unless the text is a JSON object. */
@@ -44,10 +51,19 @@ record Note(boolean wrote, Map<String, Long> rows) {
     Note merge(Note other) {
         Map<String, Long> highest = new HashMap<>(rows);
         other.rows.forEach((entry, count) -> highest.merge(entry, count, Math::max));
-        return new Note(wrote || other.wrote, highest);
+        return new Note(wrote || other.wrote, highest, touched.merge(other.touched));
     }
 
     String text() {
-        return Wire.object().put("wrote", wrote).set("rows", Wire.JSON.valueToTree(rows)).toString();
+        ObjectNode note = Wire.object().put("wrote", wrote).set("rows", Wire.JSON.valueToTree(rows));
+        touched.reads().forEach(table -> note.withArray("reads").add(table));
+        touched.writes().forEach(table -> note.withArray("writes").add(table));
+        return note.toString();
+    }
+
+    private static Set<String> namesIn(JsonNode array) {
+        Set<String> names = new TreeSet<>();
+        array.forEach(name -> names.add(name.asText()));
+        return names;
     }
 }

@@ -38,6 +38,12 @@ public record Output(List<String> entries, String period) {
         return !entries.isEmpty();
     }
 
+    /** Without a schema, in lower case. */
+    List<String> tables() {
+        return entries.stream().map(entry -> NAME.matcher(match(entry).group(1)).results().toList())
+                .map(names -> Touched.bare(names.get(names.size() - 2).group())).toList();
+    }
+
     /** By entry, in the declared order. */
     Map<String, Long> count(Connection connection) throws SQLException {
         Map<String, Long> counts = new LinkedHashMap<>();

@@ -58,10 +58,13 @@ public final class Period implements Chunks.Owner {
     volatile String lastNamed;
     private final RunAttempt attempt;
     private final Stopping stopping;
+    private final Reporter reporter;
     private final Thread ownThread = Thread.currentThread();
     private Map<String, Long> firstCounts = Map.of();
     private volatile JobPeriod.Action discard;
     private volatile long reportAt;
+    /** What this attempt's discard has left, or null. */
+    private String undiscarded;
 
     Period(Call call, Run run, RunAttempt attempt, PeriodRecord record, String afterDigest) {
         this.run = run;
@@ -70,10 +73,11 @@ public final class Period implements Chunks.Owner {
         history = call.history();
         declared = call.declared();
         stopping = call.stopping();
+        reporter = call.reporter();
         basis = new Digested(attempt.checks.sources(), declared, afterDigest);
         findings = new Findings(record, declared);
         steps = new Steps(record.plan(), record.parts);
-        counts = new Counts(declared.output(), loss -> halt(Halt.Kind.LOSS, loss, true));
+        counts = new Counts(history, declared.output(), loss -> halt(Halt.Kind.LOSS, loss, true));
         attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete);
         attempt.pace.isSparing = true;
     }
@@ -185,6 +189,18 @@ public final class Period implements Chunks.Owner {
             Note noted = record.sumNotes();
             findings.noteCounts(record.is(State.Whole.COMPLETE) ? new Note(noted.wrote(), record.plan().rows()) : noted,
                     firstCounts);
+        }
+    }
+
+    /** Once all steps have ended, because a later one may write what an earlier one reads. A failure only warns. */
+    synchronized void reportUnprotected() {
+        Touched touched = batch.steps.values().stream().map(BatchStep::touched)
+                .reduce(record.sumNotes().touched(), Touched::merge);
+        try {
+            String read = declared.coverage().findUnprotected(history, declared, touched);
+            warn(read == null || undiscarded == null ? read : undiscarded + ". Also, " + read);
+        } catch (LeaseException error) {
+            Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", run, error.getMessage());
         }
     }
 
@@ -305,6 +321,11 @@ public final class Period implements Chunks.Owner {
                 declared.output().delete(open.connection());
             }
             open.flush();
+            undiscarded = declared.coverage().findUndiscarded(open.connection(), history.job(), declared,
+                    record.sumNotes().touched());
+            if (undiscarded != null && declared.output().isDeclared()) {
+                throw halt(Halt.Kind.BLOCK, "it must start over, but " + undiscarded, true);
+            }
             String left = Findings.describeRows(declared.output().count(open.connection()));
             if (left != null) {
                 throw halt(Halt.Kind.BLOCK, "it must start over, but after discarding, " + left, true);
@@ -313,6 +334,14 @@ public final class Period implements Chunks.Owner {
             scope.mustCompare = true;
         });
         forget(reset[0]);
+        warn(undiscarded);
+    }
+
+    private void warn(String reason) {
+        if (reason != null) {
+            Link.LOG.warn("{}: {}", run, reason);
+            reporter.tryToReport(span().name(), Reporter.Code.UNPROTECTED, reason);
+        }
     }
 
     private void forget(Row reset) {

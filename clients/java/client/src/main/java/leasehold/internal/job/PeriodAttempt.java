@@ -92,6 +92,7 @@ final class PeriodAttempt {
         period = new Period(call, run, attempt, record, earlierJob.afterDigest());
         Findings findings = inspect();
         if (Decision.atBeginning(findings.facts).is(Action.FINISH)) {
+            period.reportUnprotected();
             return finish();
         }
         findings.note(Fact.UNREADY, earlierJob.obstacle() != null ? earlierJob.obstacle()
@@ -147,6 +148,7 @@ final class PeriodAttempt {
             return endWithoutChunks();
         }
         requireAllWork();
+        period.reportUnprotected();
         record.update(record.period.next(State.Whole.WORKING,
                 record.plan().declaring(call.declared(), record.period.fences()).sealing(period.steps.named).text()));
         Decision decision = new Closing(history, run, call.declared(), record, period.findings, period.basis)
@@ -167,11 +169,13 @@ final class PeriodAttempt {
     }
 
     private JobOutcome finishWork() {
+        finish();
         String skips = period.batch.describeSkips();
-        if (skips != null) {
-            Link.LOG.warn("{}: {}", run, skips);
+        if (skips != null) { // like a late sale, it is listed until someone has made up for it
+            Link.LOG.warn("{} has finished, but {}", run, skips);
+            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, skips);
         }
-        return finish();
+        return JobOutcome.FINISHED;
     }
 
     private JobOutcome finish() {

@@ -34,7 +34,7 @@ public final class RemotePart implements Chunks.Owner {
         if (first == null || first.fence() != lease.fence()) {
             throw history.lost(lease.fence());
         }
-        var counts = new Counts(plan.output(period),
+        var counts = new Counts(history, plan.output(period),
                 loss -> spoil(new BasisChangedException(lease + " cannot commit: " + loss, null)));
         if (counts.output.isDeclared()) {
             history.transact(null, open -> counts.latest = counts.output.count(open.connection()));

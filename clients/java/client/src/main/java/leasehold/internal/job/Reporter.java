@@ -9,7 +9,7 @@ import leasehold.internal.link.Wire;
 
 /** Tells the coordinator why a period that no lease holds is not being settled, so that operators see it. */
 public interface Reporter {
-    enum Code { WAITING, BLOCKED, FOREIGN, CHANGED }
+    enum Code { WAITING, BLOCKED, FOREIGN, CHANGED, UNPROTECTED }
 
     /** Sends the command {@code report}, and returns its answer. */
     JsonNode send(String period, ObjectNode data);

@@ -32,8 +32,8 @@ public record Row(long fence, long commits, String state, String position, Strin
         return new Row(fence, commits, state, position, newBasis, newFences);
     }
 
-    /** For a part's row. Null stands for a job without declared output. */
+    /** For a part's row. */
     Row noting(Note note) {
-        return note == null ? this : over(note.text(), fences);
+        return over(note.text(), fences);
     }
 }

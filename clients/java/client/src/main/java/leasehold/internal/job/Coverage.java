@@ -1,0 +1,105 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import javax.sql.DataSource;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+
+/**
+ * Compares the tables that a period's chunks have used with those that its job protects and discards.
+ *
+ * @param database that of the guards and watched queries
+ * @param types those of the resources that the period reads
+ */
+public record Coverage(List<String> exempt, DataSource database, Supplier<Set<String>> types,
+        Supplier<List<Query>> watches) {
+    /** A guard by a fence column does not show its type. */
+    private static final String GUARDED_POSTGRESQL = """
+            SELECT c.relname, substring(t.tgname FROM '^lease_guard[.]([^.@]+)') FROM pg_trigger t
+              JOIN pg_class c ON c.oid = t.tgrelid WHERE t.tgname ~ '^lease_guard([.]|_edit$)'""";
+    private static final String GUARDED_MYSQL =
+            "SELECT table_name, SUBSTRING_INDEX(type, '@', 1) FROM lease_guard.node WHERE role <> 'cascade'";
+    /** A view has a lock too, and a write locks the tables at the other end of its foreign keys as if it read them. */
+    private static final String SEEMINGLY_READ_MYSQL = """
+            SELECT table_name, NULL FROM information_schema.views WHERE table_schema = DATABASE()
+            UNION SELECT table_name, referenced_table_name FROM information_schema.key_column_usage
+             WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL""";
+
+    /** Describes what the chunks have read although an edit would go unnoticed, or null. What they write is theirs. */
+    String findUnprotected(History history, Declared declared, Touched touched) {
+        Set<String> left = undeclared(touched.reads(), declared);
+        left.removeAll(touched.writes());
+        if (!left.isEmpty()) {
+            watches.get().forEach(query -> List.of(query.sql().toLowerCase(Locale.ROOT).split("[^\\p{L}\\p{N}_$]+"))
+                    .forEach(left::remove));
+        }
+        if (!left.isEmpty() && declared.after() != null) {
+            left.removeAll(Plan.of(history.of(declared.afterRun()).readPeriod()).output("").tables());
+        }
+        if (!left.isEmpty()) {
+            new History(history.backend(), history.table(), new JdbcTransactions(database), history.run())
+                    .transact(null, open -> removeProtected(left, open.connection(), history.job()));
+        }
+        if (!left.isEmpty()) {
+            history.transact(null, open -> removeSeeminglyRead(left, open.connection(), touched.writes()));
+        }
+        return left.isEmpty() ? null : "its chunks read " + String.join(", ", left) + ", which is neither guarded nor "
+                + "watched, so an edit could mix two states of it in one period. Guard or watch it, or list it in the "
+                + "job's exempt";
+    }
+
+    /** In the discard's transaction, once that has run: describes what only the chunks have written, or null. */
+    String findUndiscarded(Connection connection, String job, Declared declared, Touched touched) throws SQLException {
+        Set<String> left = undeclared(touched.writes(), declared);
+        Touched discarded = left.isEmpty() ? null : Touched.find(connection, job);
+        if (discarded == null) {
+            return null;
+        }
+        left.removeAll(discarded.writes());
+        return left.isEmpty() ? null : "its chunks have written " + String.join(", ", left) + ", which its discard "
+                + "leaves as it is, so starting over writes it twice. Undo that in onStartOver, or list it in the "
+                + "job's exempt";
+    }
+
+    private Set<String> undeclared(Set<String> tables, Declared declared) {
+        Set<String> left = new TreeSet<>(tables);
+        left.removeAll(declared.output().tables());
+        exempt.stream().map(Touched::bare).forEach(left::remove);
+        return left;
+    }
+
+    /** Planning a query locks the tables behind its views. */
+    private void removeProtected(Set<String> left, Connection connection, String job) throws SQLException {
+        Set<String> own = types.get();
+        String guarded = Dialect.of(connection) == Dialect.MYSQL ? GUARDED_MYSQL : GUARDED_POSTGRESQL;
+        for (List<String> row : own.isEmpty() ? List.<List<String>>of() : Dialect.query(connection, guarded)) {
+            if (row.get(1) == null || own.contains(row.get(1))) {
+                left.remove(Touched.bare(row.get(0)));
+            }
+        }
+        for (Query query : left.isEmpty() ? List.<Query>of() : watches.get()) {
+            Dialect.query(connection, "EXPLAIN " + query.sql(), query.parameters());
+            Touched planned = Objects.requireNonNullElse(Touched.find(connection, job), Touched.NONE);
+            left.removeAll(planned.reads());
+        }
+    }
+
+    private static void removeSeeminglyRead(Set<String> left, Connection connection, Set<String> writes)
+            throws SQLException {
+        if (Dialect.of(connection) == Dialect.MYSQL) {
+            for (List<String> row : Dialect.query(connection, SEEMINGLY_READ_MYSQL)) {
+                List<String> tables = row.stream().filter(Objects::nonNull).map(Touched::bare).toList();
+                if (tables.size() == 1 || tables.stream().anyMatch(writes::contains)) {
+                    tables.forEach(left::remove);
+                }
+            }
+        }
+    }
+}
