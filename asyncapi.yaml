@@ -348,6 +348,7 @@ components:
       payload:
         description: The original's bytes, or null.
   schemas:
+    period: {$ref: './schemas/period.json'}
     headers:
       type: object
       required: [ce_specversion, ce_id, ce_source, ce_type, ce_subject, ce_time, content-type, lease_number, lease_epoch]

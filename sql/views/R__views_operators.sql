@@ -8,7 +8,7 @@ CREATE OR REPLACE VIEW lease.jobs AS
                  h.job COLLATE "C", h.progress, h.code, h.unfinished_since
             FROM lease.lease l, LATERAL (SELECT (l.health).*) h
            WHERE (h.failed_at IS NOT NULL OR h.expect_every_ms IS NOT NULL OR h.unfinished_since IS NOT NULL OR h.job IS NOT NULL)
-             AND (h.job IS NULL OR l.state <> 'finished' AND NOT lease.is_closed(h.code))
+             AND (h.job IS NULL OR l.state <> 'finished' AND coalesce(h.code, '') NOT IN ('paid_elsewhere', 'abandoned'))
           UNION ALL
           SELECT j.kind, j.job, NULL, j.succeeded_at, NULL, NULL, j.expect_every_ms, j.expected_since, j.job, NULL, NULL, NULL
             FROM lease.job j) q,

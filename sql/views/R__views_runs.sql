@@ -15,7 +15,7 @@ CREATE OR REPLACE VIEW lease.owed_periods AS
           WHERE o.lease >= c.job || '/' || c.first AND o.lease < c.job || '/' || c.next
             AND length(o.lease) = length(c.job || '/' || c.first)) p (lease, due_at)
     LEFT JOIN LATERAL (SELECT x.state, (x.health).code FROM lease.lease x WHERE x.lease = p.lease AND x.kind = c.kind LIMIT 1) l ON true
-   WHERE l.state IS DISTINCT FROM 'finished' AND NOT lease.is_closed(l.code);
+   WHERE l.state IS DISTINCT FROM 'finished' AND coalesce(l.code, '') NOT IN ('paid_elsewhere', 'abandoned');
 COMMENT ON VIEW lease.owed_periods IS 'The periods that are due and neither finished nor closed, of each job with a calendar.';
 
 CREATE OR REPLACE VIEW lease.calendars AS
@@ -74,7 +74,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
     LEFT JOIN LATERAL (SELECT x.error FROM lease.errors x WHERE j.failures > 0 AND NOT a.has_expired AND x.lease = j.lease AND x.kind = j.kind
                         ORDER BY x.number DESC LIMIT 1) e ON true
    CROSS JOIN LATERAL (
-         SELECT CASE WHEN lease.needs_start_over(j.code) THEN 'start-over'
+         SELECT CASE WHEN j.code IN ('basis_changed', 'record_lost', 'outside_chunks', 'starting_over') THEN 'start-over'
                      WHEN j.state = 'held' THEN 'wait'
                      WHEN j.state = 'failed' AND j.code = 'check_failed' THEN 'recheck'
                      WHEN j.state = 'cancelled' OR j.state = 'failed' AND j.job IS NOT NULL THEN 'reopen'

@@ -341,8 +341,13 @@ static enum cli_exit run(struct cli *cli) {
         !word_read_wait(&cli->arguments, &restart.wait_ms, &error))
         return cli_fail_usage(cli, &error);
     enum cli_exit code = check(&restart);
+    bool lacks_record =
+        restart.known[START_OVER_JOB] != NULL && restart.record.has_table && restart.record.row_count == 0;
     if (code == CLI_YES)
         code = take_steps(&restart);
+    if (code == CLI_YES && lacks_record && restart.output_db == NULL)
+        cli_note(cli, "this database had no record of the period, as after a restore. If the job writes to another "
+                      "one, it will not redo the period until you repeat this command with --output-database");
     app_job_release(&restart.record);
     app_db_free(restart.db);
     app_db_free(restart.output_db);

@@ -80,5 +80,4 @@ BEGIN
 END
 $$;
 
-GRANT EXECUTE ON FUNCTION lease.needs_start_over, lease.is_closed TO lease_coordinator, lease_reader;
 RESET ROLE;

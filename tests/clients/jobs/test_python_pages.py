@@ -4,6 +4,7 @@
 import contextlib
 import datetime
 import os
+import re
 import secrets
 import sqlite3
 import subprocess
@@ -105,9 +106,10 @@ from shop.jobs import settle_royalties
 from shop.transfers import send_royalties
 for job in (send_royalties, settle_royalties, settle_royalties, send_royalties, send_royalties):
     with contextlib.suppress(TimeoutError):
-        print(job().name, end=" ")
+        print("outcome", job().name)
 """
-    assert "NOT_READY FINISHED ALREADY_FINISHED FINISHED" in manage("shell", "-c", calls)
+    outcomes = re.findall(r"outcome (\w+)", manage("shell", "-c", calls))
+    assert outcomes == ["NOT_READY", "FINISHED", "ALREADY_FINISHED", "FINISHED"]
     received = (project / "bank.txt").read_text().splitlines()
     assert set(received) == {f"royalties/{LAST_MONTH}/{number + 1} 70" for number in range(CONTRACTS)}
     assert len(received) == CONTRACTS + 50 and "royalties" not in place.ctl("stuck", "-o", "jsonl")

@@ -225,7 +225,7 @@ def test_start_over__finds_the_record_in_another_database(period, postgres, requ
     output.query(TABLES[-1])
     output.query("INSERT INTO leasehold_job VALUES (%s, '', 1, 1, 'finished', NULL, NULL, '1')", (period.run,))
     period.shop.query("DELETE FROM leasehold_job WHERE run = %s", (period.run,))
-    assert "--output-database" in period.start_over().check(CONFIGURATION).err
+    assert "--output-database" in period.start_over().check(YES).err
     period.start_over(LEASE_OUTPUT_DATABASE=output.uri()).check(YES)
     assert not output.query("SELECT 1 FROM leasehold_job") and period.begins_anew()
 
