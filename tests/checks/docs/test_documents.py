@@ -41,6 +41,11 @@ def test_every_fact_that_is_explained_is_named_by_the_tests_it_lists():
             assert int(number) in facts_in(ROOT / "tests" / file), f"{file} does not name F{number}"
 
 
+def test_every_test_that_the_invariants_and_faults_name_exists():
+    for file, name in find_some(r"`([a-z]+/[a-z_/]+\.py)(?:::(\w+))?`", text_of("RELIABILITY.md")):
+        assert f"def {name or 'test_'}" in text_of("tests", file), (file, name)
+
+
 def test_code_says_facts_in_words():
     assert [path.name for path in sources("common", "coordinator", "worker", "sql") if facts_in(path)] == []
 
