@@ -136,7 +136,7 @@ def test_changed_basis_without_discard__waits_for_the_operator(place, job):
     assert (job(), job.paid(), stuck(place, job)) == (Outcome.FINISHED, ALL_AT_60, "")
 
 
-def test_all_work_committed__finishes_although_rows_were_edited(place, job, monkeypatch):
+def test_all_work_committed__finishes_at_one_rate_although_rows_were_edited(place, job, monkeypatch):
     with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
         note = leasehold._job.settlement.Settlement.note
         patched.setattr(
@@ -144,7 +144,8 @@ def test_all_work_committed__finishes_although_rows_were_edited(place, job, monk
         )
         job()
     job.shop.query("UPDATE contract SET rate = 60")
-    assert (job(discard=job.discard), job.paid(), job.discards) == (Outcome.FINISHED, ALL_AT_70, 0)
+    expected = (ALL_AT_60, 1) if job.shop.dialect == "mysql" else (ALL_AT_70, 0)  # where only the close compares
+    assert (job(discard=job.discard), job.paid(), job.discards) == (Outcome.FINISHED, *expected)
     assert result_of(place, job.run, "finished")["basis"] == "unchanged"
 
 

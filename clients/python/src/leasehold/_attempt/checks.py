@@ -93,6 +93,8 @@ class Basis:
     has_content = False
     """Whether it has guarded rows or a watched query, and so a verdict for the finish."""
     has_pin = has_watches = False
+    compares_at_close = False
+    """Whether only its verdict sees a change that fired no trigger, as on MySQL. Elsewhere each commit does."""
 
     def check_snapshot(self, route: Route) -> None:
         """For a transaction that began before the run: raises if it would read values from before the grant."""

@@ -54,6 +54,7 @@ class RunBasis(Basis):
             if guarded := {sql.text_of(row[0]): row for row in guards if sql.text_of(row[0]) in types}:
                 self._pin = Pin.of(database, guarded)
                 self.has_content, self._guarded = True, set(guarded)
+                self.compares_at_close = database.call(sql.dialect) == sql.MYSQL
             elif is_named and listed(database, "SELECT 1 FROM lease_guard.fenced_tables WHERE needs_pin LIMIT 1"):
                 self._pin = None if database.description.is_replica else Pin(database, {}, True)
         except Exception as error:

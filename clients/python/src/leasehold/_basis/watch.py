@@ -11,14 +11,15 @@ from typing import Any, TypeVar
 
 from .._attempt.checks import Route
 from .._db import sql, statements
-from .._db.database import Database, Source
-from .._errors import LeaseError
+from .._db.database import Database, Source, impatient
+from .._errors import LeaseError, NotCommitted
 from .._link.link import clock
 from . import digest
 
 T = TypeVar("T")
 
 LAG_RETRY_S = 0.2
+DEADLOCK_S = 1
 _GONE = (1054, 1146, 1356)  # MySQL's unknown column, missing table and broken view
 _NAME = re.compile("[\x01-\uffff]{1,64}")  # MySQL refuses to compare a table's name with any other text
 _TABLES = {
@@ -128,6 +129,7 @@ class Watcher:
                 return False
             if found.sees_commits and found.server == self._primary.description.server:
                 return True
+            return self._matches(lambda: self._read(self._primary, self._digest_beside_work))
         return self._matches(lambda: self._read(self._primary, self._digest))
 
     def is_read_by(self, route: Route, found: sql.Description) -> bool:
@@ -206,6 +208,19 @@ class Watcher:
         self.names = statements.names(self._statement or "", sql.dialect(driver))
         self._tables = self._tables_in(driver)
         return self._digest(driver)
+
+    def _digest_beside_work(self, driver: Any) -> str:
+        """The work's open transaction has read the tables, so whoever locks them waits for it, and for this query."""
+        try:
+            with impatient(driver, DEADLOCK_S):
+                return self._digest(driver)
+        except Exception as error:
+            if sql.number_of(error) != 1205 and sql.sqlstate(error) != "55P03":
+                raise
+            raise NotCommitted(
+                f"a transaction has rolled back to let a migration of a watched table go first, which would otherwise "
+                f"block the application; the next attempt repeats it: {self}"
+            ) from error
 
     def _digest(self, driver: Any) -> str:
         return digest.of_query(driver, self._statement, self._parameters)

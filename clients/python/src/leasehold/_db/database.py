@@ -122,6 +122,17 @@ def begin(driver: Any, level: str = "READ COMMITTED") -> None:
         sql.rows(driver, "START TRANSACTION")
 
 
+@contextlib.contextmanager
+def impatient(driver: Any, seconds: int) -> Iterator[None]:
+    """Shortens the wait for a table's lock, in a transaction of the client's own. An error closes its connection."""
+    statements = {sql.POSTGRESQL: "SET LOCAL lock_timeout = '{}s'", sql.MYSQL: "SET SESSION lock_wait_timeout = {}"}
+    if statement := statements.get(sql.dialect(driver) or ""):
+        sql.rows(driver, statement.format(seconds))
+    yield
+    if statement:
+        sql.rows(driver, statement.format(LOCK_S))
+
+
 def roll_back(driver: Any) -> None:
     if sql.dialect(driver):
         sql.rows(driver, "ROLLBACK")

@@ -55,7 +55,7 @@ class PartState(enum.Enum):
     WORKING = "working"
     WROTE_ELSEWHERE = "loose"  # its chunks have written only in other transactions
     COMMITTED_ITSELF = "torn"  # the mark of a chunk whose own code has committed
-    ENDED = "ended"  # in another process, which reads no watched query
+    ENDED = "ended"  # but its last chunk could not compare all of the basis
     COMPARED = "done"  # it has ended, and its last chunk has compared the basis
 
 

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NoReturn
 
 from .. import _frameworks
+from .._attempt.checks import Check
 from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted
 from .._link.kafka import log
 from .._link.link import clock
@@ -43,8 +44,6 @@ class Foreign(Exception):
 class Settlement(chunks.Progress):
     """Thread-safe once its parts are running."""
 
-    last_state = PartState.COMPARED
-
     def __init__(
         self, run: Run, job: Job, period: Period, transactions: Transactions, stop: Stop, warn: Callable[[str], object]
     ) -> None:
@@ -58,6 +57,7 @@ class Settlement(chunks.Progress):
         self._warn, self._undiscarded = warn, list[str]()
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_blocked = False
+        self.last_state = PartState.ENDED if self._attempt.basis.compares_at_close else PartState.COMPARED
         grant = run.kind, run.name, period.name, run.fence, run.claim_id, run._has_pin
         self._parts = [
             Part(*grant, step, number, job.counts[step], job.start)
@@ -211,15 +211,30 @@ class Settlement(chunks.Progress):
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
                 totals = totals_of(chunks.ask(self._job.totals, chunk())) if self._job.totals else None
                 self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
-                self._record.update_period(opened.driver, PeriodState.COMPLETE, self._plan)
+                is_confirmed = not self._attempt.basis.compares_at_close
+                self._record.update_period(opened.driver, PeriodState.COMPLETE if is_confirmed else None, self._plan)
             elif cause is Cause.EMPTY and not any(row.note.wrote for row in self._rows.values()):
                 self._record.reset(opened.driver, period.basis or "", period.plan, self._rows)
             else:
                 self._record.update_period(opened.driver, None if cause is Cause.CHECK else PeriodState.MUST_START_OVER)
             scope.is_deferred = False
+        if self._attempt.basis.compares_at_close and (action is Action.FINISH or cause is Cause.CHECK):
+            self._confirm(PeriodState.COMPLETE if action is Action.FINISH else None)
         if cause and action is not Action.START_OVER:
             self._refuse(action, cause, findings.explain(cause))
         return findings.explain(cause) if cause else None
+
+    def _confirm(self, state: PeriodState | None) -> None:
+        """Closes the pin, which compares all of its rows. Until then, no part counts as having compared them."""
+        with self._attempt.reporting("checking its rows before the finish"):
+            verdict = self._attempt.basis.verdict([Check.CLOSE])
+        if verdict == "changed":
+            self._set_mixed()
+            raise BasisChanged.of(self._run, "its guarded rows have changed without a trigger, as by replication")
+        if verdict is None:
+            raise NotCommitted(f"{self._run} has not finished: its guarded rows could not be compared")
+        with self._transactions.begin() as (_, driver, _):
+            self._record.update_period(driver, state)
 
     def _refuse(self, action: Action, cause: Cause, reason: str) -> NoReturn:
         if action is Action.WAIT:
