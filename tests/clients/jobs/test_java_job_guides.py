@@ -39,7 +39,7 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
         shop.query(snippets("job-spring.md", "sql")[0])
         shop.query(snippets("job-money-spring.md", "sql")[0])
         shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
-        place.ctl(*snippets("job-spring.md", "text")[0].split()[1:-3], "--columns", "rate", "--app-database", shop.url)
+        place.ctl(*snippets("job-spring.md", "text")[0].split()[1:-3], "--app-database", shop.url)
         settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
         settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
         command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]

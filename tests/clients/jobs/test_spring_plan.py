@@ -13,13 +13,13 @@ from mysql import MARIADB
 from mysql_fixtures import running_server
 from processes import Child
 from royalties import CONTRACTS, fill, java_sources, royalty_shop
-from services import state_of
+from services import result_of, state_of
 from shops import mysql_shop, shop_on
 from spring_builds import CLIENTS, compile_java, join, kit, libraries, run_junit, starter
 from test_python_tables import MARIADB_OPTIONS
 from waiting import eventually
 
-TESTS = {"CalendarTest": 15, "PlanTest": 15, "BatchPlanTest": 16, "TablesTest": 7}
+TESTS = {"CalendarTest": 16, "PlanTest": 17, "BatchPlanTest": 16, "TablesTest": 7}
 slow = pytest.mark.slow
 
 
@@ -28,6 +28,14 @@ def check(place, shop, replica, boot, classes):
     environment |= place.environment() | {"REPLICA": replica.jdbc_url}
     classpath = starter() + kit() + libraries(boot)
     assert run_junit(java_sources(boot), classpath, classes, environment) == sum(map(TESTS.get, classes))
+    if "PlanTest" in classes:
+        job = shop.query("""SELECT run FROM leasehold_job WHERE last_position LIKE '%"fees"%'""")[0][0].split("/", 1)[1]
+        result = {"version": 3, "rows": {"earning.period": 40}, "totals": {"amount": "2800", "fees": "0"}}
+        assert result_of(place, job, "finished")["result"] == result
+        discard = place.reader("lease.results").wait_for(
+            lambda it: it.key.decode() == job and "started_over" in it.value
+        )
+        assert discard.value["started_over"] == "its version changed from 0 to 3"
 
 
 def check_on(server, place, request, boot, classes):

@@ -114,6 +114,8 @@ def test_edits__are_refused_on_every_path_until_the_settlement_ends(place, app):
         assert app.call("POST", "/settlements") == (200, {"outcome": "ELSEWHERE"})
     assert settled.result() == (200, {"outcome": "FINISHED"})
     assert app.paid() == (SALES, 700000) and result_of(place, app.run, "finished")["basis"] == "unchanged"
+    result = {"version": 1, "rows": {"payout.period": 2 * SALES}, "totals": {"amount": "700000.00000000"}}
+    assert result_of(place, app.run, "finished")["result"] == result
     assert app.database.value("SELECT sum(amount) FROM payout WHERE payee = 'artist'") == 420000
     assert app.call("PUT", "/contracts/track/1?rate=60")[0] == 200
     assert app.call("POST", "/settlements") == (200, {"outcome": "ALREADY_FINISHED"})

@@ -160,6 +160,14 @@ class CalendarTest extends Earnings {
     }
 
     @Test
+    void aRestoreThatAlsoLosesTheImportDoesNotWaitInSilence() throws Exception {
+        settleSales(JUNE);
+        OTHER.update("DELETE FROM leasehold_job WHERE run = ?", "settlement/" + name + "/" + JUNE);
+        assertSays("restored", assertThrows(LeaseException.class, this::settleSales));
+        assertListed(JUNE, "start-over");
+    }
+
+    @Test
     void aPeriodThatIsNotReadyFreezesNothingAndStaysOwed() throws Exception {
         try (Run other = client.run("settlement", "other-" + name.substring(4)).resources("contract/3").start()) {
             assertEquals(NOT_READY, settleSales()); // a start would have been refused

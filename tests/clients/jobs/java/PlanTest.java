@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.time.Duration;
@@ -176,6 +177,34 @@ class PlanTest extends Earnings {
     }
 
     @Test
+    void aLaterStepMayDeleteRowsOfAnEarlierOne() throws Exception {
+        Handler<JobPeriod, Exception> code = job -> {
+            pay(job);
+            job.step("drop small", () -> jdbc.update("DELETE FROM earning WHERE contract_id > 30"));
+            job.step("summary", () -> hook(-1));
+        };
+        failAt(-1);
+        assertThrows(ArithmeticException.class, () -> june().execute(code));
+        assertEquals(FINISHED, june().execute(code));
+        assertEquals(List.of(5, "2024-06 30 30 2100"), List.of(positions.size(), earned()));
+    }
+
+    /** test_spring_plan.py reads what this publishes. */
+    @Test
+    void consumersLearnOfADiscardAndGetExactTotals() throws Exception {
+        payHalf(june());
+        assertSays("not a Double", assertThrows(IllegalArgumentException.class, () -> june().version(3).execute(job -> {
+            job.total("amount", () -> 0.1);
+            pay(job);
+        })));
+        assertEquals(FINISHED, june().version(3).execute(job -> {
+            job.total("amount", () -> new BigDecimal("2.8E+3"));
+            job.total("fees", () -> null);
+            pay(job);
+        }));
+    }
+
+    @Test
     void aDiscardThatLeavesRowsIsRolledBack() {
         payHalf(june());
         setRate(60);
@@ -197,7 +226,6 @@ class PlanTest extends Earnings {
 
     @Test
     void aBadOutputFailsBeforeAnyWork() {
-        OTHER.update("INSERT INTO earning VALUES ('2024-05', 1, 5)"); // MariaDB notices a wrong type only at a row
         assertSays("invalid output", assertThrows(IllegalArgumentException.class, () -> june().output("earning")));
         for (String output : List.of("earnings.period", "earning.month", "earning.rate")) {
             assertSays("cannot use the output \"" + output,

@@ -1,5 +1,6 @@
 package royalties;
 
+import java.math.BigDecimal;
 import leasehold.Every;
 import leasehold.JobOutcome;
 import leasehold.JobPeriod;
@@ -46,6 +47,8 @@ class Settlements {
                 .addLong("fence", job.fence())
                 .toJobParameters());
         job.check("every sale is paid", () -> countUnpaid(job.period()) == 0);
+        job.total("amount", () -> jdbc.queryForObject("SELECT sum(amount) FROM payout WHERE period = ?",
+                BigDecimal.class, job.period()));
         return JobOutcome.FINISHED;
     }
 

@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
@@ -93,6 +94,14 @@ public final class JobPeriod {
     /** The same, with a name that the operator sees. */
     public void check(String name, Check check) {
         attempt.check(Wire.checkName(name, 100), check::holds);
+    }
+
+    /**
+     * Declares a sum for the period's published result. It is computed after the checks, in their transaction. It must
+     * be a BigDecimal, BigInteger, Long or Integer; null counts as 0.
+     */
+    public void total(String name, Callable<? extends Number> sum) {
+        attempt.totals.add(name, sum);
     }
 
     /**

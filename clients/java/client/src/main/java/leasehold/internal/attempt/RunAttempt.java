@@ -113,12 +113,18 @@ public final class RunAttempt extends Attempt {
     }
 
     /** For a job, whose last transaction has confirmed the basis. */
-    public void finishChecked() {
+    public void finishChecked(ObjectNode result) {
         enter(Phase.CLOSING);
         despiteInterrupt(() -> {
             checks.abandon();
-            sendFinish(checks.haveDigest() ? Wire.object().put("basis", "unchanged") : Wire.object());
+            ObjectNode data = Wire.object().set("result", result);
+            sendFinish(checks.haveDigest() ? data.put("basis", "unchanged") : data);
         });
+    }
+
+    /** Consumers must learn of it before a job's output goes. */
+    public void announceDiscard(String cause) {
+        renew(Wire.object().put("started_over", Wire.reason(cause, Wire.REASON_CHARACTERS)));
     }
 
     public void reportProgress(String progress) {

@@ -35,7 +35,7 @@ public final class BatchStep {
         this.period = period;
         this.name = name;
         Row row = period.record.parts.get(name);
-        counts = period.counts.new Part(row);
+        counts = period.counts.new Part(name, row);
         hasEarlierItems = row != null && row.commits() > 0;
     }
 

@@ -1,6 +1,7 @@
 package leasehold.internal.job;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
 import java.util.function.Function;
@@ -55,9 +56,16 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
     }
 
     JobOutcome reportWaiting(String reason) {
+        return outcomeOf(tellWhyItWaits(reason));
+    }
+
+    private JsonNode tellWhyItWaits(String reason) {
         Link.LOG.info("{} waits: {}", history.run(), reason);
-        return Reporter.isCancelled(reporter.tryToReport(declared.period().name(), Reporter.Code.WAITING, reason))
-                ? JobOutcome.STOPPED : JobOutcome.NOT_READY;
+        return reporter.tryToReport(declared.period().name(), Reporter.Code.WAITING, reason);
+    }
+
+    private static JobOutcome outcomeOf(JsonNode answer) {
+        return Reporter.isCancelled(answer) ? JobOutcome.STOPPED : JobOutcome.NOT_READY;
     }
 
     private <E extends Exception> JobOutcome settle(Handler<Period, E> code) throws E {
@@ -108,7 +116,9 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
         }
         Decision decision = Decision.atBeginning(findings.facts);
         if (decision.is(Action.WAIT)) {
-            return reportWaiting(findings.explain(decision.cause()));
+            JsonNode answer = tellWhyItWaits(findings.explain(decision.cause()));
+            // Patience does not help a period that has ended, as when a restore has lost its record and its input.
+            return List.of("finished", "failed").contains(answer.path("state").asText()) ? null : outcomeOf(answer);
         }
         return declared.hasCalendar() && Reporter.isCancelled(reporter.report(declared.period().name(), null, null))
                 ? JobOutcome.STOPPED : null;

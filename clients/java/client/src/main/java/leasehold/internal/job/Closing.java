@@ -19,7 +19,7 @@ record Closing(History history, Lease lease, Declared declared, PeriodRecord rec
     private static final class Rollback extends RuntimeException {}
 
     /** The period is complete if this returns FINISH. */
-    Decision decide(Map<String, Long> latest, List<Check> checks) {
+    Decision decide(Map<String, Long> latest, List<Check> checks, Totals totals) {
         Row[] complete = {null};
         try {
             Chunks.transact(history, lease, (open, scope) -> {
@@ -30,8 +30,9 @@ record Closing(History history, Lease lease, Declared declared, PeriodRecord rec
                 if (!mayFinish()) {
                     throw new Rollback();
                 }
+                Map<String, String> sums = totals.compute();
                 open.flush();
-                Plan plan = record.plan().with("rows", counts)
+                Plan plan = record.plan().with("rows", counts).with("totals", sums)
                         .with("watched", basis.toCompareLater(record.period.basis()));
                 complete[0] = history.replace(open.connection(), History.PERIOD, record.period,
                         record.period.next(State.Whole.COMPLETE, plan.text()));
@@ -52,8 +53,7 @@ record Closing(History history, Lease lease, Declared declared, PeriodRecord rec
 
     private Map<String, Long> inspect(Connection connection, Map<String, Long> latest) throws SQLException {
         Map<String, Long> counts = declared.output().count(connection);
-        Note noted = record.sumNotes();
-        findings.noteCounts(new Note(noted.wrote() && !noted.hasRows(), latest), counts);
+        findings.noteCounts(record.sumNotes(), latest, counts);
         String first = counts.keySet().stream().findFirst().orElse(null);
         if (first != null && counts.get(first) == 0 && !declared.allowsEmpty()) {
             findings.note(Fact.EMPTY, "it ended without a row in " + first + "; if that is right, set allowEmpty or "

@@ -2,6 +2,7 @@ package leasehold.internal.job;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -21,6 +22,7 @@ final class Counts {
     volatile Map<String, Long> latest = Map.of();
     private final Function<String, RuntimeException> onLoss;
     private final String job;
+    private final Map<String, Integer> steps = new HashMap<>();
     private volatile boolean canAsk;
     private final long since = Link.now();
     private final AtomicLong spentNanos = new AtomicLong();
@@ -40,10 +42,15 @@ final class Counts {
                         + " were counted").orElse(null);
     }
 
+    private synchronized int numberOf(String step) {
+        return steps.computeIfAbsent(step, name -> steps.size());
+    }
+
     /** One loop, or one step of Spring Batch. */
     final class Part {
         private final Map<String, Long> atFirst = latest;
         private final Set<String> grown = ConcurrentHashMap.newKeySet();
+        private final int step;
         private final long began = Link.now();
         private final AtomicLong askingNanos = new AtomicLong();
         private volatile Note note;
@@ -51,8 +58,9 @@ final class Counts {
         private volatile Thread counter;
 
         /** The row may be null. */
-        Part(Row row) {
+        Part(String key, Row row) {
             note = Note.of(row);
+            step = numberOf(Steps.Step.ofKey(key).name().split(":", 2)[0]); // a partition's name follows a colon
         }
 
         Touched touched() {
@@ -133,7 +141,7 @@ final class Counts {
             private Note toNote() {
                 Note last = note;
                 return new Note(wrote || last.wrote(), counted != null ? counted : last.rows(),
-                        last.touched().merge(touched));
+                        last.touched().merge(touched), Math.max(step, last.step()));
             }
 
             /** A part that has only ever lowered a count is one that deletes. */

@@ -31,12 +31,12 @@ final class Findings {
         }
     }
 
-    /** Compares the output's present counts with what the record expects. */
-    void noteCounts(Note expected, Map<String, Long> counts) {
+    /** Compares the output's present counts with the sum of the parts' notes, and with the counts to expect. */
+    void noteCounts(Note noted, Map<String, Long> expected, Map<String, Long> counts) {
         note(Fact.ROWS, describeRows(counts));
-        note(Fact.GONE, Counts.findLoss(expected.rows(), counts));
+        note(Fact.GONE, Counts.findLoss(expected, counts));
         facts.remove(Fact.UNSEEN);
-        if (!counts.isEmpty() && expected.wrote() && !expected.hasRows() && describeRows(counts) == null) {
+        if (!counts.isEmpty() && noted.wrote() && !noted.hasRows() && describeRows(counts) == null) {
             note(Fact.UNSEEN, "its chunks have changed rows, but its output " + String.join(", ", counts.keySet())
                     + " has none of this period; the declared output may be wrong");
         }
@@ -78,7 +78,8 @@ final class Findings {
             case SUPERSEDED -> "version " + storedVersion + " has begun it, and this host has version " + version;
             case EMPTY -> details.get(Fact.EMPTY);
             case FOREIGN -> details.get(Fact.ROWS) + ", which the job did not write";
-            case MIXED -> "an earlier attempt has left output that cannot be continued";
+            case MIXED -> details.getOrDefault(Fact.MIXED,
+                    "an earlier attempt has left output that cannot be continued");
             case UNTRUSTED -> "it committed writes that its position does not show";
             case GONE -> details.get(Fact.GONE);
             case VERSION -> "its version changed from " + storedVersion + " to " + version;

@@ -14,10 +14,11 @@ import leasehold.internal.link.Wire;
  *
  * @param wrote whether its chunks have changed any row
  * @param rows the period's rows in each table, when the part last counted them
+ * @param step how many steps the code had named before the part's
  */
-record Note(boolean wrote, Map<String, Long> rows, Touched touched) {
+record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step) {
     Note(boolean wrote, Map<String, Long> rows) {
-        this(wrote, rows, Touched.NONE);
+        this(wrote, rows, Touched.NONE, 0);
     }
 
     /** A part that committed without a note, as an earlier release's does, may have written. */
@@ -25,7 +26,8 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched) {
         JsonNode stored = parse(part == null ? null : part.basis());
         return new Note(stored.path("wrote").asBoolean(part != null && part.commits() > 0),
                 countsIn(stored.path("rows")),
-                new Touched(namesIn(stored.path("reads")), namesIn(stored.path("writes"))));
+                new Touched(namesIn(stored.path("reads")), namesIn(stored.path("writes"))),
+                stored.path("step").asInt());
     }
 
     /** Empty unless the text is a JSON object. */
@@ -51,11 +53,12 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched) {
     Note merge(Note other) {
         Map<String, Long> highest = new HashMap<>(rows);
         other.rows.forEach((entry, count) -> highest.merge(entry, count, Math::max));
-        return new Note(wrote || other.wrote, highest, touched.merge(other.touched));
+        return new Note(wrote || other.wrote, highest, touched.merge(other.touched), Math.max(step, other.step));
     }
 
     String text() {
-        ObjectNode note = Wire.object().put("wrote", wrote).set("rows", Wire.JSON.valueToTree(rows));
+        ObjectNode note = Wire.object().put("wrote", wrote).put("step", step)
+                .set("rows", Wire.JSON.valueToTree(rows));
         touched.reads().forEach(table -> note.withArray("reads").add(table));
         touched.writes().forEach(table -> note.withArray("writes").add(table));
         return note.toString();

@@ -28,6 +28,9 @@ public record Output(List<String> entries, String period) {
             "SELECT '', coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_xact_user_tables",
             Dialect.MYSQL,
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')");
+    private static final String COUNT = "SELECT count(*) FROM %s WHERE %s = ?%s";
+    private static final String DELETE = "DELETE FROM %s WHERE %s = ?%s";
+    private static final String COMPARE = "SELECT COALESCE((SELECT %2$s FROM %1$s WHERE false), 0) = ?";
 
     public static String checkEntry(String entry) {
         match(entry);
@@ -48,15 +51,22 @@ public record Output(List<String> entries, String period) {
     Map<String, Long> count(Connection connection) throws SQLException {
         Map<String, Long> counts = new LinkedHashMap<>();
         for (String entry : entries) {
-            counts.put(entry, execute(connection, "SELECT count(*)", entry));
+            counts.put(entry, execute(connection, COUNT, entry));
         }
         return counts;
+    }
+
+    /** MySQL only warns if it takes 2026-06 for the number 2026, and a count of an empty table does not even warn. */
+    void checkTypes(Connection connection) throws SQLException {
+        for (String entry : Dialect.of(connection) == Dialect.MYSQL ? entries : List.<String>of()) {
+            execute(connection, COMPARE, entry);
+        }
     }
 
     /** The last entry first, because it may refer to the earlier ones. */
     void delete(Connection connection) throws SQLException {
         for (int i = entries.size() - 1; i >= 0; i--) {
-            execute(connection, "DELETE", entries.get(i));
+            execute(connection, DELETE, entries.get(i));
         }
     }
 
@@ -67,10 +77,10 @@ public record Output(List<String> entries, String period) {
                 : Dialect.query(connection, query).stream().mapToLong(row -> Long.parseLong(row.get(1))).sum();
     }
 
-    private long execute(Connection connection, String verb, String entry) throws SQLException {
+    private long execute(Connection connection, String template, String entry) throws SQLException {
         Dialect dialect = Dialect.of(connection);
         return Interceptor.exempt(() -> {
-            try (PreparedStatement statement = connection.prepareStatement(verb + rowsOf(entry, dialect))) {
+            try (PreparedStatement statement = connection.prepareStatement(render(template, entry, dialect))) {
                 // Without a type, PostgreSQL converts the name to the column's.
                 statement.setObject(1, period, dialect == Dialect.POSTGRESQL ? Types.OTHER : Types.VARCHAR);
                 ResultSet result = statement.execute() ? statement.getResultSet() : null;
@@ -87,13 +97,13 @@ public record Output(List<String> entries, String period) {
         });
     }
 
-    private static String rowsOf(String entry, Dialect dialect) {
+    private static String render(String template, String entry, Dialect dialect) {
         Matcher parts = match(entry);
         String quote = dialect == Dialect.MYSQL ? "`" : "\"";
         List<String> names = NAME.matcher(parts.group(1)).results().map(MatchResult::group)
                 .map(name -> name.replaceAll("[\"`]", quote)).toList();
-        return " FROM " + String.join(".", names.subList(0, names.size() - 1)) + " WHERE " + String.join(".", names)
-                + " = ?" + (parts.group(2) == null ? "" : " AND (" + parts.group(2) + "\n)");
+        return template.formatted(String.join(".", names.subList(0, names.size() - 1)), String.join(".", names),
+                parts.group(2) == null ? "" : " AND (" + parts.group(2) + "\n)");
     }
 
     private static Matcher match(String entry) {

@@ -40,6 +40,7 @@ public final class Period implements Chunks.Owner {
     public final Run run;
     public final History history;
     public final BatchWork batch = new BatchWork(this);
+    public final Totals totals = new Totals();
     final Declared declared;
     final PeriodRecord record;
     final Findings findings;
@@ -117,7 +118,7 @@ public final class Period implements Chunks.Owner {
 
     public <P> void inChunks(String part, P start, JobPeriod.Chunk<P> work) {
         Row first = enter(part);
-        new Chunks<>(history, run, this, part, start, work).run(first, counts.new Part(first), State.Part.DONE);
+        new Chunks<>(history, run, this, part, start, work).run(first, counts.new Part(part, first), State.Part.DONE);
     }
 
     /** Makes the part's row, for another process. */
@@ -184,11 +185,12 @@ public final class Period implements Chunks.Owner {
     /** Counts the output as the attempt finds it. */
     synchronized void countAtFirst() {
         if (declared.output().isDeclared()) {
-            history.transact(null, open -> firstCounts = declared.output().count(open.connection()));
+            history.transact(null, open -> {
+                firstCounts = declared.output().count(open.connection());
+                declared.output().checkTypes(open.connection());
+            });
             counts.latest = firstCounts;
-            Note noted = record.sumNotes();
-            findings.noteCounts(record.is(State.Whole.COMPLETE) ? new Note(noted.wrote(), record.plan().rows()) : noted,
-                    firstCounts);
+            findings.noteCounts(record.sumNotes(), record.expectedRows(), firstCounts);
         }
     }
 
@@ -236,6 +238,7 @@ public final class Period implements Chunks.Owner {
                 throw halt(Halt.Kind.REPEAT, reason, true);
             }
             Link.LOG.warn("{} starts over after {}: {}", run, record.describe(), reason);
+            attempt.announceDiscard(reason);
             discard();
         }
     }

@@ -54,6 +54,9 @@ final class PeriodAttempt {
             if (early != null) {
                 return early;
             }
+            if (earlier != null && record.is(State.Whole.MUST_START_OVER)) {
+                period.findings.note(Fact.MIXED, earlier.period.halt.get().reason());
+            }
             if (earlier != null && earlier.period.findings.facts.contains(Fact.BUILT_IN)) {
                 period.obey(true); // the code has shown that it has no discard function
             }
@@ -152,7 +155,7 @@ final class PeriodAttempt {
         record.update(record.period.next(State.Whole.WORKING,
                 record.plan().declaring(call.declared(), record.period.fences()).sealing(period.steps.named).text()));
         Decision decision = new Closing(history, run, call.declared(), record, period.findings, period.basis)
-                .decide(period.counts.latest, period.checks);
+                .decide(period.counts.latest, period.checks, period.totals);
         String reason = period.findings.explain(decision.cause());
         return switch (decision.action()) {
             case FINISH -> finishWork();
@@ -179,7 +182,7 @@ final class PeriodAttempt {
     }
 
     private JobOutcome finish() {
-        attempt.finishChecked();
+        attempt.finishChecked(record.plan().result());
         history.markFinished();
         return JobOutcome.FINISHED;
     }

@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -60,6 +61,14 @@ final class PeriodRecord {
     /** Whether any part has written, and the highest counts. */
     Note sumNotes() {
         return parts.values().stream().map(Note::of).reduce(new Note(false, Map.of()), Note::merge);
+    }
+
+    /** A step may delete rows of an earlier one, so the last step that has counted them is believed. */
+    Map<String, Long> expectedRows() {
+        List<Note> notes = parts.values().stream().map(Note::of).filter(note -> !note.rows().isEmpty()).toList();
+        int last = notes.stream().mapToInt(Note::step).max().orElse(0);
+        return is(State.Whole.COMPLETE) ? plan().rows() : notes.stream().filter(note -> note.step() == last)
+                .reduce(new Note(false, Map.of()), Note::merge).rows();
     }
 
     void update(Row next) {

@@ -56,6 +56,14 @@ record Plan(ObjectNode json) {
         return Note.countsIn(json.path("rows"));
     }
 
+    /** What a complete period tells consumers. Any attempt that finishes it sends the same. */
+    ObjectNode result() {
+        ObjectNode result = Wire.object().put("version", version());
+        json.path("rows").fieldNames().forEachRemaining(
+                entry -> result.withObject("/rows").set(entry.replace("\"", ""), json.get("rows").get(entry)));
+        return json.path("totals").isEmpty() ? result : result.set("totals", json.get("totals"));
+    }
+
     JsonNode watched() {
         return json.path("watched");
     }
