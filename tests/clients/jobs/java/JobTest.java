@@ -160,7 +160,7 @@ class JobTest extends Books {
         }));
         setRate(60);
         assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payOrStartOver));
-        assertAllPaidAt(70);
+        assertAllPaidAt(System.getenv("DATABASE").contains("postgresql") ? 70 : 60); // on MySQL only the close compares
     }
 
     @Test

@@ -42,6 +42,11 @@ public interface Checks {
         return false;
     }
 
+    /** Whether only {@link #conclude} sees a change that fired no trigger, as on MySQL. Elsewhere each commit does. */
+    default boolean compareAtClose() {
+        return false;
+    }
+
     /** Whether lease_guard.verify knows the attempt. */
     default boolean verify() {
         return false;

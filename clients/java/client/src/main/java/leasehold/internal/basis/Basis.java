@@ -17,6 +17,7 @@ import leasehold.internal.attempt.Moment.Check;
 import leasehold.internal.attempt.Moment.Fact;
 import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
+import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
 
 /** What a run reads: fixes it after the grant, and keeps results from committing once it has changed. Thread-safe. */
@@ -98,6 +99,11 @@ public final class Basis implements Checks {
     }
 
     @Override
+    public boolean compareAtClose() {
+        return pin != null && !pin.isEmpty() && verifier.guards.dialect() == Dialect.MYSQL;
+    }
+
+    @Override
     public boolean verify() {
         return verifier != null;
     }
@@ -118,7 +124,7 @@ public final class Basis implements Checks {
         }
         lastChecks = checks;
         if (checks.contains(Check.WATCH)) {
-            compare();
+            compare(!facts.contains(Fact.COMMITS_ITSELF));
             requireSameRows(used);
         }
         if (facts.contains(Fact.WROTE)) {
@@ -186,9 +192,9 @@ public final class Basis implements Checks {
         }
     }
 
-    private void compare() {
+    private void compare(boolean isBesideWork) {
         for (Watch watch : watches) {
-            if (change == null && !watch.isUnchanged()) {
+            if (change == null && !(isBesideWork ? watch.isUnchangedBesideWork() : watch.isUnchanged())) {
                 change = "the rows of " + watch + " changed";
             }
         }
@@ -199,7 +205,7 @@ public final class Basis implements Checks {
         long until = Link.now() + attempt.terms.ttlMs();
         while (true) {
             try {
-                compare();
+                compare(false);
                 return true;
             } catch (LeaseException error) {
                 if (Watch.isMeaningless(error.getCause()) || Link.now() >= until || !attempt.isHeld()) {

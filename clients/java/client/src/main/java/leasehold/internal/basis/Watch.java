@@ -5,6 +5,7 @@ import java.sql.SQLException;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import leasehold.LeaseException;
+import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
@@ -13,6 +14,8 @@ import leasehold.internal.jdbc.Dialect;
 public final class Watch {
     // A missing table, column, function, schema or privilege.
     private static final Pattern NOT_THERE = Pattern.compile("42...|3[DF]000");
+    private static final int DEADLOCK_S = 2;
+    private static final int LOCK_TIMEOUT_MYSQL = 1205;
 
     private final Query query;
     private final Database database;
@@ -55,6 +58,22 @@ public final class Watch {
         return first.equals(read(query::read)) && (replica == null || first.equals(replica.read(query::read)));
     }
 
+    /** A migration that waits for the work's open transaction blocks this query, and the application behind it. */
+    boolean isUnchangedBesideWork() {
+        try {
+            return first.equals(read(query::read, DEADLOCK_S))
+                    && (replica == null || first.equals(replica.read(query::read)));
+        } catch (LeaseException error) {
+            if (error.getCause() instanceof SQLException sql
+                    && (sql.getErrorCode() == LOCK_TIMEOUT_MYSQL || "55P03".equals(sql.getSQLState()))) {
+                throw new NotCommittedException("a transaction has rolled back to let a migration of a watched table "
+                        + "go first, which would otherwise block the application; the next attempt repeats it: "
+                        + query, error);
+            }
+            throw error;
+        }
+    }
+
     /**
      * The work may have changed its session's schema, or been routed to another database, where the same names mean
      * other tables. Then the query must give the same rows there too, unless it has no meaning there.
@@ -92,8 +111,12 @@ public final class Watch {
         return "the watched query " + query;
     }
 
-    /** In a new transaction. */
     private String read(Borrowed.Work<String> reading) {
+        return read(reading, 0);
+    }
+
+    /** In a new transaction, which waits that long for a table's lock; 0 stands for the session's limit. */
+    private String read(Borrowed.Work<String> reading, int lockSeconds) {
         try (Borrowed borrowed = address == null ? database.borrowLikeWork() : database.borrow(false)) {
             if (address == null) {
                 dialect = Dialect.of(borrowed.connection);
@@ -103,6 +126,9 @@ public final class Watch {
                 borrowed.enter(schema);
             } else {
                 throw new SQLException("its DataSource now leads to another database than at the start", "3D000");
+            }
+            if (lockSeconds > 0) {
+                borrowed.limitLockWait(lockSeconds);
             }
             return reading.on(borrowed.connection);
         } catch (SQLException error) {

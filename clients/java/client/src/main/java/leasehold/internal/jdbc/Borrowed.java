@@ -46,6 +46,17 @@ public final class Borrowed implements Checks.Verdict {
         connection.setNetworkTimeout(Runnable::run, limitMs);
     }
 
+    /** A statement fails if it waits this long for a table's lock. Autocommit must be off. */
+    public void limitLockWait(int seconds) throws SQLException {
+        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
+            Dialect.query(connection, "SET LOCAL lock_timeout = '" + seconds + "s'");
+        } else if (Dialect.of(connection) == Dialect.MYSQL) {
+            String before = Dialect.value(connection, "SELECT @@SESSION.lock_wait_timeout");
+            undos.put("lock wait", () -> Dialect.query(connection, "SET SESSION lock_wait_timeout = " + before));
+            Dialect.query(connection, "SET SESSION lock_wait_timeout = " + seconds);
+        }
+    }
+
     /** Looks for tables where another session did; see {@link Dialect#schemaOf}. Autocommit must be off. */
     public void enter(String schema) throws SQLException {
         String before = Dialect.schemaOf(connection);

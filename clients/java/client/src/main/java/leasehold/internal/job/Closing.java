@@ -18,8 +18,8 @@ record Closing(History history, Lease lease, Declared declared, PeriodRecord rec
 
     private static final class Rollback extends RuntimeException {}
 
-    /** The period is complete if this returns FINISH. */
-    Decision decide(Map<String, Long> latest, List<Check> checks, Totals totals) {
+    /** The period has the state {@code passed} if this returns FINISH. */
+    Decision decide(Map<String, Long> latest, List<Check> checks, Totals totals, State.Whole passed) {
         Row[] complete = {null};
         try {
             Chunks.transact(history, lease, (open, scope) -> {
@@ -35,7 +35,7 @@ record Closing(History history, Lease lease, Declared declared, PeriodRecord rec
                 Plan plan = record.plan().with("rows", counts).with("totals", sums)
                         .with("watched", basis.toCompareLater(record.period.basis()));
                 complete[0] = history.replace(open.connection(), History.PERIOD, record.period,
-                        record.period.next(State.Whole.COMPLETE, plan.text()));
+                        record.period.next(passed, plan.text()));
                 scope.mustCompare = true;
             });
             record.period = complete[0];

@@ -118,7 +118,8 @@ public final class Period implements Chunks.Owner {
 
     public <P> void inChunks(String part, P start, JobPeriod.Chunk<P> work) {
         Row first = enter(part);
-        new Chunks<>(history, run, this, part, start, work).run(first, counts.new Part(part, first), State.Part.DONE);
+        State.Part last = attempt.checks.compareAtClose() ? State.Part.ENDED : State.Part.DONE;
+        new Chunks<>(history, run, this, part, start, work).run(first, counts.new Part(part, first), last);
     }
 
     /** Makes the part's row, for another process. */

@@ -11,6 +11,7 @@ import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.Run;
 import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.Moment;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Cause;
@@ -154,8 +155,13 @@ final class PeriodAttempt {
         period.reportUnprotected();
         record.update(record.period.next(State.Whole.WORKING,
                 record.plan().declaring(call.declared(), record.period.fences()).sealing(period.steps.named).text()));
-        Decision decision = new Closing(history, run, call.declared(), record, period.findings, period.basis)
-                .decide(period.counts.latest, period.checks, period.totals);
+        boolean mustConfirm = attempt.checks.compareAtClose();
+        Decision decision = new Closing(history, run, call.declared(), record, period.findings, period.basis).decide(
+                period.counts.latest, period.checks, period.totals,
+                mustConfirm ? State.Whole.WORKING : State.Whole.COMPLETE);
+        if (mustConfirm && (decision.is(Action.FINISH) || decision.cause() == Cause.CHECK)) {
+            confirm(decision.is(Action.FINISH));
+        }
         String reason = period.findings.explain(decision.cause());
         return switch (decision.action()) {
             case FINISH -> finishWork();
@@ -164,6 +170,21 @@ final class PeriodAttempt {
             default -> throw period.halt(decision.cause() == Cause.CHECK ? Halt.Kind.REFUTE : Halt.Kind.BLOCK, reason,
                     !Collections.disjoint(period.findings.facts, Set.of(Fact.GONE, Fact.UNREADY)));
         };
+    }
+
+    /** Closes the pin, which compares all of its rows. Until then, no part counts as having compared them. */
+    private void confirm(boolean hasPassed) {
+        String verdict = attempt.activity.reporting("checking its rows before the finish",
+                () -> attempt.checks.conclude(Set.of(Moment.Fact.ENCLOSED)));
+        if ("changed".equals(verdict)) {
+            throw period.halt(Halt.Kind.LOSS, "its guarded rows changed without a trigger, as by replication", true);
+        }
+        if (verdict == null) {
+            throw new NotCommittedException(run + " has not finished: its guarded rows could not be compared", null);
+        }
+        if (hasPassed) {
+            record.update(record.period.next(State.Whole.COMPLETE));
+        }
     }
 
     /** Steps of Spring Batch have written, but never in a transaction of the job's manager. */

@@ -41,7 +41,7 @@ public final class RemotePart implements Chunks.Owner {
         }
         var chunks = new Chunks<>(history, lease, this, part, start, work);
         try {
-            chunks.run(first, counts.new Part(part, first), State.Part.ENDED_ELSEWHERE);
+            chunks.run(first, counts.new Part(part, first), State.Part.ENDED);
         } catch (RuntimeException error) {
             if (isSpoiled) { // only the holder writes the period's row
                 chunks.recordTear(error);

@@ -11,7 +11,7 @@ public record Row(long fence, long commits, String state, String position, Strin
     }
 
     boolean hasEnded() {
-        return is(State.Part.ENDED_ELSEWHERE) || is(State.Part.DONE);
+        return is(State.Part.ENDED) || is(State.Part.DONE);
     }
 
     /** Whether the part has committed writes that no position shows. */

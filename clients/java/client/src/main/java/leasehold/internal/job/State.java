@@ -35,8 +35,8 @@ public interface State {
         WROTE_APART("loose"),
         /** A chunk committed a part of its work, and then failed. */
         TORN("torn"),
-        /** It ended in another process, which cannot compare the basis. */
-        ENDED_ELSEWHERE("ended"),
+        /** It ended, but its last chunk could not compare all of the basis: in another process, or on MySQL. */
+        ENDED("ended"),
         /** It ended, and its last chunk compared the basis. */
         DONE("done");
 

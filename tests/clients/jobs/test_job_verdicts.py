@@ -1,5 +1,5 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 20
-"""A Python job meets changes that fire no trigger, and a migration of a watched table."""
+# ctest: LABEL clients TIMEOUT 900 TAKES 120
+"""A job meets changes that fire no trigger, and a migration of a watched table."""
 
 import copy
 from concurrent.futures import ThreadPoolExecutor
@@ -9,8 +9,9 @@ import pytest
 from frameworks import leasehold, stack_of
 from mysql import MARIADB, MYSQL
 from mysql_fixtures import catch_up, follow, running_server
-from royalties import CONTRACTS, TABLES, Royalties, execute, royalty_shop
+from royalties import CONTRACTS, TABLES, Royalties, execute, java_sources, royalty_shop
 from shops import mysql_shop
+from spring_builds import kit, libraries, run_junit, starter
 from test_python_job import ALL_AT_60, ALL_AT_70, WATCH, client  # noqa: F401
 from waiting import eventually
 
@@ -35,7 +36,7 @@ def job(client, shop, name):  # noqa: F811
 
 @pytest.fixture(scope="module", params=[MARIADB, MYSQL])
 def replicated(request, place):
-    """The job's database on a writable replica, and a function that sets the rates on its source."""
+    """The job's database on a writable replica, a function that sets the rates on its source, and the source."""
 
     def set_rates(rate):
         source.query(f"UPDATE contract SET rate = {rate}")
@@ -50,13 +51,14 @@ def replicated(request, place):
         catch_up(replica, primary)
         (copied := copy.copy(database)).server = replica
         shop = mysql_shop(copied)
-        shop.query(TABLES[0])
-        yield shop.guard(place), set_rates
+        for statement in TABLES:
+            shop.query(statement)
+        yield shop.guard(place), set_rates, source
 
 
 @pytest.mark.parametrize("is_forgotten", [False, True])
 def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, replicated, monkeypatch, is_forgotten):  # noqa: F811
-    shop, set_rates = replicated
+    shop, set_rates, _ = replicated
     set_rates(70)
     job = Royalties(client, shop, shop.connect, name)
     job.hooks[10] = lambda _: set_rates(60)
@@ -85,3 +87,19 @@ def test_migration_of_a_watched_table__goes_first(job):
         job(watch=WATCH, database=connect)
     migrations[0].result()
     assert (job(watch=WATCH), job.paid(), job.positions.count(0)) == (leasehold.Outcome.FINISHED, ALL_AT_70, 1)
+
+
+def run_java(place, **databases):
+    return run_junit(
+        java_sources(4), starter() + kit() + libraries(4), ["VerdictTest"], place.environment() | databases
+    )
+
+
+def test_spring__on_a_replica(place, replicated):
+    shop, _, source = replicated
+    assert run_java(place, DATABASE=shop.jdbc_url, SOURCE=source.jdbc_url) == 3
+
+
+def test_spring__on_postgresql(place, request):
+    with royalty_shop("postgresql", request, place) as shop:
+        assert run_java(place, DATABASE=shop.jdbc_url) == 1
