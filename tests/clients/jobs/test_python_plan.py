@@ -125,7 +125,7 @@ def test_calendar__bounds_only_the_first_call(job, monkeypatch):
     assert job.positions == [] and "catch_up" in job.problems()[month(5)]
     with monkeypatch.context() as earlier:
         then = datetime.datetime.fromisoformat(f"{month(4)}-02T00:00:00+00:00")
-        earlier.setattr(leasehold._job.calendar, "now", lambda: then)
+        earlier.setattr(leasehold._backend.current, "now", lambda: then)
         job(period=since(5))
     job.size = 100
     assert (job(period=since(5)), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_70, {})
@@ -148,7 +148,7 @@ def test_nothing_owed__costs_the_same_queries_after_ten_years(job, stack, monkey
         with monkeypatch.context() as cut_off, leasehold.Client("127.0.0.1:1") as unconnected:
             cut_off.setattr(job, "client", unconnected)
             queries.clear()
-            assert call() is Outcome.ALREADY_FINISHED and unconnected._renewals is None
+            assert call() is Outcome.ALREADY_FINISHED and not unconnected._connections
         counts.append(len(queries))
     assert counts[0] == counts[1] <= 10
 

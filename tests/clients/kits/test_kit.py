@@ -230,7 +230,7 @@ def test_job__follows_the_kits_clock_and_its_operator(kit, shop, stack, contract
         output = f"payout.rate WHERE contract_id = {contract}"
         return kit.client.settle("royalties", calendar, work, reads=[], output=output, database=database, **options)
 
-    database = (lambda: stack.connection) if stack.connection in leasehold._attempt.managed.test_connections else None
+    database = (lambda: stack.connection) if stack.connection in leasehold._backend.current.enclosed else None
     database = database or stack.database
     kit.set_time(datetime.datetime(2026, 9, 1, tzinfo=datetime.UTC))
     assert settle(ready=lambda _: False) is leasehold.Outcome.NOT_READY
@@ -260,7 +260,7 @@ def test_job__crashes_after_a_chunk_and_then_continues_or_starts_over(kit, shop,
         return kit.client.settle("royalties", "june", work, reads="contract/*", discard=discard, database=database)
 
     positions = []
-    database = (lambda: stack.connection) if stack.connection in leasehold._attempt.managed.test_connections else None
+    database = (lambda: stack.connection) if stack.connection in leasehold._backend.current.enclosed else None
     database = database or stack.database
     kit.crash_after("settlement", "royalties/june", 2)
     with pytest.raises(leasehold.LeaseLost, match="crashed"):

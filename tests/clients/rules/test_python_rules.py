@@ -7,6 +7,7 @@ import graphlib
 import importlib.util
 import json
 import sqlite3
+import sys
 from pathlib import Path
 
 import pytest
@@ -200,6 +201,19 @@ def test_package__has_no_import_circle():
                     imports[module].update([target for target in targets if target in files][:1])
     assert "leasehold._attempt.attempt" in imports["leasehold._run"]
     graphlib.TopologicalSorter(imports).prepare()
+
+
+def test_kit__replaces_only_the_backend():
+    def attributes():
+        modules = [module for name, module in sys.modules.items() if name.startswith("leasehold.")]
+        classes = [one for module in modules for one in vars(module).values() if isinstance(one, type)]
+        return {(owner.__name__, name): id(one) for owner in modules + classes for name, one in vars(owner).items()}
+
+    kit = leasehold.testing.Kit()
+    before = attributes()
+    with kit:
+        assert {key for key, _ in attributes().items() ^ before.items()} == {("leasehold._backend", "current")}
+    assert attributes() == before
 
 
 @pytest.mark.parametrize("server", SERVERS)

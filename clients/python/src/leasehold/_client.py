@@ -6,9 +6,9 @@ import os
 import threading
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
-from . import _async, _frameworks
+from . import _async, _backend, _frameworks
 from ._attempt.attempt import Terms
 from ._attempt.unmanaged import OBSERVERS
 from ._basis.basis import RunBasis
@@ -61,7 +61,7 @@ class Client:
         self._name, self._timeout = check_name(name, 150), answer_timeout
         self._database = database
         self._lock = threading.Lock()
-        self._renewals: Runs | None = None
+        self._connections: dict[_backend.Backend, Runs] = {}
         self._pid: int | None = None
         self._workers: weakref.WeakSet[Worker] = weakref.WeakSet()
         self._calls = Calls()
@@ -125,7 +125,7 @@ class Client:
         data |= fields(min_hold_ms=millis(min_hold), recurring=(again and not resume) or None, afresh=afresh or None)
         data |= fields(expect_every_ms=millis(expect_every), scheduled=scheduled or None)
         terms, source = Terms(ttl, timeout, on_lost), self._database if database is None else database
-        basis_of = functools.partial(RunBasis, source, watch)
+        basis_of = functools.partial(_backend.current.basis or RunBasis, source, watch)
         return start_run(
             self._connect(), kind, name, resources, data, wait, terms, basis_of, transactional, compare_sparingly
         )
@@ -215,7 +215,7 @@ class Client:
         terms, declared = Terms(ttl, timeout, None), reads if callable(reads) else _listed(reads)
 
         def begin(one: Period, more: Json, gives_up: Callable[[Json], bool]) -> Run:
-            basis_of = functools.partial(RunBasis, job.guard_database, for_period(watch, one))
+            basis_of = functools.partial(_backend.current.basis or RunBasis, job.guard_database, for_period(watch, one))
             label, resources = f"{name}/{one}", _listed(for_period(declared, one))
             return start_run(
                 self._connect(), kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
@@ -317,6 +317,8 @@ class Client:
 
     def results(self, positions: Mapping[int, Sequence[int]] | None = None, *, from_end: bool = False) -> Results:
         """Reads the results of all holders, from `positions` or else from the topic's beginning or end."""
+        if cluster := _backend.current.cluster:
+            return cast(Results, cluster.results(positions or {}, from_end))
         return Results(self._kafka, positions or {}, from_end, self._timeout)
 
     def close(self) -> None:
@@ -336,8 +338,8 @@ class Client:
             worker.close()
         with self._lock:
             self._is_closed = True
-        if self._renewals:
-            self._renewals.close()
+        if runs := self._connections.get(_backend.current):
+            runs.close()
         OBSERVERS.close()
 
     def _check_usable(self) -> None:
@@ -351,7 +353,8 @@ class Client:
             raise LeaseError("the client was used before this process was forked; create one in each process")
 
     def _new_link(self) -> Link:
-        return Link(self._kafka, self._name, self._timeout)
+        cluster = _backend.current.cluster
+        return cluster.link(self) if cluster else Link(self._kafka, self._name, self._timeout)
 
     def _start_worker(self, kind: str, handler: Any, bundles: bool, options: WorkerOptions) -> Worker:
         handler, loop = adapt(handler, bundles)
@@ -366,8 +369,9 @@ class Client:
         self._check_process()
         with self._lock:
             self._check_usable()
-            self._renewals = self._renewals or Runs(self._new_link())
-            return self._renewals
+            if _backend.current not in self._connections:
+                self._connections[_backend.current] = Runs(self._new_link())
+            return self._connections[_backend.current]
 
 
 def _listed(names: str | Iterable[str]) -> list[str]:

@@ -1,5 +1,6 @@
 """Requests that share the application's transaction."""
 
+from . import _backend
 from ._db import bridge, sql
 from ._wire import Json, check_payload, encode
 
@@ -17,7 +18,8 @@ def enqueue(
 ) -> None:
     """Requests an item if the connection's transaction commits. Needs the role lease_producer."""
     sql.refuse_async(connection)
-    _store(connection, kind, name, None if payload is None else encode(check_payload(payload)).decode(), delay, again)
+    store = cluster.enqueue if (cluster := _backend.current.cluster) else _store
+    store(connection, kind, name, None if payload is None else encode(check_payload(payload)).decode(), delay, again)
 
 
 async def aenqueue(

@@ -4,6 +4,7 @@ import contextlib
 import re
 from collections.abc import Iterator
 
+from . import _backend
 from ._db import bridge, sql
 from ._errors import LeaseError, TooLate
 from ._wire import Json, check_name, check_payload, encode
@@ -33,7 +34,7 @@ class Outbox:
             raise ValueError(f"delay must be 0 to {DELAY_MAX_S} seconds, not {delay}")
         text = None if payload is None else encode(check_payload(payload)).decode()
         _check(connection, key)
-        store(connection, self.kind, key, text, float(delay))
+        (_backend.current.outboxes or _Tables()).store(connection, self.kind, key, text, float(delay))
 
     def withdraw(self, connection: sql.Connection, key: str, *, missing_ok: bool = False) -> bool:
         """Removes the waiting row. Raises TooLate if its work may have begun.
@@ -41,7 +42,7 @@ class Outbox:
         Without a row, the work may be done, so that raises too. With `missing_ok` it returns False instead.
         """
         _check(connection, key)
-        verdict = remove(connection, self.kind, key)
+        verdict = (_backend.current.outboxes or _Tables()).remove(connection, self.kind, key)
         if verdict == "too_late":
             raise TooLate(f"{self.kind}/{key} cannot be withdrawn: its work may have begun")
         if verdict == "none" and not missing_ok:
@@ -76,11 +77,11 @@ def _dialect_of(connection: sql.Connection) -> Iterator[str]:
         raise
 
 
-def store(connection: sql.Connection, kind: str, key: str, text: str | None, delay: float) -> None:
-    with _dialect_of(connection) as dialect:
-        sql.rows(connection, _ENQUEUE[dialect], [kind, key, text, delay])
+class _Tables:
+    def store(self, connection: sql.Connection, kind: str, key: str, text: str | None, delay: float) -> None:
+        with _dialect_of(connection) as dialect:
+            sql.rows(connection, _ENQUEUE[dialect], [kind, key, text, delay])
 
-
-def remove(connection: sql.Connection, kind: str, key: str) -> str:
-    with _dialect_of(connection) as dialect:
-        return str(sql.text_of(sql.select(connection, _WITHDRAW[dialect], kind, key)[0]))
+    def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
+        with _dialect_of(connection) as dialect:
+            return str(sql.text_of(sql.select(connection, _WITHDRAW[dialect], kind, key)[0]))

@@ -94,7 +94,7 @@ def send_royalties():
     )
 
 
-leasehold._job.calendar.now = lambda: datetime.fromtimestamp(query("SELECT seconds FROM clock")[0][0], UTC)
+leasehold._backend.current.now = lambda: datetime.fromtimestamp(query("SELECT seconds FROM clock")[0][0], UTC)
 client = leasehold.Client()
 random.seed(SEED)
 while True:

@@ -5,6 +5,7 @@ import functools
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from .. import _backend
 from .._db import sql
 from . import managed
 from .attempt import Attempt
@@ -15,7 +16,7 @@ _MARK = "SAVEPOINT leasehold"
 
 
 def is_in_test(driver: Any) -> bool:
-    return getattr(driver, "connection", driver) in managed.test_connections
+    return getattr(driver, "connection", driver) in _backend.current.enclosed
 
 
 def route_of(driver: Any) -> Route:
@@ -53,6 +54,7 @@ def transaction(attempt: Attempt, driver: Any) -> Iterator[None]:
                 one.before_query(route)
             if is_mysql:
                 sql.rows(driver, _MARK)
+            _backend.current.before_write(driver)
             yield
             if is_mysql and not _has_mark(driver):  # DDL commits, and a deadlock rolls back
                 managed.join(route, attempt).events.add(Event.ABORTED)

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, MutableMapping
 from contextvars import ContextVar
 from typing import Any
 
-from .. import _async
+from .. import _async, _backend
 from .._db import sql
 from .._db.statements import Kind, Statement, may_commit
 from .._errors import LeaseError
@@ -21,9 +21,6 @@ _joined: weakref.WeakKeyDictionary[Any, dict[Attempt, Transaction]] = weakref.We
 _joined_strongly: dict[Any, dict[Attempt, Transaction]] = {}  # sqlite3's connections allow no weak reference
 _queried: weakref.WeakKeyDictionary[Any, set[Attempt]] = weakref.WeakKeyDictionary()  # in a handle's transaction
 _moved: weakref.WeakSet[Any] = weakref.WeakSet()  # the handles whose last statement may have changed their schema
-
-test_connections: list[object] = []
-"""Those in a test's transaction, which never commits. Their outermost savepoints count as transactions."""
 
 
 def enter(attempt: Attempt) -> None:
@@ -118,6 +115,8 @@ def executing(route: Route, statement: Statement, is_autocommit: bool) -> Iterat
         else:
             enclosure = _in_transaction(route, statement)
         with enclosure:
+            if Kind.READ < statement.kind < Kind.COMMIT and not statement.runs_alone:
+                _backend.current.before_write(route.driver)
             yield
     except Exception as error:
         note_error(route.handle, error)

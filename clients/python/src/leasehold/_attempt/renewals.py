@@ -6,6 +6,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+from .. import _backend
 from .._link.kafka import log
 from .._link.link import Command, Link
 from .._wire import millis, split
@@ -25,6 +26,7 @@ class Renewals:
 
     def add(self, attempt: Attempt, lease: object) -> None:
         self.leases[attempt] = lease
+        _backend.current.note_grant(attempt, self)
         self._next = min(self._next, attempt.renew_at)
 
     def remove(self, attempt: Attempt) -> object:

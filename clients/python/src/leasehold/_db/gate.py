@@ -5,6 +5,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from .. import _backend
 from . import sql
 
 _REQUIRE = """SELECT array_agg(verdict = 'admit' ORDER BY ord) AS is_new, pg_current_xact_id()::text AS xid
@@ -31,6 +32,8 @@ def require(
     driver: sql.Connection, resources: list[str], fence: int, claim_id: str, effect: str | None
 ) -> tuple[list[bool], str]:
     """Whether each resource was admitted, and on PostgreSQL the id of the transaction."""
+    if stand_in := _backend.current.gate:
+        return stand_in.require(driver, resources, fence, claim_id, effect)
     if sql.dialect(driver) == sql.MYSQL:
         values = json.dumps(resources, ensure_ascii=False), fence, claim_id, effect
         sql.rows(driver, "SET @lease_gate_database = DATABASE()")
@@ -41,6 +44,8 @@ def require(
 
 
 def recorded(driver: sql.Connection, effect: str, claim_id: str, resources: list[str]) -> set[str]:
+    if stand_in := _backend.current.gate:
+        return stand_in.recorded(driver, effect, claim_id, resources)
     is_mysql = sql.dialect(driver) == sql.MYSQL
     text = _UTF8 if is_mysql else "%s"
     rows = sql.rows(driver, _RECORDED.format(text, ", ".join([text] * len(resources))), [effect, claim_id, *resources])

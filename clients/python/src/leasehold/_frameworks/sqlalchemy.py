@@ -11,6 +11,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any
 
+from .. import _backend
 from .._attempt import managed
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Route, chunk_scope
@@ -80,7 +81,7 @@ def _is_autocommit(connection: Any) -> bool:
 
 
 def _is_test_alone(connection: Any) -> bool:
-    return connection in managed.test_connections and not connection.in_nested_transaction()
+    return connection in _backend.current.enclosed and not connection.in_nested_transaction()
 
 
 def _is_driver_on(driver: Any) -> bool:
@@ -196,7 +197,7 @@ def _commit(original: Callable[..., Any], transaction: Any) -> None:
 
 
 def _stands_for_root(savepoint: Any) -> bool:
-    return savepoint.connection in managed.test_connections and savepoint.is_active and not savepoint._previous_nested
+    return savepoint.connection in _backend.current.enclosed and savepoint.is_active and not savepoint._previous_nested
 
 
 def _release(original: Callable[..., Any], savepoint: Any) -> None:

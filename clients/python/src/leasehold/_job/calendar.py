@@ -22,10 +22,6 @@ _READINGS = {
 }
 
 
-def now() -> datetime:
-    return datetime.now(timezone.utc)
-
-
 class Period:
     """A period of a job. With a calendar, it lasts from `start` until just before `end`, in the calendar's zone."""
 

@@ -3,11 +3,11 @@
 import json
 from typing import NoReturn
 
+from .. import _backend
 from .._errors import LeaseError
 from .._link.kafka import log
 from .._link.link import clock
 from .._wire import Json, fields, millis, parse_object, reason_of
-from . import calendar as calendars
 from . import late_changes
 from .calendar import Calendar, days_after, read_name
 from .call import Call, Host, Outcome
@@ -29,7 +29,7 @@ class CatchUp:
         self._row: Row | None = None
 
     def settle(self) -> Outcome:
-        self._calendar._count_due(calendars.now())  # which refuses a first period in the far future
+        self._calendar._count_due(_backend.current.now())  # which refuses a first period in the far future
         rows = self._record.read_or_create(self._transactions)
         self._row, self._states = (rows or {}).get(PERIOD), self._record.read_states(self._transactions)
         self._refuse_leftovers()
@@ -71,7 +71,7 @@ class CatchUp:
                 log.info("%s holds up %d later periods", self._job.run_of(period.name), len(owed) - 1)
 
     def _find_owed(self) -> list[int]:
-        due = range(self._calendar._count_due(calendars.now()))
+        due = range(self._calendar._count_due(_backend.current.now()))
         return [number for number in due if self._states.get(self._calendar._name(number)) not in _SETTLED]
 
     def _numbers(self, *states: PeriodState) -> list[int]:
@@ -141,14 +141,14 @@ class CatchUp:
         )
 
     def _is_news(self, name: str, data: Json) -> bool:
-        age_s = abs(calendars.now().timestamp() - self._stored.get("reported_at", 0))
+        age_s = abs(_backend.current.now().timestamp() - self._stored.get("reported_at", 0))
         return self._stored.get("reported") != _digest(name, data) or age_s >= REMINDER_S
 
     def _report(self, name: str, data: Json) -> Json:
         """Each report carries the calendar, from which the coordinator knows what is late when no host calls."""
         answer = self._host.report(name, data := data | self._describe())
         if self._is_news(name, data):
-            self._store(reported=_digest(name, data), reported_at=int(calendars.now().timestamp()))
+            self._store(reported=_digest(name, data), reported_at=int(_backend.current.now().timestamp()))
         return answer
 
     def _try_report(self, name: str, data: Json) -> None:
@@ -165,7 +165,7 @@ class CatchUp:
 
     def _look_back(self) -> None:
         """A failure only warns, because the call has done what it owes."""
-        now_s, began = calendars.now().timestamp(), clock()
+        now_s, began = _backend.current.now().timestamp(), clock()
         if not (callable(self._job.watch) or self._job.after) or now_s < self._stored.get("compare_at", 0):
             return
         periods = list(map(self._calendar._period, self._numbers(PeriodState.FINISHED)[-self._calendar._recent :]))

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Final
 
-from .. import _frameworks
+from .. import _backend, _frameworks
 from .._attempt import managed
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, ChunkScope, Hold, Moment, Route, chunk_scope
@@ -231,11 +231,14 @@ class _Loop:
     def commit(self, work: Work, row: Row, progress: Progress) -> Row:
         try:
             with transaction(self._transactions, self._attempt) as (opened, scope):
-                return self._work(work, row, progress, opened, scope)
+                advanced = self._work(work, row, progress, opened, scope)
+                _backend.current.before_commit(self._part, opened.connection)
         except BaseException:
             if self._is_torn or self._is_spoiled:
                 self._record_damage(row)
             raise
+        _backend.current.after_commit(self._part)
+        return advanced
 
     def _work(self, work: Work, row: Row, progress: Progress, opened: Open, scope: ChunkScope) -> Row:
         before, is_seen = row.position or self._part.start, self._transactions.sees_writes

@@ -10,13 +10,13 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from .. import _backend
 from .._db import sql
 from .._errors import LeaseError, LeaseLost, NotCommitted
 from .._wire import Json, parse_object
 from .notes import Note
-from .transactions import Transactions
+from .transactions import Transactions, is_in_test
 
-TABLE = "leasehold_job"
 PERIOD = ""  # the part whose row stands for the whole period
 _COLUMNS = (
     "run varchar(300), part varchar(160), fence bigint NOT NULL, commits bigint NOT NULL, state varchar(10) NOT NULL, "
@@ -84,28 +84,27 @@ class Row(NamedTuple):
         return stored if self.fences and str(stored.get("since")) == self.fences.partition(",")[0] else {}
 
 
-def key_of(run: str) -> str:
-    return run
-
-
-def definition(driver: Any, _source: object) -> str:
+def definition(driver: Any, source: object) -> str:
+    table = _backend.current.job_table
     if sql.dialect(driver) != sql.MYSQL:
-        return f"CREATE TABLE IF NOT EXISTS {TABLE} ({_COLUMNS.format('')})"
-    return f"CREATE TABLE IF NOT EXISTS {TABLE} ({_COLUMNS.format('medium')}) ENGINE = InnoDB COLLATE = utf8mb4_bin"
+        return f"CREATE TABLE IF NOT EXISTS {table} ({_COLUMNS.format('')})"
+    kind = "TEMPORARY TABLE" if is_in_test(source, driver) else "TABLE"  # any other would commit
+    return f"CREATE {kind} IF NOT EXISTS {table} ({_COLUMNS.format('medium')}) ENGINE = InnoDB COLLATE = utf8mb4_bin"
 
 
 class Record:
     """That of one run. A method that takes a driver is part of its open transaction."""
 
     def __init__(self, run: str, fence: int = 0) -> None:
-        self._run, self._key, self._fence = run, key_of(run), fence
+        self._run, self._fence = run, fence
+        self._table, self._key = _backend.current.job_table, _backend.current.job_prefix + run
 
     def read(self, transactions: Transactions) -> dict[str, Row]:
         with transactions.begin() as (_, driver, _):
             return self.read_in(driver)
 
     def read_in(self, driver: Any) -> dict[str, Row]:
-        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {TABLE} WHERE run = %s"
+        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {self._table} WHERE run = %s"
         return {
             part: Row(commits, (PartState if part else PeriodState)(state), *rest)
             for part, commits, state, *rest in _select(driver, query, self._key)
@@ -114,7 +113,9 @@ class Record:
     def read_states(self, transactions: Transactions) -> dict[str, PeriodState]:
         """For a job's own record: the state of each of its periods."""
         with transactions.begin() as (_, driver, _):
-            found = _select(driver, f"SELECT run, state FROM {TABLE} WHERE part = '' AND {_OF_JOB}", self._pattern)
+            found = _select(
+                driver, f"SELECT run, state FROM {self._table} WHERE part = '' AND {_OF_JOB}", self._pattern
+            )
         prefix = f"{self._key}/"  # SQLite's LIKE ignores case
         return {run.removeprefix(prefix): PeriodState(state) for run, state in found if run.startswith(prefix)}
 
@@ -137,8 +138,8 @@ class Record:
             return self.read(transactions) or None
         except Exception as error:
             raise LeaseError(
-                f"{self._run} cannot use the table {TABLE}: {cause or sql.message_of(error)}. Run 'leasectl guard "
-                "grant' for this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: "
+                f"{self._run} cannot use the table {self._table}: {cause or sql.message_of(error)}. Run 'leasectl "
+                "guard grant' for this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: "
                 f"{statement}"
             ) from error
 
@@ -151,15 +152,15 @@ class Record:
             if not (tables := _TABLES.get(sql.dialect(driver))):
                 return []
             query = (
-                f"SELECT run FROM {TABLE}, ({_AGES.format(tables)}) a WHERE {_OF_JOB if of_periods else 'run = %s'} "
-                "AND part = '' AND own_table = a.own AND newest_table < a.oldest"
+                f"SELECT run FROM {self._table}, ({_AGES.format(tables)}) a WHERE part = '' AND own_table = a.own "
+                f"AND newest_table < a.oldest AND {_OF_JOB if of_periods else 'run = %s'}"
             )
             found = _select(driver, query, self._pattern if of_periods else self._key)
         return [run.removeprefix(f"{self._key}/") for (run,) in found]
 
     def take_over(self, transactions: Transactions) -> dict[str, Row]:
         """Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one."""
-        claim = f"UPDATE {TABLE} SET fence = %s WHERE run = %s AND part = %s AND fence < %s"
+        claim = f"UPDATE {self._table} SET fence = %s WHERE run = %s AND part = %s AND fence < %s"
         is_new = PERIOD not in self.read(transactions)
         with transactions.begin() as (_, driver, _):
             if is_new:
@@ -184,7 +185,7 @@ class Record:
     def replace(self, transactions: Transactions, last: Row | None, state: PeriodState, text: str | None) -> None:
         """Writes the period's row without a lease, unless another has changed it since it was `last`."""
         update = (
-            f"UPDATE {TABLE} SET commits = commits + 1, state = %s, last_position = %s "
+            f"UPDATE {self._table} SET commits = commits + 1, state = %s, last_position = %s "
             "WHERE run = %s AND part = '' AND commits = %s AND fence = %s"
         )
         try:
@@ -219,7 +220,7 @@ class Record:
 
     def annotate(self, driver: Any, part: str, note: str) -> None:
         """Does nothing if there is a successor."""
-        update = f"UPDATE {TABLE} SET basis = %s WHERE run = %s AND part = %s AND fence = %s"
+        update = f"UPDATE {self._table} SET basis = %s WHERE run = %s AND part = %s AND fence = %s"
         _change(driver, update, note, self._key, part, self._fence)
 
     def reset(self, driver: Any, basis: str, plan: Json, parts: Iterable[str]) -> None:
@@ -231,7 +232,7 @@ class Record:
     def mark_finished(self, transactions: Transactions) -> None:
         """Under any fence, because the coordinator has finished the run."""
         with transactions.begin() as (_, driver, _):
-            mark = f"UPDATE {TABLE} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
+            mark = f"UPDATE {self._table} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
             _change(driver, mark, self._key)
 
     @property
@@ -241,27 +242,29 @@ class Record:
     def _note_tables(self, driver: Any) -> None:
         if tables := _TABLES.get(sql.dialect(driver)):
             ((own, _, newest),) = sql.rows(driver, _AGES.format(tables))
-            note = f"UPDATE {TABLE} SET own_table = %s, newest_table = %s WHERE run = %s AND part = ''"
+            note = f"UPDATE {self._table} SET own_table = %s, newest_table = %s WHERE run = %s AND part = ''"
             _change(driver, note, own, newest, self._key)
 
     def _mark_of(self, part: str, last: Row) -> str:
         return f"{part} @{self._fence}.{last.commits}"
 
     def _insert(self, driver: Any, part: str, commits: int = 0, state: PartState = PartState.WORKING) -> None:
-        insert = f"INSERT INTO {TABLE} (run, part, fence, commits, state) VALUES (%s, %s, %s, %s, %s)"
+        insert = f"INSERT INTO {self._table} (run, part, fence, commits, state) VALUES (%s, %s, %s, %s, %s)"
         _change(driver, insert, self._key, part, self._fence, commits, state.value)
 
     def _delete(self, driver: Any, part: str) -> int:
-        return _change(driver, f"DELETE FROM {TABLE} WHERE run = %s AND part = %s", self._key, part)
+        return _change(driver, f"DELETE FROM {self._table} WHERE run = %s AND part = %s", self._key, part)
 
     def _update(self, driver: Any, part: str, values: dict[str, Any], condition: str) -> None:
         changes = "".join(f", {column} = %s" for column in values)
-        update = f"UPDATE {TABLE} SET commits = commits + 1{changes} WHERE run = %s AND part = %s AND fence = %s"
+        update = f"UPDATE {self._table} SET commits = commits + 1{changes} WHERE run = %s AND part = %s AND fence = %s"
         self._require(_change(driver, update + condition, *values.values(), self._key, part, self._fence))
 
     def _require(self, count: int) -> None:
         if count != 1:
-            raise LeaseLost(f"{self._run} (fence {self._fence}) cannot commit: another has changed its row in {TABLE}")
+            raise LeaseLost(
+                f"{self._run} (fence {self._fence}) cannot commit: another has changed its row in {self._table}"
+            )
 
 
 def _is_missing(error: Exception) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import NoReturn
 
-from .. import _frameworks
+from .. import _backend, _frameworks
 from .._attempt.checks import Check
 from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted
 from .._link.kafka import log
@@ -23,7 +23,7 @@ from .findings import Findings, hash_of
 from .job import Job
 from .notes import Note
 from .output import Output, label_of
-from .record import PERIOD, TABLE, PartState, PeriodState, Record, Row
+from .record import PERIOD, PartState, PeriodState, Record, Row
 from .result import result_of, totals_of
 from .stopping import Stop, Stopped
 from .transactions import Transactions
@@ -68,8 +68,8 @@ class Settlement(chunks.Progress):
     def disown(self, fact: str) -> NoReturn:
         """Only an operator can tell whether the output was lost with the record, so the run fails for good."""
         cause = (
-            f"it {fact}, but {TABLE} in this database does not show that. Was the database restored, or does another "
-            "one use the same job name? If the output is incomplete, use leasectl start-over"
+            f"it {fact}, but leasehold_job in this database does not show that. Was the database restored, or does "
+            "another one use the same job name? If the output is incomplete, use leasectl start-over"
         )
         try:
             self._record.take_over(self._transactions)
@@ -108,6 +108,7 @@ class Settlement(chunks.Progress):
 
     def _settle(self) -> None:
         """A period that must start over at its end does so once in the same attempt."""
+        _backend.current.note_period((self._run.kind, self._run.name), self._job.can_discard, self._transactions.source)
         rows = self._record.take_over(self._transactions)
         for is_last in (False, True):
             if has_work := self._begin(rows):
@@ -303,7 +304,7 @@ class Settlement(chunks.Progress):
             self._rows = {key: row for key, row in self._record.read(self._transactions).items() if key != PERIOD}
             if unfinished := [part._key for part in parts if not self._rows.get(part._key, Row()).has_ended]:
                 raise NotCommitted(f"{self._run}: dispatch returned before the part {unfinished[0]!r} had ended")
-        elif len(parts) > 1 and uses_threads():
+        elif len(parts) > 1 and not _backend.current.may_share_transaction:
             self._work_on_threads(parts, work)
         else:
             for part in parts:
@@ -348,8 +349,3 @@ class Settlement(chunks.Progress):
         rows = sorted(pair for pair in dict(self._rows).items() if pair[1].state is not PartState.COMMITTED_ITSELF)
         text = "; ".join(of(row) if len(rows) == 1 else f"{key}: {of(row)}" for key, row in rows)
         return reason_of(text or "0 chunks")[:PROGRESS_CHARACTERS]
-
-
-def uses_threads() -> bool:
-    """False in the test kit, because other threads would not see a test's transaction."""
-    return True

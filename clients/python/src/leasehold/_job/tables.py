@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from .. import _backend
 from .._db import sql
 from .._link.kafka import log
 
@@ -58,6 +59,8 @@ def bare(names: Iterable[str]) -> frozenset[str]:
 
 def find_touched(driver: Any, job: str) -> Touched | None:
     """In a transaction that has used a table. None if the server cannot tell, which is logged once for each job."""
+    if _backend.current.may_share_transaction:
+        return None
     statement = _locks_of(driver)
     try:
         found = sql.rows(driver, statement) if statement else []

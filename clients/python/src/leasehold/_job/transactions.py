@@ -6,7 +6,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from .. import _frameworks
+from .. import _backend, _frameworks
 from .._attempt import block, managed
 from .._attempt.attempt import Attempt, Terms
 from .._db import sql
@@ -31,13 +31,15 @@ def stand_in(grant: Json) -> Attempt:
 
 def is_in_test(source: Source, driver: Any) -> bool:
     """Whether the job's transactions are savepoints in one that a test will roll back."""
+    if not _backend.current.may_share_transaction:
+        return False
     if isinstance(source, str):
         return len(sys.modules["django.db"].connections[source].atomic_blocks) > 1
     return block.is_in_test(driver) or _connection_of_test(source) is not None
 
 
 def _connection_of_test(engine: Source) -> Any:
-    return next((one for one in managed.test_connections if getattr(one, "engine", None) is engine), None)
+    return next((one for one in _backend.current.enclosed if getattr(one, "engine", None) is engine), None)
 
 
 class Transactions:

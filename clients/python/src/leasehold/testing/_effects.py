@@ -6,8 +6,8 @@ Effect keys are rows of a table that is created on first use, so they commit and
 import secrets
 from typing import Any
 
+from .. import _backend
 from .._db import sql
-from . import _fences
 
 _CREATE = "CREATE {}TABLE IF NOT EXISTS leasehold_test_effect (kit text, resource text, effect text)"
 _TURN = "SELECT pg_current_xact_id()::text AS xid, pg_advisory_xact_lock(hashtext('leasehold_test_effect')) AS turn"
@@ -28,7 +28,7 @@ class Effects:
         if any(fence < self._highest.get(resource, 0) for resource in resources):
             raise Stale
         self._highest.update(dict.fromkeys(resources, fence))
-        _fences.admit(driver)
+        _backend.current.before_write(driver)
         xid = sql.select(driver, _TURN)[0] if sql.dialect(driver) == sql.POSTGRESQL else ""
         done = set() if effect is None else self.recorded(driver, effect, claim_id, resources)
         for resource in () if effect is None else set(resources) - done:

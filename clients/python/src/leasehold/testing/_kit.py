@@ -1,4 +1,4 @@
-"""The test kit. While it is entered, it replaces the few functions through which the package leaves the process."""
+"""The test kit. While it is entered, it is the package's backend."""
 
 import contextlib
 import functools
@@ -9,27 +9,24 @@ import traceback
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
-from unittest import mock
 
-from .. import _async, _client, _enqueue, _outbox
-from .._attempt import block, managed
-from .._attempt.attempt import Attempt, Terms
-from .._attempt.renewals import Renewals
+from .. import _async, _backend
+from .._attempt.attempt import Terms
 from .._batch import Batch
 from .._client import Client
-from .._db import gate, sql
+from .._db import sql
 from .._errors import LeaseError, refusal
 from .._handlers import Handler, adapt
 from .._item import Item
 from .._link.link import clock, credentials
-from .._run import Run, Runs
+from .._run import Run
 from .._wire import Json, check_name, check_payload, fields, millis
-from . import _fences
+from ._backend import LocalBackend
 from ._basis import LocalBasis
 from ._coordinator import Coordinator, Record, find_fault
 from ._effects import Effects
-from ._jobs import Jobs
 from ._outbox import Outboxes
 from ._rehearsal import Director, Rehearsal, Stage
 from ._transport import LocalLink, LocalResults, Transport
@@ -51,55 +48,30 @@ class Kit:
         self.client = Client(name="test")
         self._coordinator = Coordinator(attempts, self._publish)
         self._links: dict[LocalLink, Client] = {}
-        self._connections: dict[Client, Runs | None] = {}  # what each had before
-        self._attempts: dict[tuple[str, str], tuple[Attempt, Renewals | None]] = {}
         self._enqueued: dict[Item, tuple[str, str, Json]] = {}
         self._outboxes = Outboxes(self._coordinator, self._carry)
-        self._jobs, self._edits = Jobs(self.expire), Counter[tuple[str, str]]()
-        self._numbers = itertools.count(1)
-        self._patches = contextlib.ExitStack()
+        self._edits, self._numbers = Counter[tuple[str, str]](), itertools.count(1)
+        self._backend, self._outer = LocalBackend(self.expire), _backend.current
+        self._backend.cluster = SimpleNamespace(link=self._link, results=self._results, enqueue=self._enqueue)
+        self._backend.gate, self._backend.outboxes = Effects(), self._outboxes
+        self._backend.basis = functools.partial(LocalBasis, self._edits)
 
     def __enter__(self) -> "Self":
         callers = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(sys._getframe()))
         if not any(name.startswith(_RUNNERS) for name in callers):
             raise LeaseError("the test kit excludes no other process, so only pytest or unittest may enter it")
-        effects, connect, add = Effects(), Client._connect, Renewals.add
-
-        def reconnect(client: Client) -> Runs:
-            with self._coordinator.lock:
-                if client not in self._connections:
-                    self._connections[client], client._renewals = client._renewals, None
-            return connect(client)
-
-        def note(renewals: Renewals, attempt: Attempt, lease: object) -> None:
-            self._attempts[attempt.kind, attempt.name] = attempt, renewals
-            add(renewals, attempt, lease)
-
-        def results(_: Client, positions: Any = None, *, from_end: bool = False) -> LocalResults:
-            return LocalResults(self._coordinator.results, positions or {}, from_end)
-
-        replacements: dict[Any, dict[str, Any]] = {
-            Client: {"_connect": reconnect, "_new_link": lambda client: self._link(client), "results": results},
-            Renewals: {"add": note},
-            _client: {"RunBasis": functools.partial(LocalBasis, self._edits)},
-            gate: {"require": effects.require, "recorded": effects.recorded},
-            _enqueue: {"_store": self._enqueue},
-            _outbox: {"store": self._outboxes.store, "remove": self._outboxes.remove},
-            managed: {"test_connections": [], "executing": _fences.executing},
-            block: {"transaction": _fences.transaction},
-        }
-        for owner, attributes in (replacements | self._jobs.replacements()).items():
-            self._patches.enter_context(mock.patch.multiple(owner, **attributes))
+        self._outer, _backend.current = _backend.current, self._backend
         return self
 
     def __exit__(self, *_: object) -> None:
-        with self._patches:
+        try:
             for link, client in self._links.items():
                 for worker in [one for one in client._workers if one._link is link]:
                     worker.close(0)
                 link.close()
-            for client, connection in self._connections.items():
-                client._renewals = connection
+                client._connections.pop(self._backend, None)
+        finally:
+            _backend.current = self._outer
 
     def lease(self, kind: str, name: str) -> Record | None:
         """What became of a run or an item. None if nothing has started or requested it."""
@@ -139,7 +111,7 @@ class Kit:
         """Sets the clock by which calendars find the periods that are due. Leases keep the real one."""
         if time.tzinfo is None:
             raise ValueError("the time needs a zone, as in datetime(2026, 7, 1, tzinfo=timezone.utc)")
-        self._jobs.time = time
+        self._backend.time = time
 
     def report(self, kind: str, name: str) -> str | None:
         """What a job has last said about a period that waits, is blocked or has changed since it finished."""
@@ -151,14 +123,14 @@ class Kit:
             raise ValueError(f"{kind}/{name} is not a run that has started")
         record._is_changed = True
         self._edits[kind, name] += 1
-        if isinstance(basis := self._attempts[kind, name][0].basis, LocalBasis):
+        if isinstance(basis := self._backend.attempts[kind, name][0].basis, LocalBasis):
             basis.is_changed = True
 
     def crash_after(self, kind: str, name: str, chunks: int) -> None:
         """Makes a job's run, named job/period, lose its lease and raise once it has committed that many chunks."""
         if chunks < 1:
             raise ValueError(f"chunks must be 1 or more, not {chunks}")
-        self._jobs.crashes[kind, name] = chunks
+        self._backend.crashes[kind, name] = chunks
 
     def rehearse(
         self,
@@ -174,7 +146,12 @@ class Kit:
         timer would. `ignore` has tables, or columns as table.column. `compare` returns a further value to compare.
         """
         stage = Stage(self._forget, self._force_start_over, self.expire, self.state)
-        return Director(stage, reset, job, [ignore] if isinstance(ignore, str) else ignore, compare).rehearse()
+        director = Director(stage, reset, job, [ignore] if isinstance(ignore, str) else ignore, compare)
+        self._backend.rehearsal = director
+        try:
+            return director.rehearse()
+        finally:
+            self._backend.rehearsal = _backend.Backend()
 
     def covers(self, kind: str, resource_type: str) -> None:
         """As `leasectl kind set KIND --covers TYPE`. The kind cleanup covers file from the start."""
@@ -189,7 +166,7 @@ class Kit:
 
         It is a SQLAlchemy Connection or a driver's. Django's TestCase needs no such call.
         """
-        managed.test_connections.append(getattr(connection, "sync_connection", connection))
+        self._backend.enclosed.append(getattr(connection, "sync_connection", connection))
 
     def work(self, kind: str, handler: Any, *, batches: bool = False) -> Counter[str]:
         """Gives each waiting item one attempt, on this thread and whatever its delay. Returns the outcomes."""
@@ -218,7 +195,7 @@ class Kit:
 
     def _forget(self) -> None:
         """Forgets all runs, and the records of jobs."""
-        self._jobs.forget()
+        self._backend.forget_jobs()
         with self._coordinator.lock:
             self._coordinator.records = {key: one for key, one in self._coordinator.records.items() if one.is_item}
 
@@ -245,7 +222,7 @@ class Kit:
             listed = [{"lease": record.name, "payload": check_payload(record.payload)} for record in records]
             grant |= {"lease": f"bundle-{grant['fence']}", "count": len(listed), "payload": {"items": listed}}
         item = Item(grant, clock(), _DAY)
-        self._attempts.update({(record.kind, record.name): (item._attempt, None) for record in records})
+        self._backend.attempts.update({(record.kind, record.name): (item._attempt, None) for record in records})
         return item, grants
 
     def _work(self, kind: str, handle: Handler, batches: bool) -> Counter[str]:
@@ -266,7 +243,7 @@ class Kit:
         return outcomes
 
     def _lose(self, kind: str, name: str) -> None:
-        attempt, renewals = self._attempts.get((kind, name), (None, None))
+        attempt, renewals = self._backend.attempts.get((kind, name), (None, None))
         if attempt and renewals:
             with renewals.link.lock:
                 renewals.lose(attempt)
@@ -278,6 +255,9 @@ class Kit:
         link = LocalLink(Transport(self._coordinator, self._tick), client._name, client._timeout)
         self._links[link] = client
         return link
+
+    def _results(self, positions: Any, from_end: bool) -> LocalResults:
+        return LocalResults(self._coordinator.results, positions, from_end)
 
     def _publish(self, is_grant: bool, record: Json) -> None:
         for link in list(self._links):

@@ -6,13 +6,11 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, NamedTuple
-from unittest import mock
 
+from .._backend import Backend
 from .._db.database import Source
 from .._errors import LeaseLost
-from .._job import chunks
 from .._job.chunks import Part
-from .._job.settlement import Settlement
 from ._snapshot import Key, Snapshot, Table, read_keys, read_tables
 
 CHUNKS_LEAST = 3  # of the longest step, counting the one that ends it
@@ -68,8 +66,8 @@ class _Failure(Exception):
     """What a rehearsal raises inside a chunk."""
 
 
-class Director:
-    """That of one rehearsal."""
+class Director(Backend):
+    """That of one rehearsal. The kit passes on to it what a backend is told of jobs."""
 
     def __init__(
         self,
@@ -88,60 +86,40 @@ class Director:
         self._place: _Place | None = None
 
     def rehearse(self) -> Rehearsal:
-        with (
-            mock.patch.multiple(chunks._Loop, **self._wrap_chunks()),
-            mock.patch.object(Settlement, "_settle", self._wrap_attempts()),
-        ):
-            expected = self._run_undisturbed()
-            runs, places = [run for run in self._can_discard if self._is_finished(run)], list(self._choose_places())
-            self._prepare()
-            keys = read_keys(self._source)
-            self._ignore_generated(self._read(), expected, keys)
-            self._learn(expected, keys)
-            for place in places:
-                found = self._run_disturbed(place, runs)
-                if self._differences(expected, found):
-                    self._learn(expected, keys)  # a time in seconds may have been the same twice
-                if differences := self._differences(expected, found):
-                    causes = "\n".join(self._explain(place, name, *rows) for name, rows in differences.items())
-                    raise AssertionError(f"the job's result is wrong {place}\n{causes}")
+        expected = self._run_undisturbed()
+        runs, places = [run for run in self._can_discard if self._is_finished(run)], list(self._choose_places())
+        self._prepare()
+        keys = read_keys(self._source)
+        self._ignore_generated(self._read(), expected, keys)
+        self._learn(expected, keys)
+        for place in places:
+            found = self._run_disturbed(place, runs)
+            if self._differences(expected, found):
+                self._learn(expected, keys)  # a time in seconds may have been the same twice
+            if differences := self._differences(expected, found):
+                causes = "\n".join(self._explain(place, name, *rows) for name, rows in differences.items())
+                raise AssertionError(f"the job's result is wrong {place}\n{causes}")
         ignored = sorted(f"{name}.{column}" for name, columns in self._ignored.items() for column in columns)
         return Rehearsal(len(places), list(expected), ignored)
 
     # ---- running ----
 
-    def _wrap_attempts(self) -> Callable[[Settlement], None]:
-        settle = Settlement._settle
+    def note_period(self, run: Run, can_discard: bool, database: Source) -> None:
+        self._can_discard[run], self._source = can_discard, self._source or database
 
-        def noting(attempt: Settlement) -> None:
-            self._can_discard[attempt._run.kind, attempt._run.name] = attempt._job.can_discard
-            self._source = self._source or attempt._transactions.source
-            settle(attempt)
+    def before_commit(self, part: Part, connection: Any) -> None:
+        self._chunks[(part.kind, part.name), part.step] += 1
+        if (place := self._find_place(part)) and place.is_inside:
+            self._place = None
+            raise _Failure("the rehearsal has made this chunk fail")
+        if place and hasattr(connection, "run_on_commit"):
+            connection.run_on_commit = []  # a crash comes before Django's hooks
 
-        return noting
-
-    def _wrap_chunks(self) -> dict[str, Any]:
-        work, commit = chunks._Loop._work, chunks._Loop.commit
-
-        def working(loop: chunks._Loop, *more: Any) -> Any:
-            row = work(loop, *more)
-            self._chunks[(loop._part.kind, loop._part.name), loop._part.step] += 1
-            if (place := self._find_place(loop._part)) and place.is_inside:
-                self._place = None
-                raise _Failure("the rehearsal has made this chunk fail")
-            if place and hasattr(connection := more[3].connection, "run_on_commit"):
-                connection.run_on_commit = []  # a crash comes before Django's hooks
-            return row
-
-        def committing(loop: chunks._Loop, *more: Any) -> Any:
-            row = commit(loop, *more)
-            if place := self._find_place(loop._part):
-                self._place = None
-                self._stage.expire(*place.run)
-                raise LeaseLost("the rehearsal has made the job crash")
-            return row
-
-        return {"_work": working, "commit": committing}
+    def after_commit(self, part: Part) -> None:
+        if place := self._find_place(part):
+            self._place = None
+            self._stage.expire(*place.run)
+            raise LeaseLost("the rehearsal has made the job crash")
 
     def _find_place(self, part: Part) -> _Place | None:
         step = (part.kind, part.name), part.step

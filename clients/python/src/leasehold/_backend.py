@@ -1,0 +1,70 @@
+"""The package's one seam. The test kit puts a subclass in `current`, and replaces nothing else.
+
+Every module may use it, so it imports none of them.
+"""
+
+from collections.abc import Callable, Sequence
+from datetime import datetime, timezone
+from typing import Any, Protocol
+
+
+class Cluster(Protocol):
+    def link(self, client: Any) -> Any: ...
+
+    def results(self, positions: Any, from_end: bool) -> Any: ...
+
+    def enqueue(
+        self, connection: Any, kind: str, name: str, text: str | None, delay: float | None, again: bool
+    ) -> None: ...
+
+
+class Gate(Protocol):
+    def require(
+        self, driver: Any, resources: list[str], fence: int, claim_id: str, effect: str | None, /
+    ) -> tuple[list[bool], str]: ...
+
+    def recorded(self, driver: Any, effect: str, claim_id: str, resources: list[str], /) -> set[str]: ...
+
+
+class Outboxes(Protocol):
+    def store(self, connection: Any, kind: str, key: str, text: str | None, delay: float) -> None: ...
+
+    def remove(self, connection: Any, kind: str, key: str) -> str: ...
+
+
+class Backend:
+    """That of production."""
+
+    # What stands in for Kafka and the coordinator, and for what leasectl installs in a database. None: the real one.
+    cluster: Cluster | None = None
+    gate: Gate | None = None
+    outboxes: Outboxes | None = None
+    basis: Callable[..., Any] | None = None
+
+    enclosed: Sequence[object] = ()
+    """Connections whose open transaction will be rolled back, so that their savepoints count as transactions."""
+    may_share_transaction = False
+    """Whether all work may be in one such transaction. Other threads would not see it, and it keeps its locks."""
+    job_table, job_prefix = "leasehold_job", ""
+
+    def now(self) -> datetime:
+        """For calendars."""
+        return datetime.now(timezone.utc)
+
+    def note_grant(self, attempt: Any, renewals: Any) -> None:
+        """An attempt is being renewed."""
+
+    def before_write(self, driver: Any) -> None:
+        """Leased work may write on that connection."""
+
+    def note_period(self, run: tuple[str, str], can_discard: bool, database: Any) -> None:
+        """A job has been granted a period."""
+
+    def before_commit(self, part: Any, connection: Any) -> None:
+        """A chunk has done its work."""
+
+    def after_commit(self, part: Any) -> None:
+        """A chunk has committed."""
+
+
+current = Backend()
