@@ -161,6 +161,25 @@ def test_questions__stop_when_their_time_is_spent(job, monkeypatch):
     assert (job(), len(job.positions), len(asked)) == (Outcome.FINISHED, 21, 2)
 
 
+def test_login_that_may_not_read_the_locks__settles_all_the_same(job):
+    if job.shop.dialect != "postgresql" or not job.shop.url:
+        pytest.skip("the next test has MySQL's")
+    login = f"settler_{secrets.token_hex(4)}"
+
+    def connect():
+        connection = job.shop.connect()
+        connection.cursor().execute(f"SET ROLE {login}")
+        return connection
+
+    job.shop.query(f"CREATE ROLE {login}; GRANT ALL ON contract, settled TO {login}")
+    try:
+        job.shop.query("REVOKE SELECT ON pg_locks FROM PUBLIC")
+        job.place.ctl("guard", "grant", login, "--app-database", job.shop.url)
+        assert (job(database=connect), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
+    finally:
+        job.shop.query(f"GRANT SELECT ON pg_locks TO PUBLIC; DROP OWNED BY {login}; DROP ROLE {login}")
+
+
 def test_server_that_cannot_tell__is_named_once_with_the_remedy(job, caplog):
     if job.shop.dialect != "mysql":
         pytest.skip("PostgreSQL tells every login")

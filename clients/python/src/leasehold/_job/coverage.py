@@ -27,7 +27,7 @@ def find_unprotected(
         if job.after:
             earlier = Record(job.run_of(period, job.after)).read_in(driver).get(PERIOD, Row())
             left -= tables.bare(map(table_of, earlier.plan.get("output", ())))
-        if left and job.guard_database is transactions.source:
+        if left and job.guard_database == transactions.source:
             left -= tables.find_guarded(driver, basis.guarded_types())
         if left:
             left -= tables.find_seemingly_read(driver, touched.writes)

@@ -273,8 +273,11 @@ class Settlement(chunks.Progress):
 
     def _report_tables(self) -> None:
         rows, basis = self._rows.values(), self._attempt.basis
-        if read := coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions):
-            self._warn(". Also, ".join([*self._undiscarded, read]))
+        try:
+            if read := coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions):
+                self._warn(". Also, ".join([*self._undiscarded, read]))
+        except Exception as error:  # a report must not keep a period from finishing
+            log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
 
     def _count_again(self) -> None:
         """Chunks count only now and then. With an exact count, the next attempt misses even a single row."""

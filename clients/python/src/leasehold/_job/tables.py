@@ -15,6 +15,8 @@ LOCKS_POSTGRESQL = """
      WHERE l.pid = pg_backend_pid() AND l.mode IN ('AccessShareLock', 'RowExclusiveLock')
        AND r.relkind IN ('r', 'p', 'm', 'f') AND r.relpersistence <> 't'
        AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'lease', 'lease_guard', 'lease_gate')"""
+MAY_READ_LOCKS_POSTGRESQL = """
+    SELECT has_table_privilege('pg_locks', 'SELECT') AND has_function_privilege('pg_lock_status()', 'EXECUTE')"""
 LOCKS_MYSQL = """
     SELECT object_name, lock_type = 'SHARED_WRITE', object_schema FROM performance_schema.metadata_locks
      WHERE owner_thread_id = PS_CURRENT_THREAD_ID() AND object_type = 'TABLE'"""
@@ -65,7 +67,7 @@ def find_touched(driver: Any, job: str) -> Touched | None:
     try:
         found = sql.rows(driver, statement) if statement else []
     except Exception as error:
-        if sql.number_of(error) not in (1044, 1109, 1142, 1146, 1227, 1305, 1683):  # denied, missing or disabled
+        if sql.number_of(error) is None or sql.has_rolled_back(error):  # others leave the transaction as it was
             raise
         found = []
     if not found:
@@ -96,7 +98,7 @@ def find_seemingly_read(driver: Any, writes: frozenset[str]) -> frozenset[str]:
 def _locks_of(driver: Any) -> str | None:
     if sql.dialect(driver) == sql.MYSQL:
         return LOCKS_MARIADB if "MariaDB" in sql.text_of(sql.select(driver, "SELECT VERSION()")[0]) else LOCKS_MYSQL
-    return LOCKS_POSTGRESQL if sql.dialect(driver) else None
+    return LOCKS_POSTGRESQL if sql.dialect(driver) and sql.select(driver, MAY_READ_LOCKS_POSTGRESQL)[0] else None
 
 
 def _is_servers(schema: list[Any]) -> bool:

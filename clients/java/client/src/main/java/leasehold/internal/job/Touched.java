@@ -25,6 +25,8 @@ record Touched(Set<String> reads, Set<String> writes) {
              WHERE l.pid = pg_backend_pid() AND l.mode IN ('AccessShareLock', 'RowExclusiveLock')
                AND r.relkind IN ('r', 'p', 'm', 'f') AND r.relpersistence <> 't'
                AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'lease', 'lease_guard', 'lease_gate')""";
+    private static final String MAY_READ_LOCKS = "SELECT 1 WHERE has_table_privilege('pg_locks', 'SELECT') "
+            + "AND has_function_privilege('pg_lock_status()', 'EXECUTE')";
     private static final String MYSQL = """
             SELECT object_name, lock_type = 'SHARED_WRITE', object_schema FROM performance_schema.metadata_locks
              WHERE owner_thread_id = PS_CURRENT_THREAD_ID() AND object_type = 'TABLE'""";
@@ -36,8 +38,8 @@ record Touched(Set<String> reads, Set<String> writes) {
             Set.of("mysql", "performance_schema", "information_schema", "sys", "lease_guard", "lease_gate");
     private static final Pattern FRAMEWORKS_OWN =
             Pattern.compile("(leasehold|django)_.*|batch_(job|step)_.*|.*_seq|hibernate_sequences?");
-    /** MySQL's errors for what is denied, missing or disabled. */
-    private static final Set<Integer> UNAVAILABLE = Set.of(1044, 1109, 1142, 1146, 1227, 1305, 1370, 1683);
+    /** MySQL's other errors leave the transaction as it was. */
+    private static final Set<Integer> ROLLED_BACK = Set.of(1020, 1213);
     private static final Map<String, String> REMEDIES = Map.of(
             MYSQL, "keep performance_schema on, and grant its login SELECT on performance_schema.metadata_locks",
             MARIADB, "start the server with performance_schema=ON and performance_schema_instrument=wait/lock/metadata/"
@@ -48,7 +50,7 @@ record Touched(Set<String> reads, Set<String> writes) {
     /** Those of the open transaction. Null if the server cannot tell, which is logged once for each job. */
     static Touched find(Connection connection, String job) throws SQLException {
         String query = switch (Dialect.of(connection)) {
-            case POSTGRESQL -> POSTGRESQL;
+            case POSTGRESQL -> Dialect.query(connection, MAY_READ_LOCKS).isEmpty() ? null : POSTGRESQL;
             case MYSQL -> Dialect.value(connection, "SELECT VERSION()").contains("MariaDB") ? MARIADB : MYSQL;
             case OTHER -> null;
         };
@@ -81,7 +83,7 @@ record Touched(Set<String> reads, Set<String> writes) {
             List<List<String>> locks = Dialect.query(connection, query);
             return locks.isEmpty() && !query.equals(POSTGRESQL) ? null : locks;
         } catch (SQLException error) {
-            if (!UNAVAILABLE.contains(error.getErrorCode())) {
+            if (error.getErrorCode() <= 0 || ROLLED_BACK.contains(error.getErrorCode())) {
                 throw error;
             }
             return null;
