@@ -92,7 +92,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          CASE r.code
            WHEN 'changed' THEN concat('it has finished, but ', coalesce(r.cause, 'what it read has changed'), '. Settle the difference in a later',
                                       ' period, and ''leasectl dismiss'' it; or, to redo it, add --discard and --app-database URL to this command')
-           WHEN 'foreign' THEN concat(coalesce(r.cause, 'its output has rows that the job did not write'), '. If they have paid the period,',
+           WHEN 'foreign' THEN concat(coalesce(r.cause, 'its output has rows that the job did not write'), '. If they have paid the period in full,',
                                       ' add --paid-elsewhere to this command. Otherwise delete them, and call the job again')
            WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
            WHEN 'unprotected' THEN coalesce(r.cause, 'its chunks use a table that is not protected: see its log')

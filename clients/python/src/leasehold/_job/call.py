@@ -81,8 +81,8 @@ class Call:
         except Foreign as foreign:
             self._report("foreign", str(foreign))
             raise LeaseError(
-                f"{self._label} did not begin: {foreign}. If they have paid the period, use leasectl close "
-                "--paid-elsewhere. Otherwise delete them"
+                f"{self._label} did not begin: {foreign}. If they have paid the period in full, use leasectl "
+                "close --paid-elsewhere. Otherwise delete them"
             ) from None
         except Stopped:
             log.warning("%s has stopped, because its process or client is ending", self._label)
