@@ -238,6 +238,7 @@ static void on_lag(void *context, size_t topic, int64_t records, int64_t age_ms)
     struct coordinator *coordinator = context;
     counts_set_of(coordinator->counts, COUNT_LAG_RECORDS, coordinator->topics[topic].name, records);
     counts_set_of(coordinator->counts, COUNT_LAG_AGE, coordinator->topics[topic].name, age_ms);
+    atomic_store(&coordinator->lag_ms[topic], age_ms);
 }
 
 static void on_intake_failed(void *context, const struct error *error) {

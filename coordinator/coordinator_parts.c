@@ -158,10 +158,19 @@ static void start_survey(struct coordinator *coordinator) {
     const struct survey_options options = {
         .database = coordinator->options->database,
         .application_name = "lease-coordinator survey",
+        .instance = coordinator->options->instance,
         .interval_ms = (int)coordinator->options->survey_interval_ms,
         .log = &coordinator->log,
     };
     coordinator->survey = survey_new(&options);
+}
+
+static const char *get_lag(void *context, size_t topic, int64_t *ret_age_ms) {
+    struct coordinator *coordinator = context;
+    if (topic >= atomic_load(&coordinator->topic_count))
+        return NULL;
+    *ret_age_ms = atomic_load(&coordinator->lag_ms[topic]);
+    return coordinator->topics[topic].name;
 }
 
 static void start_heartbeat(struct coordinator *coordinator) {
@@ -171,6 +180,8 @@ static void start_heartbeat(struct coordinator *coordinator) {
         .topic_prefix = coordinator->options->topic_prefix,
         .kinds = &coordinator->kinds,
         .searched = coordinator_list_new_topics,
+        .get_lag = get_lag,
+        .instance = coordinator->options->instance,
         .context = coordinator,
         .status = coordinator->status,
         .counts = coordinator->counts,

@@ -54,6 +54,7 @@ struct coordinator {
     struct decoder decoder;
     struct intake_topic topics[INTAKE_TOPICS_MAX];
     _Atomic size_t topic_count;
+    _Atomic int64_t lag_ms[INTAKE_TOPICS_MAX];
 
     struct counts *counts;
     struct status *status;

@@ -109,6 +109,17 @@ CREATE TABLE lease.consumed (
   CONSTRAINT offset_only_grows PRIMARY KEY (topic, partition, next_offset)
 );
 
+-- What each coordinator reports of itself: failed readiness checks, delays and failed polls.
+CREATE TABLE lease.coordinator_fault (
+  instance text COLLATE "C" NOT NULL,
+  problem text COLLATE "C" NOT NULL,
+  subject text COLLATE "C" NOT NULL,
+  detail text NOT NULL,
+  since timestamp with time zone NOT NULL,
+  until timestamp with time zone NOT NULL,
+  CONSTRAINT coordinator_fault_pkey PRIMARY KEY (instance, problem, subject)
+);
+
 CREATE TABLE lease.dedup (
   slot smallint NOT NULL,
   key uuid NOT NULL,

@@ -2,15 +2,23 @@
 #include "coordinator/monitor/heartbeat.h"
 
 #include "common/db.h"
+#include "common/clock.h"
+#include "coordinator/monitor/faults.h"
 
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     INTERVAL_MS = 2000, /* lease.unattended_since allows three times this */
     DATABASE_MS = 3000, /* a stopping coordinator may have to wait for one call */
     UNREADY_BEATS = 2,  /* an ordinary leader election is over before the second beat */
+    KEPT_BEATS = 3,     /* of a fault: each try to read a halted partition ends the halt for a moment */
+    /* As the alerts LeaseholdRenewalsLate and LeaseholdBacklog have them. */
+    RENEWALS_LATE_MS = 10 * 1000,
+    COMMANDS_LATE_MS = 300 * 1000,
 };
 
 struct heartbeat {
@@ -92,13 +100,41 @@ static bool beat(struct heartbeat *heartbeat, struct error *error) {
     return is_ok;
 }
 
+static bool report_faults(struct heartbeat *heartbeat, int64_t keep_ms, struct error *error) {
+    const struct heartbeat_options *options = &heartbeat->options;
+    char detail[STATUS_REASON_SIZE];
+    for (enum status_condition condition = 0; condition < STATUS_CONDITIONS; condition++) {
+        const struct fault fault = {"not_ready", status_get_missed(options->status, condition, detail), detail,
+                                    keep_ms};
+        if (fault.subject != NULL && !fault_report(heartbeat->db, options->instance, &fault, error))
+            return false;
+    }
+    int64_t age_ms = 0;
+    const char *topic = NULL;
+    for (size_t i = 0; (topic = options->get_lag(options->context, i, &age_ms)) != NULL; i++) {
+        bool is_renewals = strcmp(topic + strlen(options->topic_prefix), "lease.renewals") == 0;
+        snprintf(detail, sizeof detail, "commands have waited for %lld s%s", (long long)(age_ms / 1000),
+                 is_renewals ? ", so leases can expire although their holders are alive" : "");
+        if (age_ms > (is_renewals ? RENEWALS_LATE_MS : COMMANDS_LATE_MS) &&
+            !fault_report(heartbeat->db, options->instance, &(struct fault){"late_commands", topic, detail, keep_ms},
+                          error))
+            return false;
+    }
+    return true;
+}
+
 static void *heartbeat_main(void *argument) {
     struct heartbeat *heartbeat = argument;
     struct pollfd stop = {.fd = heartbeat->options.stop_fd, .events = POLLIN};
     bool was_ok = true;
     do {
         struct error error = {0};
+        int64_t begun_us = clock_monotonic_us();
         bool is_ok = beat(heartbeat, &error);
+        /* Also without Kafka, when a beat takes longer. */
+        int64_t keep_ms = KEPT_BEATS * (INTERVAL_MS + (clock_monotonic_us() - begun_us) / 1000);
+        if (db_is_usable(heartbeat->db))
+            is_ok = report_faults(heartbeat, keep_ms, &error) && is_ok;
         if (was_ok && !is_ok)
             log_error(heartbeat->options.log, LOG_WARNING, "heartbeat failed", &error, NULL);
         was_ok = is_ok;

@@ -1,4 +1,5 @@
-/* A thread that checks partition leadership and reports it to /readyz, /metrics and the database.
+/* A thread that checks partition leadership and reports it to /readyz, /metrics and the database. It also tells the
+ * database which readiness checks fail, and which topics are late.
  *
  * The database treats a partition without a leader, and a gap between reports, as an outage during which expired items
  * keep their attempts (sql/functions/R__outages.sql). The thread decides nothing, so it needs no admission. */
@@ -23,7 +24,10 @@ struct heartbeat_options {
     /* Called in the heartbeat thread with what the first `kind_count` kinds lack. Adds the topics that it cannot use.
      */
     void (*searched)(void *context, size_t kind_count, struct leaderless *found);
+    /* The name of an input topic and how long its oldest command has waited; NULL after the last topic. */
+    const char *(*get_lag)(void *context, size_t topic, int64_t *ret_age_ms);
     void *context;
+    const char *instance;
     struct status *status;
     struct counts *counts;
     struct log *log;

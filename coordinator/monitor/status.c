@@ -137,6 +137,15 @@ bool status_is_ready(struct status *status) {
     return is_ready;
 }
 
+const char *status_get_missed(struct status *status, enum status_condition condition,
+                              char ret_reason[static STATUS_REASON_SIZE]) {
+    pthread_mutex_lock(&status->lock);
+    bool is_met = status->conditions[condition].is_met;
+    memcpy(ret_reason, status->conditions[condition].reason, STATUS_REASON_SIZE);
+    pthread_mutex_unlock(&status->lock);
+    return is_met ? NULL : condition_names[condition];
+}
+
 bool status_explain(struct status *status, struct buf *out) {
     pthread_mutex_lock(&status->lock);
     int missing = 0;

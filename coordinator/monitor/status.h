@@ -52,6 +52,10 @@ void status_miss(struct status *status, enum status_condition condition, const c
     __attribute__((format(printf, 3, 4)));
 bool status_is_ready(struct status *status);
 
+/* NULL if the condition is met. Otherwise its name, and the reason in `ret_reason`. */
+const char *status_get_missed(struct status *status, enum status_condition condition,
+                              char ret_reason[static STATUS_REASON_SIZE]);
+
 /* True if all conditions are met; else appends the first that is not, "<name>: <reason>". */
 bool status_explain(struct status *status, struct buf *out);
 

@@ -3,6 +3,7 @@
 
 #include "common/clock.h"
 #include "common/db.h"
+#include "coordinator/monitor/faults.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -248,12 +249,23 @@ static void follow_horizon(struct horizon *horizon, const struct db_result *figu
     horizon->since_ms = now_ms();
 }
 
+static void report_failure(struct survey *survey, enum part_name part, const struct error *error) {
+    struct error unreported;
+    int64_t due_ms = survey->answers[part].due_ms - now_ms();
+    const struct fault fault = {"metrics_poll", parts[part].name, error->message,
+                                (due_ms > 0 ? due_ms : 0) + survey->options.interval_ms + (int64_t)PARTS * DEADLINE_MS};
+    log_error(survey->options.log, LOG_WARNING, "the database's state is not known", error, "part", parts[part].name,
+              NULL);
+    if (db_is_usable(survey->db) && !fault_report(survey->db, survey->options.instance, &fault, &unreported))
+        log_error(survey->options.log, LOG_DEBUG, "a fault was not reported", &unreported, NULL);
+}
+
 /* What is slow to tell, or is not told at all, keeps nothing else from being shown. */
 static void ask_all(struct survey *survey) {
     struct error error;
     for (enum part_name part = 0; part < PARTS && db_is_usable(survey->db) && !atomic_load(&survey->is_stopping); part++) {
         if (!ask(survey, part, &error))
-            log_error(survey->options.log, LOG_WARNING, "the database's state is not known", &error, "part", parts[part].name, NULL);
+            report_failure(survey, part, &error);
         else if (part == VACUUM)
             follow_horizon(&survey->horizon, survey->answers[part].figures);
         show_what_is_known(survey);

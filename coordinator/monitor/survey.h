@@ -17,7 +17,7 @@ struct survey;
 
 struct survey_options {
     const char *database; /* libpq conninfo; borrowed, as the name */
-    const char *application_name;
+    const char *application_name, *instance;
     int interval_ms; /* between two questions */
     struct log *log;
 };

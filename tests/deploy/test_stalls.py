@@ -1,9 +1,56 @@
 # ctest: LABEL hosting TIMEOUT 600 TAKES 30
 """Work that waits for a missing worker, coordinator or topic is reported."""
 
+import contextlib
+import json
+import pathlib
+import re
+
+import psycopg2
+import pytest
+from confluent_kafka.admin import NewPartitions
+
+from console import Console
 from leasectl import NO, Leasectl
+from processes import free_port
 from stage import Stage
 from waiting import eventually
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+# The problem of `leasectl stuck` that shows each alert's cause. A coordinator that is gone may have been scaled down.
+ALERTS = {
+    "halted": "PartitionHalted",
+    "no_coordinator": "NoCoordinator DatabaseAway",
+    "not_ready": "NotReady",
+    "late_commands": "RenewalsLate Backlog",
+    "unpublished": "NothingPublished",
+    "no_leader": "PartitionLeaderless",
+    "no_topic": "TopicMissing",
+    "guard": "GuardBroken",
+    "dead_letters": "DeadLetters",
+    "many_stale": "ManyStale",
+    "case": "Cases",
+    "failed": "RunFailed",
+    "unfinished": "RunUnfinished",
+    "refused": "RunRefused",
+    "overdue": "RunOverdue",
+    "blocked": "PeriodBlocked",
+    "owed": "PeriodOwed",
+    "late_change": "PeriodChanged",
+    "unprotected": "JobUnprotected",
+    "dead": "ItemsDie",
+    "paused": "BudgetSpent",
+    "braked": "KindBraked",
+    "no_worker": "NoWorker",
+    "no_forwarder": "ForwarderStopped",
+    "outbox_backlog": "OutboxBacklog",
+    "outbox_refused": "OutboxRefused",
+    "waiting": "StartsWait",
+    "parked_edit": "EditsWait",
+    "not_reaped": "LapsesLate",
+    "old_transaction": "VacuumHeldBack",
+    "metrics_poll": "StateUnknown LeasesUnknown",
+}
 
 
 def problems(place):
@@ -62,3 +109,65 @@ def test_a_silent_worker_still_uses_up_attempts_on_a_healthy_system(small_place)
     stage.ask("cleanup", "request", "item", {})
     stage.ask("cleanup", "claim", "w", {"credit_total": 100, "refresh": 1, "ttl_ms": 500, "wait_ms": 60000})
     assert stage.event("dead", "cleanup", "item")["attempt"] == 2
+
+
+def shown(place, stage):
+    """The problems that stuck, doctor and the overview all show."""
+    listed = [row["problem"] for row in place.ctl_json("stuck")]
+    checks = {row["check"] for row in Leasectl.of(place, token_key=place.token_key)("doctor", "-o", "json").json}
+    page = Console(stage.coordinator).ask("/").text
+    return [one for one in listed if one in checks and f'class="word problem {one}"' in page]
+
+
+def test_halted_partitions_are_shown_first_until_the_topic_is_accepted(small_place):
+    place, topic = small_place, small_place.prefix + "cleanup.events"
+    stage = Stage(place, console=f"127.0.0.1:{free_port()}")
+    stage.ask("cleanup", "request", "item", {})
+    place.database.query("UPDATE lease.kind SET is_paused = true WHERE kind = 'delivery'")
+    admin = place.kafka.admin()
+    count = len(admin.list_topics(topic, timeout=30).topics[topic].partitions)
+    admin.create_partitions([NewPartitions(topic, count + 1)])[topic].result()
+    eventually(lambda: shown(place, stage) == ["halted", "paused"], 120)
+    Leasectl.of(place, token_key=place.token_key)("doctor").check(NO)
+    first = place.ctl_json("stuck")[0]
+    assert first["subject"] == topic and "partition" in place.ctl(*first["command"].split()[1:]).lower()
+    place.ctl("accept", topic, "--actor", "ann", "--reason", "grown")
+    eventually(lambda: shown(place, stage) == ["paused"], 120)
+
+
+@pytest.mark.slow
+def test_failed_checks_late_renewals_stale_holders_and_a_failed_poll_are_shown(small_place):
+    place = small_place
+    stage = Stage(place, console=f"127.0.0.1:{free_port()}", survey_interval_ms=100)
+    grant = stage.as_holder(stage.grant(stage.ask("settlement", "start", "r", {"holder": "a"})["fence"]))
+    stage.ask("settlement", "release", "r", grant)
+    live = stage.as_holder(
+        stage.grant(stage.ask("settlement", "start", "r", {"holder": "b", "ttl_ms": 600000})["fence"])
+    )
+    assert shown(place, stage) == []
+    for _ in range(5):
+        assert stage.ask("settlement", "finish", "r", grant)["outcome"] == "stale"
+    place.database.query("ALTER VIEW lease.watched_state RENAME TO hidden_state")
+    eventually(lambda: shown(place, stage) == ["many_stale", "metrics_poll"])
+
+    with contextlib.closing(psycopg2.connect(place.database.conninfo)) as blocker:
+        blocker.cursor().execute("SELECT FROM lease.lease FOR UPDATE; SELECT pg_advisory_xact_lock(1279611205, 1)")
+        stage.events.place_of("settlement", "renew", "r", live, topic="lease.renewals")
+        eventually(lambda: "late_commands" in shown(place, stage), 60)
+    stage.results.close()  # which would hang once its topic is gone
+    place.kafka.delete_topics([place.prefix + "lease.results"])
+    stage.events.place_of("settlement", "finish", "r", live)
+    eventually(lambda: "not_ready" in shown(place, stage), 120)
+    assert not stage.coordinator.is_ready()
+
+
+def test_each_alert_has_a_problem_of_stuck(small_place):
+    rules = (ROOT / "deploy/prometheus/rules.yml").read_text(encoding="utf-8")
+    assert set(re.findall(r"alert: Leasehold(\w+)", rules)) == {*" ".join(ALERTS.values()).split(), "CoordinatorGone"}
+    schema = json.loads((ROOT / "schemas/reports.json").read_text(encoding="utf-8"))
+    codes = set(schema["definitions"]["stuck"]["properties"]["problem"]["enum"])
+    paths = [ROOT / "coordinator/report/queries/stuck.sql", *(ROOT / "coordinator/cli/outbox").glob("*.c")]
+    sources = "".join(path.read_text(encoding="utf-8") for path in paths)
+    described = small_place.ctl("stuck", "--help")
+    for problem in ALERTS:
+        assert problem in codes and re.search(f"['\"]{problem}['\"]", sources) and f"  {problem} " in described, problem

@@ -89,10 +89,13 @@ const struct cli_command command_stuck = {
     .help =
         "Shows up to five entries for each problem, and the command that lists the rest.\n"
         "\n"
+        "  halted                input partitions that a coordinator refuses to read; see 'leasectl accept'\n"
         "  no_coordinator        no coordinator has reached both Kafka and PostgreSQL for 30 s\n"
         "  no_leader             an input or output partition without a leader\n"
         "  no_topic              a kind whose topic is missing or may not be read\n"
+        "  not_ready             a coordinator whose readiness check has failed for about 15 s\n"
         "  unpublished           decisions that are unpublished after 10 s\n"
+        "  late_commands         renewals that have waited in Kafka for 10 s, or other commands for 5 min\n"
         "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
         "  open_result           a run that is over, but whose open transaction blocks edits; see --app-database\n"
@@ -115,18 +118,20 @@ const struct cli_command command_stuck = {
         "  late_change           a finished period whose watched rows have changed since, until it is dismissed or redone\n"
         "  unprotected           a job whose chunks read a table that is neither guarded nor watched\n"
         "  waiting               a start that has been queued for 5 min\n"
-        "  parked_edit           an edit that expires within 15 min unless the blocking lease ends\n"
+        "  parked_edit           an edit that has waited for a day, or expires within 15 min unless the blocking lease "
+        "ends\n"
+        "  many_stale            more than 5% of the recent commands, and at least five, came from replaced holders\n"
         "  dead_letters          dead letters from the last day\n"
         "  dead                  dead items, until they are retried or dismissed\n"
+        "  metrics_poll          database metrics that a coordinator fails to read, so that their alerts cannot fire\n"
         "  not_visible           checks that your role lacks a privilege for\n"
         "\n"
-        "For commands waiting in Kafka, use 'leasectl lag'. Run remedies that begin with SELECT or GRANT in\n"
-        "an SQL client. With --app-database, the problems there are listed first.\n",
-    .examples =
-        "$ leasectl stuck\n"
-        "  lists current problems\n"
-        "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
-        "  counts the entries by problem\n",
+        "Run remedies that begin with SELECT or GRANT in an SQL client.\n"
+        "With --app-database, the problems there are listed first.\n",
+    .examples = "$ leasectl stuck\n"
+                "  lists current problems\n"
+                "$ leasectl stuck -o json | jq -r '.[].problem' | sort | uniq -c\n"
+                "  counts the entries by problem\n",
     .options = options,
     .run = run,
 };

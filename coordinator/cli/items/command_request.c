@@ -42,6 +42,7 @@ struct request {
     struct exchange *exchange;     /* NULL in a dry run */
     struct output listing;         /* of a dry run */
     struct tally tally;
+    size_t invalid_lines;
     char subject[COMPOSE_ID_SIZE];
     int64_t delay_ms;
 
@@ -132,6 +133,16 @@ static bool send_held_back(struct request *request, struct error *error) {
     return item_spool_replay(&request->spool, add_item, request, error) && flush(request, error);
 }
 
+static void note_invalid(struct request *request, const struct error *error) {
+    if (request->invalid_lines < ITEM_NOTES_MAX)
+        cli_note(request->cli, "line %zu: %s", request->file.number, error->message);
+    else if (request->invalid_lines == ITEM_NOTES_MAX)
+        cli_note(request->cli, "more than %d lines are invalid; from line %zu on, they are only counted",
+                 ITEM_NOTES_MAX, request->file.number);
+    request->invalid_lines++;
+    tally_add(&request->tally, LEASE_OUTCOME_MALFORMED, 1);
+}
+
 static bool send_file(struct request *request, struct error *error) {
     for (bool is_ok = true; is_ok;)
         switch (item_file_next(&request->file, error)) {
@@ -148,8 +159,7 @@ static bool send_file(struct request *request, struct error *error) {
             return flush(request, error) &&
                    error_prefix(error, is_held_back(request) ? "nothing was requested" : "stopped");
         case ITEM_INVALID:
-            cli_note(request->cli, "line %zu: %s", request->file.number, error->message);
-            tally_add(&request->tally, LEASE_OUTCOME_MALFORMED, 1);
+            note_invalid(request, error);
             break;
         }
     return false;

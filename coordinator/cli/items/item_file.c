@@ -13,6 +13,7 @@
 #include <utf8proc.h>
 
 enum { LINE_BYTES_MAX = ITEM_ROW_BYTES_MAX, SAMPLE_SIZE = 65536 };
+enum { EMPTY_RECORDS_MAX = 10000 }; /* no list of names has so many in a row, but /dev/zero or a disk image does */
 
 /* ---- lines ---- */
 
@@ -233,6 +234,12 @@ static bool check_line(struct item_file *file, struct error *error) {
 }
 
 static enum item_event parse_line(struct item_file *file, struct error *error) {
+    file->empty_records = file->format == ITEM_NUL && file->line.size == 0 ? file->empty_records + 1 : 0;
+    if (file->empty_records > EMPTY_RECORDS_MAX) {
+        error_set(error, ERROR_REJECT, "line", "more than %d empty records in a row: this is not a list of names",
+                  EMPTY_RECORDS_MAX);
+        return ITEM_ERROR;
+    }
     if (!check_line(file, error))
         return file->table != NULL ? ITEM_ERROR : ITEM_INVALID;
     const char *text = buf_text(&file->line), *start = text + config_text_blank(text);
@@ -263,9 +270,9 @@ static bool check_repeat(struct item_file *file, struct error *error) {
 }
 
 /* The coordinator's rules for a new name, so that a dry run gives its verdict. Only it knows the kind. */
-static bool check_new_name(const struct item_file *file, struct error *error) {
+static bool check_new_name(struct item_file *file, struct error *error) {
     const char *name = file->name.data;
-    if (strncmp(name, "~bundle/", strlen("~bundle/")) == 0)
+    if (strncmp(name, "~bundle/", strlen("~bundle/")) == 0 && file->bundle_names++ < ITEM_NOTES_MAX)
         cli_note(file->cli, "line %zu: a kind with bundles refuses names that begin with ~bundle/", file->number);
     char *composed = file->is_verbatim ? NULL : memory_or_exit(utf8proc_NFC((const utf8proc_uint8_t *)name));
     bool is_composed = composed == NULL || strcmp(composed, name) == 0;

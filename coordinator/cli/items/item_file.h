@@ -16,6 +16,8 @@ enum item_format {
     ITEM_TSV,
 };
 
+enum { ITEM_NOTES_MAX = 100 }; /* of one sort about single lines; more would only bury the summary */
+
 /* Set the first group; the rest starts as zero. */
 struct item_file {
     struct cli *cli;
@@ -33,7 +35,9 @@ struct item_file {
     bool has_conflict;        /* a name came with a second payload */
 
     struct buf text, line;
-    size_t at; /* in text */
+    size_t at;            /* in text */
+    size_t empty_records; /* in a row, with ITEM_NUL */
+    size_t bundle_names;
     struct item_seen seen;
     bool is_idle; /* the source went idle during the look ahead, and the caller has not been told */
     bool is_examined, ends_lines_with_return, is_after_return, has_escape_warning;

@@ -102,6 +102,7 @@ static const struct {
     {"inputs", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_inputs},
     {"group", DOCTOR_BROKERS, doctor_look_at_group},
     {"witness", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_witness},
+    {"stuck", DOCTOR_MIGRATED, doctor_look_at_stuck},
 };
 
 static void look_at_all(struct doctor *doctor, struct buf *ret_left_out) {
@@ -139,19 +140,18 @@ const struct cli_command command_doctor = {
     .name = "doctor",
     .usage = "",
     .summary = "check whether a coordinator can run with these settings",
-    .help =
-        "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
-        "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
-        "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
-        "decisions. Each line gives ok, warning or problem, the finding and the remedy. It changes nothing.\n"
-        "\n"
-        "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"
-        "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n",
-    .examples =
-        "$ leasectl doctor\n"
-        "  run it before the first start, after an upgrade, and when troubleshooting\n"
-        "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"
-        "  prints a JSON array of state, check, seen and advice\n",
+    .help = "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
+            "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
+            "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
+            "decisions, and repeats what 'leasectl stuck' lists: halted partitions as problems, the rest as warnings.\n"
+            "Each line gives ok, warning or problem, the finding and the remedy. It changes nothing.\n"
+            "\n"
+            "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"
+            "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n",
+    .examples = "$ leasectl doctor\n"
+                "  run it before the first start, after an upgrade, and when troubleshooting\n"
+                "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"
+                "  prints a JSON array of state, check, seen and advice\n",
     .judges_settings = true,
     .run = run,
 };

@@ -19,6 +19,7 @@ enum {
     DOCTOR_SCHEMA = 8,
     DOCTOR_BROKERS = 16,
     DOCTOR_TOPICS = 32,
+    DOCTOR_MIGRATED = 64, /* as far as this login can tell */
 };
 
 struct doctor {
@@ -48,6 +49,7 @@ void doctor_look_at_server(struct doctor *doctor);
 void doctor_look_at_history(struct doctor *doctor);
 void doctor_look_at_functions(struct doctor *doctor);
 void doctor_look_at_schema(struct doctor *doctor);
+void doctor_look_at_stuck(struct doctor *doctor);
 
 /* doctor_kafka.c */
 void doctor_look_at_brokers(struct doctor *doctor);

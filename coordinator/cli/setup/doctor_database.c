@@ -2,6 +2,7 @@
 #include "coordinator/cli/setup/doctor.h"
 #include "coordinator/startup/migration.h"
 #include "coordinator/report/embedded.h"
+#include "coordinator/report/report.h"
 
 #include "common/clock.h"
 
@@ -80,6 +81,30 @@ void doctor_look_at_schema(struct doctor *doctor) {
     ask(doctor, "doctor_schema", "schema", &params);
 }
 
+static bool has_own_check(const char *problem) {
+    static const char *const problems[] = {"no_leader", "no_topic", "no_worker", "unpublished", "guard", "not_visible"};
+    for (size_t i = 0; i < sizeof problems / sizeof *problems; i++)
+        if (strcmp(problem, problems[i]) == 0)
+            return true;
+    return false;
+}
+
+void doctor_look_at_stuck(struct doctor *doctor) {
+    enum { PROBLEM, SUBJECT, DETAIL = 4, COMMAND };
+    struct report_rows rows;
+    struct error error;
+    const char *values[OUTPUT_COLUMNS_MAX];
+    if (!report_ask(doctor->db, &report_stuck, NULL, REPORT_ROWS_MAX, &rows, &error))
+        doctor_say_error(doctor, "stuck", &error);
+    for (size_t row = 0; row < rows.count; row++) {
+        report_read(&rows, row, values);
+        if (!has_own_check(values[PROBLEM]))
+            doctor_say(doctor, strcmp(values[PROBLEM], "halted") == 0 ? DOCTOR_PROBLEM : DOCTOR_WARNING,
+                       values[PROBLEM], values[COMMAND], "%s: %s", values[SUBJECT], values[DETAIL]);
+    }
+    report_release(&rows);
+}
+
 /* ---- the schema against the files inside this program ---- */
 
 static void judge_history(struct doctor *doctor, const struct migration_set *set, const struct migration_history *history) {
@@ -98,6 +123,7 @@ static void judge_history(struct doctor *doctor, const struct migration_set *set
         doctor_say(doctor, DOCTOR_PROBLEM, "migrations", "run 'leasectl migrate'", "%zu files are not applied", plan.pending);
     else
         doctor_say(doctor, DOCTOR_OK, "migrations", NULL, "all %zu files are applied", set->count);
+    doctor->has |= refusal == NULL && plan.pending == 0 ? DOCTOR_MIGRATED : 0;
     migration_plan_release(&plan);
 }
 
@@ -108,8 +134,9 @@ void doctor_look_at_history(struct doctor *doctor) {
     if (migration_set_load(&set, embedded_sql, embedded_sql_count, &error) && migration_history_read(&history, doctor->db, &error)) {
         judge_history(doctor, &set, &history);
     } else if (strcmp(error.code, "42501") == 0) { /* a coordinator's login owns nothing, and need not read it */
-        doctor->has |= DOCTOR_SCHEMA;
-        doctor_say(doctor, DOCTOR_OK, "migrations", NULL, "this login cannot read the migration history; functions are compared below");
+        doctor->has |= DOCTOR_SCHEMA | DOCTOR_MIGRATED;
+        doctor_say(doctor, DOCTOR_OK, "migrations", NULL,
+                   "this login cannot read the migration history; functions are compared below");
     } else {
         doctor_say_error(doctor, "migrations", &error);
     }

@@ -4,7 +4,7 @@
 WITH run_problem AS MATERIALIZED (SELECT * FROM lease.run_problems),
 old_case AS (   -- a run that has just expired may be continued
   SELECT * FROM lease.open_cases
-   WHERE what = 'unfenced' OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
+   WHERE what IN ('unfenced', 'extended') OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
    ORDER BY claimed_at LIMIT 6)
 SELECT q.problem,
        CASE WHEN q.n <= 5 THEN q.subject ELSE '...' END,
@@ -15,6 +15,28 @@ SELECT q.problem,
   FROM (SELECT p.*, row_number() OVER (PARTITION BY p.rank ORDER BY CASE p.problem WHEN 'failed' THEN p.since END DESC,
                                                           p.problem = 'owed' AND p.detail LIKE 'it waits for %', p.since, p.subject) AS n FROM (
 
+    (SELECT -1 AS rank, problem, subject, since, detail || '; their commands wait, and ''leasectl lag'' lists them all' AS detail,
+            CASE WHEN detail LIKE '%]: kafka\_%' THEN 'leasectl doctor' ELSE format('leasectl accept %s --plan', lease.shell_word(subject)) END AS command,
+            'leasectl lag' AS list
+       FROM lease.coordinator_faults WHERE problem = 'halted' ORDER BY since LIMIT 6)
+    UNION ALL
+    (SELECT 0.7, problem, instance, since, format('its check %s fails: %s', subject, detail), 'leasectl doctor', 'SELECT * FROM lease.coordinator_faults'
+       FROM lease.coordinator_faults WHERE problem = 'not_ready' ORDER BY since LIMIT 6)
+    UNION ALL
+    (SELECT 1.5, problem, subject, since, format('at %s, %s', instance, detail), 'leasectl lag', 'leasectl lag'
+       FROM lease.coordinator_faults WHERE problem = 'late_commands' ORDER BY since LIMIT 6)
+    UNION ALL
+    (SELECT 12.5, problem, subject, since, format('%s cannot read these metrics, so their alerts cannot fire: %s', instance, detail), 'leasectl doctor', NULL
+       FROM lease.coordinator_faults WHERE problem = 'metrics_poll' ORDER BY since LIMIT 6)
+    UNION ALL
+    -- Among the newest decisions, which bounds the cost.
+    (SELECT 10.5, 'many_stale', 'holders', min(at) FILTER (WHERE event = 'stale'),
+            format('%s of the last %s commands came from replaced holders, so work is repeated: look for workers that pause, or raise their TTL',
+                   count(*) FILTER (WHERE event = 'stale'), count(*)), 'leasectl stats --since 15m', NULL
+       FROM (SELECT at, event, command FROM lease.timeline ORDER BY number DESC LIMIT 2000) AS last
+      WHERE command IS NOT NULL AND at > statement_timestamp() - interval '15 minutes'
+     HAVING count(*) FILTER (WHERE event = 'stale') > greatest(count(*) * 0.05, 4))
+    UNION ALL
     -- Nobody hears of what is decided.
     (SELECT 1 AS rank, 'unpublished' AS problem, 'journal' AS subject, oldest_unpublished_at AS since,
             'decisions are not published, so no items are granted; last relay leader: ' || coalesce(owner, 'none') AS detail, 'leasectl lag' AS command, NULL AS list
@@ -83,7 +105,7 @@ SELECT q.problem,
             format('SELECT * FROM pg_replication_slots WHERE slot_name = %L', slot_name), 'SELECT * FROM pg_replication_slots'
        FROM pg_catalog.pg_replication_slots WHERE NOT active AND NOT temporary ORDER BY slot_name LIMIT 6)
     UNION ALL
-    (SELECT 8, 'case', kind || '/' || lease, CASE WHEN what = 'unfenced' THEN claimed_at   -- only the journal keeps the expiry of a reaped run
+    (SELECT 8, 'case', kind || '/' || lease, CASE WHEN what <> 'lapsed' THEN claimed_at   -- only the journal keeps the expiry of a reaped run
                                                   ELSE (SELECT t.lease_until FROM lease.timeline AS t WHERE t.subject = c.lease AND t.kind = c.kind AND t.event = 'lapsed'
                                                          ORDER BY t.number DESC LIMIT 1) END,
             CASE what WHEN 'lapsed' THEN format('%s stopped renewing, and the run was not restarted%s', holder, coalesce('; ' || r.advice,
@@ -128,12 +150,13 @@ SELECT q.problem,
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl line'), 'leasectl line'
        FROM lease.line WHERE since < statement_timestamp() - interval '5 minutes' ORDER BY since LIMIT 6)
     UNION ALL
-    -- More than half of their time has passed, and a quarter of an hour is left.
+    -- More than half of their time has passed, and a quarter of an hour is left; or they have waited for a day.
     (SELECT 10, 'parked_edit', type || '/' || id, asked_at, format('the edit by %s expires at %s unless %s first', editor,
                                                                   to_char(expires_at AT TIME ZONE 'UTC', 'HH24:MI:SS"Z"'), coalesce(held_by || ' ends', 'the row is unlocked')),
             coalesce('leasectl show ' || lease.shell_word(held_by), 'leasectl edits'), 'leasectl edits'
        FROM lease.parked_edits
       WHERE expires_at < statement_timestamp() + interval '15 minutes' AND expires_at - statement_timestamp() < statement_timestamp() - asked_at
+         OR asked_at < statement_timestamp() - interval '1 day'
       ORDER BY expires_at LIMIT 6)
     UNION ALL
     -- Those that nobody dealt with, of the last day; of more than a thousand, the newest.

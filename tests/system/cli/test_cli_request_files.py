@@ -180,3 +180,15 @@ def test_literal_names(read):
 )
 def test_options_that_cannot_work(read, options):
     read(TABLE, *options).check(USAGE)
+
+
+def test_messages_are_bounded_and_every_invalid_line_is_counted(read):
+    done = read("a\n" + " padded\n" * 5000 + "b\n")
+    assert list(items(done, DATA)) == ["a", "b"]
+    assert done.err.count("\n") == 102 and "2 to request, 5000 invalid" in done.err
+    assert read("".join(f"~bundle/{n}\n" for n in range(500))).err.count("\n") == 101
+
+
+def test_endless_empty_records_are_refused(read):
+    assert list(items(read("\0" * 10_000 + "a\0" + "\0" * 10_000 + "b\0", "--null"))) == ["a", "b"]
+    assert "10000 empty records" in read("\0" * 10_001, "--null").check(DATA).err

@@ -6,7 +6,9 @@ The reader thread may block on Kafka. The timer thread never does, so it reports
 
 import itertools
 import math
+import re
 import secrets
+import socket
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -63,6 +65,8 @@ def credentials(grant: Json) -> Json:
 class Link:
     def __init__(self, kafka: Kafka, name: str, timeout: float) -> None:
         self._incarnation = secrets.token_hex(8)
+        host = re.sub(r"[^A-Za-z0-9_-]", "-", socket.gethostname().split(".")[0][:63])
+        name = f"python-{host}" if name == "python" else name
         self.holder = f"{name}.{self._incarnation}"
         self.timeout = timeout
         self.lock = threading.Condition()

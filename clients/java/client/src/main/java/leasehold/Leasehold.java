@@ -27,7 +27,7 @@ public final class Leasehold implements AutoCloseable {
     public static final class Builder {
         private final Map<String, Object> properties = new HashMap<>();
         private String topicPrefix = System.getenv().getOrDefault("LEASE_TOPIC_PREFIX", "");
-        private String name = "java";
+        private String name = leasehold.internal.link.Host.DEFAULT_NAME;
         private Duration answerTimeout = Duration.ofSeconds(30);
         private DataSource database;
         private Application application = new Application() { };
