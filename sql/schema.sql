@@ -611,6 +611,44 @@ CREATE TABLE lease.pending_rerun (
   CONSTRAINT pending_rerun_pkey PRIMARY KEY (lease, kind)
 );
 
+-- The latest attempts at each period, and operators' actions on it.
+CREATE TABLE lease.period_attempt (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  number bigint NOT NULL,
+  attempt integer,
+  holder text,
+  fence bigint,
+  began_at timestamp with time zone NOT NULL,
+  ended_at timestamp with time zone,
+  outcome text,
+  started_over text,
+  actor text,
+  reason text,
+  progress text,
+  result jsonb,
+  CONSTRAINT period_attempt_lease_kind_fkey FOREIGN KEY (lease, kind) REFERENCES lease.period_history(lease, kind) ON DELETE CASCADE,
+  CONSTRAINT period_attempt_pkey PRIMARY KEY (lease, kind, number)
+);
+
+-- The periods of jobs, for operators. It outlasts their leases and the journal.
+CREATE TABLE lease.period_history (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  job text COLLATE "C" NOT NULL,
+  state text NOT NULL,
+  code text,
+  changed_at timestamp with time zone NOT NULL,
+  attempts integer NOT NULL DEFAULT 0,
+  start_overs integer NOT NULL DEFAULT 0,
+  began_at timestamp with time zone,
+  worked interval,
+  result jsonb,
+  is_retired boolean NOT NULL DEFAULT false,
+  CONSTRAINT period_history_pkey PRIMARY KEY (lease, kind)
+);
+CREATE INDEX period_history_by_job ON lease.period_history USING btree (job, kind, changed_at);
+
 -- What is wrong with a period outside any attempt, until it is granted, ends or is dismissed.
 CREATE TABLE lease.period_report (
   kind text COLLATE "C" NOT NULL,
@@ -854,7 +892,8 @@ CREATE TYPE lease.batch AS (
   capped_runs text[],
   has_reruns boolean,
   braking text[],
-  has_budgets boolean
+  has_budgets boolean,
+  has_runs boolean
 );
 
 CREATE TYPE lease.decision AS (

@@ -83,6 +83,9 @@ void bulk_add_routes(struct console *console);  /* bulk.c: the same for all that
 void live_add_routes(struct console *console);  /* live.c: decisions as they are made */
 void pages_add_routes(struct console *console); /* pages.c */
 
+/* pages.c: says in a page why a part of it is missing, and sets the status. */
+void pages_append_fault(const struct error *error, struct http_reply *reply);
+
 /* act.c. The first two answer the request if they are false. */
 bool act_is_allowed(const struct console *console, struct http_reply *reply); /* by the token */
 bool act_has_room(const struct console *console, struct http_reply *reply);

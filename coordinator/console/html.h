@@ -13,6 +13,11 @@ void html_append_value(struct buf *page, const char *text);
 void html_append_in_url(struct buf *page, const char *text);
 /* "cleanup/file-17" as a link to the page of that lease; other text as it is. */
 void html_append_lease(struct buf *page, const char *name);
+/* The addresses of the pages of the lease "cleanup/file-17" and of a job, for an attribute. */
+void html_append_lease_address(struct buf *page, const char *name);
+void html_append_job_address(struct buf *page, const char *kind, const char *job);
+/* Text in which no line ends within a name or an option, such as 2026-06 or --actor. */
+void html_append_unbroken(struct buf *page, const char *text);
 /* "contract/42" as a link to who has it. */
 void html_append_resource(struct buf *page, const char *name);
 

@@ -5,6 +5,7 @@
 #include "coordinator/console/controls.h"
 #include "coordinator/console/history.h"
 #include "coordinator/console/html.h"
+#include "coordinator/console/job.h"
 #include "coordinator/console/rows.h"
 
 #include "common/clock.h"
@@ -17,7 +18,7 @@ enum { SECTIONS_MAX = 4, SOME = 10, MANY = 100, OLD_MS = 5000 /* older than the 
 struct section {
     const struct report *report;
     const char *heading;
-    const char *nothing; /* said when there is no row */
+    const char *nothing; /* said when there is no row; NULL: the section is left out then */
     rows_draw_fn *draw;
     int limit;
     const char *more; /* the page that shows all of them */
@@ -25,13 +26,14 @@ struct section {
 
 enum {
     PAGE_IN_MENU = 1,
-    PAGE_FILTERED = 2,  /* by the parameters of its first report, in the address */
-    PAGE_PROGRESS = 4,  /* ends with the plots */
-    PAGE_RESOLVES = 8,  /* has the dialog */
-    PAGE_LIVE = 16,     /* renewed by each decision, not by the clock */
-    PAGE_OF_ONE = 32,   /* 404 when its first report has nothing */
-    PAGE_ASKS = 64,     /* has nothing to tell before its filter is filled in */
-    PAGE_ACTS = 128,    /* has the dialog for the buttons of controls.h */
+    PAGE_FILTERED = 2, /* by the parameters of its first report, in the address */
+    PAGE_PROGRESS = 4, /* ends with the plots */
+    PAGE_RESOLVES = 8, /* has the dialog */
+    PAGE_LIVE = 16,    /* renewed by each decision, not by the clock */
+    PAGE_OF_ONE = 32,  /* 404 when none of its reports has anything */
+    PAGE_ASKS = 64,    /* has nothing to tell before its filter is filled in */
+    PAGE_ACTS = 128,   /* has the dialog for the buttons of controls.h */
+    PAGE_OF_JOB = 256, /* job.h draws it */
 };
 
 struct page {
@@ -52,15 +54,25 @@ static const struct page pages[] = {
      "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=ready\">Ready</a> <a href=\"/leases?state=dead\">Dead</a> "
      "<a href=\"/leases?state=failed\">Failed</a> <a href=\"/leases?state=cancelled\">Cancelled</a>",
      {{&report_leases, NULL, "No matching leases.", rows_draw_table, MANY, NULL}}},
-    {"/lease", "Lease", PAGE_OF_ONE | PAGE_ACTS, NULL,
-     {{&report_lease, NULL, "There is no such lease.", controls_draw_lease, 1, NULL},
+    {"/lease",
+     "Lease",
+     PAGE_OF_ONE | PAGE_ACTS,
+     NULL,
+     {{&report_periods, NULL, NULL, rows_draw_period, 1, NULL},
+      {&report_attempts, "Attempts", NULL, rows_draw_table, MANY, NULL},
+      {&report_lease, NULL, "There is no such lease. It was never started, or has been purged.", controls_draw_lease, 1,
+       NULL},
       {&report_timeline, "Timeline", "No journal entries.", history_draw, MANY, NULL}}},
     {"/stuck", "Stuck", PAGE_IN_MENU | PAGE_RESOLVES, NULL,
      {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, NULL},
       {&report_cases, "Cases", "No open cases.", cases_draw, MANY, NULL}}},
     {"/jobs", "Jobs", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ACTS, NULL,
      {{&report_jobs, NULL, "No run has failed or is expected.", controls_draw_jobs, MANY, NULL}}},
-    {"/workers", "Workers", PAGE_IN_MENU | PAGE_FILTERED, NULL,
+    {"/job", "Job", PAGE_OF_ONE | PAGE_OF_JOB, NULL, {{.report = &report_periods}}},
+    {"/workers",
+     "Workers",
+     PAGE_IN_MENU | PAGE_FILTERED,
+     NULL,
      {{&report_workers, NULL, "No worker was seen within the last hour.", rows_draw_table, CONSOLE_ROWS_MAX, NULL}}},
     {"/resource", "Resource", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ASKS, NULL,
      {{&report_who, "Holder", "No lease has covered it.", rows_draw_upright, 1, NULL},
@@ -85,8 +97,14 @@ static void append_menu(const struct page *here, struct buf *page) {
     buf_append_text(page, "</nav><span id=\"pulse\" role=\"status\"></span></header>");
 }
 
+/* Of a job's page, `lease` is taken for `job`: a problem's subject does not tell which it is. */
+static const char *name_in(const struct page *here, const struct http_request *request) {
+    const char *job = here->is & PAGE_OF_JOB ? http_request_argument(request, "job") : NULL;
+    return job != NULL ? job : http_request_argument(request, "lease");
+}
+
 static void append_title(const struct page *here, const struct http_request *request, struct buf *page) {
-    const char *kind = http_request_argument(request, "kind"), *lease = http_request_argument(request, "lease");
+    const char *kind = http_request_argument(request, "kind"), *lease = name_in(here, request);
     if ((here->is & PAGE_OF_ONE) && kind != NULL && lease != NULL) {
         html_append(page, kind);
         buf_append_byte(page, '/');
@@ -202,28 +220,36 @@ static void append_rows(const struct console *console, const struct page *here, 
         buf_appendf(page, "<p class=\"quiet\">Only the %s %zu are shown.</p>", section->report->is_tail ? "last" : "first", rows->count);
 }
 
-/* One that cannot be answered leaves the others as they are. */
-static void append_section(struct console *console, const struct page *here, const struct section *section, struct http_reply *reply) {
+void pages_append_fault(const struct error *error, struct http_reply *reply) {
+    reply->status = console_status_of(error);
+    buf_append_text(&reply->body, error->kind == ERROR_REJECT ? "<p class=\"fault\">"
+                                                              : "<p class=\"fault\">Could not load this section: ");
+    html_append(&reply->body, error->message);
+    buf_append_text(&reply->body, "</p>");
+}
+
+/* One that cannot be answered leaves the others as they are. False if it was answered, and has no row. */
+static bool append_section(struct console *console, const struct page *here, const struct section *section,
+                           struct http_reply *reply) {
     struct buf *page = &reply->body;
     struct report_rows rows;
     struct error error;
     const char *parameters[REPORT_PARAMETERS_MAX];
     console_read_parameters(reply->request, section->report, parameters);
-    buf_append_text(page, "<section>");
-    if (section->heading != NULL)
-        buf_appendf(page, "<h2>%s</h2>", section->heading);
-    if (console_ask(console, section->report, REPORT_SHORT, parameters, section->limit, &rows, &error)) {
-        append_rows(console, here, section, &rows, parameters, page);
-        if (rows.count == 0 && (here->is & PAGE_OF_ONE) && section == here->sections)
-            reply->status = 404;
-    } else {
-        reply->status = console_status_of(&error);
-        buf_append_text(page, error.kind == ERROR_REJECT ? "<p class=\"fault\">" : "<p class=\"fault\">Could not load this section: ");
-        html_append(page, error.message);
-        buf_append_text(page, "</p>");
+    bool is_answered = console_ask(console, section->report, REPORT_SHORT, parameters, section->limit, &rows, &error);
+    bool is_empty = is_answered && rows.count == 0;
+    if (!is_empty || section->nothing != NULL) {
+        buf_append_text(page, "<section>");
+        if (section->heading != NULL)
+            buf_appendf(page, "<h2>%s</h2>", section->heading);
+        if (is_answered)
+            append_rows(console, here, section, &rows, parameters, page);
+        else
+            pages_append_fault(&error, reply);
+        buf_append_text(page, "</section>");
     }
     report_release(&rows);
-    buf_append_text(page, "</section>");
+    return !is_empty;
 }
 
 static bool is_asked(const struct page *here, const struct http_request *request) {
@@ -252,12 +278,31 @@ static void append_sections(struct console *console, const struct page *here, st
         buf_append_text(&reply->body, ".</p>");
         return;
     }
+    if (here->is & PAGE_OF_JOB) {
+        job_append_page(console, http_request_argument(reply->request, "kind"), name_in(here, reply->request),
+                        http_request_argument(reply->request, "before"), reply);
+        return;
+    }
+    bool has_any = false;
     for (size_t i = 0; i < SECTIONS_MAX && here->sections[i].report != NULL && is_asked(here, reply->request); i++)
-        append_section(console, here, &here->sections[i], reply);
+        has_any |= append_section(console, here, &here->sections[i], reply);
+    if (!has_any && (here->is & PAGE_OF_ONE))
+        reply->status = 404;
+}
+
+static const struct page *choose_page(struct console *console, const struct page *asked,
+                                      const struct http_request *request) {
+    const struct page *job_page = pages;
+    while (!(job_page->is & PAGE_OF_JOB))
+        job_page++;
+    bool is_lease_page = (asked->is & PAGE_OF_ONE) && asked != job_page;
+    return is_lease_page && job_has_name(console, http_request_argument(request, "kind"), name_in(asked, request))
+               ? job_page
+               : asked;
 }
 
 static void answer_page(struct console *console, const void *about, struct http_reply *reply) {
-    const struct page *here = about;
+    const struct page *here = choose_page(console, about, reply->request);
     reply->content_type = "text/html; charset=utf-8";
     begin_page(here, reply->request, &reply->body);
     if (here->shortcuts != NULL)

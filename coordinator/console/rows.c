@@ -48,12 +48,15 @@ static bool is_time(const char *value) {
 
 /* To the second; the whole is in the title. */
 static void append_time(struct buf *page, const char *value) {
-    buf_appendf(page, "<time datetime=\"%s\" title=\"%s\">%.10s %.8s</time>", value, value, value, value + 11);
+    buf_appendf(page, "<time datetime=\"%s\" title=\"%s\"><span class=\"word\">%.10s</span> %.8s</time>", value, value,
+                value, value + 11);
 }
 
 void rows_append_cell(struct buf *page, const struct output_column *column, const char *value) {
     static const char *const leases[] = {"id", "subject", "held_by", "behind", "in_the_way", NULL};
-    static const char *const words[] = {"condition", "state", "event", "what", "problem", "health", NULL};
+    static const char *const words[] = {"condition", "state", "event", "what", "problem", "health", "outcome", NULL};
+    static const char *const unbroken[] = {"holder",   "worker",      "detail",        "advice", "last_error",
+                                           "calendar", "row_summary", "total_summary", NULL};
     int64_t ms;
     if (column->kind == OUTPUT_REMAINING && text_parse_number(value, &ms)) {
         append_remaining(page, ms);
@@ -70,6 +73,14 @@ void rows_append_cell(struct buf *page, const struct output_column *column, cons
         html_append(page, value);
         buf_append_text(page, "\">");
         html_append(page, value);
+        buf_append_text(page, "</span>");
+    } else if (strcmp(column->title, "WHAT TO DO") == 0) {
+        buf_append_text(page, "<span class=\"command\"><code>");
+        html_append_unbroken(page, value);
+        buf_append_text(page, "</code><button class=\"copy\" hidden>Copy</button></span>");
+    } else if (is_among(column->name, unbroken)) {
+        buf_append_text(page, "<span>");
+        html_append_unbroken(page, value);
         buf_append_text(page, "</span>");
     } else {
         html_append(page, value);
@@ -99,16 +110,36 @@ static bool is_resource(const struct report *report, const struct output_column 
     return strcmp(column->name, "subject") == 0 && strcmp(values[rows_column(report, "problem")], "parked_edit") == 0;
 }
 
+static void append_value(struct buf *page, const struct report *report, size_t column, const char *const *values) {
+    const char *name = report->columns[column].name;
+    bool is_job = strcmp(name, "job") == 0 || (report == &report_jobs && strcmp(name, "id") == 0 &&
+                                               strcmp(values[rows_column(report, "state")], "job") == 0);
+    if (is_job || strcmp(name, "period") == 0) {
+        buf_append_text(page, "<a href=\"");
+        if (is_job)
+            html_append_job_address(page, values[rows_column(report, "kind")],
+                                    values[strcmp(name, "id") == 0 ? rows_column(report, "lease") : column]);
+        else
+            html_append_lease_address(page, values[rows_column(report, "id")]);
+        buf_append_text(page, "\">");
+        html_append(page, values[column]);
+        buf_append_text(page, "</a>");
+    } else if (is_resource(report, &report->columns[column], values)) {
+        html_append_resource(page, values[column]);
+    } else {
+        rows_append_cell(page, &report->columns[column], values[column]);
+    }
+}
+
 void rows_append_cells(struct buf *page, const struct report *report, const bool *filled, const char *const *values) {
     for (size_t i = 0; i < report->column_count; i++) {
         const struct output_column *column = &report->columns[i];
         if (!filled[i])
             continue;
-        buf_appendf(page, "<td data-name=\"%s\"%s>", column->title, column->kind == OUTPUT_NUMBER ? " class=\"number\"" : "");
-        if (values[i] != NULL && is_resource(report, column, values))
-            html_append_resource(page, values[i]);
-        else if (values[i] != NULL)
-            rows_append_cell(page, column, values[i]);
+        buf_appendf(page, "<td data-name=\"%s\"%s>", column->title,
+                    column->kind == OUTPUT_NUMBER ? " class=\"number\"" : "");
+        if (values[i] != NULL)
+            append_value(page, report, i, values);
         buf_append_text(page, "</td>");
     }
 }
@@ -139,10 +170,21 @@ void rows_append_pairs(struct buf *page, const struct report *report, const char
         if (!is_shown(&report->columns[i]) || values[i] == NULL || values[i][0] == '\0')
             continue;
         buf_appendf(page, "<div><dt>%s</dt><dd>", report->columns[i].title);
-        rows_append_cell(page, &report->columns[i], values[i]);
+        append_value(page, report, i, values);
         buf_append_text(page, "</dd></div>");
     }
     buf_append_text(page, "</dl>");
+}
+
+void rows_draw_period(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    const char *values[OUTPUT_COLUMNS_MAX];
+    (void)console;
+    report_read(rows, 0, values);
+    buf_append_text(page, "<p>A period of the job ");
+    append_value(page, rows->report, rows_column(rows->report, "job"), values);
+    buf_append_text(page, ".</p>");
+    values[rows_column(rows->report, "period")] = NULL;
+    rows_append_pairs(page, rows->report, values);
 }
 
 void rows_draw_upright(const struct console *console, const struct report_rows *rows, struct buf *page) {

@@ -13,6 +13,7 @@ typedef void rows_draw_fn(const struct console *console, const struct report_row
 
 rows_draw_fn rows_draw_table;   /* what comes last by time is on top */
 rows_draw_fn rows_draw_upright; /* names and values */
+rows_draw_fn rows_draw_period;  /* the same for one row of report_periods, with a link to its job */
 
 /* A column's place among the report's; one that is not there is a bug. */
 size_t rows_column(const struct report *report, const char *name);

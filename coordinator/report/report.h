@@ -52,8 +52,11 @@ struct report {
     bool looks_at_everything; /* however many leases there are: whoever asks again and again keeps the answer for a while */
 };
 
-extern const struct report report_leases, report_lease, report_timeline, report_line, report_edits, report_cases, report_dead_letters;
-extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds, report_jobs, report_workers;
+extern const struct report report_leases, report_lease, report_timeline, report_line, report_edits, report_cases,
+    report_dead_letters;
+extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds,
+    report_jobs, report_workers;
+extern const struct report report_periods, report_attempts;
 extern const struct report *const reports[]; /* all of them; ends with NULL */
 /* The columns of report_lease that leasectl show fills in, counted from its end. */
 enum { LEASE_PAYLOAD_COLUMN = -10 };

@@ -396,6 +396,66 @@ const struct report report_jobs = {
     .parameters = {{.name = "kind", .type = REPORT_KIND}},
 };
 
+static const struct output_column periods_columns[] = {
+    {"id", "LEASE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"kind", "KIND", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"lease", "LEASE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"job", "JOB", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"period", "PERIOD", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"attempts", "ATTEMPTS", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"start_overs", "STARTED OVER", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"due_at", "DUE", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"began_at", "BEGAN", OUTPUT_TIME, OUTPUT_ONLY_JSON},
+    {"ended_at", "ENDED", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"duration_ms", "DURATION", OUTPUT_DURATION, OUTPUT_EVERYWHERE},
+    {"version", "VERSION", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"row_summary", "ROWS", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"rows", "ROWS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"total_summary", "TOTALS", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"totals", "TOTALS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"holder", "HOLDER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"progress", "PROGRESS", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"advice", "PROBLEM", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"command", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+const struct report report_periods = {
+    .name = "periods",
+    .summary = "the periods of a job, or the period that has a lease's name",
+    COLUMNS(periods_columns),
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "job"}, {.name = "lease"}, {.name = "before"}},
+    .is_tail = true,
+};
+
+static const struct output_column attempts_columns[] = {
+    {"number", "NUMBER", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"attempt", "ATTEMPT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"outcome", "OUTCOME", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"holder", "HOLDER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"fence", "FENCE", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"began_at", "BEGAN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"ended_at", "ENDED", OUTPUT_TIME, OUTPUT_ONLY_JSON},
+    {"duration_ms", "DURATION", OUTPUT_DURATION, OUTPUT_EVERYWHERE},
+    {"started_over", "STARTED OVER BECAUSE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"progress", "PROGRESS", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"version", "VERSION", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"row_summary", "ROWS", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"rows", "ROWS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"total_summary", "TOTALS", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"totals", "TOTALS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"actor", "BY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"reason", "REASON", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+const struct report report_attempts = {
+    .name = "attempts",
+    .summary = "the attempts at one period of a job, and operators' actions on it",
+    COLUMNS(attempts_columns),
+    .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
+    .is_tail = true,
+};
+
 static const struct output_column workers_columns[] = {
     {"kind", "KIND", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"worker", "WORKER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
@@ -429,11 +489,11 @@ static const struct output_column start_over_columns[START_OVER_COLUMNS] = {
     {.name = "code"},      {.name = "has_pin"}, {.name = "has_commits"},                  {.name = "fences"},
 };
 
-static const struct output_column follower_columns[] = {{.name = "job"}};
+static const struct output_column follower_fields[] = {{.name = "job"}};
 
 const struct report report_start_over_followers = {
     .name = "start_over_followers",
-    COLUMNS(follower_columns),
+    COLUMNS(follower_fields),
     .parameters = {{.name = "kind", .type = REPORT_KIND}, {.name = "lease"}},
 };
 
@@ -444,6 +504,7 @@ const struct report report_start_over = {
 };
 
 const struct report *const reports[] = {
-    &report_leases, &report_lease, &report_timeline, &report_line, &report_edits, &report_cases, &report_dead_letters,
-    &report_who, &report_can_edit, &report_stuck, &report_lag, &report_stats, &report_kinds, &report_jobs, &report_workers, NULL,
+    &report_leases,       &report_lease, &report_timeline, &report_line,    &report_edits,    &report_cases,
+    &report_dead_letters, &report_who,   &report_can_edit, &report_stuck,   &report_lag,      &report_stats,
+    &report_kinds,        &report_jobs,  &report_workers,  &report_periods, &report_attempts, NULL,
 };

@@ -37,6 +37,7 @@ DECLARE
   v_results lease.result[];
   v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   v_matched text[];
+  v_periods_after bigint;   -- the journal's last number, if the batch concerns a job
   done record;
   routed record;
   decided record;
@@ -108,8 +109,15 @@ BEGIN
     v_grants := lease.match_demand(v_batch, v_matched, p_at);
     v_results := lease.answer_claims(v_batch, v_inputs, v_results, v_grants);
   END IF;
+  IF v_batch.has_runs THEN
+    SELECT coalesce((SELECT j.number FROM lease.journal j ORDER BY j.number DESC LIMIT 1), 0) INTO v_periods_after
+     WHERE 'retire' = ANY (v_batch.commands) OR EXISTS (SELECT FROM unnest(v_leases) l WHERE (l.health).job IS NOT NULL);
+  END IF;
   RETURN QUERY SELECT * FROM lease.append_journal(v_batch, v_events, v_inputs, v_results, decided.endings,
                                                   decided.ending_ords, v_later, v_grants, p_at);
+  IF v_periods_after IS NOT NULL THEN
+    PERFORM lease.note_periods(v_periods_after);
+  END IF;
   IF v_batch.has_budgets AND v_matched <> '{}' THEN
     PERFORM lease.pause_spent(p_at);
   END IF;

@@ -1,4 +1,4 @@
--- What operators see: the faults that only a coordinator knows of.
+-- What operators see: the faults that only a coordinator knows of, and the history of jobs.
 SET LOCAL ROLE lease_owner;
 
 CREATE TABLE lease.coordinator_fault (
@@ -11,6 +11,46 @@ CREATE TABLE lease.coordinator_fault (
   PRIMARY KEY (instance, problem, subject)
 );
 COMMENT ON TABLE lease.coordinator_fault IS 'What each coordinator reports of itself: failed readiness checks, delays and failed polls.';
+
+CREATE TABLE lease.period_history (
+  kind        text COLLATE "C",
+  lease       text COLLATE "C",
+  job         text COLLATE "C" NOT NULL,
+  state       text NOT NULL,   -- of its lease, with the code
+  code        text,
+  changed_at  timestamptz NOT NULL,
+  attempts    int NOT NULL DEFAULT 0,
+  start_overs int NOT NULL DEFAULT 0,
+  began_at    timestamptz,     -- these three are of its latest settlement
+  worked      interval,
+  result      jsonb,
+  is_retired  boolean NOT NULL DEFAULT false,
+  PRIMARY KEY (lease, kind)
+);
+CREATE INDEX period_history_by_job ON lease.period_history (job, kind, changed_at);
+COMMENT ON TABLE lease.period_history IS 'The periods of jobs, for operators. It outlasts their leases and the journal.';
+
+CREATE TABLE lease.period_attempt (
+  kind         text COLLATE "C",
+  lease        text COLLATE "C",
+  number       bigint,   -- of its first row in the journal
+  attempt      int,      -- NULL: an operator's action between attempts
+  holder       text,
+  fence        bigint,
+  began_at     timestamptz NOT NULL,
+  ended_at     timestamptz,
+  outcome      text,
+  started_over text,
+  actor        text,
+  reason       text,
+  progress     text,
+  result       jsonb,
+  PRIMARY KEY (lease, kind, number),
+  FOREIGN KEY (lease, kind) REFERENCES lease.period_history ON DELETE CASCADE
+);
+COMMENT ON TABLE lease.period_attempt IS 'The latest attempts at each period, and operators'' actions on it.';
+
+ALTER TYPE lease.batch ADD ATTRIBUTE has_runs boolean;
 
 UPDATE lease.setting SET schema_version = 35;
 

@@ -12,9 +12,9 @@ TABLES = "SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'l
 VIEWS = ("SELECT c.oid::regclass::text FROM pg_class c WHERE c.relnamespace = 'lease'::regnamespace AND c.relkind = 'v' "
          "AND c.relname NOT IN ('this_server', 'lost_endings', 'guard_run')")
 ROLES = ("lease_coordinator", "lease_reader")
-LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage", "open_results", "due_periods", "settable_columns"}
+LOOKS = {"shell_word", "who", "number_at", "stopping_findings", "side_damage", "open_results", "due_periods", "settable_columns", "figures_text"}
 CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_partition", "claim_offsets", "attempt_begin", "attempt_over", "take_back", "accept_topic", "relay_take",
-            "report_leaderless", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
+            "report_leaderless", "note_fault", "relay_read", "relay_barrier", "relay_advance", "restate", "serve_line", "serve_edits", "serve_enqueued", "read_payload",
             "begin_recovery", "add_lost_records", "recovery_plan"}
 # Whoever makes a partition of a guarded table has to be able to name its triggers, and whoever edits it evaluates their WHEN: what is there for
 # that tells nobody anything. So does guard_tree, which views call; names in it are qualified one by one.

@@ -26,7 +26,7 @@ const isInUse = () => document.querySelector('dialog[open], main details[open]')
   || $('main').contains(document.activeElement) && document.activeElement !== $('main')
   || !getSelection().isCollapsed;
 
-const showButtons = () => document.querySelectorAll('button[data-kind]').forEach(button => { button.hidden = false; });
+const showButtons = () => document.querySelectorAll('button[data-kind], button.copy').forEach(button => { button.hidden = false; });
 
 // What a proxy answers in the coordinator's place has no such part; a page that says "not found" or "not now" has.
 async function fetchMain() {
@@ -186,7 +186,24 @@ function leave() {
   renew();
 }
 
+// The clipboard's API needs HTTPS or localhost. Elsewhere the command is copied from a selection, which stays if that fails too.
+async function copy(button) {
+  const command = button.previousElementSibling;
+  try {
+    await navigator.clipboard.writeText(command.textContent);
+  } catch {
+    getSelection().selectAllChildren(command);
+    if (!document.execCommand('copy'))
+      return;
+    getSelection().removeAllRanges();
+  }
+  button.textContent = 'Copied';
+  $('main').focus({preventScroll: true});
+}
+
 document.addEventListener('click', event => {
+  if (event.target.matches('button.copy'))
+    copy(event.target);
   const button = event.target.closest('button[data-lease]');
   if (button)
     open(button);

@@ -5,7 +5,7 @@ SELECT kind || '/' || lease,
        CASE WHEN j.is_overdue THEN 'overdue' WHEN p.problem <> 'unfinished' THEN p.problem WHEN j.failures > 0 THEN 'failed'
             WHEN r.cause IS NOT NULL THEN 'refused' ELSE coalesce(p.problem, 'ok') END,
        CASE WHEN lease = coalesce(j.job, c.job) OR p.problem = 'unprotected' THEN 'job' ELSE coalesce(l.state, 'absent') END,
-       to_char(j.succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
+       to_char(coalesce(j.succeeded_at, c.succeeded_at) AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        j.expect_every_ms,
        to_char(j.due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        coalesce(j.failures, 0),
@@ -20,7 +20,8 @@ SELECT kind || '/' || lease,
        to_char(p.since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
   FROM lease.jobs AS j
   FULL JOIN lease.refused_starts AS r USING (kind, lease)
-  FULL JOIN (SELECT kind, job AS lease, job FROM lease.calendars) AS c USING (kind, lease)
+  FULL JOIN (SELECT kind, job AS lease, job, k.succeeded_at FROM lease.calendars AS x FULL JOIN lease.known_jobs AS k USING (kind, job)
+              WHERE x.every IS NOT NULL OR NOT k.is_retired) AS c USING (kind, lease)
   FULL JOIN (SELECT kind, lease, problem, since, advice FROM lease.run_problems
               WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change', 'unprotected')) AS p USING (kind, lease)
   LEFT JOIN LATERAL (SELECT x.state, x.state = 'free' AND x.claim_id IS NOT NULL AS has_expired FROM lease.leases AS x

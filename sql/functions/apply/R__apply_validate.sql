@@ -39,6 +39,7 @@ BEGIN
     CONTINUE WHEN c.refusal IS NOT NULL OR c.is_internal AND c.kind IS NULL;
     IF k.kind IS DISTINCT FROM c.kind THEN
       k := batch.kinds[array_position(batch.kind_names, c.kind)];
+      batch.has_runs := batch.has_runs OR k.mode = 'run';
       IF k.bundle_max IS NOT NULL AND array_position(batch.bundling, k.kind) IS NULL THEN
         batch.bundling := batch.bundling || k.kind;
       END IF;

@@ -172,6 +172,7 @@ BEGIN
     v_events := lease.begin_rerun(pending, p_at);
     PERFORM lease.append_events(lease.next_numbers(1, p_at), p_at, v_events) WHERE v_events IS NOT NULL;
   END LOOP;
+  PERFORM lease.note_periods(v_last);
   DELETE FROM lease.lost_record;
   DELETE FROM lease.scan_start;
 END

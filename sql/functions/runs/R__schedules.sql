@@ -56,7 +56,7 @@ BEGIN
   DELETE FROM lease.calendar c WHERE c.kind = l.kind AND c.job = v_job;
   was_known := was_known OR FOUND;
   DELETE FROM lease.period_report r WHERE r.kind = l.kind AND r.job = v_job;
-  RETURN was_known OR FOUND;
+  RETURN was_known OR FOUND OR lease.has_history(l.kind, v_job);
 END
 $$;
 

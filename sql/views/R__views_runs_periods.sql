@@ -1,0 +1,54 @@
+SET LOCAL ROLE lease_owner;
+
+CREATE OR REPLACE VIEW lease.periods AS
+  WITH owed AS MATERIALIZED (SELECT * FROM lease.owed_periods),
+  problem AS MATERIALIZED (
+    SELECT DISTINCT ON (kind, lease) * FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC)
+  SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
+         CASE WHEN h.state = 'held' THEN 'running'
+              WHEN p.problem IN ('blocked', 'late_change', 'refused') THEN p.problem
+              WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
+              WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
+              WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.state
+              WHEN p.problem IS NOT NULL THEN p.problem
+              WHEN o.lease IS NOT NULL THEN 'due'
+              ELSE 'open' END AS state,
+         coalesce(h.attempts, 0) AS attempts, coalesce(h.start_overs, 0) AS start_overs, h.began_at,
+         CASE WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.changed_at END AS ended_at,
+         CASE WHEN h.state = 'held' THEN coalesce(h.worked, '0') + (statement_timestamp() - l.since) ELSE h.worked END AS duration,
+         (h.result ->> 'version')::bigint AS version, h.result -> 'rows' AS rows, h.result -> 'totals' AS totals,
+         CASE WHEN h.state = 'held' THEN l.holder END AS holder, l.progress, o.due_at,
+         coalesce(p.advice, (SELECT r.cause FROM lease.period_report r WHERE r.lease = k.lease AND r.kind = k.kind)) AS advice, p.command
+    FROM (SELECT kind, lease, job FROM lease.period_history UNION SELECT kind, lease, job FROM owed
+          UNION SELECT kind, lease, job FROM lease.period_report WHERE code <> 'unprotected'
+          UNION SELECT kind, lease, job FROM lease.refused_start WHERE job IS NOT NULL) k
+    LEFT JOIN lease.period_history h ON h.lease = k.lease AND h.kind = k.kind
+    LEFT JOIN owed o ON o.lease = k.lease AND o.kind = k.kind
+    LEFT JOIN problem p ON p.lease = k.lease AND p.kind = k.kind
+    LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
+                        WHERE h.state <> 'finished' AND x.lease = k.lease AND x.kind = k.kind LIMIT 1) l ON true;
+COMMENT ON VIEW lease.periods IS 'The periods of jobs that have begun or are due, also after their leases were purged.';
+
+CREATE OR REPLACE VIEW lease.period_attempts AS
+  SELECT a.kind, a.lease, a.number, a.attempt, a.holder, a.fence, a.began_at, a.ended_at, coalesce(a.outcome, 'running') AS outcome,
+         a.started_over, a.actor, a.reason,
+         CASE WHEN a.outcome IS NULL THEN (SELECT (l.health).progress FROM lease.lease l WHERE l.lease = a.lease AND l.kind = a.kind)
+              ELSE a.progress END AS progress,
+         (a.result ->> 'version')::bigint AS version, a.result -> 'rows' AS rows, a.result -> 'totals' AS totals
+    FROM lease.period_attempt a;
+COMMENT ON VIEW lease.period_attempts IS 'The latest attempts at each period, and what operators did between them.';
+
+CREATE OR REPLACE VIEW lease.known_jobs AS
+  SELECT h.kind, h.job, max(h.changed_at) FILTER (WHERE h.state = 'finished') AS succeeded_at, bool_and(h.is_retired) AS is_retired
+    FROM lease.period_history h GROUP BY h.kind, h.job;
+COMMENT ON VIEW lease.known_jobs IS 'The jobs that have a history.';
+
+-- {"a": 1, "b": "2.50"} as "a 1, b 2.50".
+CREATE OR REPLACE FUNCTION lease.figures_text(p_figures jsonb) RETURNS text
+LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+  SELECT string_agg(f.key || ' ' || f.value, ', ' ORDER BY f.key) FROM jsonb_each_text(p_figures) f
+$$;
+
+GRANT EXECUTE ON FUNCTION lease.figures_text TO lease_coordinator, lease_reader;
+GRANT SELECT ON lease.periods, lease.period_attempts, lease.known_jobs TO lease_coordinator, lease_reader;
+RESET ROLE;
