@@ -127,7 +127,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
   UNION ALL
   SELECT 'overdue', j.kind, j.lease, j.due_at,
          coalesce('it last succeeded at ' || to_char(j.succeeded_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS"Z"'), 'no success is recorded')
-           || ': check its scheduler, or ''leasectl retire'' it',
+           || ': check its scheduler, or ''leasectl retire'' it' COLLATE "default",   -- in the last branch, it sets the column's, which must not change
          CASE WHEN j.state IS NULL THEN 'leasectl jobs --kind ' || j.kind
               ELSE 'leasectl timeline ' || lease.shell_word(j.kind || '/' || j.lease) END, j.progress
     FROM lease.jobs j WHERE j.is_overdue;
