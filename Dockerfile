@@ -29,6 +29,8 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* /var/cache/debconf/* /var/log/*.log /var/log/apt
 COPY --from=builder /out/lease-coordinator /out/leasectl /out/lease-worker /out/lease-royalty /usr/local/bin/
 COPY deploy/lease-ready /usr/local/bin/
+# COPY keeps the checkout's modes, which a umask may have closed to other users.
+RUN chmod 755 /usr/local/bin/lease-ready
 # Where a worker that removes files finds them; a volume takes over who owns it. Nothing may lie here: by that a worker knows that no volume is there.
 RUN install --directory --owner=10001 --group=10001 /srv/files
 # A number, not a name: orchestrators that insist on a non-root user can check it without reading the image.

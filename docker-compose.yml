@@ -1,7 +1,10 @@
 # A whole Leasehold on one machine: PostgreSQL, Kafka, the set-up, and two coordinators that share the work.
 #
 #   docker compose up -d         (Compose v2 or later; generates passwords and the token key in deploy/secrets)
-#   docker compose exec coordinator-1 leasectl ls
+#   docker compose run --rm demo
+#   docker compose run --rm leasectl stuck
+#
+# docs/compose.md is the manual.
 #
 # More comes with profiles, as in `docker compose --profile workers --profile examples up -d`:
 #
@@ -12,8 +15,8 @@
 #   metrics    Prometheus on localhost:9090, Grafana on localhost:3000 (admin, deploy/secrets/grafana_password)
 #
 # From the host: PostgreSQL on localhost:5432, Kafka on localhost:9092, the coordinators' /metrics, /livez and /readyz
-# on localhost:9464 and localhost:9465, the console, which only shows, on http://localhost:9466; LEASE_PORT_* below move
-# them. Nothing is published beyond this machine.
+# on localhost:9464 and localhost:9465, the console, which only shows, on http://localhost:9466; LEASE_PORT_* in .env
+# move them. Nothing is published beyond this machine.
 # One broker and one server keep one copy of everything: for work that must survive a lost machine, give the
 # coordinators a replicated cluster of each through LEASE_BROKERS and the database secret.
 
@@ -31,6 +34,10 @@ x-leasehold: &leasehold
   pull_policy: never
   read_only: true
   tmpfs: [/tmp]
+
+# Docker Desktop has this name for the host anyway; Docker Engine needs the line.
+x-reaches-host: &reaches-host
+  extra_hosts: ["host.docker.internal:host-gateway"]
 
 x-worker-environment: &worker-environment
   LEASE_BROKERS: kafka:19092
@@ -85,6 +92,7 @@ x-example: &example
 services:
   # Runs at each `up` and exits. Existing files in deploy/secrets are kept; after editing one, run
   # `docker compose up secrets` and restart the services that use it. Only root can write to the volumes.
+  # No other service mounts the checkout, whose files its user may not be allowed to read.
   secrets:
     <<: *contained
     image: debian:trixie-slim
@@ -96,6 +104,8 @@ services:
     volumes:
       - ./deploy:/deploy:ro
       - ./deploy/secrets:/secrets
+      - ./sql:/sql:ro
+      - ./examples/spring:/spring:ro
       - postgres-secrets:/shared/postgres
       - init-secrets:/shared/init
       - coordinator-secrets:/shared/coordinator
@@ -106,6 +116,13 @@ services:
       - mysql-secrets:/shared/mysql
       - royalties-guard-secrets:/shared/royalties-guard
       - royalties-secrets:/shared/royalties
+      - postgres-setup:/copies/postgres
+      - mysql-setup:/copies/mysql
+      - scripts:/copies/scripts
+      - sql:/copies/sql
+      - prometheus-config:/copies/prometheus
+      - grafana-provisioning:/copies/grafana-provisioning
+      - grafana-dashboards:/copies/grafana-dashboards
     restart: "no"
 
   postgres:
@@ -124,7 +141,7 @@ services:
     volumes:
       - postgres-secrets:/run/secrets
       - postgres-data:/var/lib/postgresql/data
-      - ./deploy/postgres:/docker-entrypoint-initdb.d:ro
+      - postgres-setup:/docker-entrypoint-initdb.d:ro,nocopy
     ports: ["127.0.0.1:${LEASE_PORT_POSTGRES:-5432}:5432"]
     healthcheck:
       # By TCP: while the cluster is being made, a server answers on the socket only.
@@ -152,6 +169,8 @@ services:
       KAFKA_ADVERTISED_LISTENERS: INSIDE://kafka:19092,OUTSIDE://localhost:${LEASE_PORT_KAFKA:-9092}
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
       KAFKA_LOG_DIRS: /var/lib/kafka/data
+      # No replica has what a power cut would take from the page cache, so each write is flushed before it is acknowledged.
+      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1
       KAFKA_AUTO_CREATE_TOPICS_ENABLE: "false"
       KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
       KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1
@@ -195,6 +214,32 @@ services:
     <<: *coordinator
     ports: ["127.0.0.1:${LEASE_PORT_COORDINATOR_2:-9465}:9464"]
 
+  # For `docker compose run`. It depends on nothing, so that it also works while services are down.
+  leasectl:
+    <<: [*leasehold, *reaches-host]
+    profiles: [tools]
+    entrypoint: [leasectl]
+    command: [--help]
+    environment:
+      <<: *environment
+      LEASE_DATABASE_FILE: /run/secrets/admin_database
+      LEASE_APP_DATABASE:
+    volumes: ["init-secrets:/run/secrets:ro"]
+    restart: "no"
+
+  demo:
+    <<: *example
+    profiles: [demo]
+    tmpfs: [/tmp]
+    environment:
+      LEASE_BROKERS: kafka:19092
+      DEMO_CONSOLE: http://localhost:${LEASE_PORT_CONSOLE:-9466}
+    command: [python3, demo.py]
+    depends_on:
+      coordinator-1: {condition: service_healthy}
+      coordinator-2: {condition: service_healthy}
+    restart: "no"
+
   # Tables of a file server, in a database of their own. Runs at each `up` and ends.
   file-server:
     <<: *contained
@@ -202,11 +247,11 @@ services:
     image: postgres:15
     user: postgres
     read_only: true
-    command: [bash, /deploy/file-server]
+    command: [bash, /scripts/file-server]
     volumes:
       - file-server-secrets:/run/secrets
-      - ./deploy/file-server:/deploy/file-server:ro
-      - ./sql:/sql:ro
+      - scripts:/scripts:ro
+      - sql:/sql:ro
     depends_on:
       postgres: {condition: service_healthy}
     restart: "no"
@@ -245,7 +290,7 @@ services:
 
   # Install the outbox first: docker compose run --rm forwarder leasectl outbox install
   forwarder:
-    <<: *worker
+    <<: [*worker, *reaches-host]
     profiles: [outbox]
     command: [leasectl, outbox, forward]
     environment:
@@ -295,7 +340,7 @@ services:
     volumes:
       - mysql-secrets:/run/secrets
       - mysql-data:/var/lib/mysql
-      - ./examples/spring/schema.sql:/docker-entrypoint-initdb.d/schema.sql:ro
+      - mysql-setup:/docker-entrypoint-initdb.d:ro,nocopy
     healthcheck:
       # By TCP: while the schema is being loaded, the server answers on its socket only.
       # A refused login counts as an answer. For an unknown user, the server may log a warning each time.
@@ -311,10 +356,10 @@ services:
   royalties-guard:
     <<: *leasehold
     profiles: [royalties]
-    command: [sh, /guard.sh]
+    command: [sh, /scripts/guard.sh]
     environment:
       LEASE_APP_DATABASE_FILE: /run/secrets/royalties_database
-    volumes: ["royalties-guard-secrets:/run/secrets", "./examples/spring/guard.sh:/guard.sh:ro"]
+    volumes: ["royalties-guard-secrets:/run/secrets", "scripts:/scripts:ro"]
     depends_on:
       init: {condition: service_completed_successfully}
       mysql: {condition: service_healthy}
@@ -353,8 +398,10 @@ services:
     profiles: [metrics]
     image: prom/prometheus:v2.53.0
     read_only: true
+    depends_on:
+      secrets: {condition: service_completed_successfully}
     volumes:
-      - ./deploy/prometheus:/etc/prometheus:ro
+      - prometheus-config:/etc/prometheus:ro,nocopy
       - prometheus-data:/prometheus
     ports: ["127.0.0.1:${LEASE_PORT_PROMETHEUS:-9090}:9090"]
     healthcheck: &answers
@@ -379,8 +426,8 @@ services:
       secrets: {condition: service_completed_successfully}
     volumes:
       - grafana-secrets:/run/secrets
-      - ./deploy/grafana/provisioning:/etc/grafana/provisioning:ro
-      - ./deploy/grafana/dashboards:/etc/grafana/dashboards:ro
+      - grafana-provisioning:/etc/grafana/provisioning:ro,nocopy
+      - grafana-dashboards:/etc/grafana/dashboards:ro,nocopy
       - grafana-data:/var/lib/grafana
     ports: ["127.0.0.1:${LEASE_PORT_GRAFANA:-3000}:3000"]
     healthcheck:
@@ -405,3 +452,10 @@ volumes:
   mysql-secrets:
   royalties-guard-secrets:
   royalties-secrets:
+  postgres-setup:
+  mysql-setup:
+  scripts:
+  sql:
+  prometheus-config:
+  grafana-provisioning:
+  grafana-dashboards:

@@ -5,6 +5,8 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/*
 COPY clients/python/src/leasehold /examples/leasehold
 COPY examples/python/*.py /examples/
+# COPY keeps the checkout's modes, which a umask may have closed to other users.
+RUN chmod -R a+rX /examples
 WORKDIR /examples
 ENV PYTHONUNBUFFERED=1 PYTHONDONTWRITEBYTECODE=1
 USER 10001:10001

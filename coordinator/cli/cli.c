@@ -205,14 +205,19 @@ static bool open_database(struct cli *cli, int64_t wait_ms, int deadline_ms, boo
         .needs_session = needs_session,
         .show_server_text = true,
     };
+    enum { LOGIN_WAIT_MS = 5000 }; /* its account may be in the making; a wrong password does not pass */
     int64_t until_us = clock_monotonic_us() + wait_ms * 1000;
-    bool has_said = false;
+    bool has_said = false, was_refused = false;
     while (!db_connect(&options, ret_db, error)) {
+        bool is_first_refusal = !was_refused && strcmp(error->code, "db_login") == 0;
+        if (is_first_refusal && until_us > clock_monotonic_us() + LOGIN_WAIT_MS * 1000)
+            until_us = clock_monotonic_us() + LOGIN_WAIT_MS * 1000;
         if (error->kind != ERROR_RETRY || clock_monotonic_us() >= until_us)
             return false;
-        if (!has_said)
-            cli_note(cli, "waiting for PostgreSQL");
+        if (!has_said || is_first_refusal)
+            cli_note(cli, "waiting for PostgreSQL: %s", error->message);
         has_said = true;
+        was_refused |= is_first_refusal;
         cli_pause_ms(CLI_RETRY_MS);
     }
     return true;

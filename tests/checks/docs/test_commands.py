@@ -29,7 +29,7 @@ from waiting import eventually
 ELSEWHERE = [
     (r"\./dev ", "builds, or runs tests such as this one"),
     (r"(sudo )?apt |systemctl ", "needs a machine of its own: packages/test_installed_packages.py"),
-    (r"docker compose |deploy/make-secrets", "needs an engine of its own: compose/"),
+    (r"docker compose |alias leasectl=|deploy/make-secrets", "needs an engine of its own: compose/"),
     (r"cmake |cc ", "builds: worker/test_installed.py, packages/"),
     (r"pip |mvn ", "installs a client: clients/installed/test_installed_clients.py"),
     (r"leasectl accept ", "needs a topic that was halted: fault/test_changed_topics.py"),
