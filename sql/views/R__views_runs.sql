@@ -43,9 +43,12 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                 ELSE 'an attempt that may have committed did not finish' END,
                 ' (' || left(e.error, 300) || ')', '; progress: ' || j.progress, ': ',
                 CASE s.step
-                  WHEN 'start-over' THEN 'discard its output, then add --output-discarded to this command'
+                  WHEN 'start-over' THEN CASE WHEN j.code = 'basis_changed' AND j.job IS NOT NULL AND c.after IS NULL
+                                              THEN 'give the job a discard that undoes all of its writes, and its next call starts over. Or '
+                                              ELSE '' END
+                                         || 'discard its output and undo its other writes, then add --output-discarded to this command'
                                          || CASE WHEN j.job IS NULL THEN '' ELSE ', and --app-database URL' END
-                                         || CASE WHEN j.job IS NULL OR j.code = 'basis_changed' THEN ''
+                                         || CASE WHEN j.job IS NULL OR j.code = 'basis_changed' OR c.after IS NOT NULL THEN ''
                                                  ELSE '. If the job can discard its output itself, add --discard instead' END
                   WHEN 'wait' THEN 'a later attempt is running'
                   WHEN 'timer' THEN coalesce('it waits for ' || o.waits_for, 'the job tries again at its next call')
@@ -70,6 +73,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          j.progress
     FROM lease.jobs j JOIN lease.lease l ON l.kind = j.kind AND l.lease = j.lease
     LEFT JOIN owed o ON o.kind = j.kind AND o.lease = j.lease
+    LEFT JOIN lease.calendar c ON c.kind = j.kind AND c.job = j.job
    CROSS JOIN LATERAL (SELECT l.state = 'free' AND l.claim_id IS NOT NULL) a (has_expired)
     LEFT JOIN LATERAL (SELECT x.error FROM lease.errors x WHERE j.failures > 0 AND NOT a.has_expired AND x.lease = j.lease AND x.kind = j.kind
                         ORDER BY x.number DESC LIMIT 1) e ON true
@@ -91,20 +95,24 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          r.kind, r.lease, coalesce(o.due_at, r.since),
          CASE r.code
            WHEN 'changed' THEN concat('it has finished, but ', coalesce(r.cause, 'what it read has changed'), '. Settle the difference in a later',
-                                      ' period, and ''leasectl dismiss'' it; or, to redo it, add --discard and --app-database URL to this command')
+                                      ' period, and ''leasectl dismiss'' it',
+                                      CASE WHEN c.after IS NULL THEN '; or, to redo it, add --discard and --app-database URL to this command'
+                                           ELSE '. Whatever it has sent still has the old amounts' END)
            WHEN 'foreign' THEN concat(coalesce(r.cause, 'its output has rows that the job did not write'), '. If they have paid the period in full,',
                                       ' add --paid-elsewhere to this command. Otherwise delete them, and call the job again')
            WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
            WHEN 'unprotected' THEN coalesce(r.cause, 'its chunks use a table that is not protected: see its log')
-           WHEN 'waiting' THEN concat(coalesce(r.cause, 'it is not ready'), ': it is settled by the first call after that has changed.',
+           WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(r.cause, 'it was not ready'), ': it is settled by the first call after that has changed.',
                                       ' If it never will, add --paid-elsewhere or --abandoned to this command')
            ELSE concat('it was not ready', ' (' || r.cause || ')', ', and a later period has finished. Call the job for this period by',
                        ' hand, or add --paid-elsewhere or --abandoned to this command') END,
-         format(CASE r.code WHEN 'changed' THEN 'leasectl start-over %s --actor NAME --reason TEXT'
+         format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN c.after IS NULL THEN 'start-over' ELSE 'dismiss' END
+                                                || ' %s --actor NAME --reason TEXT'
                             WHEN 'blocked' THEN 'leasectl timeline %s'
                             WHEN 'unprotected' THEN 'leasectl dismiss %s --actor NAME --reason TEXT'
                             ELSE 'leasectl close %s --actor NAME --reason TEXT' END, lease.shell_word(r.kind || '/' || r.lease)), NULL
     FROM lease.period_report r LEFT JOIN owed o USING (kind, lease)
+    LEFT JOIN lease.calendar c ON c.kind = r.kind AND c.job = r.job
    WHERE r.code <> 'waiting' OR coalesce(o.is_late, r.since < statement_timestamp() - interval '12 hours')
   UNION ALL
   SELECT 'owed', o.kind, o.lease, o.due_at,

@@ -82,7 +82,7 @@ def test_owed__is_silent_until_the_period_is_late(lane):
     lane.decide(report(LAST, code="waiting", why="no import", calendar={"late_ms": 40 * 86_400_000}))
     assert (problems(lane), lane.query("SELECT lease, is_late FROM lease.owed_periods")) == ({}, [(LAST, False)])
     lane.decide(report(LAST, code="waiting", why="no import"))
-    assert problems(lane)[LAST].startswith("owed: no import: ")
+    assert problems(lane)[LAST].startswith("owed: at the job's last call, no import: ")
 
 
 def test_owed__includes_an_older_period_that_was_started_over(lane):
@@ -122,9 +122,19 @@ def test_period_that_was_not_ready__is_listed_once_a_later_one_has_finished(lane
 @pytest.mark.parametrize(("code", "problem"), [("foreign", "blocked"), ("blocked", "blocked"), ("waiting", "owed")])
 def test_report__is_listed_until_a_grant(lane, code, problem):
     lane.decide(report(LAST, code=code, why="500 rows"))
-    assert problems(lane)[LAST].startswith(f"{problem}: 500 rows")
+    assert problems(lane)[LAST].startswith(f"{problem}: ") and "500 rows" in problems(lane)[LAST]
     lane.decide(lane.grant_of(period(LAST)).says("finish"))
     assert problems(lane) == {}
+
+
+@pytest.mark.parametrize("code", ["changed", "record_lost", "basis_changed"])
+def test_advice__offers_no_discard_to_a_job_that_may_have_sent_money(lane, code):
+    grant, follower = lane.grant_of(period(LAST)), {"after": "terms"}
+    lane.decide(grant.says("finish") if code == "changed" else grant.fails(retry=False, code=code))
+    lane.decide(report(LAST, code="changed" if code == "changed" else None, calendar=follower))
+    ((advice, remedy),) = lane.query("SELECT advice, command FROM lease.run_problems")
+    assert "--discard" not in advice and "a discard" not in advice
+    assert remedy.split()[1] == ("dismiss" if code == "changed" else "start-over")
 
 
 @pytest.mark.parametrize("cure", ["dismiss", "grant"])
@@ -132,7 +142,9 @@ def test_unprotected__is_listed_under_the_job_and_outlasts_the_finish(lane, cure
     grant = lane.grant_of(period(LAST))
     lane.decide(report(LAST, code="unprotected", why="it reads exchange"), grant.says("finish"))
     lane.decide(report(f"pay/{month(0)}"))
-    assert problems(lane) == {"pay": "unprotected: it reads exchange"}
+    assert problems(lane) == {
+        "pay": f"unprotected: it reads exchange. The total of {LAST} may be wrong already: check it"
+    }
     assert lane.outcomes(act("dismiss", "pay") if cure == "dismiss" else period("pay/other")) in (
         "dismissed",
         "granted",

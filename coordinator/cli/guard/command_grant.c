@@ -52,6 +52,31 @@ static void write_statements(enum app_dialect dialect, const char *login, struct
     }
 }
 
+/* Lets a job see which tables its chunks use. MariaDB skips it: there it needs a restart, and a grant that shows other
+ * sessions' statements. */
+static void write_locks_grant(const char *login, struct buf *sql) {
+    buf_append_text(sql, "/*!80000 GRANT SELECT ON performance_schema.metadata_locks TO ");
+    append_login(APP_MYSQL, login, sql);
+    buf_append_text(sql, " */");
+}
+
+/* A hosted server may refuse it, and jobs work without it. */
+static void grant_locks(struct cli *cli, struct app_db *db) {
+    struct buf sql = BUF_INIT;
+    struct error error;
+    bool is_mariadb = false;
+    write_locks_grant(cli->arguments.words[0], &sql);
+    bool is_ok = app_db_query(db, "SELECT 1 FROM DUAL WHERE VERSION() LIKE '%MariaDB%'", NULL, 0,
+                              &(struct app_reader){app_db_note_row, &is_mariadb}, &error) &&
+                 (is_mariadb || app_db_query(db, buf_text(&sql), NULL, 0, NULL, &error));
+    if (!is_ok || is_mariadb)
+        cli_note(cli,
+                 "jobs cannot report a table that they use unprotected, until the login can read the server's locks "
+                 "(see docs/jobs.md): %s",
+                 is_ok ? "MariaDB needs two settings and two grants for that" : error.message);
+    buf_release(&sql);
+}
+
 /* PostgreSQL only warns of a grant by a login that uses the object and does not own it. */
 static bool check_granted(struct db *db, const char *login, struct error *error) {
     struct buf sql = BUF_INIT;
@@ -88,6 +113,8 @@ static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS_MAX
     bool is_ready =
         app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) && pins_has_guard(db, &has_guard, &error);
     bool is_granted = is_ready && has_guard && execute(db, cli->arguments.words[0], statements, &error);
+    if (is_granted && app_db_dialect(db) == APP_MYSQL)
+        grant_locks(cli, db);
     app_db_free(db);
     if (is_ready && !has_guard)
         return app_db_fail_unguarded(cli);
@@ -105,6 +132,8 @@ static enum cli_exit grant(struct cli *cli, struct buf statements[STATEMENTS_MAX
 static enum cli_exit run(struct cli *cli) {
     if (cli->options.app_database == NULL)
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard grant --help'", "--app-database is required");
+    if (app_db_dialect_of(cli->options.app_database) == APP_MYSQL && strstr(cli->arguments.words[0], "*/") != NULL)
+        return cli_fail(cli, CLI_USAGE, NULL, "a login's name must not contain */");
     struct buf statements[STATEMENTS_MAX] = {0};
     write_statements(app_db_dialect_of(cli->options.app_database), cli->arguments.words[0], statements);
     bool prints = arguments_has(&cli->arguments, "print-sql");
@@ -113,6 +142,12 @@ static enum cli_exit run(struct cli *cli) {
         if (prints && statements[i].size > 0)
             fprintf(cli->out, "%s;\n", buf_text(&statements[i]));
         buf_release(&statements[i]);
+    }
+    if (prints && app_db_dialect_of(cli->options.app_database) == APP_MYSQL) {
+        struct buf locks = BUF_INIT;
+        write_locks_grant(cli->arguments.words[0], &locks);
+        fprintf(cli->out, "%s;\n", buf_text(&locks));
+        buf_release(&locks);
     }
     return code;
 }
@@ -126,9 +161,11 @@ const struct cli_command command_guard_grant = {
     .name = "guard grant",
     .usage = "LOGIN",
     .summary = "let another login run jobs in an application's database",
-    .help = "Creates the table leasehold_job in --app-database, and lets the login use it, the guard and the gate.\n"
-            "Run it after 'leasectl guard add', as an administrator; on PostgreSQL the guard's owner can too. On\n"
-            "MySQL and MariaDB, the login is USER or USER@HOST. It grants nothing on the application's own tables.\n",
+    .help =
+        "Creates the table leasehold_job in --app-database, and lets the login use it, the guard and the gate.\n"
+        "Run it after 'leasectl guard add', as an administrator; on PostgreSQL the guard's owner can too. On\n"
+        "MySQL and MariaDB, the login is USER or USER@HOST. It grants nothing on the application's own tables.\n"
+        "On MySQL it also grants SELECT on performance_schema.metadata_locks, where a job sees which tables it uses.\n",
     .examples = "$ leasectl guard grant app\n  the login app can settle, and use 'who' and 'cancel'\n",
     .options = options,
     .words_least = 1,

@@ -30,7 +30,8 @@ BEGIN
   END IF;
   IF c.code IN ('blocked', 'changed', 'unprotected') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
     INSERT INTO lease.period_report AS x
-    VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN v_calendar.job ELSE c.subject END, v_calendar.job, c.code, p_at, c.why)
+    VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN v_calendar.job ELSE c.subject END, v_calendar.job, c.code, p_at,
+            c.why || CASE c.code WHEN 'unprotected' THEN format('. The total of %s may be wrong already: check it', c.subject) ELSE '' END)
     ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause;
   ELSIF c.code IS NULL THEN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');

@@ -349,7 +349,7 @@ def test_readiness__waits_without_a_lease_and_holds_up_later_periods(job):
     call = functools.partial(job, period=since(2), ready=lambda chunk: count(chunk, "audit") > 0)
     job.shop.query(f"INSERT INTO audit VALUES ('{JUNE}')")
     assert (call(), state_of(job.place, f"{job.name}/{MAY}"), job.positions) == (Outcome.NOT_READY, None, [])
-    assert job.problems()[MAY].startswith("owed: its readiness function says no")
+    assert job.problems()[MAY].startswith("owed: at the job's last call, its readiness function says no")
     job.shop.query(f"INSERT INTO audit VALUES ('{MAY}')")
     assert (call(), job.paid(MAY), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_70, ALL_AT_70, {})
 

@@ -189,6 +189,8 @@ def test_server_that_cannot_tell__is_named_once_with_the_remedy(job, caplog):
         undoing.callback(shop.query, f"DROP USER {login}")
         shop.query(f"GRANT SELECT, INSERT, DELETE ON {shop.login['database']}.* TO {login}")
         job.place.ctl("guard", "grant", login, "--app-database", shop.url)
+        if "MariaDB" not in shop.query("SELECT VERSION()")[0][0]:  # which fails unless that command has granted it
+            shop.query(f"REVOKE SELECT ON performance_schema.metadata_locks FROM {login}")
         own = Shop("mysql", shop.login | {"user": login, "password": "secret"}, None)
         job.database = undoing.enter_context(stack_of(own, "driver")).database
         work = doing(job, "SELECT * FROM exchange")

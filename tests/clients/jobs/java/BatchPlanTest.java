@@ -152,6 +152,7 @@ class BatchPlanTest extends Earnings {
     void anUnwrappedStepStartsOverAndItsCauseIsListed() throws Exception {
         interrupt(25, () -> settle(monthly(), () -> only(pay(false))));
         assertListed(JUNE, "the step 'pay' failed: java.lang.ArithmeticException: currency");
+        assertListed(JUNE, "progress: 2 chunks");
         assertEquals(FINISHED, settle(monthly(), () -> only(pay(false))));
         assertEarned(70, JUNE);
     }

@@ -71,7 +71,8 @@ class Watcher:
         self.text = ""
 
     def __str__(self) -> str:
-        return " ".join((self._statement or "").split())[:200]
+        text = " ".join((self._statement or "").split())
+        return text if len(text) <= 200 else f"{text[:197]}..."
 
     @property
     def key(self) -> str:

@@ -54,7 +54,7 @@ class Findings(dict[Fact, str]):
         if job.can_discard:
             self[Fact.BUILT_IN if job.deletes_output else Fact.FUNCTION] = ""
         if isinstance(self._row.state, PeriodState) and self._row.state in _STATES:
-            self[_STATES[self._row.state]] = "an earlier attempt has left output that cannot be continued"
+            self[_STATES[self._row.state]] = "an operator or an earlier attempt has marked its output to be discarded"
         self._add_parts()
         self._add_version()
 

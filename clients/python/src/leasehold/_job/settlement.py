@@ -30,7 +30,10 @@ from .transactions import Transactions
 
 REPORT_S = 5
 PROGRESS_CHARACTERS = 200
-_ADVICE = ". Delete the period's output and use leasectl start-over"
+_ADVICE = (
+    ". The next call starts over if the job can then discard all that it wrote. Otherwise undo all of that yourself, "
+    "and use leasectl start-over"
+)
 
 
 class Waiting(Exception):
@@ -245,8 +248,7 @@ class Settlement(chunks.Progress):
         if cause is Cause.CHECK:
             raise CheckFailed(self._job.run_of(self._period.name), reason)
         self._is_blocked = True
-        hint = "" if self._job.can_discard or self._job.after else ", or declare the job's output"
-        raise BasisChanged.of(self._run, f"{reason}, after {self._describe()}{_ADVICE}{hint}")
+        raise BasisChanged.of(self._run, f"{reason}, after {self._describe()}{_ADVICE}")
 
     def _start_over(self, cause: str, basis: str) -> None:
         log.warning("%s starts over after %s: %s", self._run, self._describe(), cause)

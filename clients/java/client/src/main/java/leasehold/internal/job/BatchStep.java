@@ -185,11 +185,14 @@ public final class BatchStep {
             if (own != null) {
                 own.end(hasCommitted);
             }
+            if (hasCommitted && own == null) {
+                period.record.batchChunks.merge(Wire.reason(name, NAME_CHARACTERS), 1L, Long::sum);
+            }
             if (hasCommitted && looseRow != null) {
                 loose = Note.of(looseRow);
                 period.committed(looseKey, looseRow);
             } else if (hasCommitted && loose != null && own == null) {
-                period.history.backend().afterChunk(period.history.run());
+                period.afterChunk();
             }
         }
 

@@ -79,8 +79,8 @@ final class Findings {
             case EMPTY -> details.get(Fact.EMPTY);
             case FOREIGN -> details.get(Fact.ROWS) + ", which the job did not write";
             case MIXED -> details.getOrDefault(Fact.MIXED,
-                    "an earlier attempt has left output that cannot be continued");
-            case UNTRUSTED -> "it committed writes that its position does not show";
+                    "an operator or an earlier attempt has marked its output to be discarded");
+            case UNTRUSTED -> "it has writes without a position, as those of a Batch step are";
             case GONE -> details.get(Fact.GONE);
             case VERSION -> "its version changed from " + storedVersion + " to " + version;
             case STEPS -> details.get(Fact.STEPS);

@@ -31,8 +31,8 @@ record Halt(Kind kind, String reason, boolean spoils) {
             case REPEAT -> new NotCommittedException(run + " starts over, so its code will be called again", null);
             case STOP -> new NotCommittedException(run + " stops, because the application is shutting down", null);
             case LOSS -> new BasisChangedException(failure + "The next call starts over", null);
-            case BLOCK -> new BasisChangedException(failure + "Give the job its output or onStartOver, or delete the "
-                    + "period's output and use leasectl start-over", null);
+            case BLOCK -> new BasisChangedException(failure + "The next call starts over if the job can then discard "
+                    + "all that it wrote. Otherwise undo all of that yourself, and use leasectl start-over", null);
             case REFUTE -> new CheckFailedException(failure + "Correct the code or the data, and then use leasectl "
                     + "retry, or leasectl start-over to redo the period");
         };

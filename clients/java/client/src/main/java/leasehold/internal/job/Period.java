@@ -153,6 +153,10 @@ public final class Period implements Chunks.Owner {
     public void committed(String part, Row row) {
         record.parts.put(part, row);
         lastPart = part;
+        afterChunk();
+    }
+
+    void afterChunk() {
         if (Link.now() >= reportAt) {
             reportAt = Link.now() + REPORT_MS;
             attempt.reportProgress(Wire.reason("at least " + record.describe(), PeriodRecord.PROGRESS_CHARACTERS));

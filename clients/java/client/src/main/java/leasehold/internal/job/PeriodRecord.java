@@ -3,10 +3,14 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.EnumSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.link.Wire;
@@ -14,7 +18,11 @@ import leasehold.internal.link.Wire;
 /** A period's rows in leasehold_job, as an attempt has read or written them. One thread at a time changes its row. */
 final class PeriodRecord {
     static final int PROGRESS_CHARACTERS = 200;
+    /** The key of a row that marks the writes of a Batch step without a position. */
+    private static final Pattern MARK = Pattern.compile("(?s)(.*) @\\d+\\.\\d+");
 
+    /** The chunks that such steps have committed in this attempt, which no row counts. */
+    final Map<String, Long> batchChunks = new ConcurrentHashMap<>();
     final Map<String, Row> parts;
     /** Null if the period has no record. */
     volatile Row period;
@@ -101,12 +109,23 @@ final class PeriodRecord {
     }
 
     String describe() {
-        String text = parts.entrySet().stream().filter(part -> !part.getValue().is(State.Part.TORN)).map(part -> {
-            Row row = part.getValue();
-            return (parts.size() == 1 ? "" : part.getKey() + ": ") + (row.hasEnded() ? "done" : row.commits()
-                    + (row.commits() == 1 ? " chunk" : " chunks")
-                    + (row.position() == null ? "" : ", at " + row.position()));
-        }).collect(Collectors.joining("; "));
+        Map<String, String> texts = new LinkedHashMap<>();
+        parts.forEach((key, row) -> {
+            Matcher mark = MARK.matcher(key);
+            if (row.is(State.Part.WROTE_APART) && mark.matches()) {
+                Long count = batchChunks.get(mark.group(1));
+                texts.put(mark.group(1), count == null ? "some chunks" : describeChunks(count));
+            } else if (!row.is(State.Part.TORN)) {
+                texts.put(key, row.hasEnded() ? "done"
+                        : describeChunks(row.commits()) + (row.position() == null ? "" : ", at " + row.position()));
+            }
+        });
+        String text = texts.entrySet().stream().map(one -> (texts.size() == 1 ? "" : one.getKey() + ": ")
+                + one.getValue()).collect(Collectors.joining("; "));
         return Wire.reason(text.isEmpty() ? "0 chunks" : text, PROGRESS_CHARACTERS);
+    }
+
+    private static String describeChunks(long count) {
+        return count + (count == 1 ? " chunk" : " chunks");
     }
 }
