@@ -95,14 +95,10 @@ bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct er
 }
 
 bool app_job_mark_mixed(struct app_db *db, const char *run, bool has_record, int64_t fence, struct error *error) {
-    static const char update[] = "UPDATE leasehold_job SET state = 'mixed', fence = $2, commits = commits + 1,"
-                                 " last_position = NULL" /* the plan's version would hold back an older one */
-                                 " WHERE run = $1 AND part = '' AND fence <= $2",
-                      insert[] = "INSERT INTO leasehold_job (run, part, fence, commits, state)"
-                                 " VALUES ($1, '', $2, 0, 'mixed')";
+    const char *sql = embedded_query(has_record ? "job_mark" : "job_insert_mark");
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return query(db, has_record ? update : insert, (const char *const[]){run, number}, 2, NULL, error);
+    return query(db, sql, (const char *const[]){run, number}, 2, NULL, error);
 }
 
 /* ---- the jobs that come after one ---- */
