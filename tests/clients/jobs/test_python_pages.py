@@ -1,5 +1,5 @@
 # ctest: LABEL clients TIMEOUT 1200 TAKES 60
-"""The programs of the Python pages on jobs, run as they stand: the settlements, the transfers, the rehearsal, the ledger."""
+"""Runs the programs of the Python job pages as they stand: settlements, transfers, the rehearsal and the ledger."""
 
 import contextlib
 import datetime
