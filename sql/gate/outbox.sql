@@ -1,4 +1,5 @@
--- The outbox for an application's PostgreSQL 14 or later. See docs/cleanup.md; 'leasectl outbox install' loads it after the gate.
+-- The outbox for an application's PostgreSQL 14 or later. See docs/cleanup.md; 'leasectl outbox install' loads it after the gate,
+-- and then forwarding.sql.
 --
 -- A key has one row. It waits until due_at, and can be replaced or withdrawn. Then a forwarder gives it a serial, commits,
 -- and only then sends it. It repeats that request at each due_at, until the coordinator answers that the item has ended.
@@ -12,15 +13,15 @@ BEGIN
   END IF;
   IF to_regprocedure('lease_outbox.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_outbox.version()' INTO v_loaded;
-    IF v_loaded > 1 THEN
-      RAISE EXCEPTION 'this file is version 1 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 2 THEN
+      RAISE EXCEPTION 'this file is version 2 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
   END IF;
 END $$;
 
 CREATE SCHEMA IF NOT EXISTS lease_outbox;
 
-CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 1';
+CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
 
 CREATE TABLE IF NOT EXISTS lease_outbox.item (
   kind         text COLLATE "C",
@@ -46,6 +47,24 @@ DO $$ BEGIN
     CREATE INDEX item_waiting ON lease_outbox.item (kind, due_at) WHERE serial IS NULL;
     CREATE INDEX item_sent ON lease_outbox.item (kind, due_at) WHERE serial IS NOT NULL;
     INSERT INTO lease_outbox.forwarder VALUES ('', clock_timestamp());
+  END IF;
+END $$;
+
+-- What tells this outbox from its copies; see lease_outbox.identify. The kind '' dates the installation.
+CREATE TABLE IF NOT EXISTS lease_outbox.source (
+  kind   text COLLATE "C" PRIMARY KEY,
+  mark   bigint NOT NULL,   -- when a forwarder last worked for the kind, in microseconds
+  origin text               -- of the kind '': the place where the outbox was installed
+);
+
+-- The wait is bounded, because the application's new transactions queue behind it.
+DO $$
+DECLARE v_timeout constant text := current_setting('lock_timeout');
+BEGIN
+  IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute a WHERE a.attrelid = 'lease_outbox.item'::regclass AND a.attname = 'has_begun') THEN
+    PERFORM set_config('lock_timeout', '3s', true);
+    ALTER TABLE lease_outbox.item ADD COLUMN has_begun boolean NOT NULL DEFAULT false;   -- as far as this database was told
+    PERFORM set_config('lock_timeout', v_timeout, true);
   END IF;
 END $$;
 
@@ -107,143 +126,69 @@ BEGIN
 END
 $$;
 
--- ---- for forwarders and operators ----
-
--- Each kind that has rows, with its earliest waiting row and its earliest repeat. It reads two index entries for each.
-CREATE OR REPLACE FUNCTION lease_outbox.kinds() RETURNS TABLE (kind text, waiting_at timestamptz, repeat_at timestamptz)
-LANGUAGE plpgsql SET enable_seqscan = off SET enable_sort = off SET jit = off AS $$
-BEGIN
-  kind := '';
-  LOOP
-    kind := (SELECT i.kind FROM lease_outbox.item i WHERE i.kind > kinds.kind ORDER BY i.kind, i.name LIMIT 1);
-    EXIT WHEN kind IS NULL;
-    waiting_at := (SELECT i.due_at FROM lease_outbox.item i WHERE i.kind = kinds.kind AND i.serial IS NULL ORDER BY i.due_at LIMIT 1);
-    repeat_at := (SELECT i.due_at FROM lease_outbox.item i WHERE i.kind = kinds.kind AND i.serial IS NOT NULL ORDER BY i.due_at LIMIT 1);
-    RETURN NEXT;
-  END LOOP;
-END
-$$;
-
-CREATE OR REPLACE FUNCTION lease_outbox.due() RETURNS SETOF text
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-  RETURN QUERY SELECT k.kind FROM lease_outbox.kinds() k WHERE least(k.waiting_at, k.repeat_at) <= clock_timestamp();
-END
-$$;
-
--- Up to p_limit waiting rows to send, while fewer than p_window are in progress, and as many to repeat. A row is repeated after
--- a quarter of its time in progress: one second to one minute. Locks: those rows, with SKIP LOCKED.
-CREATE OR REPLACE FUNCTION lease_outbox.take(p_kind text, p_limit int, p_window int)
-RETURNS TABLE (name text, serial bigint, payload text, refused int)
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off SET enable_sort = off SET enable_bitmapscan = off SET jit = off AS $$
+-- As enqueue for each key. Locks: the rows, in the order of their keys.
+CREATE OR REPLACE FUNCTION lease_outbox.enqueue_all(kind text, keys text[], payload jsonb DEFAULT NULL, delay interval DEFAULT NULL)
+RETURNS void LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-  v_now constant timestamptz := clock_timestamp();
-  v_serial constant bigint := (extract(epoch FROM v_now) * 1000000)::bigint;
-  v_room constant int := p_window - (SELECT count(*)::int FROM (
-    SELECT FROM lease_outbox.item i WHERE i.kind = p_kind AND i.serial IS NOT NULL ORDER BY i.due_at LIMIT p_window) q);
+  v_due constant timestamptz := clock_timestamp() + coalesce(delay, '0');
 BEGIN
-  IF current_setting('synchronous_commit') = 'off' THEN   -- after a crash, a row that was sent could be withdrawn
+  payload := nullif(payload, 'null');
+  PERFORM lease_outbox.check_arguments(kind, CASE WHEN keys IS NOT NULL THEN 'key' END, payload, delay);
+  PERFORM lease_outbox.check_arguments(kind, k, NULL, NULL) FROM unnest(keys) k
+    WHERE (octet_length(convert_to(k, 'UTF8')) BETWEEN 1 AND 1200 AND k COLLATE "C" !~ '^~bundle/|[\u0001-\u001F\u007F-\u009F]') IS NOT TRUE;
+  INSERT INTO lease_outbox.item AS i (kind, name, payload, due_at)
+  SELECT kind, q.name, payload::text, v_due FROM (SELECT DISTINCT k COLLATE "C" AS name FROM unnest(keys) k) q ORDER BY q.name
+  ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET
+    payload = CASE WHEN i.serial IS NULL THEN EXCLUDED.payload ELSE i.payload END,
+    due_at = CASE WHEN i.serial IS NULL THEN EXCLUDED.due_at ELSE i.due_at END,
+    next_payload = CASE WHEN i.serial IS NOT NULL THEN EXCLUDED.payload END,
+    next_due_at = CASE WHEN i.serial IS NOT NULL THEN EXCLUDED.due_at END;
+END
+$$;
+
+-- For the transaction that adds a reference to the key. As withdraw, except that a row which was sent is 'sent' until
+-- begin_work: a worker that calls lock_sent will see the reference. The update makes that worker's older snapshot fail.
+CREATE OR REPLACE FUNCTION lease_outbox.reference(kind text, key text) RETURNS text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_row lease_outbox.item;
+BEGIN
+  PERFORM lease_outbox.check_arguments(kind, key, NULL, NULL);
+  INSERT INTO lease_outbox.item AS i (kind, name) VALUES (kind, key)
+  ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET has_begun = i.has_begun RETURNING i.* INTO v_row;
+  IF v_row.serial IS NOT NULL THEN
+    RETURN CASE WHEN v_row.has_begun THEN 'too_late' ELSE 'sent' END;
+  END IF;
+  DELETE FROM lease_outbox.item i WHERE i.kind = reference.kind AND i.name = key;
+  RETURN CASE WHEN v_row.due_at IS NULL THEN 'none' ELSE 'withdrawn' END;
+END
+$$;
+
+-- A worker's first statement, before it looks for references: those of the keys that were sent from this database.
+-- Locks: their rows, in the order of their keys.
+CREATE OR REPLACE FUNCTION lease_outbox.lock_sent(kind text, keys text[]) RETURNS SETOF text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  RETURN QUERY SELECT i.name FROM lease_outbox.item i
+                WHERE i.kind = lock_sent.kind AND i.name = ANY (keys) AND (i.serial IS NOT NULL) IS TRUE ORDER BY i.name FOR UPDATE;
+END
+$$;
+
+-- From the worker's commit on, a new reference to one of the keys is too late.
+CREATE OR REPLACE FUNCTION lease_outbox.begin_work(kind text, keys text[]) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  PERFORM lease_outbox.commit_durably();
+  UPDATE lease_outbox.item i SET has_begun = true
+   WHERE i.kind = begin_work.kind AND i.name = ANY (keys) AND (i.serial IS NOT NULL) IS TRUE;
+END
+$$;
+
+-- Otherwise a crash could undo a commit on which a deletion relied.
+CREATE OR REPLACE FUNCTION lease_outbox.commit_durably() RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF current_setting('synchronous_commit') = 'off' THEN
     PERFORM set_config('synchronous_commit', 'on', true);
   END IF;
-  RETURN QUERY
-  UPDATE lease_outbox.item i
-     SET serial = coalesce(i.serial, v_serial),
-         due_at = v_now + least(greatest((v_serial - i.serial) / 4, 1000000), 60000000) * interval '1 us'
-   WHERE i.ctid = ANY (
-           ARRAY(SELECT x.ctid FROM lease_outbox.item x WHERE x.kind = p_kind AND x.serial IS NULL AND x.due_at <= v_now
-                  ORDER BY x.due_at LIMIT least(p_limit, v_room) FOR UPDATE SKIP LOCKED)
-           || ARRAY(SELECT x.ctid FROM lease_outbox.item x WHERE x.kind = p_kind AND x.serial IS NOT NULL AND x.due_at <= v_now
-                     ORDER BY x.due_at LIMIT p_limit FOR UPDATE SKIP LOCKED))
-  RETURNING i.name, i.serial, i.payload, (i.refusal IS NOT NULL)::int;
 END
 $$;
-
--- Removes a row that was sent, or lets the one that was enqueued meanwhile take its place. The caller has locked them.
-CREATE OR REPLACE FUNCTION lease_outbox.end_rows(p_rows tid[]) RETURNS void
-LANGUAGE plpgsql SET enable_seqscan = off AS $$
-BEGIN
-  DELETE FROM lease_outbox.item i WHERE i.ctid = ANY (p_rows) AND i.next_due_at IS NULL;
-  UPDATE lease_outbox.item i
-     SET payload = i.next_payload, due_at = i.next_due_at, serial = NULL, refusal = NULL, next_payload = NULL, next_due_at = NULL
-   WHERE i.ctid = ANY (p_rows);
-END
-$$;
-
--- Takes the coordinator's answers: an array of {name, serial, ended, refusal}. Locks: the rows, with SKIP LOCKED; one that
--- the application has locked is repeated.
-CREATE OR REPLACE FUNCTION lease_outbox.settle(p_kind text, p_answers json) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
-DECLARE
-  v_ended tid[];
-BEGIN
-  WITH answered AS (
-         SELECT i.ctid AS id, a.ended, a.refusal FROM json_to_recordset(p_answers) a (name text, serial bigint, ended boolean, refusal text),
-                LATERAL (SELECT x.ctid FROM lease_outbox.item x
-                          WHERE x.kind = p_kind AND x.name = a.name AND (x.serial = a.serial) IS TRUE
-                            AND (a.ended OR x.refusal IS DISTINCT FROM a.refusal) FOR UPDATE SKIP LOCKED) i),
-       refused AS (
-         UPDATE lease_outbox.item i SET refusal = a.refusal FROM answered a WHERE i.ctid = a.id AND NOT a.ended)
-  SELECT array_agg(a.id) INTO v_ended FROM answered a WHERE a.ended;
-  PERFORM lease_outbox.end_rows(v_ended);
-END
-$$;
-
--- A forwarder's heartbeat if p_kind is ''; otherwise why it cannot send the kind's rows.
-CREATE OR REPLACE FUNCTION lease_outbox.report(p_kind text, p_refusal text) RETURNS void
-LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-  INSERT INTO lease_outbox.forwarder VALUES (p_kind, clock_timestamp(), p_refusal)
-  ON CONFLICT (kind) DO UPDATE SET seen_at = EXCLUDED.seen_at, refusal = EXCLUDED.refusal
-$$;
-
--- An operator's decision on a refused row: 'resend' it as new work, or 'discard' it. False if the row is not refused.
-CREATE OR REPLACE FUNCTION lease_outbox.resolve(kind text, key text, action text) RETURNS boolean
-LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-  v_row tid;
-BEGIN
-  IF (action IN ('resend', 'discard')) IS NOT TRUE THEN
-    RAISE EXCEPTION 'invalid outbox arguments: the action must be resend or discard' USING ERRCODE = '22023';
-  END IF;
-  SELECT i.ctid INTO v_row FROM lease_outbox.item i WHERE i.kind = resolve.kind AND i.name = key AND i.refusal IS NOT NULL FOR UPDATE;
-  IF action = 'discard' THEN
-    PERFORM lease_outbox.end_rows(ARRAY[v_row]);
-  ELSE   -- it keeps a serial, so that it cannot be withdrawn
-    UPDATE lease_outbox.item i SET serial = (extract(epoch FROM clock_timestamp()) * 1000000)::bigint, due_at = clock_timestamp(), refusal = NULL
-     WHERE i.ctid = v_row;
-  END IF;
-  RETURN v_row IS NOT NULL;
-END
-$$;
-
--- For each kind: how long its earliest due row has waited, its rows in progress, the refused ones with an example, and why it
--- cannot be sent. The kind '' has the time since the last heartbeat.
-CREATE OR REPLACE FUNCTION lease_outbox.status()
-RETURNS TABLE (kind text, late_ms bigint, sent bigint, refused bigint, example text, refusal text)
-LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
-  SELECT f.kind, (extract(epoch FROM clock_timestamp() - f.seen_at) * 1000)::bigint, 0::bigint, 0::bigint, NULL, NULL
-    FROM lease_outbox.forwarder f WHERE f.kind = ''
-  UNION ALL
-  SELECT k.kind, greatest(extract(epoch FROM clock_timestamp() - k.waiting_at) * 1000, 0)::bigint, s.sent, s.refused, s.example,
-         (SELECT f.refusal FROM lease_outbox.forwarder f WHERE f.kind = k.kind AND f.seen_at > clock_timestamp() - interval '30 seconds')
-    FROM lease_outbox.kinds() k,
-         LATERAL (SELECT count(*) AS sent, count(i.refusal) AS refused, min(i.name || ': ' || i.refusal) AS example
-                    FROM lease_outbox.item i WHERE i.kind = k.kind AND i.serial IS NOT NULL) s
-$$;
-
--- ---- privileges: those of the gate's roles ----
-
-REVOKE ALL ON ALL FUNCTIONS IN SCHEMA lease_outbox FROM PUBLIC;
-
-DO $$
-DECLARE
-  v_user text := coalesce(nullif(current_setting('lease_gate.user', true), ''), 'lease_gate_user');
-  v_keeper text := coalesce(nullif(current_setting('lease_gate.keeper', true), ''), 'lease_gate_keeper');
-BEGIN
-  EXECUTE format('GRANT USAGE ON SCHEMA lease_outbox TO %I, %I', v_user, v_keeper);
-  EXECUTE format('GRANT SELECT ON lease_outbox.item TO %I, %I', v_user, v_keeper);
-  EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.version, lease_outbox.status TO %I, %I', v_user, v_keeper);
-  EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.enqueue, lease_outbox.withdraw TO %I', v_user);
-  EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.due, lease_outbox.take, lease_outbox.settle, lease_outbox.report, '
-                 'lease_outbox.resolve TO %I', v_keeper);
-END $$;

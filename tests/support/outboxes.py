@@ -49,8 +49,14 @@ class Session:
         return self
 
     def withdraw(self, kind, key):
-        routine = "CALL leasehold_withdraw" if self.app.is_mysql else "SELECT lease_outbox.withdraw"
-        return self.query(f"{routine}(%s, %s)", kind, key)[0][0]
+        return self.ask("withdraw", kind, key)[0]
+
+    def ask(self, routine, kind, keys, *more):
+        """Calls one of the application's routines, with a key or a list of them."""
+        prefix = "CALL leasehold_" if self.app.is_mysql else "SELECT lease_outbox."
+        keys = json.dumps(keys) if self.app.is_mysql and isinstance(keys, list) else keys
+        rows = self.query(f"{prefix}{routine}({', '.join(['%s'] * (2 + len(more)))})", kind, keys, *more)
+        return [value for (value,) in rows]
 
 
 class App:

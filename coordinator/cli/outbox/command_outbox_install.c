@@ -29,15 +29,15 @@ static bool append_postgresql(struct buf *sql, struct db *db, struct error *erro
     bool has_gate = false;
     if (db != NULL && !guard_sql_has_gate(db, &has_gate, error))
         return false;
-    buf_appendf(sql, "%s\n%s\n%s", embedded_query("gate_roles"), has_gate ? "" : sql_file("gate/gate.sql"),
-                sql_file("gate/outbox.sql"));
+    buf_appendf(sql, "%s\n%s\n%s\n%s", embedded_query("gate_roles"), has_gate ? "" : sql_file("gate/gate.sql"),
+                sql_file("gate/outbox.sql"), sql_file("gate/forwarding.sql"));
     return true;
 }
 
 static bool install_postgresql(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
     struct db *postgresql = app_db_get_postgresql(db);
     bool is_installed = false;
-    return app_db_query(db, "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'", NULL, 0,
+    return app_db_query(db, "SELECT 1 WHERE to_regclass('lease_outbox.source') IS NOT NULL", NULL, 0,
                         &(struct app_reader){app_db_note_row, &is_installed}, error) &&
            (is_installed || replicas_mind_subscribers(cli, postgresql, true, error)) &&
            append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&

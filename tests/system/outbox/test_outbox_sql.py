@@ -142,6 +142,80 @@ def test_a_key_enqueued_after_it_was_sent__is_new_work_when_the_first_has_ended(
     assert app.keys() == ["a"]
 
 
+def test_enqueue_all__is_enqueue_for_each_key(app):
+    keys = [COMPOSED, DECOMPOSED, "a", "A", "a ", "😀'\"\\$1", "가" * 400, "~BUNDLE/1", "x" * 1199 + "a", "x" * 1199 + "b"]
+    one = app.session()
+    one.enqueue("files", "a").commit()
+    first = take(app)["a"]
+    one.ask("enqueue_all", "files", keys + keys, '{"n": 2}', None)
+    one.ask("enqueue_all", "files", [], None, None)
+    one.commit()
+    assert app.keys() == sorted(keys) and set(take(app)) == set(keys) - {"a"}
+    assert sorted(one.ask("lock_sent", "files", [*keys, "missing"])) == sorted(keys)
+    one.commit()
+    settle(app, "a", first[0], ended=True)
+    assert take(app)["a"][1] == {"n": 2}
+
+
+@pytest.mark.parametrize("key", ["", None, "가" * 401, "x" * 1201, "a\nb", "a\x85", "~bundle/1"], ids=range(7))
+def test_enqueue_all__refuses_an_invalid_key(app, key):
+    with pytest.raises(ERRORS, match="invalid outbox arguments"):
+        app.session().ask("enqueue_all", "files", ["a", key], None, None)
+
+
+def test_reference__is_in_time_until_the_work_has_begun(app):
+    one, answers = app.session(), []
+
+    def refer():
+        answers.extend(one.ask("reference", "files", "a"))
+        one.commit()
+
+    refer()
+    one.enqueue("files", "a").commit()
+    assert one.ask("lock_sent", "files", ["a"]) == []
+    refer()
+    one.enqueue("files", "a").commit()
+    serial, _ = take(app)["a"]
+    refer()
+    one.ask("begin_work", "files", ["a"])
+    one.enqueue("files", "a").commit()
+    refer()
+    settle(app, "a", serial, ended=True)
+    assert take(app)
+    refer()
+    assert answers == ["none", "withdrawn", "sent", "too_late", "sent"]
+
+
+def test_an_item_cancelled_before_its_first_grant__leaves_a_row_that_can_be_withdrawn(app):
+    one = app.session()
+    one.ask("enqueue_all", "files", ["a", "begun", "again"], '{"n": 1}', None)
+    one.commit()
+    sent = take(app)
+    one.ask("begin_work", "files", ["begun"])
+    one.enqueue("files", "again", {"n": 2}).commit()
+    for key, (serial, _) in sent.items():
+        settle(app, key, serial, ended=True, not_begun=True)
+    assert app.keys() == ["a", "again"] and app.keys("payload LIKE '%1%'") == ["a"]
+    assert [(key, payload) for key, (_, payload) in take(app).items()] == [("again", {"n": 2})]
+    assert one.withdraw("files", "a") == "withdrawn"
+
+
+def test_rows_that_the_application_has_locked__hold_up_no_others(app):
+    keys, one, holder = [f"locked-{n}" for n in range(50)], app.session(), app.session()
+    one.ask("enqueue_all", "files", keys, None, None)
+    one.enqueue("files", "free").commit()
+    holder.ask("enqueue_all", "files", keys, None, None)
+    sent = take(app, limit=5)
+    assert list(sent) == ["free"]
+    holder.commit()
+    sent |= take(app, limit=50)
+    app.make_due()
+    holder.ask("enqueue_all", "files", keys, None, None)
+    assert list(take(app, limit=5)) == ["free"]
+    one.call("settle", "files", json.dumps([{"name": key, "serial": sent[key][0], "ended": True} for key in sent]))
+    assert app.keys() == sorted(keys)
+
+
 def test_take__keeps_to_the_window_and_still_repeats(app):
     one = app.session()
     for key in "abcde":
