@@ -22,7 +22,7 @@ def describe(module: ModuleType) -> dict[str, object]:
     api: dict[str, object] = {}
     for name in module.__all__:
         value = getattr(module, name)
-        api[name] = parameters(value.__init__ if name in ("Client", "Outbox", "Kit") else value)
+        api[name] = parameters(value.__init__ if name in ("Client", "Outbox", "Deleter", "Kit") else value)
         if not inspect.isclass(value):
             continue
         api |= {f"{name} is a {base.__name__}": [] for base in value.__mro__ if base.__name__ in leasehold.__all__}

@@ -3,6 +3,7 @@
 from ._basis.watch import Watch
 from ._batch import Batch, Entry
 from ._client import Client
+from ._deleter import Deleter
 from ._enqueue import aenqueue, enqueue
 from ._errors import (
     BasisChanged,
@@ -36,6 +37,7 @@ __all__ = [
     "CheckFailed",
     "Chunk",
     "Client",
+    "Deleter",
     "Entry",
     "Final",
     "Held",

@@ -1,16 +1,20 @@
 """The items of one grant, as a batch handler sees them."""
 
+import math
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 from typing import NoReturn
 
+from ._attempt import managed
+from ._attempt.attempt import Attempt, Phase
 from ._db import bridge
 from ._db.sql import Connection
 from ._errors import Rollback
 from ._item import Item, is_undone
 from ._link.kafka import log
+from ._link.link import clock
 from ._wire import PAYLOAD_BYTES, REASON_CHARACTERS, Json, encode, reason_of
 
 
@@ -35,6 +39,41 @@ class Entry:
         self._failure = reason_of(reason), retry
         if self._lease:
             self._lease._attempt.ledger.give_up(f"{self._lease.kind}/{self.name}")
+
+
+class _BundledAttempt(Attempt):
+    """It has its own ledger, and the bundle's lease."""
+
+    def __init__(self, grant: Json, bundle: Attempt) -> None:
+        super().__init__(grant, math.inf, bundle.terms)
+        self._bundle, self.deadline = bundle, bundle.deadline
+
+    @property
+    def held(self) -> bool:
+        self.deadline = self._bundle.deadline
+        return self._bundle.held
+
+    def expire(self) -> None:
+        self._bundle.expire()
+
+    def check(self) -> None:
+        self._bundle.check()
+
+
+class _Bundled(Item):
+    """An item of a bundle, as a plain handler sees it."""
+
+    def __init__(self, bundle: Item, entry: Entry) -> None:
+        grant = {name: getattr(bundle, name) for name in ("kind", "holder", "fence", "claim_id", "generation")}
+        grant |= {"lease": entry.name, "payload": entry.payload, "token": ""}
+        super().__init__(grant, math.inf, bundle._attempt.terms)
+        given_up, self._attempt = self._attempt.given_up, _BundledAttempt(grant, bundle._attempt)
+        self._attempt.given_up, self._bundle_name = given_up, bundle.name
+
+    def _require(self, connection: Connection, resources: list[str], effect: str | None) -> list[bool]:
+        """Floors are published under the bundle's name."""
+        super()._require(connection, [f"{self.kind}/{self._bundle_name}"], None)
+        return super()._require(connection, resources, effect)
 
 
 class Batch:
@@ -95,6 +134,26 @@ class Batch:
         while len(encode(result := self._failures(length))) > PAYLOAD_BYTES:
             length //= 2
         return result
+
+    def _handle_each(self, handler: Callable[[Item], Json | None]) -> None:
+        """Calls a plain handler for each item of a bundle. A bundle can only finish or fail its items one by one."""
+        managed.leave(self._lease._attempt)  # each item answers for its own transactions
+        for position, entry in enumerate(self.items):
+            self.check()
+            if clock() >= self._lease._stop_at:
+                entry._give_up("its worker stopped before it reached this item of the bundle", True)
+                continue
+            item = _Bundled(self._lease, entry)
+            item._handle(handler)
+            verb, data = item._verdict or ("fail", {"reason": "the lease was lost", "retry": True})
+            item._attempt.enter(Phase.REPORTING)
+            if verb == "release" and position == 0:
+                self._lease._verdict = verb, data
+                return
+            if verb == "release":
+                entry._give_up("its handler put it off", True)
+            elif verb == "fail":
+                entry._give_up(data["reason"], data["retry"])
 
     def _failures(self, length: int) -> Json:
         groups = defaultdict(list)

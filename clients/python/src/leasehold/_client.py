@@ -14,6 +14,7 @@ from ._attempt.unmanaged import OBSERVERS
 from ._basis.basis import RunBasis
 from ._batch import Batch
 from ._db.database import Source
+from ._deleter import Deleter
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
@@ -236,7 +237,7 @@ class Client:
     def worker(
         self,
         kind: str,
-        handler: Callable[[Item], Json | None | Awaitable[Json | None]],
+        handler: Callable[[Item], Json | None | Awaitable[Json | None]] | Deleter,
         **options: "Unpack[WorkerOptions]",
     ) -> Worker:
         """Starts calling `handler` on `concurrency` threads, and claims `prefetch` more items in advance.
@@ -249,7 +250,7 @@ class Client:
     def batch_worker(
         self, kind: str, handler: Callable[[Batch], Awaitable[None] | None], **options: "Unpack[WorkerOptions]"
     ) -> Worker:
-        """Like `worker`, for a kind that leases its items in bundles."""
+        """Like `worker`, but the handler gets all the items of a bundle at once."""
         return self._start_worker(kind, handler, True, options)
 
     def request(
@@ -361,7 +362,7 @@ class Client:
         self._check_process()
         with self._lock:
             self._check_usable()
-            worker = Worker(self._new_link, kind, handler, bundles, loop, **options)
+            worker = Worker(self._new_link, kind, handler, loop, **options)
             self._workers.add(worker)
         return worker
 

@@ -22,7 +22,7 @@ class NotCommitted(LeaseError):
 
 
 class TooLate(LeaseError):
-    """An outbox's row cannot be withdrawn, because its work may have begun or ended. Roll back."""
+    """An outbox's key cannot be withdrawn or referenced, because its work may have begun or ended. Roll back."""
 
 
 class Rollback(Exception):

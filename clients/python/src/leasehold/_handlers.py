@@ -8,6 +8,7 @@ from typing import Any
 from . import _async, _frameworks
 from ._attempt import managed
 from ._batch import Batch
+from ._deleter import Deleter
 from ._item import Item
 from ._wire import Json
 
@@ -16,6 +17,9 @@ Handler = Callable[[Item], Json | None]
 
 def adapt(handler: Any, bundles: bool) -> tuple[Handler, asyncio.AbstractEventLoop | None]:
     """Also returns the loop on which a coroutine function will run."""
+    if isinstance(handler, Deleter):
+        its_loop = (_async.running_loop() or _async.own_loop()) if handler._needs_loop else None
+        return lambda item: Batch(item)._handle(lambda batch: handler._handle(batch, its_loop)), its_loop
     if not callable(handler) or inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
         raise TypeError("the handler must be a function or a coroutine function")
     loop = (_async.running_loop() or _async.own_loop()) if is_coroutine_function(handler) else None
@@ -23,7 +27,10 @@ def adapt(handler: Any, bundles: bool) -> tuple[Handler, asyncio.AbstractEventLo
     def call(work: Item | Batch) -> Any:
         return _async.on_loop(loop, lambda: awaited(handler, work)) if loop else handler(work)
 
-    return (lambda item: Batch(item)._handle(call)) if bundles else call, loop
+    def call_for_each(item: Item) -> Any:
+        return Batch(item)._handle(lambda batch: batch._handle_each(call)) if item._is_bundle else call(item)
+
+    return (lambda item: Batch(item)._handle(call)) if bundles else call_for_each, loop
 
 
 def is_coroutine_function(handler: Any) -> bool:

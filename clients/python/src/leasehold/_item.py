@@ -1,6 +1,7 @@
 """An item as its handler sees it."""
 
 import inspect
+import math
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
 from functools import partial
@@ -42,6 +43,8 @@ class Item(Lease):
 
     _verdict: tuple[str, Json] | None = None
     _is_recorded = False
+    _stop_at = math.inf
+    """From this time on, a plain handler is given no further item of this bundle."""
 
     def __init__(self, grant: Json, asked: float, terms: Terms) -> None:
         super().__init__(grant, asked, terms)

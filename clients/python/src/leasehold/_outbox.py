@@ -1,20 +1,13 @@
 """The outbox in the application's own database."""
 
-import contextlib
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable
 
-from . import _backend
-from ._db import bridge, sql
-from ._errors import LeaseError, TooLate
+from ._db import bridge, outbox, sql
+from ._errors import TooLate
 from ._wire import Json, check_name, check_payload, encode
 
 DELAY_MAX_S = 365000 * 86400
-_ENQUEUE = {
-    sql.POSTGRESQL: "SELECT lease_outbox.enqueue(%s, %s, %s::text::jsonb, %s::float8 * interval '1 s')",
-    sql.MYSQL: "CALL leasehold_enqueue(%s, %s, %s, %s)",
-}
-_WITHDRAW = {sql.POSTGRESQL: "SELECT lease_outbox.withdraw(%s, %s)", sql.MYSQL: "CALL leasehold_withdraw(%s, %s)"}
 
 
 class Outbox:
@@ -30,58 +23,69 @@ class Outbox:
 
     def enqueue(self, connection: sql.Connection, key: str, payload: Json | None = None, *, delay: float = 0) -> None:
         """Replaces a waiting row with this key, delay and payload included. After one that was sent, it is new work."""
-        if not 0 <= delay <= DELAY_MAX_S:
-            raise ValueError(f"delay must be 0 to {DELAY_MAX_S} seconds, not {delay}")
+        self.enqueue_all(connection, [key], payload, delay=delay)
+
+    def enqueue_all(
+        self, connection: sql.Connection, keys: Iterable[str], payload: Json | None = None, *, delay: float = 0
+    ) -> None:
+        """`enqueue` for any number of keys, with one statement for thousands."""
+        if isinstance(keys, str):
+            raise TypeError("keys must be a list of keys, not one string")
         text = None if payload is None else encode(check_payload(payload)).decode()
-        _check(connection, key)
-        (_backend.current.outboxes or _Tables()).store(connection, self.kind, key, text, float(delay))
+        ordered = sorted(set(keys))  # the order of code points is that of UTF-8, in which every caller locks keys
+        _check(connection, ordered)
+        outbox.current().store(connection, self.kind, ordered, text, check_delay(delay))
 
     def withdraw(self, connection: sql.Connection, key: str, *, missing_ok: bool = False) -> bool:
         """Removes the waiting row. Raises TooLate if its work may have begun.
 
         Without a row, the work may be done, so that raises too. With `missing_ok` it returns False instead.
         """
-        _check(connection, key)
-        verdict = (_backend.current.outboxes or _Tables()).remove(connection, self.kind, key)
+        _check(connection, [key])
+        verdict = outbox.current().remove(connection, self.kind, key)
         if verdict == "too_late":
             raise TooLate(f"{self.kind}/{key} cannot be withdrawn: its work may have begun")
         if verdict == "none" and not missing_ok:
             raise TooLate(f"{self.kind}/{key} cannot be withdrawn: it has ended, or was never enqueued")
         return verdict == "withdrawn"
 
+    def reference(self, connection: sql.Connection, key: str) -> bool:
+        """Keeps a `Deleter` from the key, in the transaction that adds a reference to it.
+
+        Returns whether a deletion was pending. After False there was none, or the object is already gone.
+        Raises TooLate if the deletion has begun.
+        """
+        _check(connection, [key])
+        (verdict,) = outbox.current().reference(connection, self.kind, [key])
+        if verdict == "too_late":
+            raise TooLate(f"{self.kind}/{key} cannot be referenced: its deletion has begun")
+        return verdict != "none"
+
     async def aenqueue(
         self, connection: sql.Connection, key: str, payload: Json | None = None, *, delay: float = 0
     ) -> None:
         await bridge.call(connection, lambda one: self.enqueue(one, key, payload, delay=delay))
 
+    async def aenqueue_all(
+        self, connection: sql.Connection, keys: Iterable[str], payload: Json | None = None, *, delay: float = 0
+    ) -> None:
+        await bridge.call(connection, lambda one: self.enqueue_all(one, keys, payload, delay=delay))
+
     async def awithdraw(self, connection: sql.Connection, key: str, *, missing_ok: bool = False) -> bool:
         return await bridge.call(connection, lambda one: self.withdraw(one, key, missing_ok=missing_ok))
 
+    async def areference(self, connection: sql.Connection, key: str) -> bool:
+        return await bridge.call(connection, lambda one: self.reference(one, key))
 
-def _check(connection: sql.Connection, key: str) -> None:
-    if check_name(key).startswith("~bundle/"):
-        raise ValueError(f"invalid key {key!r}: keys that begin with ~bundle/ are reserved")
+
+def check_delay(delay: float) -> float:
+    if not 0 <= delay <= DELAY_MAX_S:
+        raise ValueError(f"delay must be 0 to {DELAY_MAX_S} seconds, not {delay}")
+    return float(delay)
+
+
+def _check(connection: sql.Connection, keys: list[str]) -> None:
+    for key in keys:
+        if check_name(key).startswith("~bundle/"):
+            raise ValueError(f"invalid key {key!r}: keys that begin with ~bundle/ are reserved")
     sql.require_transaction(sql.driver_of(connection), "the outbox must share a transaction with the change")
-
-
-@contextlib.contextmanager
-def _dialect_of(connection: sql.Connection) -> Iterator[str]:
-    dialect = sql.dialect(sql.driver_of(connection))
-    if dialect is None:
-        raise ValueError("the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit")
-    try:
-        yield dialect
-    except Exception as error:
-        if sql.is_missing_routine(error):
-            raise LeaseError("this database has no outbox: run 'leasectl outbox install'") from error
-        raise
-
-
-class _Tables:
-    def store(self, connection: sql.Connection, kind: str, key: str, text: str | None, delay: float) -> None:
-        with _dialect_of(connection) as dialect:
-            sql.rows(connection, _ENQUEUE[dialect], [kind, key, text, delay])
-
-    def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
-        with _dialect_of(connection) as dialect:
-            return str(sql.text_of(sql.select(connection, _WITHDRAW[dialect], kind, key)[0]))

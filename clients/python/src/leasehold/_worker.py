@@ -46,7 +46,6 @@ class Worker:
         connect: Callable[[], Link],
         kind: str,
         handler: Callable[[Item], Json | None],
-        bundles: bool,
         loop: asyncio.AbstractEventLoop | None,
         *,
         concurrency: int = 4,
@@ -63,7 +62,7 @@ class Worker:
         self.holder = link.holder
         self._kind, self._handler, self._loop, self._on_settled = kind, handler, loop, on_settled
         self._concurrency, self._credit = concurrency, concurrency + prefetch
-        self._demand = Demand(link, kind, ttl, bundles)
+        self._demand = Demand(link, kind, ttl)
         self._renewals = Renewals(link, self._give_back)
         self._in_hand: set[Item] = set()
         # Handler threads share these three without the lock. The thread that pops an unstarted item owns it.
@@ -155,6 +154,8 @@ class Worker:
         until = clock() + drain
         with self._link.lock:
             self._stop_claiming()
+            for item in self._in_hand:
+                item._stop_at = until - drain / 2
             if self._running:
                 self._refuse_blocking("close")
             while (self._busy or not self._demand.is_closed) and clock() < until:

@@ -13,8 +13,8 @@ GRACE_S = 0.3  # grants and results are on different topics, so grants may follo
 
 
 class Demand:
-    def __init__(self, link: Link, kind: str, ttl: float, bundles: bool) -> None:
-        self._link, self._kind, self._ttl, self._bundles = link, kind, ttl, bundles
+    def __init__(self, link: Link, kind: str, ttl: float) -> None:
+        self._link, self._kind, self._ttl = link, kind, ttl
         self._asked = self._granted = self._refresh = 0
         self._claims: dict[int, Command] = {}
         self._claimed_at = -math.inf
@@ -56,7 +56,7 @@ class Demand:
             self._link.forget(self._claims[self._refresh])
         self._refresh += 1
         self._claimed_at = clock()
-        data = fields(credit_total=self._asked, refresh=self._refresh, bundles=self._bundles or None)
+        data = fields(credit_total=self._asked, refresh=self._refresh, bundles=True)
         data |= {"wait_ms": millis(wait), "ttl_ms": millis(self._ttl)}
         self._claims[self._refresh] = self._link.ask(self._kind, "claim", self._link.holder, data, self._answered)
         self._claims.pop(self._refresh - CLAIMS_KEPT, None)

@@ -12,7 +12,7 @@ from datetime import datetime
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
-from .. import _async, _backend
+from .. import _async, _backend, _frameworks
 from .._attempt.attempt import Terms
 from .._batch import Batch
 from .._client import Client
@@ -60,6 +60,7 @@ class Kit:
         callers = (frame.f_globals.get("__name__", "") for frame, _ in traceback.walk_stack(sys._getframe()))
         if not any(name.startswith(_RUNNERS) for name in callers):
             raise LeaseError("the test kit excludes no other process, so only pytest or unittest may enter it")
+        _frameworks.present()  # an atomic() that began before the hooks would end unseen
         self._outer, _backend.current = _backend.current, self._backend
         return self
 

@@ -19,52 +19,91 @@ class Row:
     due: float
 
 
+@dataclass
+class Change:
+    """It stores the row under each key, removes their rows if it has none, or else begins their work."""
+
+    keys: set[Key]
+    row: Row | None = None
+    begins: bool = False
+
+
 class Outboxes:
     """`carry` returns an item whose ledger tells whether the connection's transaction has committed."""
 
     def __init__(self, coordinator: Coordinator, carry: Callable[[sql.Connection], Item]) -> None:
         self._coordinator, self._carry = coordinator, carry
-        self._changes: dict[Item, tuple[Key, Row | None]] = {}
+        self._changes: dict[Item, Change] = {}
         self._waiting: dict[Key, Row] = {}
         self._sent: set[Key] = set()
+        self._begun: set[Key] = set()
 
-    def store(self, connection: sql.Connection, kind: str, key: str, text: str | None, delay: float) -> None:
-        self._change(connection, (kind, key), Row(json.loads(text) if text else None, clock() + delay))
+    def store(self, connection: sql.Connection, kind: str, keys: list[str], text: str | None, delay: float) -> None:
+        row = Row(json.loads(text) if text else None, clock() + delay)
+        self._change(connection, Change({(kind, key) for key in keys}, row))
 
     def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
+        if (state := self._states(connection, kind, [key])[0]) in ("sent", "too_late"):
+            return "too_late"
+        self._change(connection, Change({(kind, key)}))
+        return state
+
+    def reference(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
+        states = self._states(connection, kind, keys)
+        if waiting := {(kind, key) for key, state in zip(keys, states, strict=True) if state == "withdrawn"}:
+            self._change(connection, Change(waiting))
+        return states
+
+    def has_row(self, connection: sql.Connection, kind: str, key: str) -> bool:
+        return self._states(connection, kind, [key]) != ["none"]
+
+    def lock_sent(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
         with self._coordinator.lock:
-            self.tick()
-            if (kind, key) in self._sent:
-                return "too_late"
-            row, changes = self._waiting.get((kind, key)), list(self._changes.items())
-        for carrier, (changed, new) in changes:
-            label = f"{carrier.kind}/{carrier.name}"
-            if changed == (kind, key) and gate.recorded(
-                sql.driver_of(connection), "enqueue", carrier.claim_id, [label]
-            ):
-                row = new
-        self._change(connection, (kind, key), None)
-        return "withdrawn" if row else "none"
+            return [key for key in keys if (kind, key) in self._sent]
+
+    def begin_work(self, connection: sql.Connection, kind: str, keys: list[str]) -> None:
+        self._change(connection, Change({(kind, key) for key in keys}, begins=True))
 
     def tick(self, due_kind: str | None = None) -> None:
         """The rows of `due_kind` are sent whatever their delay. The caller holds the coordinator's lock."""
-        for carrier, (key, row) in list(self._changes.items()):
+        for carrier, change in list(self._changes.items()):
             if not carrier._attempt.ledger.objection():
                 del self._changes[carrier]
-                self._waiting.pop(key, None)
-                self._waiting |= {key: row} if row else {}
+                for key in sorted(change.keys):
+                    self._commit(key, change)
         self._sent = set(filter(self._is_open, self._sent))
+        self._begun &= self._sent
         for key, row in list(self._waiting.items()):
             if (clock() >= row.due or key[0] == due_kind) and not self._is_open(key):
                 self._sent.add(key)
                 data = fields(payload=self._waiting.pop(key).payload, again=True, verbatim=True)
                 self._coordinator.apply(key[0], "request", key[1], data)
 
+    def _commit(self, key: Key, change: Change) -> None:
+        if change.begins:
+            self._begun.add(key)
+        else:
+            self._waiting.pop(key, None)
+            self._waiting |= {key: change.row} if change.row else {}
+
+    def _states(self, connection: sql.Connection, kind: str, names: list[str]) -> list[str]:
+        """What `reference` would answer in the connection's transaction."""
+        keys = [(kind, name) for name in names]
+        with self._coordinator.lock:
+            self.tick()
+            rows, changes = {key: self._waiting.get(key) for key in keys}, list(self._changes.items())
+            sent = {key: "too_late" if key in self._begun else "sent" for key in keys if key in self._sent}
+        for carrier, change in changes:
+            changed, label = change.keys.intersection(keys), f"{carrier.kind}/{carrier.name}"
+            if changed and gate.recorded(sql.driver_of(connection), "enqueue", carrier.claim_id, [label]):
+                rows |= dict.fromkeys(changed, change.row)
+        return [sent.get(key) or ("withdrawn" if rows[key] else "none") for key in keys]
+
     def _is_open(self, key: Key) -> bool:
         record = self._coordinator.records.get(key)
         return record is not None and record.state in ("ready", "held", "dead")
 
-    def _change(self, connection: sql.Connection, key: Key, row: Row | None) -> None:
+    def _change(self, connection: sql.Connection, change: Change) -> None:
         carrier = self._carry(connection)
         with self._coordinator.lock:
-            self._changes[carrier] = key, row
+            self._changes[carrier] = change

@@ -15,6 +15,7 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
+import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
@@ -65,13 +66,13 @@ public final class Batch {
         }
     }
 
-    private final Item lease;
+    final Item lease;
     private final boolean isBundle;
     private final List<Entry> items = new ArrayList<>();
 
     Batch(Item lease) {
         this.lease = lease;
-        isBundle = lease.grant.has("count");
+        isBundle = lease.isBundle();
         (isBundle ? lease.payload().path("items") : List.of(lease.grant))
                 .forEach(one -> items.add(new Entry(lease, one)));
     }
@@ -157,6 +158,34 @@ public final class Batch {
             lease.verdict = new Item.Verdict("finish", Wire.payload("result", failures(length)));
         } else if (!isBundle && items.get(0).failure != null) {
             lease.fail(items.get(0).failure.reason, items.get(0).failure.retry);
+        }
+    }
+
+    /** Calls a plain handler for each item of a bundle. A bundle can only finish or fail its items one by one. */
+    void handleEach(Handler<Item, ?> handler) {
+        var outside = LeaseScope.without(lease); // each item answers for its own transactions
+        try (outside) {
+            for (Entry entry : items) {
+                check();
+                if (Link.now() >= lease.stopAt) {
+                    entry.giveUp("its worker stopped before it reached this item of the bundle", true);
+                    continue;
+                }
+                var item = new Item(lease, entry.name(), entry.payload());
+                item.attempt.enter(Attempt.Phase.WORKING);
+                item.handle(handler);
+                item.attempt.enter(Attempt.Phase.REPORTING);
+                if (item.is("release") && entry == items.get(0)) {
+                    lease.verdict = item.verdict;
+                    return;
+                }
+                if (item.is("fail")) {
+                    JsonNode data = item.verdict.data();
+                    entry.giveUp(data.path("reason").asText(), data.path("retry").asBoolean(true));
+                } else if (!item.is("finish")) {
+                    entry.giveUp("its handler put it off", true);
+                }
+            }
         }
     }
 

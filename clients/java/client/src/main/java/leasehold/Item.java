@@ -5,8 +5,10 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.BundledAttempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
@@ -21,10 +23,23 @@ public final class Item extends Lease {
     record Verdict(String verb, ObjectNode data) {}
 
     volatile Verdict verdict;
+    /** From this time on, a plain handler is given no further item of this bundle. */
+    volatile long stopAt = Long.MAX_VALUE;
     private volatile boolean isRecorded;
 
     Item(Leasehold client, JsonNode grant, long asked, Attempt.Terms terms) {
         super(client, new Attempt(grant, asked, terms));
+    }
+
+    /** One item of a bundle, as a plain handler sees it. */
+    Item(Item bundle, String name, JsonNode payload) {
+        super(bundle.client, new BundledAttempt(grantOf(bundle, name, payload), bundle.attempt));
+    }
+
+    private static JsonNode grantOf(Item bundle, String name, JsonNode payload) {
+        ObjectNode own = Wire.object().setAll((ObjectNode) bundle.grant);
+        own.remove(List.of("count", "attempt"));
+        return own.put("lease", name).set("payload", payload);
     }
 
     @Override
@@ -95,6 +110,19 @@ public final class Item extends Lease {
         if (!is("finish")) {
             attempt.ledger.abandon();
         }
+    }
+
+    /** Floors are published under a bundle's name. */
+    @Override
+    Boolean[] require(Connection connection, List<String> resources, String effect) throws SQLException {
+        if (attempt instanceof BundledAttempt bundled) {
+            super.require(connection, List.of(Wire.label(bundled.bundle().grant)), null);
+        }
+        return super.require(connection, resources, effect);
+    }
+
+    boolean isBundle() {
+        return grant.has("count");
     }
 
     boolean hasDoneAll() {

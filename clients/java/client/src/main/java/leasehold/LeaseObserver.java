@@ -18,4 +18,7 @@ public interface LeaseObserver {
 
     /** The outcome is one of {@link Worker#outcomes}. */
     default void itemSettled(String kind, String outcome) {}
+
+    /** A {@link Deleter} has dealt with a key: deleted, kept because it is in use, unknown to the outbox, or failed. */
+    default void deletionEnded(String kind, String outcome) {}
 }

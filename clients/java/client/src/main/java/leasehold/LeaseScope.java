@@ -13,6 +13,14 @@ public final class LeaseScope implements AutoCloseable {
         LEASES.set(Stream.concat(outer.stream(), Stream.of(lease)).toList());
     }
 
+    private LeaseScope(List<Lease> leases) {
+        LEASES.set(leases);
+    }
+
+    static LeaseScope without(Lease lease) {
+        return new LeaseScope(leases().stream().filter(other -> other != lease).toList());
+    }
+
     /** The leases whose work this thread is doing, outermost first. */
     public static List<Lease> leases() {
         return LEASES.get();

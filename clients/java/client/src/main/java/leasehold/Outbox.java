@@ -4,6 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
 
 /**
@@ -34,12 +37,7 @@ public final class Outbox {
      * payload is null or maps to a JSON object.
      */
     public void enqueue(Connection connection, String key, Object payload, Duration delay) throws SQLException {
-        if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
-            throw new IllegalArgumentException("the delay must be between 0 and 1000 years, not " + delay);
-        }
-        JsonNode json = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
-        check(connection, key);
-        client.backend.outboxTable().store(connection, kind, key, json, delay);
+        enqueueAll(connection, List.of(key), payload, delay);
     }
 
     public void enqueue(String key, Object payload, Duration delay) {
@@ -47,6 +45,41 @@ public final class Outbox {
             enqueue(connection, key, payload, delay);
             return null;
         });
+    }
+
+    /** Enqueues any number of keys, with one statement for thousands. */
+    public void enqueueAll(Connection connection, Collection<String> keys, Object payload, Duration delay)
+            throws SQLException {
+        if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
+            throw new IllegalArgumentException("the delay must be between 0 and 1000 years, not " + delay);
+        }
+        JsonNode json = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
+        check(connection, keys);
+        client.backend.outboxTable().store(connection, kind, OutboxTable.ordered(keys), json, delay);
+    }
+
+    public void enqueueAll(Collection<String> keys, Object payload, Duration delay) {
+        inTransaction(connection -> {
+            enqueueAll(connection, keys, payload, delay);
+            return null;
+        });
+    }
+
+    /**
+     * Keeps a {@link Deleter} from the key, in the transaction that adds a reference to it. Returns whether a deletion
+     * was pending; after false there was none, or the object is already gone. Throws TooLateException if it has begun.
+     */
+    public boolean reference(Connection connection, String key) throws SQLException {
+        check(connection, List.of(key));
+        String verdict = client.backend.outboxTable().reference(connection, kind, key);
+        if (verdict.equals("too_late")) {
+            throw new TooLateException(kind + "/" + key + " cannot be referenced: its deletion has begun");
+        }
+        return !verdict.equals("none");
+    }
+
+    public boolean reference(String key) {
+        return inTransaction(connection -> reference(connection, key));
     }
 
     /** Removes the waiting row. Throws TooLateException if there is none, because its work may have begun or ended. */
@@ -65,7 +98,7 @@ public final class Outbox {
 
     /** Returns false if there is no row. Throws TooLateException while its work may be in progress. */
     public boolean withdrawIfPresent(Connection connection, String key) throws SQLException {
-        check(connection, key);
+        check(connection, List.of(key));
         String verdict = client.backend.outboxTable().remove(connection, kind, key);
         if (verdict.equals("too_late")) {
             throw new TooLateException(kind + "/" + key + " cannot be withdrawn: its work may have begun");
@@ -77,9 +110,12 @@ public final class Outbox {
         return inTransaction(connection -> withdrawIfPresent(connection, key));
     }
 
-    private static void check(Connection connection, String key) throws SQLException {
-        if (Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/")) {
-            throw new IllegalArgumentException("invalid key '" + key + "': keys that begin with ~bundle/ are reserved");
+    private static void check(Connection connection, Collection<String> keys) throws SQLException {
+        for (String key : keys) {
+            if (Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/")) {
+                throw new IllegalArgumentException(
+                        "invalid key '" + key + "': keys that begin with ~bundle/ are reserved");
+            }
         }
         if (connection.getAutoCommit()) {
             throw new IllegalStateException(

@@ -1,6 +1,6 @@
 package leasehold;
 
-/** An outbox's row cannot be withdrawn, because its work may have begun or ended. Roll back. */
+/** An outbox's key cannot be withdrawn or referenced, because its work may have begun or ended. Roll back. */
 public final class TooLateException extends LeaseException {
     TooLateException(String message) {
         super(message);

@@ -44,7 +44,7 @@ public final class Worker implements AutoCloseable {
     private long activeAt = Link.now();
     private boolean isDraining;
 
-    Worker(WorkerBuilder options, Handler<Item, ?> handler, boolean bundles) {
+    Worker(WorkerBuilder options, Handler<Item, ?> handler) {
         this.handler = handler;
         client = options.client;
         kind = options.kind;
@@ -53,7 +53,7 @@ public final class Worker implements AutoCloseable {
         concurrency = options.concurrency;
         credit = options.concurrency + options.prefetch;
         link = client.newLink();
-        demand = new Demand(link, kind, terms.ttlMs(), bundles);
+        demand = new Demand(link, kind, terms.ttlMs());
         renewals = new Renewals(link, client.observer);
         threads = new ThreadPoolExecutor(concurrency, concurrency, 0, TimeUnit.SECONDS,
                 new LinkedBlockingQueue<>(), work -> Link.daemon("leasehold-" + options.kind, work));
@@ -118,6 +118,7 @@ public final class Worker implements AutoCloseable {
     /** Stops claiming and waits for the running items. Those that take longer are lost and interrupted. */
     public void close(Duration drain) {
         stopClaiming();
+        link.monitor.run(() -> inHand.forEach(item -> item.stopAt = Link.now() + drain.toMillis() / 2));
         try {
             link.await(() -> busy() == 0 && demand.isClosed(), drain.toMillis());
         } finally {

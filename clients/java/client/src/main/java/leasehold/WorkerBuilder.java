@@ -57,11 +57,17 @@ public final class WorkerBuilder {
     }
 
     public Worker start(Handler<Item, Exception> handler) {
-        return new Worker(this, handler, false);
+        return new Worker(this, item -> {
+            if (item.isBundle()) {
+                new Batch(item).handle(batch -> batch.handleEach(handler));
+            } else {
+                handler.handle(item);
+            }
+        });
     }
 
-    /** For a kind that leases its items in bundles. */
+    /** The handler gets all the items of a bundle at once. */
     public Worker startBatches(Handler<Batch, Exception> handler) {
-        return new Worker(this, item -> new Batch(item).handle(handler), true);
+        return new Worker(this, item -> new Batch(item).handle(handler));
     }
 }

@@ -9,6 +9,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -27,40 +28,66 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     private final InProcess backend;
-    private final List<Row> uncommitted = new ArrayList<>();
+    private final List<List<Row>> uncommitted = new ArrayList<>();
     private final Map<String, Row> waiting = new LinkedHashMap<>();
     private final Set<String> sent = new HashSet<>();
+    private final Set<String> begun = new HashSet<>();
 
     MemoryOutbox(InProcess backend) {
         this.backend = backend;
     }
 
     @Override
-    public void store(Connection connection, String kind, String key, JsonNode payload, Duration delay) {
-        change(new Row(kind, key, payload, Link.now() + delay.toMillis(), Thread.currentThread()));
+    public void store(Connection connection, String kind, List<String> keys, JsonNode payload, Duration delay) {
+        long due = Link.now() + delay.toMillis();
+        change(keys.stream().map(key -> new Row(kind, key, payload, due, Thread.currentThread())).toList());
     }
 
     @Override
     public String remove(Connection connection, String kind, String key) {
+        String verdict = reference(connection, kind, key);
+        return verdict.equals("sent") ? "too_late" : verdict;
+    }
+
+    @Override
+    public String reference(Connection connection, String kind, String key) {
         var withdrawal = new Row(kind, key, null, Long.MAX_VALUE, Thread.currentThread());
         synchronized (backend) {
             forward(null);
             if (sent.contains(withdrawal.label())) {
-                return "too_late";
+                return begun.contains(withdrawal.label()) ? "too_late" : "sent";
             }
-            Row seen = uncommitted.stream()
+            Row seen = uncommitted.stream().flatMap(List::stream)
                     .filter(row -> row.label().equals(withdrawal.label()) && row.writer == withdrawal.writer)
                     .reduce(waiting.get(withdrawal.label()), (earlier, later) -> later);
-            change(withdrawal);
+            change(List.of(withdrawal));
             return seen == null || seen.isWithdrawal() ? "none" : "withdrawn";
         }
+    }
+
+    @Override
+    public List<String> lockSent(Connection connection, String kind, List<String> keys) {
+        synchronized (backend) {
+            return keys.stream().filter(key -> sent.contains(kind + "/" + key)).toList();
+        }
+    }
+
+    @Override
+    public void beginWork(Connection connection, String kind, List<String> keys) {
+        backend.transactions.afterCompletion(hasCommitted -> {
+            synchronized (backend) {
+                keys.stream().filter(key -> hasCommitted).forEach(key -> begun.add(kind + "/" + key));
+            }
+        });
     }
 
     /** Sends the rows that are due, and those of {@code dueKind} whatever their delay. */
     void forward(String dueKind) {
         sent.removeIf(label -> !isOpen(label));
+        begun.retainAll(sent);
+        Set<String> locked = uncommitted.stream().flatMap(List::stream).map(Row::label).collect(Collectors.toSet());
         for (Row row : List.copyOf(waiting.values())) {
-            boolean isLocked = uncommitted.stream().anyMatch(other -> other.label().equals(row.label()));
+            boolean isLocked = locked.contains(row.label());
             if ((Link.now() >= row.due || row.kind.equals(dueKind)) && !isOpen(row.label()) && !isLocked) {
                 waiting.remove(row.label());
                 sent.add(row.label());
@@ -74,6 +101,7 @@ final class MemoryOutbox extends OutboxTable {
         uncommitted.clear();
         waiting.clear();
         sent.clear();
+        begun.clear();
     }
 
     private boolean isOpen(String label) {
@@ -81,14 +109,14 @@ final class MemoryOutbox extends OutboxTable {
         return item != null && (!item.isFinal() || item.is("dead"));
     }
 
-    private void change(Row row) {
+    private void change(List<Row> rows) {
         synchronized (backend) {
-            uncommitted.add(row);
+            uncommitted.add(rows);
         }
         backend.transactions.afterCompletion(hasCommitted -> {
             synchronized (backend) {
-                if (uncommitted.remove(row) && hasCommitted) {
-                    waiting.compute(row.label(), (label, old) -> row.isWithdrawal() ? null : row);
+                if (uncommitted.remove(rows) && hasCommitted) {
+                    rows.forEach(row -> waiting.compute(row.label(), (label, old) -> row.isWithdrawal() ? null : row));
                 }
                 forward(null);
             }

@@ -36,6 +36,11 @@ final class Meters implements LeaseObserver, MeterBinder {
     }
 
     @Override
+    public void deletionEnded(String kind, String outcome) {
+        registries.counter("leasehold.deletions", "kind", kind, "outcome", outcome).increment();
+    }
+
+    @Override
     public void itemSettled(String kind, String outcome) {
         registries.counter("leasehold.items", "kind", kind, "outcome", outcome).increment();
     }

@@ -16,7 +16,6 @@ public final class Demand {
     private final Link link;
     private final String kind;
     private final long ttlMs;
-    private final boolean bundles;
     private final Map<Long, Command> claims = new HashMap<>();
     private long asked;
     private long granted;
@@ -26,11 +25,10 @@ public final class Demand {
     private long closedAt = Command.NEVER;
     private boolean isClosing;
 
-    public Demand(Link link, String kind, long ttlMs, boolean bundles) {
+    public Demand(Link link, String kind, long ttlMs) {
         this.link = link;
         this.kind = kind;
         this.ttlMs = ttlMs;
-        this.bundles = bundles;
     }
 
     public LeaseException error() {
@@ -71,7 +69,7 @@ public final class Demand {
         claimedAt = Link.now();
         ObjectNode data = Wire.object().put("credit_total", asked).put("refresh", ++refresh)
                 .put("wait_ms", waitMs).put("ttl_ms", ttlMs);
-        Wire.flag(data, "bundles", bundles);
+        Wire.flag(data, "bundles", true);
         Command claim = link.ask(kind, "claim", link.holder, data);
         claim.traceparent = link.claimTrace;
         claim.onResult = this::answered;
