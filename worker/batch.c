@@ -142,3 +142,63 @@ void batch_run(lease_batch_fn *handler, void *context, struct lease_item *item) 
     free(entries);
     free(pool);
 }
+
+/* ---- a plain handler ---- */
+
+/* They belong to the item, because `lost` may read one after `work` has returned. */
+static void make_parts(struct lease_item *item, const struct lease_entry *entries, size_t count) {
+    item->parts = memory_alloc(count * sizeof *item->parts + item->grant.payload_size + 1);
+    char *pool = (char *)(item->parts + count);
+    for (size_t i = 0; i < count; i++) {
+        struct lease_grant *part = &item->parts[i];
+        *part = item->grant;
+        part->bundled = 0;
+        part->attempt = 1;
+        part->lease = keep_text(&pool, entries[i].lease, strlen(entries[i].lease));
+        part->payload_size = entries[i].payload != NULL ? strlen(entries[i].payload) : 0;
+        part->payload = entries[i].payload != NULL ? keep_text(&pool, entries[i].payload, part->payload_size) : NULL;
+    }
+}
+
+static bool is_stopping(struct lease_worker *worker) {
+    pthread_mutex_lock(&worker->lock);
+    bool is_time = worker->stop_bundles_us != 0 && hold_clock_us() >= worker->stop_bundles_us;
+    pthread_mutex_unlock(&worker->lock);
+    return is_time;
+}
+
+/* Makes what `work` has said the verdict of that entry. A bundle can only finish or fail its items one by one, so a
+ * release counts as a failure. That of the first item is left as the whole bundle's, and then the result is false. */
+static bool take_verdict(struct lease_item *item, size_t index) {
+    pthread_mutex_lock(&item->worker->lock);
+    bool goes_on = item->verdict != ITEM_RELEASE || index > 0;
+    if (goes_on) {
+        if (item->verdict == ITEM_FAIL)
+            lease_item_fail_entry(item, index, item->words, item->retry);
+        else if (item->verdict != ITEM_FINISH)
+            lease_item_fail_entry(
+                item, index, item->verdict == ITEM_RELEASE ? "its handler put it off" : "its handler gave no verdict",
+                true);
+        item_decide(item, ITEM_NO_VERDICT, NULL, 0);
+    }
+    pthread_mutex_unlock(&item->worker->lock);
+    return goes_on;
+}
+
+static void work_on_each(void *context, struct lease_item *item, const struct lease_entry *entries, size_t count) {
+    make_parts(item, entries, count);
+    for (size_t i = 0; i < count && lease_item_progress(item); i++) {
+        if (is_stopping(item->worker)) {
+            lease_item_fail_entry(item, i, "its worker stopped before it reached this item of the bundle", true);
+            continue;
+        }
+        atomic_store(&item->part, &item->parts[i]);
+        item->worker->work(context, item);
+        if (!take_verdict(item, i))
+            return;
+    }
+}
+
+void batch_run_each(struct lease_item *item) {
+    batch_run(work_on_each, item->worker->context, item);
+}

@@ -7,4 +7,7 @@
 /* In a work thread, without the worker's lock. */
 void batch_run(lease_batch_fn *handler, void *context, struct lease_item *item);
 
+/* The same for a plain handler, which gets the items of a bundle one after another. */
+void batch_run_each(struct lease_item *item);
+
 #endif

@@ -101,6 +101,7 @@ void item_unref(struct lease_item *item) {
         return;
     token_wipe((char *)(uintptr_t)item->grant.token, strlen(item->grant.token));
     free(item->words);
+    free(item->parts);
     free(item);
 }
 

@@ -40,6 +40,8 @@ struct lease_item {
     struct hold hold;
     struct lease_worker *worker; /* borrowed */
     struct batch_failure *failures; /* one for each entry, while a batch handler runs; that thread's alone */
+    struct lease_grant *parts;      /* of a bundle that `work` gets item by item: a grant for each, then their texts */
+    const struct lease_grant *_Atomic part; /* the one that `work` has, or had last; NULL: none */
 
     enum item_state state;
     bool was_begun;

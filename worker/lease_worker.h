@@ -101,7 +101,8 @@ struct lease_worker;
 struct lease_item;
 
 /* Does one item, in one of the worker's threads. It says what became of it by one of lease_item_finish, _fail and _release
- * before it returns; if it calls none, the item is failed and tried again. The item is borrowed until it returns. */
+ * before it returns; if it calls none, the item is failed and tried again. The item is borrowed until it returns.
+ * It gets the items of a bundle one after another; `settled` is then called once, with the bundle's grant. */
 typedef void lease_work_fn(void *context, struct lease_item *item);
 
 /* One item of a batch. Texts are borrowed until the handler returns. */
@@ -145,7 +146,7 @@ struct lease_worker_options {
     unsigned margin_ms;   /* a lease counts as lost so long before its deadline; 0 = a tenth of the ttl, 20 at least */
     unsigned linger_ms;   /* what is done waits so long for company, at most; 0 to 100, default 1 */
     unsigned answer_ms;   /* a finish that is not answered by then is sent again; 0 = the ttl, 1000 at least */
-    lease_batch_fn *batch; /* instead of `work`; required for a kind with bundles. Credit and statistics count leases */
+    lease_batch_fn *batch; /* instead of `work`, to get all the items of a bundle at once. Credit and statistics count leases */
 };
 
 LEASE_API void lease_worker_options_init_sized(struct lease_worker_options *options, size_t size);

@@ -159,6 +159,8 @@ static void *work_thread(void *context) {
         pthread_mutex_unlock(&worker->lock);
         if (worker->batch)
             batch_run(worker->batch, worker->context, item);
+        else if (item->grant.bundled > 0)
+            batch_run_each(item);
         else
             worker->work(worker->context, item);
         pthread_mutex_lock(&worker->lock);
@@ -268,6 +270,7 @@ unsigned lease_worker_stop(struct lease_worker *worker, unsigned wait_ms) {
     struct timespec until = moment_after(wait_ms);
     pthread_mutex_lock(&worker->lock);
     worker->is_draining = true;
+    worker->stop_bundles_us = hold_clock_us() + (int64_t)wait_ms * 500;
     pthread_mutex_unlock(&worker->lock);
     link_wake(worker->link);
     pthread_mutex_lock(&worker->lock);
@@ -312,7 +315,8 @@ void lease_worker_get_stats(struct lease_worker *worker, struct lease_worker_sta
 /* ---- an item ---- */
 
 const struct lease_grant *lease_item_grant(const struct lease_item *item) {
-    return &item->grant;
+    const struct lease_grant *part = atomic_load(&item->part);
+    return part ? part : &item->grant;
 }
 
 bool lease_item_progress(struct lease_item *item) {

@@ -59,6 +59,7 @@ struct lease_worker {
     struct credit credit;
     struct lease_worker_stats stats;
     bool is_draining; /* nothing more is asked for or begun */
+    int64_t stop_bundles_us; /* half way through the drain: `work` gets no further item of a bundle; 0: never */
     bool is_late;     /* the drain is over its bound: what runs is lost */
     bool is_leaving;  /* threads end when nothing is to be begun */
     bool is_over;     /* the handle's thread sends what there is, and ends */

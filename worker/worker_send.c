@@ -301,7 +301,7 @@ static void send_claim(struct lease_worker *worker, uint64_t more, unsigned wait
     uint64_t refresh = credit_claim(&worker->credit, more, now_us), asked = worker->credit.asked;
     pthread_mutex_unlock(&worker->lock);
     uint64_t number = worker->claim = link_next_number(worker->link);
-    messages_write_claim(&data, asked, refresh, wait_ms, worker->ttl_ms, worker->batch != NULL);
+    messages_write_claim(&data, asked, refresh, wait_ms, worker->ttl_ms, true);
     bool is_sent = link_send(worker->link, LEASE_COMMAND_CLAIM, link_holder(worker->link), number, &data, NULL);
     buf_release(&data);
     /* What was not sent is said by the next claim: totals only rise. */
