@@ -105,7 +105,8 @@ def checks(files: list[str]) -> Iterator[Step]:
         # Older modules and the client libraries are untyped.
         imports = ["--ignore-missing-imports", "--follow-imports=silent", "--allow-untyped-calls"]
         if any(name.startswith(PYTHON_CLIENT) for name in python):
-            yield "mypy", [python_tool("mypy"), "--strict", f"--cache-dir={os.devnull}", f"{ROOT}/{PYTHON_CLIENT}"]
+            config = [f"--cache-dir={os.devnull}", f"--config-file={ROOT}/clients/python/pyproject.toml"]
+            yield "mypy", [python_tool("mypy"), "--strict", *config, f"{ROOT}/{PYTHON_CLIENT}"]
         for name in python:
             if not name.startswith(("tests/", PYTHON_CLIENT)):
                 yield "mypy", [python_tool("mypy"), "--strict", *imports, f"--cache-dir={os.devnull}", name]

@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
-"""The file services of the cleanup pages, as printed."""
+"""The code of the cleanup and trash pages, as printed."""
 
 import re
 import threading
@@ -7,43 +7,57 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from file_service import QUOTA, django, site_of, spring
-from maven import snippets
+from file_service import ACCOUNTS, QUOTA, Archive, Service, django, site_of, spring
+from processes import run
 from waiting import eventually
+
+GONE = "DoesNotExist|EmptyResult"
 
 
 @pytest.fixture(params=["postgresql", "any_mysql"])
 def site(request, framework):
-    with site_of(framework, request.param, request) as site:
+    with site_of(Service, framework, request.param, request) as site:
         yield site
 
 
 def upload(site, host, name, size=10):
+    before = site.keys()
     assert host.call(f"upload 1 {name} {size}") == "ok"
-    return site.keys(f"name = '{name}' AND live")[0]
+    return (set(site.keys()) - set(before)).pop()
 
 
 def trash_and_undelete(site, host):
     kept, gone = upload(site, host, "계약서"), upload(site, host, "gone")
-    assert [host.call(f"atomic trash {key}") for key in (kept, gone)] == ["ok", "ok"]
+    assert [host.call(f"trash 1 {kept}"), host.call(f"atomic trash 1 {gone}")] == ["ok", "ok"]
     site.end_delay(gone)
     eventually(lambda: site.app.keys() == [kept], 60, "one grace period is over")
-    assert "TooLate" in host.call(f"atomic undelete {gone}")
-    assert host.call(f"atomic trash {gone}") == "ok"
-    assert re.search("DoesNotExist|gone", host.call(f"atomic undelete {gone}"))
-    assert host.call(f"atomic undelete {kept}") == "ok"
+    for call in f"undelete 1 {gone}", f"trash 1 {gone}", f"undelete 2 {kept}":
+        assert re.search(GONE, host.call(call))
+    assert host.call(f"undelete 1 {kept}") == "ok"
     site.settle()
     assert site.keys() == [kept]
 
 
+def undelete_what_was_sent(site, host):
+    key = upload(site, host, "late")
+    site.place.ctl("pause", "files", "--actor", "test", "--reason", "test")
+    assert host.call(f"trash 1 {key}") == "ok"
+    site.end_delay(key)
+    eventually(lambda: site.app.keys("serial IS NOT NULL") == [key], 60, "it is sent")
+    assert host.call(f"undelete 1 {key}") == "ok"
+    site.place.ctl("resume", "files", "--actor", "test", "--reason", "test")
+    site.settle()
+    assert key in site.keys()
+
+
 def upload_to_the_same_name(site, host):
     old, new = upload(site, host, "twice", 20), upload(site, host, "twice", 30)
-    assert site.keys("live IS NULL") == [old]
-    assert re.search("Integrity|DuplicateKey", host.call(f"atomic undelete {old}"))
+    assert site.keys("NOT live") == [old]
+    assert re.search("FileExists|DuplicateKey", host.call(f"undelete 1 {old}"))
     site.settle()
     assert site.keys("name = 'twice'") == [new]
-    host.call("upload 1 TWICE 10")  # MySQL's default collation takes it for the same name
-    assert site.keys("live IS NULL") == []
+    upload(site, host, "TWICE")  # MySQL's default collation takes it for the same name
+    assert site.keys("NOT live") == []
 
 
 def exceed_the_quota(site, host):
@@ -52,21 +66,18 @@ def exceed_the_quota(site, host):
     site.settle()
 
 
-def call_in_the_wrong_transaction(site, host):
-    key = upload(site, host, "stays")
-    assert all("must share a transaction" in host.call(f"{verb} {key}") for verb in ("trash", "undelete"))
-    assert re.search("durable|commits twice", host.call("atomic upload 1 nested 10"))
+def upload_in_a_transaction(site, host):
+    assert re.search("durable|never", host.call("atomic upload 1 nested 10"))
     assert site.app.keys() == []
 
 
 def lose_the_store(site, host):
     key, calls = upload(site, host, "throttled"), []
     site.throttle.admits = calls.append
-    assert host.call(f"atomic trash {key}") == "ok"
+    assert host.call(f"trash 1 {key}") == "ok"
     site.end_delay(key)
     eventually(lambda: len(calls) >= 2, 60, "the deletion is retried")
-    assert "TooLate" in host.call(f"atomic undelete {key}")
-    assert host.call(f"atomic trash {key}") == "ok" and "TooLate" in host.call(f"atomic undelete {key}")
+    assert "TooLate" in host.call(f"undelete 1 {key}")
     site.throttle.admits = bool
     site.settle()
 
@@ -98,14 +109,71 @@ def test_service(site):
     site.app.forwarder(site.place)
     host = site.host()
     trash_and_undelete(site, host)
+    undelete_what_was_sent(site, host)
     upload_to_the_same_name(site, host)
     exceed_the_quota(site, host)
-    call_in_the_wrong_transaction(site, host)
+    upload_in_a_transaction(site, host)
     lose_the_store(site, host)
     upload_for_over_a_day(site, crash_in_an_upload(site, host))
 
 
-@pytest.mark.parametrize(("page", "language"), [("cleanup-django.md", "python"), ("cleanup-spring.md", "java")])
-def test_service__has_at_most_24_lines_besides_imports_and_braces(page, language):
-    lines = snippets(page, language)[-1].splitlines()
-    assert len([line for line in lines if re.search(r"\w", line) and not re.match("import |from ", line)]) <= 24
+@pytest.mark.parametrize("server", ["postgresql", "mariadb", "mysql"])
+@pytest.mark.parametrize("framework", [django, spring])
+def test_lock_order(request, framework, server):
+    """Four hosts replace and undelete the same few files, while their workers delete bundles of them."""
+
+    def use(number, host):
+        answers = []
+        for turn in range(150):
+            account = ACCOUNTS[(number + turn // 7) % 2]
+            answers.append(host.call(f"upload {account} name-{turn % 2} 1"))
+            if keys := site.keys(f"NOT live AND account_id = {account}"):
+                site.end_delay(keys[0])
+                verb = "undelete" if turn % 2 else "trash"
+                answer = host.call(f"{verb} {account} {keys[0]}")
+                answers.append(re.sub(f".*({GONE}|TooLate|FileExists|DuplicateKey).*", "ok", answer))
+                site.end_delay(keys[-1])
+        return answers
+
+    with site_of(Service, framework, server, request) as site:
+        site.place.ctl("kind", "set", "files", "--bundle", "20")
+        site.app.forwarder(site.place)
+        with ThreadPoolExecutor(4) as threads:
+            hosts = [site.host() for _ in range(4)]
+            assert {answer for answers in threads.map(use, range(4), hosts) for answer in answers} == {"ok"}
+        site.settle()
+        assert len(site.keys()) <= 4
+        with open(site.log.name, encoding="utf-8") as log:
+            assert "deadlock" not in log.read().lower()
+
+
+@pytest.mark.parametrize("server", ["postgresql", "any_mysql"])
+@pytest.mark.parametrize("framework", [django, spring])
+def test_existing_application(request, framework, server):
+    with site_of(Archive, framework, server, request) as site:
+        site.app.forwarder(site.place)
+        host = site.host()
+        calls = [
+            "put 1 replaced",
+            "put 1 계약서",
+            "put 2 shared",
+            "link 3 documents/shared",
+            "drop 2",
+            "put 4 a",
+            "drop 4",
+        ]
+        assert [host.call(call) for call in calls] == ["ok"] * len(calls)
+        assert len(site.objects()) == 4
+        site.end_delays()
+        assert sorted(site.objects()) == sorted(site.rows().values()) == ["documents/shared", "documents/계약서"]
+
+        backup = site.rows()
+        assert host.call("clear") == "ok" and len(site.app.keys()) == 2
+        site.put_back(backup)
+        site.end_delays()
+        assert sorted(site.objects()) == sorted(backup.values())
+
+
+def test_the_django_page_s_own_test(request):
+    with site_of(Archive, django, "postgresql", request) as site:
+        assert "Ran 1 test" in run([*site.command[:2], "-m", "django", "test", "files"], env=site.environment)

@@ -1,18 +1,19 @@
 # ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
-"""Runs java/OutboxTest.java on each server and in the kit."""
+"""Runs java/OutboxTest.java and java/DeleterTest.java on each server and in the kit."""
 
 from pathlib import Path
 
 import pytest
 
-from outboxes import App
-from shops import shop_on
+from file_service import lock_waits
+from outboxes import App, app_on
+from shops import mysql_shop, postgresql_shop, shop_on
 from spring_builds import kit, libraries, run_junit, starter
 
 
-def junit(boot, name, environment):
-    sources = [Path(__file__).parent / "java/OutboxTest.java"]
-    return run_junit(sources, starter() + kit() + libraries(boot), [f"OutboxTest${name}"], environment)
+def junit(boot, name, environment, source="OutboxTest"):
+    sources = [Path(__file__).parent / f"java/{source}.java"]
+    return run_junit(sources, starter() + kit() + libraries(boot), [f"{source}${name}"], environment)
 
 
 @pytest.mark.parametrize(("server", "boot"), [("postgresql", 4), ("any_mysql", 3)])
@@ -25,3 +26,35 @@ def test_on_a_server(request, place, server, boot):
 
 def test_in_the_kit():
     assert junit(4, "InKit", {}) == 4
+
+
+@pytest.mark.parametrize(
+    ("server", "boot", "level"),
+    [
+        ("postgresql", 3, "READ_COMMITTED"),
+        ("postgresql", 4, "REPEATABLE_READ"),
+        ("mariadb", 3, "REPEATABLE_READ"),
+        ("mysql", 4, "REPEATABLE_READ"),
+    ],
+)
+def test_deleter_on_a_server(request, small_place, server, boot, level):
+    small_place.coordinator().start()
+    for kind in "files", "race":
+        small_place.ctl("kind", "add", kind, "--mode", "pool", "--bundle", "100")
+    with app_on(server, request) as app:
+        small_place.ctl("outbox", "install", app_database=app.url)
+        if app.is_mysql:
+            app.query("ALTER DATABASE CHARACTER SET utf8mb4")
+        app.forwarder(small_place)
+        environment = small_place.environment() | {
+            "SPRING_DATASOURCE_URL": (mysql_shop if app.is_mysql else postgresql_shop)(app.database).jdbc_url,
+            "SPRING_DATASOURCE_HIKARI_TRANSACTIONISOLATION": f"TRANSACTION_{level}",
+            "OUTBOX_TABLE": app.table,
+            "LOCK_WAITS": lock_waits(app),
+        }
+        assert junit(boot, "OnServer", environment, "DeleterTest") == 6
+
+
+@pytest.mark.parametrize("boot", [3, 4])
+def test_deleter_in_the_kit(boot):
+    assert junit(boot, "InKit", {}, "DeleterTest") == 5

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from audit import Books
-from file_service import ACCOUNTS, QUOTA, django, site_of, spring
+from file_service import ACCOUNTS, QUOTA, Service, django, site_of, spring
 from waiting import eventually
 
 SEED = int(os.environ.get("LEASE_TEST_SEED", "7"))
@@ -46,10 +46,11 @@ class Storm:
         chance = random.Random(f"{SEED}/{number}")
         while not self.is_over.wait(chance.random() / 20):
             verb = chance.choice(["upload", "upload", "trash", "undelete", "undelete"])
+            account = chance.choice(ACCOUNTS)
             if verb == "upload":
-                line = f"upload {chance.choice(ACCOUNTS)} 파일-{chance.randrange(6)} {chance.randrange(QUOTA // 8)}"
-            elif keys := self.site.keys("live IS NULL" if verb == "undelete" else "true"):
-                line = f"atomic {verb} {chance.choice(keys)}"
+                line = f"upload {account} 파일-{chance.randrange(6)} {chance.randrange(QUOTA // 8)}"
+            elif keys := self.site.keys(f"account_id = {account}" + " AND NOT live" * (verb == "undelete")):
+                line = f"{verb} {account} {chance.choice(keys)}"
             else:
                 continue
             answer = self.hosts[number].call(line)
@@ -59,7 +60,7 @@ class Storm:
         """An upload's day does not pass while it may be running."""
         chance = random.Random(f"{SEED}/time")
         while not self.is_over.wait(chance.random() / 5):
-            if keys := self.site.keys("live IS NULL"):
+            if keys := self.site.keys("NOT live"):
                 self.site.end_delay(chance.choice(keys))
 
     def strike(self, method, action):
@@ -120,7 +121,7 @@ class Storm:
 @pytest.mark.parametrize(("framework", "server"), [(django, "postgresql"), (spring, "any_mysql")])
 def test_rows_objects_and_quotas_agree(request, framework, server):
     print(f"LEASE_TEST_SEED={SEED}")
-    with site_of(framework, server, request) as site:
+    with site_of(Service, framework, server, request) as site:
         site.place.ctl("kind", "set", "files", "--backoff", "100ms", "--backoff-max", "2s")
         storm = Storm(site)
         storm.run()

@@ -1,7 +1,9 @@
-"""The file services of docs/cleanup-*.md, set up and run as printed, before a real store that can throttle.
+"""The code of docs/trash-*.md and docs/cleanup-*.md, set up and run as printed, before a real store that can throttle.
 
-A host is a process with the service and its worker. It reads `upload ACCOUNT NAME SIZE`, `trash KEY` and
-`undelete KEY`, each also after `atomic`, and answers `ok` or with the exception.
+A host is a process with the application and its worker. It answers each call with `ok` or with the exception.
+
+    Service   upload ACCOUNT NAME SIZE, trash ACCOUNT KEY, undelete ACCOUNT KEY; each also after `atomic`
+    Archive   put ID NAME (an upload), link ID KEY (fails if the object is gone), drop ID, clear (drops all)
 """
 
 import contextlib
@@ -23,9 +25,9 @@ from throttle import Throttle
 from waiting import eventually
 
 HOSTS = Path(__file__).resolve().parents[1] / "outbox/hosts"
-IMPORTS = """java.time java.util leasehold leasehold.spring org.springframework.jdbc.core org.springframework.stereotype
-org.springframework.transaction.support org.springframework.util software.amazon.awssdk.core.sync
-software.amazon.awssdk.services.s3"""
+IMPORTS = """jakarta.persistence java.time java.util leasehold leasehold.spring org.springframework.dao
+org.springframework.jdbc.core.simple org.springframework.stereotype org.springframework.transaction.annotation
+org.springframework.transaction.support software.amazon.awssdk.core.sync software.amazon.awssdk.services.s3"""
 # The worker deletes a row with its object, so only this shows that it took a file that was not in the trash.
 WITNESS = {
     "postgresql": "CREATE RULE lost AS ON DELETE TO {} WHERE OLD.live DO ALSO INSERT INTO lost VALUES (OLD.id)",
@@ -35,30 +37,46 @@ WITNESS = {
 ACCOUNTS, QUOTA = (1, 2), 1000
 
 
-def django(shop, folder, environment):
+def lock_waits(app):
+    """A query that has a row while a transaction waits for a lock. InnoDB answers from a cache if asked too often."""
+    if app.is_mysql:
+        return "SELECT 1 FROM information_schema.innodb_trx WHERE trx_state = 'LOCK WAIT'"
+    return "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+
+
+def django(page, shop, folder, environment):
     """Creates the tables, and returns a host's command and the prefix of the tables' names."""
-    (folder / "files").mkdir()
-    for name, text in zip(("models", "service"), snippets("cleanup-django.md", "python"), strict=True):
-        (folder / f"files/{name}.py").write_text(text)
     settings = {key.upper(): value for key, value in shop.login.items()}
     settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
-    path = join([ROOT / "clients/python/src", folder, os.environ["PYTHONPATH"]])
-    environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": path}
-    command = [python_environment() / "bin/python", "-B", HOSTS / "host.py"]
-    run([*command, "migrate"], env=environment)
-    return command, "files_"
+    path = join([ROOT / "clients/python/src", folder, HOSTS, os.environ["PYTHONPATH"]])
+    environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": path, "DJANGO_SETTINGS_MODULE": "settings"}
+    python, (models, *others) = [python_environment() / "bin/python", "-B"], snippets(f"{page}-django.md", "python")
+    (folder / "files").mkdir()
+    (folder / "files/__init__.py").touch()
+    (folder / "files/models.py").write_text(models)
+    if page == "trash":
+        (folder / "files/service.py").write_text(*others)
+        run([*python, HOSTS / "host.py", "migrate"], env=environment)
+        return [*python, HOSTS / "host.py"], "files_"
+    run([*python, "-m", "django", "makemigrations", "files"], env=environment)
+    for name, text in zip(("migrations/0002_outbox", "tests"), others, strict=True):
+        (folder / f"files/{name}.py").write_text(text)
+    run([*python, "-m", "django", "migrate"], env=environment)
+    return [*python, HOSTS / "documents.py"], "files_"
 
 
-def spring(shop, folder, environment):
-    for statement in snippets("cleanup-spring.md", "sql")[0].splitlines():
+def spring(page, shop, folder, environment):
+    for statement in filter(str.strip, "".join(snippets(f"{page}-spring.md", "sql")).split(";")):
         shop.query(statement)
-    imports = "".join(f"import {name}.*;" for name in IMPORTS.split())
-    (folder / "Page.java").write_text(f"package shop; {imports} {snippets('cleanup-spring.md', 'java')[0]}")
+    imports = "".join(f"import {name}.*;" for name in IMPORTS.split()) + "import java.sql.Connection;"
+    (folder / "Page.java").write_text(f"package shop; {imports} {''.join(snippets(f'{page}-spring.md', 'java'))}")
     needed = starter() + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
     needed += sorted(Path(jars(name="s3")).glob("*.jar"))
-    classes = compile_java("files", [HOSTS / "Host.java", folder / "Page.java"], needed)
+    main = "Host" if page == "trash" else "Documents"
+    classes = compile_java("files", [HOSTS / f"{main}.java", HOSTS / "Calls.java", folder / "Page.java"], needed)
     environment |= {"SPRING_DATASOURCE_URL": shop.jdbc_url, "LOGGING_LEVEL_ROOT": "WARN"}
-    return [*JAVA, *JVM_QUICK, "-cp", join([classes, *needed]), "shop.Host"], ""
+    environment |= {"SPRING_JPA_HIBERNATE_DDLAUTO": "update"}
+    return [*JAVA, *JVM_QUICK, "-cp", join([classes, *needed]), f"shop.{main}"], ""
 
 
 class Host:
@@ -87,61 +105,93 @@ class Host:
 
 
 class Site:
+    page = None
+
     def __init__(self, framework, place, app, store, folder):
         self.place, self.app, self.store = place, app, store
-        shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
-        *setup, forward = snippets(f"cleanup-{framework.__name__}.md", "text")[0].splitlines()
-        for line in setup:
-            Leasectl.of(place)(*line.replace("URL", app.url).split()[1:]).check(0)
-        assert forward == "leasectl outbox forward --app-database URL"
+        self.shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
+        setup, *self.other_commands = snippets(f"{self.page}-{framework.__name__}.md", "text")
+        assert "leasectl outbox forward --app-database URL" in setup.splitlines()
+        for line in setup.splitlines():
+            if line.startswith("leasectl") and " forward " not in line:
+                self.run_command(line)
         store.create_bucket(Bucket="files")
         self.throttle = Throttle(store.meta.endpoint_url)
         app.ending.callback(self.throttle.close)
         self.environment = os.environ | place.environment()
         self.environment |= {"AWS_ENDPOINT_URL": self.throttle.url, "AWS_MAX_ATTEMPTS": "1"}
-        self.command, prefix = framework(shop, folder, self.environment)
-        self.files, self.accounts = f"{prefix}file", f"{prefix}account"
+        self.command, self.prefix = framework(self.page, self.shop, folder, self.environment)
         self.log = app.ending.enter_context((folder / "hosts.log").open("a"))
-        shop.query("CREATE TABLE lost (id text)")
-        shop.query(WITNESS[shop.dialect].format(self.files))
-        for account in ACCOUNTS:
-            app.query(f"INSERT INTO {self.accounts} (id, used, quota) VALUES (%s, 0, %s)", account, QUOTA)
+
+    def run_command(self, line):
+        return Leasectl.of(self.place)(*line.replace("URL", self.app.url).split()[1:]).check(0)
 
     def host(self):
         host = Host(self.command, self.environment, self.log)
         self.app.ending.callback(host.kill)
         return host
 
-    def keys(self, where="true"):
-        return sorted(key for (key,) in self.app.query(f"SELECT id FROM {self.files} WHERE {where}"))
-
     def objects(self):
         pages = self.store.get_paginator("list_objects_v2").paginate(Bucket="files")
         return {one["Key"]: one["Size"] for page in pages for one in page.get("Contents", [])}
 
     def end_delay(self, key):
-        """As if its day or its month had passed."""
+        """As if its day or its month had passed. A condition that matches many rows would lock them in any order."""
         self.app.make_due(f"kind = 'files' AND name = '{key}' AND serial IS NULL")
 
-    def settle(self):
-        """Lets all delays pass. Then the rows, the objects and the quotas must agree."""
-
+    def end_delays(self):
         def is_empty():
             for key in self.app.keys("serial IS NULL"):
                 self.end_delay(key)
             return not self.app.keys()
 
         eventually(is_empty, 300, "the outbox is empty", every=0.2)
-        assert self.app.query("SELECT id FROM lost") == [] and self.keys("live IS NULL") == []
+
+
+class Service(Site):
+    page = "trash"
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.files, self.quotas = f"{self.prefix}file", f"{self.prefix}quota"
+        self.shop.query("CREATE TABLE lost (id text)")
+        self.shop.query(WITNESS[self.shop.dialect].format(self.files))
+        for account in ACCOUNTS:
+            self.app.query(f"INSERT INTO {self.prefix}account (id) VALUES (%s)", account)
+            self.app.query(f"INSERT INTO {self.quotas} (account_id, used, allowed) VALUES (%s, 0, %s)", account, QUOTA)
+
+    def keys(self, where="true"):
+        return sorted(key for (key,) in self.app.query(f"SELECT id FROM {self.files} WHERE {where}"))
+
+    def settle(self):
+        """Lets all delays pass. Then the rows, the objects and the quotas must agree."""
+        self.end_delays()
+        assert self.app.query("SELECT id FROM lost") == [] and self.keys("NOT live") == []
         assert self.objects() == dict(self.app.query(f"SELECT id, size FROM {self.files}"))
-        total = f"SELECT coalesce(sum(size), 0) FROM {self.files} WHERE account_id = a.id"
-        assert self.app.query(f"SELECT id, used FROM {self.accounts} a WHERE used <> ({total})") == []
+        total = f"SELECT coalesce(sum(size), 0) FROM {self.files} WHERE account_id = q.account_id"
+        assert self.app.query(f"SELECT account_id, used FROM {self.quotas} q WHERE used <> ({total})") == []
+
+
+class Archive(Site):
+    page = "cleanup"
+
+    @property
+    def table(self):
+        return f"{self.prefix}document"
+
+    def rows(self):
+        return dict(self.app.query(f"SELECT id, file FROM {self.table}"))
+
+    def put_back(self, rows):
+        """As from a backup, without the application."""
+        for row in rows.items():
+            self.app.query(f"INSERT INTO {self.table} (id, file, title) VALUES (%s, %s, '')", *row)
 
 
 @contextlib.contextmanager
-def site_of(framework, server, request):
+def site_of(kind, framework, server, request):
     """With a coordinator of its own, because the pages name the kind."""
     place, store, folder = map(request.getfixturevalue, ("small_place", "store", "folder"))
     place.coordinator().start()
     with app_on(server, request) as app:
-        yield Site(framework, place, app, store, folder)
+        yield kind(framework, place, app, store, folder)

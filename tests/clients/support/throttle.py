@@ -8,6 +8,7 @@ from collections.abc import Callable
 from urllib.parse import urlsplit
 
 SLOW_DOWN = b"<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>"
+DENIED = b"<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>"
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -20,7 +21,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return
         self.server.open_requests.add(self)
         try:
-            status, headers, reply = self.ask(body) if self.server.admits(self.command) else (503, [], SLOW_DOWN)
+            status, headers, reply = self.decide(body)
         finally:
             self.server.open_requests.discard(self)
         self.send_response_only(status)
@@ -29,7 +30,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(reply)
 
-    do_PUT = do_DELETE = relay  # noqa: N815
+    do_PUT = do_HEAD = do_DELETE = relay  # noqa: N815
+
+    def decide(self, body: bytes) -> tuple[int, list[tuple[str, str]], bytes]:
+        if self.command == "DELETE" and self.server.protected and self.server.protected in self.path:
+            return 403, [], DENIED
+        if self.command != "HEAD" and not self.server.admits(self.command):
+            return 503, [], SLOW_DOWN
+        return self.ask(body)
 
     def ask(self, body: bytes) -> tuple[int, list[tuple[str, str]], bytes]:
         with contextlib.closing(http.client.HTTPConnection(self.server.store, timeout=120)) as store:
@@ -44,12 +52,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Throttle(http.server.ThreadingHTTPServer):
-    """`admits` is asked with each request's method, and may block."""
+    """`admits` is asked with each write's method, and may block. No path that contains `protected` can be deleted."""
 
     def __init__(self, store_url: str) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.store, self.url = urlsplit(store_url).netloc, f"http://127.0.0.1:{self.server_port}"
         self.admits: Callable[[str], bool] = lambda _method: True
+        self.protected = ""
         self.open_requests: set[Handler] = set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 

@@ -7,6 +7,8 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import leasehold.Batch;
+import leasehold.Deleter;
+import leasehold.Handler;
 import leasehold.Item;
 import leasehold.Leasehold;
 import leasehold.Worker;
@@ -20,6 +22,11 @@ import org.springframework.util.ReflectionUtils;
 
 /** Starts a worker for each {@link ItemHandler}, and drains them before the context destroys its beans. */
 final class ItemHandlers implements SmartLifecycle {
+    interface Deleters {
+        /** Null if no {@link StoredFile} has the kind. */
+        Deleter of(String kind, Handler<String, Exception> delete);
+    }
+
     private final ConfigurableListableBeanFactory beans;
     private final Leasehold client;
     private final LeaseholdProperties properties;
@@ -69,18 +76,37 @@ final class ItemHandlers implements SmartLifecycle {
     private Worker start(Object bean, Method declared, ItemHandler options) {
         Method method = AopUtils.selectInvocableMethod(declared, bean.getClass());
         ReflectionUtils.makeAccessible(method);
-        WorkerBuilder worker = client.worker(beans.resolveEmbeddedValue(options.kind()))
+        String kind = beans.resolveEmbeddedValue(options.kind());
+        WorkerBuilder worker = client.worker(kind)
                 .concurrency(Integer.parseInt(beans.resolveEmbeddedValue(options.concurrency())))
                 .prefetch(Integer.parseInt(beans.resolveEmbeddedValue(options.prefetch())))
                 .ttl(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.ttl())))
                 .timeout(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.timeout())));
         Class<?> work = method.getParameterCount() == 1 ? method.getParameterTypes()[0] : null;
+        if (work == String.class && method.getReturnType() == void.class) {
+            Deleter deleter = beans.getBeanProvider(Deleters.class).getIfAvailable(() -> (any, delete) -> null)
+                    .of(kind, key -> deleteWith(bean, method, key));
+            if (deleter == null) {
+                throw new IllegalStateException("@ItemHandler needs a void method with an Item or a Batch, or for a "
+                        + "String an entity with @StoredFile(kind = \"" + kind + "\"): " + declared);
+            }
+            return worker.startBatches(deleter);
+        }
         if (work != Item.class && work != Batch.class || method.getReturnType() != void.class) {
             throw new IllegalStateException("@ItemHandler needs a void method with an Item or a Batch: " + declared);
         }
         return work == Item.class
                 ? worker.start(item -> invoke(bean, method, item))
                 : worker.startBatches(batch -> invoke(bean, method, batch));
+    }
+
+    /** Not an AnnotatedCall, because the method's transaction is only a part of a bundle's work. */
+    private static void deleteWith(Object bean, Method method, String key) throws Exception {
+        try {
+            method.invoke(bean, key);
+        } catch (InvocationTargetException wrapped) {
+            ReflectionUtils.rethrowException(wrapped.getCause());
+        }
     }
 
     private static void invoke(Object bean, Method method, Object work) throws Exception {

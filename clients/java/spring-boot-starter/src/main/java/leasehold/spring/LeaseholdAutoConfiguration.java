@@ -16,6 +16,7 @@ import org.springframework.boot.context.properties.EnableConfigurationProperties
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.support.CustomSQLExceptionTranslatorRegistry;
 import org.springframework.jdbc.support.JdbcAccessor;
@@ -160,6 +161,12 @@ public class LeaseholdAutoConfiguration {
         private static final SQLExceptionTranslator DIALECT_DEFAULT = (task, sql, error) ->
                 task.startsWith("Hibernate transaction")
                         ? new SQLExceptionSubclassTranslator().translate(task, sql, error) : null;
+
+        @Bean
+        @Lazy(false)
+        StoredFiles leaseholdStoredFiles(ConfigurableListableBeanFactory beans, Leasehold client) {
+            return new StoredFiles(beans, client);
+        }
 
         @Bean
         static BeanPostProcessor leaseholdJpaTranslation(ObjectProvider<SQLExceptionTranslator> custom) {

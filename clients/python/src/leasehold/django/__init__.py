@@ -1,0 +1,7 @@
+"""Deletes the files of a Django application's models, and installs Leasehold's SQL in its migrations."""
+
+from ._deleting import deleter
+from ._operations import InstallGuard, InstallOutbox
+from ._tracking import register
+
+__all__ = ["InstallGuard", "InstallOutbox", "deleter", "register"]

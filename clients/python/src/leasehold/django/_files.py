@@ -1,0 +1,103 @@
+"""The registered fields, and how a file is named: in a field, in a storage and in the outbox."""
+
+import os
+import re
+from typing import Any
+from urllib.parse import quote, unquote
+
+from django.apps import apps
+from django.conf import settings
+from django.core.exceptions import FieldDoesNotExist
+from django.core.files.storage import FileSystemStorage, default_storage, storages
+from django.db import DEFAULT_DB_ALIAS, connections, models, router
+
+from .. import _backend
+from .._outbox import Outbox
+
+VENDORS = ("postgresql", "mysql")
+_ESCAPED = re.compile("[%\x00-\x1f\x7f-\x9f]")
+
+delays: dict[Any, float] = {}
+"""Each registered field, with the seconds for which its files outlive their last reference."""
+
+
+class UnknownStorage(LookupError):
+    """A key names a field that was renamed or removed."""
+
+
+def outbox_of(alias: str) -> Outbox:
+    """Each database has a kind of its own, because a worker can only answer for the outbox that it reads."""
+    kind = getattr(settings, "LEASEHOLD_FILES_KIND", "files")
+    return Outbox(kind if alias == DEFAULT_DB_ALIAS else f"{kind}-{alias.lower()}")
+
+
+def has_outbox(alias: str) -> bool:
+    return connections[alias].vendor in VENDORS or _backend.current.outboxes is not None
+
+
+def databases() -> list[str]:
+    """Those to which the routers send the registered models."""
+    return sorted({router.db_for_write(field.model) for field in delays})
+
+
+def all_fields() -> list[Any]:
+    """Of every installed model, registered or not."""
+    fields = (field for model in apps.get_models() for field in model._meta.local_concrete_fields)
+    return [field for field in fields if isinstance(field, models.FileField)]
+
+
+def root_of(storage: Any) -> tuple[str, str] | None:
+    """Its bucket, or "" for the file system, and the prefix of its files there. None if it does not tell."""
+    if isinstance(storage, FileSystemStorage):
+        return "", os.path.join(os.path.realpath(storage.location), "")
+    if bucket := getattr(storage, "bucket_name", None) or getattr(storage, "azure_container", None):
+        return bucket, f"{getattr(storage, 'location', '').strip('/')}/".lstrip("/")
+    return None
+
+
+def names_in(other: Any, storage: Any, names: list[str]) -> dict[str, str]:
+    """Maps what the other storage would call these files to their names. If in doubt, the two are the same."""
+    ours, theirs = root_of(storage), root_of(other)
+    if ours is None or theirs is None:
+        return {name: name for name in names}
+    paths = {ours[1] + name: name for name in names if ours[0] == theirs[0]}
+    return {path.removeprefix(theirs[1]): name for path, name in paths.items() if path.startswith(theirs[1])}
+
+
+def _is_same(one: Any, other: Any) -> bool:
+    """Only if that is certain, because a file is deleted through whichever of them its key names."""
+    if one is other or any(a is default_storage and b is storages["default"] for a, b in [(one, other), (other, one)]):
+        return True
+    accounts = {(getattr(each, "endpoint_url", None), getattr(each, "account_name", None)) for each in (one, other)}
+    return len(accounts) == 1 and root_of(one) is not None and root_of(one) == root_of(other)
+
+
+def is_watched(storage: Any) -> bool:
+    return any(_is_same(storage, field.storage) for field in delays)
+
+
+def prefix_of(storage: Any) -> str:
+    """What the keys of a watched storage begin with: `default`, or the first registered field that has the storage."""
+    if _is_same(storage, default_storage):
+        return "default:"
+    return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if _is_same(storage, one.storage))
+
+
+def key_of(prefix: str, name: str) -> str:
+    return prefix + _ESCAPED.sub(lambda found: quote(found[0]), name)
+
+
+def split(key: str) -> tuple[str, str]:
+    """The storage's label and the file's name."""
+    label, _, name = key.partition(":")
+    return label, unquote(name)
+
+
+def storage_of(label: str) -> Any:
+    if label == "default":
+        return default_storage
+    model, _, field = label.rpartition(".")
+    try:
+        return apps.get_model(model)._meta.get_field(field).storage
+    except (LookupError, ValueError, AttributeError, FieldDoesNotExist):
+        raise UnknownStorage(f"the key must begin with 'default:' or an existing FileField, not {label!r}") from None

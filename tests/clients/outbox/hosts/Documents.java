@@ -1,0 +1,51 @@
+package shop;
+
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.LockModeType;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.transaction.support.TransactionTemplate;
+import software.amazon.awssdk.core.sync.RequestBody;
+import software.amazon.awssdk.services.s3.S3Client;
+
+/** An application with the entity of docs/cleanup-spring.md, and its worker. See file_service.py for the calls. */
+@SpringBootApplication
+class Documents {
+    @Bean
+    S3Client s3() {
+        return Calls.s3();
+    }
+
+    static void call(EntityManager entities, S3Client s3, String[] words) {
+        if (words[0].equals("clear")) {
+            entities.createQuery("from Document", Document.class).getResultList().forEach(entities::remove);
+            return;
+        }
+        Document document = entities.find(Document.class, Long.valueOf(words[1]), LockModeType.PESSIMISTIC_WRITE);
+        if (document == null) {
+            document = new Document();
+            document.id = Long.valueOf(words[1]);
+            entities.persist(document);
+        }
+        if (words[0].equals("drop")) {
+            entities.remove(document);
+            return;
+        }
+        String key = words[0].equals("put") ? "documents/" + words[2] : words[2];
+        document.file = key;
+        if (words[0].equals("put")) {
+            s3.putObject(request -> request.bucket("files").key(key), RequestBody.fromString("text"));
+        } else {
+            entities.flush();
+            s3.headObject(request -> request.bucket("files").key(key));
+        }
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        ApplicationContext beans = SpringApplication.run(Documents.class, arguments);
+        Calls.answer(words -> beans.getBean(TransactionTemplate.class).executeWithoutResult(
+                status -> call(beans.getBean(EntityManager.class), beans.getBean(S3Client.class), words)));
+    }
+}

@@ -1,0 +1,30 @@
+"""An application with the model of docs/cleanup-django.md, and its worker. file_service.py lists the calls."""
+
+import django
+from calls import answer_in_background
+from django.apps import apps
+from django.core.files.base import ContentFile
+from django.core.management import call_command
+from django.db import transaction
+
+django.setup()
+Document = apps.get_model("files.Document")
+
+
+@transaction.atomic
+def call(verb, *words):
+    if verb == "clear":
+        Document.objects.all().delete()
+        return
+    document = Document.objects.select_for_update().filter(id=words[0]).first() or Document(id=int(words[0]))
+    if verb == "drop":
+        document.delete()
+        return
+    document.file = ContentFile(b"text", words[1]) if verb == "put" else words[1]
+    document.save()
+    if verb == "link" and not document.file.storage.exists(words[1]):
+        raise FileNotFoundError("gone")
+
+
+answer_in_background(call)
+call_command("delete_files")

@@ -1,0 +1,63 @@
+import os
+
+from django.core.files.storage import FileSystemStorage, InMemoryStorage
+from django.db import models
+
+from leasehold.django import register
+
+
+def store(folder, **options):
+    return FileSystemStorage(os.path.join(os.environ["STORES"], folder), **options)
+
+
+class Visible(models.Manager):
+    def get_queryset(self):
+        return super().get_queryset().filter(is_hidden=False)
+
+
+class Folder(models.Model):
+    pass
+
+
+@register
+class Document(models.Model):
+    folder = models.ForeignKey(Folder, models.CASCADE, null=True)
+    title = models.CharField(max_length=40, null=True, unique=True)
+    file = models.FileField(blank=True, db_index=True)
+    preview = models.FileField(null=True, default="none.png", db_index=True)
+    is_hidden = models.BooleanField(default=False)
+    objects = Visible()
+
+    class Meta:
+        base_manager_name = "objects"
+
+
+class Draft(Document):
+    class Meta:
+        proxy = True
+
+
+@register
+class Contract(Document):
+    signature = models.FileField(blank=True, db_index=True)
+
+
+@register(delay=60)
+class Scan(models.Model):
+    """Nothing refers to it, so a cascade does not load its rows."""
+
+    folder = models.ForeignKey(Folder, models.CASCADE, null=True)
+    file = models.FileField(max_length=30, storage=store("scans", allow_overwrite=True), db_index=True)
+
+
+@register(fields=["file"])
+class Note(models.Model):
+    file = models.FileField(storage=InMemoryStorage(), db_index=True)
+    kept = models.FileField(blank=True, db_index=True)
+
+
+class Link(models.Model):
+    """It is not registered. Its second storage is a folder of the default one."""
+
+    file = models.FileField(blank=True, storage=store("media"))
+    inner = models.FileField(blank=True, storage=store("media/inner"))

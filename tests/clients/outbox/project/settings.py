@@ -1,0 +1,9 @@
+"""An application with files, for test_django_files.py."""
+
+import json
+import os
+
+DATABASES = json.loads(os.environ["DATABASES"])
+INSTALLED_APPS = ["leasehold.django", "archive", "setup"]
+MEDIA_ROOT = os.path.join(os.environ["STORES"], "media")
+DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"

@@ -1,0 +1,54 @@
+# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 90
+"""Runs Django's test runner on project/, whose migration installs the outbox and a guard in the test databases."""
+
+import json
+import os
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from applications import python
+from java_client import ROOT
+from leasectl import Leasectl
+from outboxes import SERVERS
+from shops import shop_on
+
+PROJECT = Path(__file__).parent / "project"
+
+
+def settings_of(shop):
+    if shop.dialect == "sqlite":
+        return {"ENGINE": "django.db.backends.sqlite3", "NAME": shop.login["database"]}
+    test = {"TEST": {"CHARSET": "utf8mb4"}} if shop.dialect == "mysql" else {}
+    settings = {key.upper(): value for key, value in shop.login.items()}
+    return settings | {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": settings.pop("DATABASE")} | test
+
+
+@pytest.mark.parametrize("server", [*SERVERS, "sqlite"])
+def test_project(request, place, tmp_path, server):
+    with shop_on(server, request) as shop, shop_on(server, request) as other:
+        if shop.url:
+            guard = ["guard", "add", "contract", "--type", "contract", "--columns", "rate", "--print-sql"]
+            (tmp_path / "guard.sql").write_text(Leasectl.of(place)(*guard, "--app-database", shop.url).check(0).out)
+        environment = {
+            "DATABASES": json.dumps({"default": settings_of(shop), "other": settings_of(other)}),
+            "STORES": str(tmp_path / "stores"),
+            "GUARD_SCRIPT": str(tmp_path / "guard.sql"),
+        }
+        command = [*python(), "-m", "django", "test", "--settings=settings", "--noinput"]
+        for labels in [], ["-k", "guard_is_installed"]:  # the second finds what the first has left on the server
+            done = subprocess.run(
+                [*command, *labels], cwd=PROJECT, env=os.environ | environment, capture_output=True, text=True
+            )
+            assert done.returncode == 0 and re.search(r"Ran [1-9]\d* test", done.stderr), done.stderr[-20000:]
+
+
+@pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
+def test_the_package_has_the_script_that_leasectl_prints(place, dialect):
+    printed = Leasectl.of(place)("outbox", "install", f"--print-sql={dialect}").check(0).out
+    path = ROOT / f"clients/python/src/leasehold/django/sql/outbox.{dialect}.sql"
+    if os.environ.get("LEASE_TEST_WRITE"):
+        path.write_text(printed, encoding="utf-8")
+    assert path.read_text(encoding="utf-8") == printed, "run with LEASE_TEST_WRITE=1 to write it anew"
