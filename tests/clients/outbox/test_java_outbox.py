@@ -12,7 +12,7 @@ from spring_builds import kit, libraries, run_junit, starter
 
 
 def junit(boot, name, environment, source="OutboxTest"):
-    sources = [Path(__file__).parent / f"java/{source}.java"]
+    sources = [Path(__file__).parent / f"java/{one}.java" for one in (source, "Misplaced")]
     return run_junit(sources, starter() + kit() + libraries(boot), [f"{source}${name}"], environment)
 
 
@@ -52,9 +52,9 @@ def test_deleter_on_a_server(request, small_place, server, boot, level):
             "OUTBOX_TABLE": app.table,
             "LOCK_WAITS": lock_waits(app),
         }
-        assert junit(boot, "OnServer", environment, "DeleterTest") == 6
+        assert junit(boot, "OnServer", environment, "DeleterTest") == 7
 
 
 @pytest.mark.parametrize("boot", [3, 4])
 def test_deleter_in_the_kit(boot):
-    assert junit(boot, "InKit", {}, "DeleterTest") == 5
+    assert junit(boot, "InKit", {}, "DeleterTest") == 7

@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import io.micrometer.core.instrument.MeterRegistry;
 import jakarta.persistence.CascadeType;
+import jakarta.persistence.ElementCollection;
 import jakarta.persistence.Embeddable;
 import jakarta.persistence.Embedded;
 import jakarta.persistence.Entity;
@@ -15,11 +16,15 @@ import jakarta.persistence.EntityManager;
 import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
+import jakarta.persistence.IdClass;
 import jakarta.persistence.Inheritance;
 import jakarta.persistence.InheritanceType;
+import jakarta.persistence.JoinColumn;
 import jakarta.persistence.ManyToOne;
 import jakarta.persistence.OneToMany;
+import jakarta.persistence.OrderColumn;
 import jakarta.persistence.Table;
+import java.io.Serializable;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.text.Normalizer;
@@ -48,8 +53,10 @@ import org.junit.jupiter.api.Test;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.orm.jpa.persistenceunit.PersistenceManagedTypes;
 import org.springframework.transaction.support.TransactionTemplate;
 
 /** Entities with files, behind a real forwarder and in the kit, and a Deleter's race with a new reference. */
@@ -109,6 +116,39 @@ abstract class DeleterTest {
         @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
         @StoredFile String objectKey;
     }
+
+    record Code(String country, int number) implements Serializable {}
+
+    /** Mappings that the search for marked attributes must get past. */
+    @Entity(name = "Register")
+    @IdClass(Code.class)
+    static class Register {
+        @Id String country;
+        @Id int number;
+        @ElementCollection Set<String> tags;
+        @OneToMany @OrderColumn @JoinColumn(name = "country", nullable = false)
+        @JoinColumn(name = "number", nullable = false)
+        List<Line> lines;
+    }
+
+    @Entity(name = "Line")
+    @Table(name = "register_line")
+    static class Line {
+        @Id long id;
+    }
+
+    @Entity(name = "Media")
+    @Inheritance(strategy = InheritanceType.TABLE_PER_CLASS)
+    abstract static class Media {
+        @Id long id;
+        @StoredFile String source;
+    }
+
+    @Entity(name = "Song")
+    static class Song extends Media {}
+
+    @Entity(name = "Film")
+    static class Film extends Media {}
 
     /** Ends all delays. */
     abstract void send();
@@ -184,6 +224,18 @@ abstract class DeleterTest {
         save(new Paper(), "revived");
         assertDeleted(Set.of("alone"), "shared", "hidden");
         assertEquals(before + 2, meters.counter("leasehold.deletions", "kind", "files", "outcome", "kept").count());
+    }
+
+    @Test
+    void checksEachTableOfAHierarchy() {
+        List<Media> all = List.of(new Song(), new Film(), new Song(), new Film(), new Film());
+        for (int i = 0; i < all.size(); i++) {
+            all.get(i).id = i;
+            all.get(i).source = List.of("in a song", "in a film", "in a film", "in a song", "in none").get(i);
+        }
+        inTransaction(() -> all.forEach(entities::persist));
+        inTransaction(() -> all.subList(2, 5).forEach(one -> entities.remove(entities.find(Media.class, one.id))));
+        assertDeleted(Set.of("in none"), "in a song", "in a film");
     }
 
     @Test
@@ -304,6 +356,17 @@ abstract class DeleterTest {
         @Override
         void await(String... keys) {
             List.of(keys).forEach(key -> assertEquals("finished", kit.await("files", key)));
+        }
+
+        @Test
+        void refusesAtStartupWhatItCouldNotCheck() {
+            for (Class<?> entity : List.of(other.Misplaced.Converted.class, other.Misplaced.InId.class,
+                    other.Misplaced.InCollection.class)) {
+                new ApplicationContextRunner().withUserConfiguration(other.Misplaced.class)
+                        .withBean(PersistenceManagedTypes.class, () -> PersistenceManagedTypes.of(entity.getName()))
+                        .withPropertyValues("spring.batch.job.enabled=false")
+                        .run(context -> assertTrue(context.getStartupFailure().getMessage().contains("@StoredFile")));
+            }
         }
 
         @Test

@@ -18,6 +18,7 @@ import org.hibernate.metamodel.mapping.ManagedMappingType;
 import org.hibernate.metamodel.mapping.PluralAttributeMapping;
 import org.hibernate.metamodel.mapping.SelectableMapping;
 import org.hibernate.persister.entity.EntityPersister;
+import org.hibernate.persister.entity.UnionSubclassEntityPersister;
 import org.springframework.boot.convert.DurationStyle;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringValueResolver;
@@ -39,6 +40,11 @@ record FileColumn(String kind, Duration delay, String table, String column, Func
         });
         if (entity.getIdentifierMapping() instanceof AttributeMapping id) {
             refuse(allIn(id, properties), id, "an id");
+        }
+        if (entity instanceof UnionSubclassEntityPersister) { // an inherited attribute names its superclass's table
+            String own = entity.getMappedTableDetails().getTableName();
+            return found.stream().filter(any -> !entity.isAbstract())
+                    .map(one -> new FileColumn(one.kind, one.delay, own, one.column, one.reader)).toList();
         }
         return found;
     }
