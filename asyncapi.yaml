@@ -271,7 +271,7 @@ components:
     command:
       description: >-
         Besides the holders' commands, run and pool kinds accept cancel, retry and dismiss, whose subject is the lease, and pause and resume,
-        whose subject is the kind. Run kinds accept retire and report. A request with `items` adds up to 1,000 items. A start or request with `again` begins a new generation.
+        whose subject is the kind. Run kinds accept retire and report, and pool kinds announce. A request with `items` adds up to 1,000 items. A start or request with `again` begins a new generation.
       title: A command
       summary: <kind>.<command>; the record's key is its subject, or unset
       contentType: application/cloudevents+json

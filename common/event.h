@@ -125,6 +125,12 @@ struct command_item {
 
 /* One decoded record: one lease.input, or, over many items, one and one for each item. Text is NUL-terminated UTF-8 without NUL in it,
  * or NULL when absent; all of it, and the arrays, belong to the command and live until command_release. */
+/* What a forwarder announces. Its texts are NULL if absent. */
+struct command_outbox {
+    const char *place, *origin, *server, *name, *was;
+    int64_t mark, known;
+};
+
 /* The calendar of a job, in a report. Its texts are NULL if absent. */
 struct command_calendar {
     const char *every, *first, *next, *zone, *after;
@@ -186,8 +192,9 @@ struct command {
     int scheduled;          /* start: 0 or 1; -1 if absent */
     int start_over;         /* cancel, retry: likewise */
     const char *progress;   /* renew, fail */
-    const char *code;       /* fail: as it came; SQL ignores an unknown one. report: its code. cancel: its `close` */
+    const char *code;       /* fail: as it came; SQL ignores an unknown one. report: its code. cancel: its `close`. announce: its `allow` */
     struct command_calendar calendar; /* report; SQL gets it as the payload */
+    struct command_outbox outbox;     /* announce; likewise */
     const char **resources;
     size_t resource_count;
     const char **tables;

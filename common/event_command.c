@@ -98,6 +98,7 @@ void command_say_nothing(struct command *command) {
     command->read_digest = command->basis = NULL;
     command->job = command->progress = command->code = NULL;
     command->calendar = (struct command_calendar){.late_ms = COMMAND_ABSENT};
+    command->outbox = (struct command_outbox){.mark = COMMAND_ABSENT, .known = COMMAND_ABSENT};
     command->scheduled = command->start_over = command->verbatim = -1;
     command->resources = NULL;
     command->resource_count = 0;

@@ -175,6 +175,22 @@ static bool read_every(struct reading *reading, const struct member *member, con
     return read_checked(reading, member, value, check_every, "day, week or month");
 }
 
+static enum event_reason check_allow(struct slice text) {
+    return check_choice(text, (const char *const[]){"add", "move", "restored", NULL});
+}
+
+static bool read_allow(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_allow, "add, move or restored");
+}
+
+static enum event_reason check_place(struct slice text) {
+    return text.size > 64 ? EVENT_TOO_LONG : event_text_id(text);
+}
+
+static bool read_place(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_place, "1 to 64 bytes without control characters");
+}
+
 static bool read_reason(struct reading *reading, const struct member *member, const json_t *value) {
     return read_checked(reading, member, value, event_text_reason, EVENT_RULE_REASON);
 }
@@ -446,6 +462,17 @@ static const struct member report_members[] = {
     {"late_ms", read_integer, false, AT(calendar.late_ms), 0, LEASE_EXPECT_MS_MAX},
     {"after", read_job, false, AT(calendar.after), 0, 0},
 };
+static const struct member announce_members[] = {
+    {"place", read_place, true, AT(outbox.place), 0, 0},
+    {"origin", read_place, true, AT(outbox.origin), 0, 0},
+    {"server", read_place, true, AT(outbox.server), 0, 0},
+    {"name", read_id, true, AT(outbox.name), 0, 0},
+    {"mark", read_integer, true, AT(outbox.mark), 0, LEASE_FENCE_MAX},
+    {"known", read_integer, false, AT(outbox.known), 0, LEASE_FENCE_MAX},
+    {"was", read_place, false, AT(outbox.was), 0, 0},
+    {"allow", read_allow, false, AT(code), 0, 0},
+    ACTION,
+};
 
 /* What stands between members, and defaults. */
 static bool finish_start(struct reading *reading) {
@@ -468,6 +495,24 @@ static bool finish_restart(struct reading *reading) {
 }
 
 /* SQL checks the calendar's days and its zone. */
+static bool finish_announce(struct reading *reading) {
+    struct command *command = reading->decoder->command;
+    const struct command_outbox *outbox = &command->outbox;
+    struct buf json = BUF_INIT;
+    buf_append_byte(&json, '{');
+    json_text_put_string(&json, "place", outbox->place);
+    json_text_put_string(&json, "origin", outbox->origin);
+    json_text_put_string(&json, "server", outbox->server);
+    json_text_put_string(&json, "name", outbox->name);
+    json_text_put_string(&json, "was", outbox->was);
+    if (outbox->known != COMMAND_ABSENT)
+        buf_appendf(&json, ",\"known\":%" PRId64, outbox->known);
+    buf_appendf(&json, ",\"mark\":%" PRId64 "}", outbox->mark);
+    command->payload = command_copy(command, json.data, json.size);
+    buf_release(&json);
+    return true;
+}
+
 static bool finish_report(struct reading *reading) {
     struct command *command = reading->decoder->command;
     const struct command_calendar *calendar = &command->calendar;
@@ -601,6 +646,7 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_DISMISS] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_RETIRE] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_REPORT] = {ROWS(report_members), finish_report},
+    [LEASE_COMMAND_ANNOUNCE] = {ROWS(announce_members), finish_announce},
 };
 static const struct members cancel_of_edit = {ROWS(cancel_members), NULL};
 

@@ -319,7 +319,7 @@ static bool is_refusal(const struct journal_row *row) {
 static bool is_operators(const struct journal_row *row) {
     return is_event(row, "imported") || is_event(row, "cancelled") || is_event(row, "retried") || is_event(row, "paused") ||
            is_event(row, "resumed") || is_event(row, "dismissed") ||
-           is_event(row, "retired") || (row->command != NULL && strcmp(row->command, "resolve") == 0);
+           is_event(row, "retired") || is_event(row, "reported") || (row->command != NULL && strcmp(row->command, "resolve") == 0);
 }
 
 static bool is_internal(const struct journal_row *row) {

@@ -546,6 +546,23 @@ CREATE TABLE lease.outage (
 );
 CREATE INDEX outage_by_end ON lease.outage USING btree (until);
 
+-- The outboxes whose forwarders have announced them, and whether they may be forwarded.
+CREATE TABLE lease.outbox_source (
+  kind text COLLATE "C" NOT NULL,
+  place text COLLATE "C" NOT NULL,
+  server text COLLATE "C" NOT NULL,
+  origin text COLLATE "C" NOT NULL,
+  name text NOT NULL,
+  mark bigint NOT NULL,
+  is_allowed boolean NOT NULL DEFAULT false,
+  problem text,
+  first_at timestamp with time zone NOT NULL,
+  seen_at timestamp with time zone NOT NULL,
+  CONSTRAINT outbox_source_kind_fkey FOREIGN KEY (kind) REFERENCES lease.kind(kind) ON UPDATE CASCADE ON DELETE CASCADE,
+  CONSTRAINT outbox_source_pkey PRIMARY KEY (kind, place, server),
+  CONSTRAINT outbox_source_problem_check CHECK (problem = ANY (ARRAY['stranger'::text, 'copy'::text, 'clone'::text, 'behind'::text, 'waiting'::text]))
+);
+
 -- Every answer a command can get, refusals first, in order of precedence.
 CREATE TABLE lease.outcome (
   precedence smallint NOT NULL,

@@ -13,7 +13,7 @@
 #include <sys/random.h>
 
 /* Members that are numbers in every command which has them. */
-static const char *const numbers[] = {"ttl_ms", "fence", "count", "delay_ms", "credit_total", "refresh", "wait_ms", "park_ms", "min_hold_ms", "expect_every_ms", "late_ms"};
+static const char *const numbers[] = {"ttl_ms", "fence", "count", "delay_ms", "credit_total", "refresh", "wait_ms", "park_ms", "min_hold_ms", "expect_every_ms", "late_ms", "mark", "known"};
 static const char *const booleans[] = {"more", "require_guarded", "retry", "again", "bundles", "recurring", "afresh", "rolled_back",
                                        "committing", "scheduled", "start_over"};
 

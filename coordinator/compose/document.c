@@ -102,6 +102,10 @@ bool document_number(const struct document *document, const char *path, int64_t 
     return true;
 }
 
+bool document_is_true(const struct document *document, const char *path) {
+    return json_is_true(find(document, path));
+}
+
 bool document_has(const struct document *document, const char *path) {
     return find(document, path) != NULL;
 }

@@ -28,6 +28,7 @@ const char *document_text_at(const struct document *document, const char *path, 
 /* An element of an array, to be freed; NULL past its end. */
 struct document *document_element(const struct document *document, const char *path, size_t index);
 bool document_number(const struct document *document, const char *path, int64_t *ret_number);
+bool document_is_true(const struct document *document, const char *path);
 bool document_has(const struct document *document, const char *path);
 
 /* Members of the object itself; one that is there is replaced. Not text in UTF-8, or not JSON: false. */

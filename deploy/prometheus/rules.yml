@@ -240,7 +240,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.kind }} rows are refused'
-          description: Rows are refused, or their kind has no topic.
+          description: Rows are refused, their kind has no topic, or their outbox is held as a copy or a restore.
           runbook: '"leasectl stuck --app-database URL" gives the cause.'
       - alert: LeaseholdStartsWait
         expr: max(lease_starts_waiting_seconds) > 3600

@@ -150,7 +150,8 @@ BEGIN
      WHERE s.kind = p_kind AND s.mark >= p_known;
   END IF;
   RETURN QUERY
-  SELECT lease_outbox.place(), o.origin, extract(epoch FROM pg_postmaster_start_time())::text, current_database()::text,
+  SELECT lease_outbox.place(), o.origin, extract(epoch FROM pg_postmaster_start_time())::text,
+         concat(current_database(), ' at ' || host(inet_server_addr()) || ':' || inet_server_port()),
          coalesce((SELECT s.mark FROM lease_outbox.source s WHERE s.kind = p_kind), o.mark)
     FROM lease_outbox.source o WHERE o.kind = '';
 END
@@ -159,6 +160,63 @@ $$;
 -- The kinds that have been forwarded from here.
 CREATE OR REPLACE FUNCTION lease_outbox.forwarded() RETURNS SETOF text
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$ SELECT s.kind FROM lease_outbox.source s WHERE s.kind <> '' $$;
+
+-- ---- for leasectl outbox withdraw, restored and allow ----
+
+-- Changes up to p_limit rows, and returns how many. 'withdraw' sets waiting work aside, 'requeue' undoes that, 'discard' removes
+-- it, and 'repeat' makes sent rows due. Locks: those rows, with SKIP LOCKED.
+CREATE OR REPLACE FUNCTION lease_outbox.shift(p_kind text, p_action text, p_limit int) RETURNS bigint
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  v_now constant timestamptz := clock_timestamp();
+  v_line constant timestamptz := '5000-01-01';
+  v_by constant interval := CASE p_action WHEN 'withdraw' THEN lease_outbox.aside() WHEN 'requeue' THEN -lease_outbox.aside() END;
+  v_waiting tid[] := '{}';
+  v_sent tid[];
+BEGIN
+  IF p_action <> 'repeat' THEN
+    v_waiting := ARRAY(SELECT x.ctid FROM lease_outbox.item x
+                        WHERE x.kind = p_kind AND x.serial IS NULL AND x.due_at > CASE p_action WHEN 'withdraw' THEN '-infinity' ELSE v_line END
+                          AND x.due_at < CASE p_action WHEN 'withdraw' THEN v_line ELSE 'infinity' END
+                        LIMIT p_limit FOR UPDATE SKIP LOCKED);
+  END IF;
+  v_sent := ARRAY(SELECT x.ctid FROM lease_outbox.item x
+                   WHERE x.kind = p_kind AND x.serial IS NOT NULL
+                     AND CASE p_action WHEN 'repeat' THEN x.due_at > v_now WHEN 'withdraw' THEN x.next_due_at < v_line ELSE x.next_due_at > v_line END
+                   LIMIT p_limit FOR UPDATE SKIP LOCKED);
+  DELETE FROM lease_outbox.item i WHERE i.ctid = ANY (v_waiting) AND v_by IS NULL;
+  UPDATE lease_outbox.item i SET due_at = i.due_at + v_by WHERE i.ctid = ANY (v_waiting);
+  UPDATE lease_outbox.item i SET due_at = v_now WHERE i.ctid = ANY (v_sent) AND p_action = 'repeat';
+  UPDATE lease_outbox.item i SET next_due_at = i.next_due_at + v_by WHERE i.ctid = ANY (v_sent);
+  RETURN cardinality(v_waiting) + cardinality(v_sent);
+END
+$$;
+
+-- Sends the rows of the keys, a JSON array, as new work that cannot be withdrawn. Returns the keys that have a row.
+CREATE OR REPLACE FUNCTION lease_outbox.rerun(p_kind text, p_keys json, p_is_dry boolean) RETURNS SETOF text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  v_now constant timestamptz := clock_timestamp();
+  v_keys constant text[] := ARRAY(SELECT json_array_elements_text(p_keys));
+BEGIN
+  UPDATE lease_outbox.item i SET serial = extract(epoch FROM v_now) * 1000000, due_at = v_now, refusal = NULL, has_begun = true
+   WHERE i.kind = p_kind AND i.name = ANY (v_keys) AND NOT p_is_dry;
+  RETURN QUERY SELECT i.name FROM lease_outbox.item i WHERE i.kind = p_kind AND i.name = ANY (v_keys);
+END
+$$;
+
+-- After a restore: from now on, the mark is no evidence of it.
+CREATE OR REPLACE FUNCTION lease_outbox.raise_mark(p_kind text, p_mark bigint) RETURNS void
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  INSERT INTO lease_outbox.source AS s VALUES (p_kind, greatest(p_mark, extract(epoch FROM clock_timestamp()) * 1000000))
+  ON CONFLICT (kind) DO UPDATE SET mark = greatest(s.mark, EXCLUDED.mark)
+$$;
+
+-- A copy that is allowed beside its original is an outbox of its own from then on.
+CREATE OR REPLACE FUNCTION lease_outbox.adopt() RETURNS void
+LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  UPDATE lease_outbox.source s SET origin = lease_outbox.place() WHERE s.kind = ''
+$$;
 
 -- ---- privileges: those of the gate's roles ----
 
@@ -175,5 +233,6 @@ BEGIN
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.enqueue, lease_outbox.enqueue_all, lease_outbox.withdraw, '
                  'lease_outbox.reference, lease_outbox.lock_sent, lease_outbox.begin_work TO %I', v_user);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.due, lease_outbox.take, lease_outbox.settle, lease_outbox.report, '
-                 'lease_outbox.resolve, lease_outbox.identify, lease_outbox.forwarded TO %I', v_keeper);
+                 'lease_outbox.resolve, lease_outbox.identify, lease_outbox.forwarded, lease_outbox.shift, '
+                 'lease_outbox.rerun, lease_outbox.raise_mark, lease_outbox.adopt TO %I', v_keeper);
 END $$;

@@ -11,6 +11,10 @@ BEGIN
   IF EXISTS (SELECT FROM pg_catalog.pg_namespace n WHERE n.nspname = 'lease_outbox' AND pg_get_userbyid(n.nspowner) <> current_user) THEN
     RAISE EXCEPTION 'schema lease_outbox is owned by another role: load the file as that role' USING ERRCODE = '42501';
   END IF;
+  IF current_setting('server_encoding') <> 'UTF8' AND to_regclass('lease_outbox.item') IS NULL THEN
+    RAISE EXCEPTION 'this database is encoded in %, and the outbox needs UTF8 to keep keys exactly', current_setting('server_encoding')
+      USING ERRCODE = 'LE020';
+  END IF;
   IF to_regprocedure('lease_outbox.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_outbox.version()' INTO v_loaded;
     IF v_loaded > 2 THEN

@@ -186,10 +186,69 @@ BEGIN
     ON DUPLICATE KEY UPDATE mark = IF(mark >= p_known, GREATEST(mark + 1, v_now_us), mark);
   END IF;
   SELECT v_place AS place, v_origin AS origin, LEFT(SHA2(CONCAT_WS('/', @@hostname, @@port, @@server_id, @@datadir), 256), 16) AS server,
-         DATABASE() AS name, COALESCE((SELECT mark FROM leasehold_source WHERE kind = p_kind), v_installed) AS mark;
+         CONCAT(DATABASE(), ' at ', @@hostname, ':', @@port) AS name,
+         COALESCE((SELECT mark FROM leasehold_source WHERE kind = p_kind), v_installed) AS mark;
 END //
 
 CREATE PROCEDURE leasehold_outbox_forwarded() SQL SECURITY INVOKER
   SELECT kind FROM leasehold_source WHERE kind <> '' //
+
+-- ---- for leasectl outbox withdraw, restored and allow ----
+
+CREATE PROCEDURE leasehold_outbox_shift(
+  p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_action varchar(8) CHARSET ascii, p_limit int) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_count int DEFAULT 0;
+  DECLARE v_side text DEFAULT IF(p_action = 'withdraw', ' < ''5000-01-01''', ' > ''5000-01-01''');
+  DECLARE v_by text DEFAULT CONCAT(' + INTERVAL ', CASE p_action WHEN 'withdraw' THEN 1826250 WHEN 'requeue' THEN -1826250 ELSE 'NULL' END, ' DAY');
+  DECLARE v_rows text DEFAULT CONCAT('(SELECT name FROM leasehold_outbox FORCE INDEX (by_time) WHERE kind = ', QUOTE(p_kind), ' AND ');
+  DECLARE v_join text DEFAULT CONCAT(' LIMIT ', p_limit, ' FOR UPDATE SKIP LOCKED) d STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY)',
+                                     ' ON o.kind = ', QUOTE(p_kind), ' AND o.name = d.name');
+  DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN ROLLBACK; RESIGNAL; END;
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+  START TRANSACTION;
+  IF p_action = 'repeat' THEN
+    CALL leasehold_outbox_run(CONCAT(
+      'UPDATE ', v_rows, 'is_sent = 1 AND due_at > UTC_TIMESTAMP(6)', v_join, ' SET o.due_at = UTC_TIMESTAMP(6)'));
+  ELSE
+    CALL leasehold_outbox_run(CONCAT(IF(p_action = 'discard', 'DELETE o FROM ', 'UPDATE '), v_rows, 'is_sent = 0 AND due_at', v_side,
+                                     v_join, IF(p_action = 'discard', '', CONCAT(' SET o.due_at = o.due_at', v_by))));
+    SET v_count = ROW_COUNT();
+    CALL leasehold_outbox_run(CONCAT(
+      'UPDATE ', v_rows, 'is_sent = 1 AND next_due_at', v_side, v_join, ' SET o.next_due_at = o.next_due_at', v_by));
+  END IF;
+  SET v_count = v_count + ROW_COUNT();
+  COMMIT;
+  SELECT v_count AS count;
+END //
+
+CREATE PROCEDURE leasehold_outbox_rerun(
+  p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_keys longtext CHARSET utf8mb4, p_is_dry boolean) SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_now datetime(6) DEFAULT UTC_TIMESTAMP(6);
+  IF NOT p_is_dry THEN
+    UPDATE (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+              FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item
+       SET o.is_sent = true, o.serial = TIMESTAMPDIFF(MICROSECOND, '1970-01-01', v_now), o.due_at = v_now, o.refusal = NULL,
+           o.has_begun = true;
+  END IF;
+  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
+  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = CAST(k.item AS BINARY);
+END //
+
+CREATE PROCEDURE leasehold_outbox_raise_mark(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_mark bigint)
+SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_mark bigint DEFAULT GREATEST(p_mark, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', UTC_TIMESTAMP(6)));
+  INSERT INTO leasehold_source (kind, mark) VALUES (p_kind, v_mark) ON DUPLICATE KEY UPDATE mark = GREATEST(mark, v_mark);
+END //
+
+CREATE PROCEDURE leasehold_outbox_adopt() SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_place varchar(16) CHARSET ascii;
+  CALL leasehold_outbox_place(v_place);
+  UPDATE leasehold_source SET origin = v_place WHERE kind = '';
+END //
 
 DELIMITER ;

@@ -43,7 +43,8 @@ CREATE OR REPLACE VIEW lease.leases AS
 -- Items that are or were in a bundle. bundle and state are NULL once an item has its own lease.
 CREATE OR REPLACE VIEW lease.bundled_items AS
   SELECT b.kind, b.lease, b.bundle, l.state, b.earlier AS earlier_bundles
-    FROM lease.bundled_item b LEFT JOIN lease.lease l ON l.kind = b.kind AND l.lease = b.bundle;
+    FROM lease.bundled_item b   -- by key: for a kind that the statistics lack, a join would be quadratic
+    LEFT JOIN LATERAL (SELECT x.state FROM lease.lease x WHERE x.kind = b.kind AND x.lease = b.bundle LIMIT 1) l ON true;
 GRANT SELECT ON lease.bundled_items TO lease_coordinator, lease_reader;
 
 CREATE OR REPLACE VIEW lease.resources AS

@@ -9,7 +9,7 @@ import time
 
 from mysql import MYSQL, MysqlServer
 from outboxes import App
-from pool import LIBRARIES, LIMIT_S, PROCESSES, Process, our_words, peer_seconds
+from pool import LIBRARIES, LIMIT_S, PROCESSES, Process, our_words, peak_rss_mb, peer_seconds
 from waiting import eventually
 
 BUNDLED, SINGLE = "delivery", "cleanup"
@@ -52,9 +52,9 @@ def latency_ms(app, worker, name, rounds):
 
 
 def measure(bench, database, is_mysql):
-    """Yields the waiting rows, the items a second, and the latency."""
+    """Yields the waiting rows, the items a second, the latency, and the forwarder's peak memory."""
     sizes, names, app = bench.sizes, (f"item{number}" for number in itertools.count()), App(database, is_mysql)
-    items = sizes.few if is_mysql else sizes.items
+    items = sizes.items
     with contextlib.closing(bench.place()) as place, app.ending:
         app.ending.callback(database.drop)
         place.database.query(f"UPDATE lease.kind SET bundle_max = 1000 WHERE kind = '{BUNDLED}'")
@@ -62,7 +62,7 @@ def measure(bench, database, is_mysql):
         place.ctl("outbox", "install", "--app-database", app.url)
         app.query("CREATE TABLE digit (n int)")
         app.query("INSERT INTO digit VALUES " + ", ".join(f"({n})" for n in range(10)))
-        app.forwarder(place)
+        forwarder = app.forwarder(place)
         timed = Process(our_words(bench, place, 1, SINGLE))
         for worker in (timed, Process([*our_words(bench, place, 16, BUNDLED), "batch"])):
             app.ending.callback(worker.end)
@@ -72,11 +72,12 @@ def measure(bench, database, is_mysql):
             for kind in (BUNDLED, SINGLE) if waiting else ():
                 insert(app, kind, "waiting", waiting // 2, "2999-01-01").commit()
             seconds = statistics.median(items_s(place, app, next(names), items) for _ in range(sizes.rounds))
-            yield waiting, items / seconds, latency_ms(app, timed, next(names), sizes.pings // 4)
+            ms = latency_ms(app, timed, next(names), sizes.pings // 4)
+            yield waiting, items / seconds, ms, peak_rss_mb(forwarder.process.pid)
 
 
 def outbox(bench):
-    """The peer runs on PostgreSQL, so MySQL's rate is only shown, for fewer items."""
+    """The peer runs on PostgreSQL, so MySQL is compared with our own rate there."""
     items, cases = bench.sizes.items, {}
     peer, _, install, left = LIBRARIES[0]
     theirs = items / min(sum(peer_seconds(bench, install(), left, count, items)) for count in PROCESSES)
@@ -84,13 +85,15 @@ def outbox(bench):
     try:
         mysql.start()
         for label, server in (("PostgreSQL", bench.postgres), ("MySQL", mysql)):
-            for waiting, rate, ms in measure(bench, server.create_database(), server is mysql):
+            for waiting, rate, ms, mb in measure(bench, server.create_database(), server is mysql):
                 cases[case := f"{label} with {waiting:,} waiting"] = rate, ms
-                bench.tell(f"  {case}: {rate:,.0f}/s, {ms:.0f} ms")
+                bench.tell(f"  {case}: {rate:,.0f}/s, {ms:.0f} ms, forwarder {mb:.0f} MB")
     finally:
         mysql.kill()
     ours = min(rate for case, (rate, _) in cases.items() if case.startswith("PostgreSQL"))
     rates = "; ".join(f"{case}: {rate:,.0f}/s" for case, (rate, _) in cases.items())
     yield "outbox_vs_peer", ours / theirs, f"{rates}; {peer}: {theirs:,.0f}/s"
+    on_mysql = min(rate for case, (rate, _) in cases.items() if case.startswith("MySQL"))
+    yield "outbox_mysql_vs_postgres", on_mysql / ours, f"{on_mysql:,.0f}/s against {ours:,.0f}/s"
     times = "; ".join(f"{case}: {ms:.0f}" for case, (_, ms) in cases.items())
     yield "outbox_latency_p50_ms", max(ms for _, ms in cases.values()), times

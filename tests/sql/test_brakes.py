@@ -103,6 +103,49 @@ def test_items_that_always_fail__do_not_keep_new_work_waiting(lane):
     assert len(take(lane, 9, 5)) == 9
 
 
+def serve(lane, start, until):
+    """Keys that begin with "bad" always fail. Returns when the others finished."""
+    finished, at = {}, start
+    while at < until:
+        grants = take(lane, 8, at)
+        for grant in grants:
+            is_bad = grant.subject.lstrip("az").startswith("bad")
+            lane.decide(grant.fails() if is_bad else grant.says("finish"), at=at)
+            finished |= {} if is_bad else {grant.subject: at}
+        at += not grants
+    return finished
+
+
+def brake_as_documented(lane):
+    lane.query("UPDATE lease.kind SET backoff_base_ms = DEFAULT, backoff_max_ms = DEFAULT WHERE kind = %s", (KIND,))
+    configure(lane, brake_after=10, attempts_max=25)
+
+
+@pytest.mark.parametrize("arrival", [130, 170, 200])
+def test_bad_keys__delay_a_new_item_by_five_seconds_at_most(lane, arrival):
+    brake_as_documented(lane)
+    lane.decide(bulk(names(100, "bad")), at=0)
+    assert serve(lane, 0, arrival) == {} and brakes(lane) == (True, False)
+    lane.decide(bulk(["good"]), at=arrival)
+    assert "good" in serve(lane, arrival, arrival + 6)
+
+
+@pytest.mark.parametrize("prefixes", [["bad"], ["bad", "zbad"]])
+def test_bad_keys__do_not_hold_up_the_others_of_their_request(lane, prefixes):
+    brake_as_documented(lane)
+    lane.decide(bulk([*names(100, "good"), *(name for prefix in prefixes for name in names(30, prefix))]), at=0)
+    assert len(serve(lane, 0, 40)) == 100
+
+
+@pytest.mark.parametrize("size", [None, 2])
+def test_permanent_failures__do_not_brake(lane, size):
+    configure(lane, bundle_max=size, brake_after=2)
+    lane.decide(bulk(names(10)), at=0)
+    grants = take(lane, 10)
+    lane.decide(*(finish(one, one.names, retry=False) if size else one.fails(retry=False) for one in grants), at=0)
+    assert {state for state, _ in states(lane).values()} == {"dead"} and brakes(lane) == (False, False)
+
+
 def test_rate__counts_the_items_of_bundles_across_workers(lane):
     configure(lane, bundle_max=100)
     lane.decide(bulk(names(100)), at=0)

@@ -92,8 +92,17 @@ def test_a_dead_item__ends_only_when_it_is_dismissed(pool):
 def test_a_cancel__ends_one_item(pool):
     send(pool, {"a": 1, "b": 1, "c": 1})
     pool.decide(command(KIND, "cancel", "a"), at=0)
-    assert send(pool, {"a": 1, "b": 1, "c": 1}) == {"a": "final"}
+    assert send(pool, {"a": 1, "b": 1, "c": 1}) == {"a": "not_begun"}
     assert work(pool) == {"b": 1, "c": 1}
+
+
+@pytest.mark.parametrize("ending", ["holds", "fails", "releases"])
+def test_a_cancel_after_a_grant__may_have_begun(pool, ending):
+    send(pool, {"a": 1, "b": 1})
+    for grant in take(pool) if ending != "holds" else take(pool)[:0]:
+        pool.decide(grant.fails() if ending == "fails" else grant.says("release"), at=0)
+    pool.decide(command(KIND, "cancel", "a"), at=0)
+    assert send(pool, {"a": 1}) == {"a": "final"}
 
 
 def test_a_repeat_after_the_purge__is_refused(pool):

@@ -78,6 +78,10 @@ GOOD = {
     "resume": [WORD],
     "dismiss": [WORD, {}],
     "retire": [WORD, {}],
+    "announce": [
+        {"place": "7c1e4b0a9d2f6e35", "origin": "7c1e4b0a9d2f6e35", "server": "1798509600.25", "name": "shop", "mark": 1798513200000000, "known": 1798513190000000},
+        {"place": "b", "origin": "a", "server": "2", "was": "1", "name": "shop", "mark": 0, "allow": "move", **WORD},
+    ],
     "report": [
         {"holder": "host-1", "code": "waiting", "reason": "the sales are not imported", "every": "month", "first": "2026-06", "next": "2026-09",
          "zone": "Asia/Seoul", "delay_ms": 0, "late_ms": 43200000, "after": "terms"},

@@ -4,11 +4,14 @@ import contextlib
 import json
 import re
 import secrets
+import subprocess
 import urllib.error
 import urllib.request
 
 import pytest
 
+from mysql_guard import run_client
+from postgres import program_folder
 from processes import Child
 from waiting import eventually
 
@@ -88,6 +91,22 @@ class App:
 
     def make_due(self, where="true"):
         self.query(f"UPDATE {self.table} SET due_at = '2020-01-01' WHERE {where}")
+
+    def _postgresql(self, program, *options, given=""):
+        words = [f"{program_folder()}/{program}", *options, self.url]
+        return subprocess.run(words, input=given, capture_output=True, encoding="utf-8", check=True, timeout=120).stdout
+
+    def dump(self):
+        if self.is_mysql:
+            return run_client(self.database.server, "mysqldump", "--routines", "--hex-blob", self.database.name)
+        return self._postgresql("pg_dump", "--clean", "--if-exists")
+
+    def load(self, dump):
+        """Replaces what the dump has."""
+        if self.is_mysql:
+            run_client(self.database.server, "mysql", self.database.name, given=dump)
+        else:
+            self._postgresql("psql", "-X", "-vON_ERROR_STOP=1", given=dump)
 
     def forwarder(self, place, **settings):
         """Started, with no access to the coordinator's database."""

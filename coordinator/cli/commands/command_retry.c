@@ -1,5 +1,4 @@
 /* leasectl retry, cancel and dismiss, for one lease or all that match a filter; leasectl retire. */
-#include "common/event_text.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/guard/pins.h"
@@ -42,14 +41,27 @@ static bool check_filter(const struct arguments *arguments, const struct action 
     return error_set(error, ERROR_REJECT, "usage", "--state must be %s, not '%s'", action->wording, state);
 }
 
+static bool find_outbox(struct db *db, const char *kind, bool *ret_found, struct error *error) {
+    struct db_params params;
+    struct db_result *rows = NULL;
+    db_params_init(&params);
+    db_param_text(&params, kind);
+    bool is_ok = db_query_text(db, "SELECT 1 FROM lease.outbox_sources WHERE kind = $1::text", &params, &rows, error);
+    *ret_found = is_ok && db_rows(rows) > 0;
+    db_result_free(rows);
+    db_params_release(&params);
+    return is_ok;
+}
+
 static bool select_leases(struct cli *cli, const struct action *action, int64_t limit, struct report_rows *ret_rows,
-                          struct error *error) {
+                          bool *ret_has_outbox, struct error *error) {
     const char *state = arguments_text(&cli->arguments, "state");
     const char *const parameters[] = {arguments_text(&cli->arguments, "kind"), state ? state : action->default_states,
                                       arguments_text(&cli->arguments, "prefix")};
     struct db *db = NULL;
     bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
-                 report_ask(db, &report_selection, parameters, limit, ret_rows, error);
+                 report_ask(db, &report_selection, parameters, limit, ret_rows, error) &&
+                 (action->command != LEASE_COMMAND_CANCEL || find_outbox(db, parameters[0], ret_has_outbox, error));
     db_free(db);
     return is_ok;
 }
@@ -124,17 +136,6 @@ static bool append_data(const struct arguments *arguments, struct buf *data, str
     return is_ok;
 }
 
-/* Checked here, or the coordinator would refuse every single command. */
-static bool check_who(const struct arguments *arguments, struct error *error) {
-    const char *actor, *reason;
-    if (!word_read_who(arguments, &actor, &reason, error))
-        return false;
-    if (event_text_id((struct slice){actor, strlen(actor)}) != EVENT_REASON_NONE)
-        return error_set(error, ERROR_REJECT, "usage", "--actor must be " EVENT_RULE_ID);
-    return event_text_reason((struct slice){reason, strlen(reason)}) == EVENT_REASON_NONE ||
-           error_set(error, ERROR_REJECT, "usage", "--reason must be " EVENT_RULE_REASON);
-}
-
 static enum cli_exit run_filter(struct cli *cli, const struct action *action) {
     const struct arguments *arguments = &cli->arguments;
     bool is_dry = arguments_has(arguments, "dry-run");
@@ -142,15 +143,19 @@ static enum cli_exit run_filter(struct cli *cli, const struct action *action) {
     struct buf data = BUF_INIT;
     struct error error;
     int64_t limit = SELECTION_MAX;
+    bool has_outbox = false;
     enum cli_exit code;
     if (!check_filter(arguments, action, &error) ||
         !arguments_number(arguments, "limit", 1, SELECTION_MAX, &limit, &error) ||
-        !(is_dry || (check_who(arguments, &error) && append_data(arguments, &data, &error))))
+        !(is_dry || (word_check_who(arguments, &error) && append_data(arguments, &data, &error))))
         return cli_fail_usage(cli, &error);
-    if (select_leases(cli, action, limit, &rows, &error))
+    if (select_leases(cli, action, limit, &rows, &has_outbox, &error))
         code = is_dry ? list_matches(cli, &rows) : apply(cli, action, &rows, buf_text(&data));
     else
         code = cli_fail_with(cli, &error);
+    if (has_outbox)
+        cli_note(cli, "an outbox feeds this kind, and will send the rows that still wait in it: "
+                      "'leasectl outbox withdraw' stops those too");
     if (rows.is_cut)
         cli_note(cli, "more than %zu match; the rest need another run", rows.count);
     if (rows.is_cut && code == CLI_YES && !arguments_has(arguments, "limit"))

@@ -228,7 +228,11 @@ static bool keep_result(void *context, const struct document *result, struct err
 }
 
 static bool send_step(struct restart *restart, enum lease_command command, struct error *error) {
-    const struct exchange_options settings = {restart->kind, command, restart->wait_ms, keep_result, restart};
+    const struct exchange_options settings = {.kind = restart->kind,
+                                              .command = command,
+                                              .wait_ms = restart->wait_ms,
+                                              .on_result = keep_result,
+                                              .context = restart};
     struct exchange *exchange = NULL;
     struct compose compose = {0};
     struct buf data = BUF_INIT;

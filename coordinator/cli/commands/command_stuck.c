@@ -13,7 +13,7 @@ static const struct argument_option options[] = {
 };
 
 enum { PROBLEM, SUBJECT, SINCE, AGE, DETAIL, COMMAND, COLUMNS };
-enum { OF_A_PROBLEM_MAX = 5, APP_ROWS_MAX = 25 }; /* as for each problem of the coordinator */
+enum { OF_A_PROBLEM_MAX = 5, APP_ROWS_MAX = 30 }; /* as for each problem of the coordinator */
 
 /* The problems in the application's database. The texts are owned. */
 struct app_problems {
@@ -99,9 +99,11 @@ const struct cli_command command_stuck = {
         "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
         "  open_result           a run that is over, but whose open transaction blocks edits; see --app-database\n"
-        "  no_forwarder          an outbox that no forwarder has served for 1 min; this and the next two need --app-database\n"
+        "  no_forwarder          an outbox that no forwarder has served for 1 min; this and the next three need --app-database\n"
         "  outbox_backlog        a row of the outbox that has been due for 5 min\n"
         "  outbox_refused        rows of the outbox that the coordinator refused, or whose kind has no topic\n"
+        "  outbox_setting        a setting of the application's server under which a file in use can be deleted, or none is\n"
+        "  outbox_held           an outbox that is a copy, was restored, or is not the one that feeds its kind\n"
         "  paused                a kind that an operator or its budget has paused\n"
         "  braked                a kind whose items all fail, so that only probes are granted\n"
         "  no_worker             items that have been ready for 1 min while no worker claims their kind\n"

@@ -78,12 +78,19 @@ bool exchange_open(struct cli *cli, const struct exchange_options *options, stru
 }
 
 bool exchange_send(struct exchange *exchange, const char *subject, const char *data_json, struct error *error) {
-    char id[2 * COMPOSE_ID_SIZE];
+    return exchange_send_as(exchange, exchange->options.command, subject, data_json, error);
+}
+
+bool exchange_send_as(struct exchange *exchange, enum lease_command command, const char *subject, const char *data_json,
+                      struct error *error) {
+    char id[2 * COMPOSE_ID_SIZE], type[2 * LEASE_KIND_MAX];
+    const char *kind = buf_text(&exchange->type);
+    snprintf(type, sizeof type, "%.*s.%s", (int)strcspn(kind, "."), kind, lease_command_name(command));
     if (exchange->sent == 0)
         compose_make_id(exchange->id);
     snprintf(id, sizeof id, "%s%zu", exchange->id, exchange->sent);
     struct compose compose = {
-        .type = buf_text(&exchange->type), .subject = subject, .source = "/leasectl", .id = id, .data_json = data_json};
+        .type = type, .subject = subject, .source = "/leasectl", .id = id, .data_json = data_json};
     compose_finish(&compose);
     const struct kafka_record record = compose_record(&compose, buf_text(&exchange->topic));
     bool is_sent = kafka_producer_send(exchange->producer, &record, BROKER_MS, error);
@@ -100,8 +107,11 @@ static bool take_result(struct exchange *exchange, const struct document *result
     size_t size = strlen(exchange->id);
     int64_t at = 0;
     if (id == NULL || lease == NULL || document_text(result, "outcome") == NULL ||
-        strncmp(id, exchange->id, size) != 0 || !text_parse_number(id + size, &at) || (size_t)at >= exchange->sent)
+        strncmp(id, exchange->id, size) != 0 || !text_parse_number(id + size, &at) || (size_t)at >= exchange->sent) {
+        if (exchange->options.on_other != NULL)
+            exchange->options.on_other(exchange->options.context, result);
         return true;
+    }
     if (exchange->subjects[at] == NULL || strcmp(exchange->subjects[at], lease) != 0)
         return true;
     free(exchange->subjects[at]);
@@ -114,7 +124,7 @@ static bool take_record(struct exchange *exchange, const struct watch_record *re
     if (record->topic == TOPIC_RESULTS)
         return take_result(exchange, record->value, error);
     const char *message = document_text(record->value, "value");
-    return message == NULL || strstr(message, exchange->id) == NULL ||
+    return message == NULL || exchange->sent == 0 || strstr(message, exchange->id) == NULL ||
            error_set(error, ERROR_REJECT, "dead_letter", "a command became a dead letter; see 'leasectl dlq show %lld'",
                      (long long)record->number);
 }
@@ -144,7 +154,9 @@ bool exchange_idle(struct exchange *exchange, int ms, struct error *error) {
     int64_t until_us = clock_monotonic_us() + ms * INT64_C(1000);
     for (; ms > 0; ms = (int)((until_us - clock_monotonic_us()) / 1000)) {
         struct watch_record record;
-        if (watch_next(exchange->watch, ms, &record, error) == WATCH_ERROR && error->kind != ERROR_RETRY)
+        enum watch_event event = watch_next(exchange->watch, ms, &record, error);
+        if ((event == WATCH_ERROR && error->kind != ERROR_RETRY) ||
+            (event == WATCH_RECORD && !take_record(exchange, &record, error)))
             return false;
     }
     return true;

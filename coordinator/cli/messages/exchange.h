@@ -20,6 +20,7 @@ struct exchange_options {
     enum lease_command command;
     int64_t wait_ms; /* for the results of one window */
     exchange_result_fn *on_result;
+    void (*on_other)(void *context, const struct document *result); /* other senders' results; may be NULL */
     void *context;
 };
 
@@ -34,6 +35,9 @@ bool exchange_idle(struct exchange *exchange, int ms, struct error *error) MUST_
 
 /* Sends one command, and drains the window if that fills it. */
 bool exchange_send(struct exchange *exchange, const char *subject, const char *data_json, struct error *error) MUST_USE;
+/* Likewise, another command of the same kind. */
+bool exchange_send_as(struct exchange *exchange, enum lease_command command, const char *subject, const char *data_json,
+                      struct error *error) MUST_USE;
 /* Waits for the results of all commands sent. */
 bool exchange_drain(struct exchange *exchange, struct error *error) MUST_USE;
 

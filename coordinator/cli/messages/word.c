@@ -5,6 +5,7 @@
 #include "coordinator/compose/compose.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/guard/pins.h"
+#include "common/event_text.h"
 #include "coordinator/cli/commands/send.h"
 
 #include <string.h>
@@ -86,4 +87,14 @@ enum cli_exit word_send_command(struct cli *cli, enum lease_command command, wor
     enum cli_exit code = send_composed(cli, &compose, wait_ms, false, &had_holder);
     revoker.holders = command == LEASE_COMMAND_CANCEL && code == CLI_YES && had_holder;
     return pins_end_revoking(&revoker, code);
+}
+
+bool word_check_who(const struct arguments *arguments, struct error *error) {
+    const char *actor, *reason;
+    if (!word_read_who(arguments, &actor, &reason, error))
+        return false;
+    if (event_text_id((struct slice){actor, strlen(actor)}) != EVENT_REASON_NONE)
+        return error_set(error, ERROR_REJECT, "usage", "--actor must be " EVENT_RULE_ID);
+    return event_text_reason((struct slice){reason, strlen(reason)}) == EVENT_REASON_NONE ||
+           error_set(error, ERROR_REJECT, "usage", "--reason must be " EVENT_RULE_REASON);
 }

@@ -18,6 +18,8 @@
 
 /* Borrowed from the arguments; a usage error unless both are given. */
 bool word_read_who(const struct arguments *arguments, const char **ret_actor, const char **ret_reason, struct error *error) MUST_USE;
+/* For many commands, each of which the coordinator would refuse otherwise. */
+bool word_check_who(const struct arguments *arguments, struct error *error) MUST_USE;
 /* How long to wait for an answer: --wait, or 10 s. */
 bool word_read_wait(const struct arguments *arguments, int64_t *ret_ms, struct error *error) MUST_USE;
 

@@ -5,125 +5,183 @@
 #include "common/process.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/outbox/outbox_db.h"
-#include "coordinator/cli/outbox/outbox_round.h"
+#include "coordinator/cli/outbox/outbox_sender.h"
 #include "coordinator/cli/outbox/outbox_watch.h"
 
 #include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
     IDLE_MS = 100, /* between two looks at the outbox; half of it adds to the latency */
     RETRY_MS = 1000,
-    ANSWER_MS = 10000,
+    ROUNDS_MAX = 10, /* of one kind, before the next has its turn */
     REPORT_US = 5000000,
     RECHECK_US = 10000000, /* of a kind that cannot be sent; `status` shows a refusal for three times as long */
+    /* How old the coordinator's answer may be: before rows are taken; while none can be; and while none are due, so
+     * that a clone of the database is not taken for a failover. */
+    ANSWER_DUE_US = 1000000,
+    ANSWER_BLOCKED_US = 5000000,
+    ANSWER_IDLE_US = 10000000,
+};
+
+struct kind {
+    struct outbox_source source;
+    bool is_due, is_blocked, is_reported;
+    int64_t rests_until_us; /* a kind that fails must not keep the others from their turn */
+    struct kind *next;
 };
 
 struct forwarder {
     struct cli *cli;
     struct log log;
     struct outbox_watch *watch;
-    struct app_db *db;
-    struct exchange *exchange;
-    struct outbox_round round;
-    struct buf refused_kinds; /* each is followed by a NUL, as are the due kinds */
-    int64_t report_us, recheck_us;
-    bool has_worked, is_unanswered;
+    struct outbox_sender sender;
+    struct kind *kinds;
+    int64_t report_us;
+    bool has_worked, is_unanswered, has_checked_settings;
     _Atomic bool is_stopping;
 };
 
-static bool connect_all(struct forwarder *forwarder, struct error *error) {
-    const struct exchange_options options = {.command = LEASE_COMMAND_REQUEST,
-                                             .wait_ms = ANSWER_MS,
-                                             .on_result = outbox_round_take_result,
-                                             .context = &forwarder->round};
-    struct cli *cli = forwarder->cli;
-    if (forwarder->db == NULL &&
-        !app_db_open_setting(&cli->options, "app_database", CLI_QUERY_MS, &forwarder->db, error))
-        return false;
-    return forwarder->exchange != NULL || exchange_open(cli, &options, &forwarder->exchange, error);
+static struct kind *find_kind(struct forwarder *forwarder, const char *name) {
+    struct kind **link = &forwarder->kinds;
+    while (*link != NULL && strncmp((*link)->source.kind, name, LEASE_KIND_MAX) != 0)
+        link = &(*link)->next;
+    if (*link == NULL) {
+        *link = memory_alloc(sizeof **link);
+        snprintf((*link)->source.kind, sizeof(*link)->source.kind, "%s", name);
+    }
+    return *link;
 }
 
-static void add_kind(struct buf *kinds, const char *kind) {
-    buf_append(kinds, kind, strlen(kind) + 1);
+static void keep_kind(void *forwarder, const struct app_row *row) {
+    find_kind(forwarder, row->values[0]);
 }
 
-static bool has_kind(const struct buf *kinds, const char *kind) {
-    for (size_t at = 0; at < kinds->size; at += strlen(kinds->data + at) + 1)
-        if (strcmp(kinds->data + at, kind) == 0)
-            return true;
-    return false;
-}
-
-static void keep_kind(void *kinds, const struct app_row *row) {
-    add_kind(kinds, row->values[0]);
+static void keep_due_kind(void *forwarder, const struct app_row *row) {
+    find_kind(forwarder, row->values[0])->is_due = true;
 }
 
 /* The kind's rows stay as they are, and the other kinds go on. */
-static bool refuse_kind(struct forwarder *forwarder, const char *kind, const struct error *cause, struct error *error) {
+static bool refuse_kind(struct forwarder *forwarder, struct kind *kind, const char *why, const char *cause,
+                        struct error *error) {
     struct buf refusal = BUF_INIT;
-    log_error(&forwarder->log, LOG_WARNING, "a kind cannot be forwarded", cause, "of", kind, NULL);
-    add_kind(&forwarder->refused_kinds, kind);
-    buf_appendf(&refusal, "no row can be sent; check the kind's name and ACLs: %s", cause->message);
-    bool is_ok =
-        outbox_db_call(forwarder->db, "report", (const char *const[]){kind, buf_text(&refusal), NULL}, NULL, error);
+    buf_appendf(&refusal, "%s: %s", why, cause);
+    log_write(&forwarder->log, LOG_WARNING, "a kind cannot be forwarded", "of", kind->source.kind, "cause",
+              buf_text(&refusal), NULL);
+    kind->is_reported = true;
+    bool is_ok = outbox_db_call(forwarder->sender.db, "report",
+                                (const char *const[]){kind->source.kind, buf_text(&refusal), NULL}, NULL, error);
     buf_release(&refusal);
     return is_ok;
 }
 
-/* The topic is looked up first, so that rows can still be withdrawn while Kafka is unavailable. */
-static bool forward_kind(struct forwarder *forwarder, const char *kind, size_t *taken, struct error *error) {
-    struct outbox_round *round = &forwarder->round;
+static bool announce(struct forwarder *forwarder, struct kind *kind, struct error *error) {
+    struct outbox_source *source = &kind->source;
+    forwarder->is_unanswered = !outbox_sender_announce(&forwarder->sender, source, "", error);
+    if (forwarder->is_unanswered)
+        return false;
+    if (strcmp(source->problem, "waiting") == 0)
+        log_write(&forwarder->log, LOG_INFO, "waiting", "of", source->kind, "cause", source->advice, NULL);
+    else if (source->problem[0] != '\0')
+        return refuse_kind(forwarder, kind, "this outbox is held", source->advice, error);
+    if (!kind->is_reported)
+        return true;
+    kind->is_reported = false;
+    const char *sql = app_db_dialect(forwarder->sender.db) == APP_MYSQL ? "CALL leasehold_outbox_report($1, NULL)"
+                                                                        : "SELECT lease_outbox.report($1, NULL)";
+    return app_db_query(forwarder->sender.db, sql, (const char *const[]){source->kind}, 1, NULL, error);
+}
+
+/* The coordinator is asked first, so that rows can still be withdrawn while it is unavailable. */
+static bool forward_kind(struct forwarder *forwarder, struct kind *kind, size_t *taken, struct error *error) {
+    struct outbox_sender *sender = &forwarder->sender;
+    struct outbox_source *source = &kind->source;
+    int64_t now_us = clock_monotonic_us(), age_max_us = !kind->is_due                             ? ANSWER_IDLE_US
+                                                        : kind->is_blocked || !source->is_allowed ? ANSWER_BLOCKED_US
+                                                                                                  : ANSWER_DUE_US;
+    bool asks = source->answered_us == 0 || now_us - source->answered_us > age_max_us;
     struct error cause;
-    if (!exchange_set_kind(forwarder->exchange, kind, &cause)) {
+    size_t ended = 0;
+    if (!outbox_endings_settle(&sender->endings, sender->db, source->kind, &ended, error))
+        return false;
+    if (ended > 0)
+        outbox_watch_count(forwarder->watch, source->kind, 0, ended);
+    if (now_us < kind->rests_until_us || !(asks || (kind->is_due && source->is_allowed)))
+        return true;
+    if (!exchange_set_kind(sender->exchange, source->kind, &cause)) {
         *error = cause;
-        return cause.kind != ERROR_RETRY && refuse_kind(forwarder, kind, &cause, error);
+        kind->rests_until_us = now_us + RECHECK_US;
+        return cause.kind != ERROR_RETRY &&
+               (!kind->is_due || refuse_kind(forwarder, kind, "no row can be sent; check the kind's name and ACLs",
+                                             cause.message, error));
     }
-    if (!outbox_round_run(round, forwarder->db, forwarder->exchange, kind, error)) {
-        forwarder->is_unanswered = round->taken > 0;
+    if (asks && !announce(forwarder, kind, error))
+        return false;
+    if (!kind->is_due || !source->is_allowed)
+        return true;
+    if (!outbox_sender_run(sender, source, ROUNDS_MAX, error)) {
+        forwarder->is_unanswered = sender->taken > 0;
         return false;
     }
-    forwarder->is_unanswered &= round->taken == 0;
-    outbox_watch_count(forwarder->watch, kind, round->taken, round->ended);
-    *taken += round->taken;
+    kind->is_blocked = sender->taken == 0;
+    outbox_watch_count(forwarder->watch, source->kind, sender->taken, sender->ended);
+    *taken += sender->taken;
     return true;
 }
 
+static void log_setting(void *forwarder, const struct app_row *row) {
+    log_write(&((struct forwarder *)forwarder)->log, LOG_WARNING, "a setting breaks the outbox", "cause",
+              row->values[1], NULL);
+}
+
 static bool report(struct forwarder *forwarder, struct error *error) {
+    struct outbox_sender *sender = &forwarder->sender;
+    const char *const none[] = {NULL};
     int64_t now_us = clock_monotonic_us();
-    if (now_us >= forwarder->recheck_us) {
-        buf_reset(&forwarder->refused_kinds);
-        forwarder->recheck_us = now_us + RECHECK_US;
-    }
     if (now_us < forwarder->report_us)
         return true;
     forwarder->report_us = now_us + REPORT_US;
-    return outbox_db_call(forwarder->db, "report", (const char *const[]){"", "", NULL}, NULL, error) &&
-           outbox_watch_survey(forwarder->watch, forwarder->db, error);
+    if (!outbox_db_call(sender->db, "report", (const char *const[]){"", "", NULL}, NULL, error) ||
+        !outbox_watch_survey(forwarder->watch, sender->db, error) ||
+        !outbox_db_is_named(sender->db, &sender->is_named, error))
+        return false;
+    if (!forwarder->has_checked_settings && !sender->is_named)
+        log_write(&forwarder->log, LOG_WARNING, "the outbox cannot be told from its copies", "remedy",
+                  "run 'leasectl outbox install'", NULL);
+    forwarder->has_checked_settings =
+        forwarder->has_checked_settings ||
+        outbox_db_check_settings(sender->db, &(struct app_reader){log_setting, forwarder}, error);
+    return forwarder->has_checked_settings &&
+           (!sender->is_named ||
+            outbox_db_call(sender->db, "forwarded", none, &(struct app_reader){keep_kind, forwarder}, error));
 }
 
-/* A kind that fails must not keep the later ones from their turn, so the next step leaves it out. */
 static bool step(struct forwarder *forwarder, struct error *error) {
-    struct buf kinds = BUF_INIT;
     size_t taken = 0;
-    bool is_ok = connect_all(forwarder, error) && report(forwarder, error) &&
-                 outbox_db_call(forwarder->db, "due", (const char *const[]){NULL},
-                                &(struct app_reader){keep_kind, &kinds}, error);
+    for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next)
+        kind->is_due = false;
+    bool is_ok = outbox_sender_open(&forwarder->sender, forwarder->cli, error) && report(forwarder, error) &&
+                 outbox_db_call(forwarder->sender.db, "due", (const char *const[]){NULL},
+                                &(struct app_reader){keep_due_kind, forwarder}, error);
     forwarder->has_worked |= is_ok;
-    forwarder->is_unanswered &= kinds.size > 0 || !is_ok;
-    for (size_t at = 0; is_ok && at < kinds.size; at += strlen(kinds.data + at) + 1) {
-        const char *kind = kinds.data + at;
-        if (has_kind(&forwarder->refused_kinds, kind))
-            continue;
+    for (struct kind *kind = forwarder->kinds; is_ok && kind != NULL; kind = kind->next) {
         is_ok = forward_kind(forwarder, kind, &taken, error);
-        if (!is_ok) {
-            add_kind(&forwarder->refused_kinds, kind);
-            forwarder->recheck_us = clock_monotonic_us() + RECHECK_US;
-        }
+        if (!is_ok)
+            kind->rests_until_us = clock_monotonic_us() + RECHECK_US;
     }
-    buf_release(&kinds);
-    return is_ok && (taken > 0 || exchange_idle(forwarder->exchange, IDLE_MS, error));
+    return is_ok && (taken > 0 || exchange_idle(forwarder->sender.exchange, IDLE_MS, error));
+}
+
+/* The next connection may reach another server, or a restored database. */
+static void disconnect(struct forwarder *forwarder) {
+    outbox_sender_close(&forwarder->sender);
+    forwarder->has_checked_settings = false;
+    for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next) {
+        kind->source.answered_us = 0;
+        kind->source.is_allowed = false;
+    }
 }
 
 /* Only a mistake at the start ends it. Later, a failover or a restore can look like one for a while. */
@@ -140,10 +198,7 @@ static int forward(void *object) {
                              ? cli_fail(forwarder->cli, CLI_CONFIGURATION, NULL, "%s", error.message)
                              : app_db_fail(forwarder->cli, &error));
         log_error(&forwarder->log, LOG_WARNING, "forwarding failed", &error, NULL);
-        exchange_free(forwarder->exchange);
-        app_db_free(forwarder->db); /* it may be a former primary */
-        forwarder->exchange = NULL;
-        forwarder->db = NULL;
+        disconnect(forwarder);
         cli_pause_ms(RETRY_MS);
     }
     return CLI_YES;
@@ -168,10 +223,10 @@ static enum cli_exit run(struct cli *cli) {
     uint16_t port = outbox_watch_port(forwarder.watch);
     log_write(&forwarder.log, LOG_INFO, "forwarding", "port", port > 0 ? LOG_N(port) : NULL, NULL);
     int code = process_run(forward, stop, &forwarder);
-    exchange_free(forwarder.exchange);
-    app_db_free(forwarder.db);
+    outbox_sender_close(&forwarder.sender);
     outbox_watch_free(forwarder.watch);
-    buf_release(&forwarder.refused_kinds);
+    for (struct kind *kind; (kind = forwarder.kinds) != NULL; free(kind))
+        forwarder.kinds = kind->next;
     log_release(&forwarder.log);
     return (enum cli_exit)code;
 }
@@ -181,8 +236,9 @@ const struct cli_command command_outbox_forward = {
     .usage = "--app-database URL [--forwarder-http ADDRESS]",
     .summary = "request the outbox's due rows as items, until stopped",
     .help =
-        "A row stays until its item has finished, or was cancelled or dismissed. Several forwarders may run, and any\n"
-        "may be killed. Needs a worker's Kafka ACLs, with read access to lease.dead-letters and the coordinators'\n"
+        "A row stays until its item has ended. Several forwarders may run, and any may be killed. They send no new\n"
+        "row of a paused kind, and none from a copy or a restore of the database: see 'leasectl stuck'.\n"
+        "Needs a worker's Kafka ACLs, with read access to lease.dead-letters and the coordinators'\n"
         "group, and on PostgreSQL the role lease_gate_keeper.\n",
     .examples = "$ leasectl outbox forward --app-database mysql://shop@db/shop --forwarder-http 127.0.0.1:9467\n"
                 "  forwards, and serves /metrics, /livez and /readyz\n",

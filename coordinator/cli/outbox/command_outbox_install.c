@@ -6,6 +6,7 @@
 #include "coordinator/cli/guard/mysql_script.h"
 #include "coordinator/cli/guard/mysql_session.h"
 #include "coordinator/cli/guard/replicas.h"
+#include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -37,8 +38,7 @@ static bool append_postgresql(struct buf *sql, struct db *db, struct error *erro
 static bool install_postgresql(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
     struct db *postgresql = app_db_get_postgresql(db);
     bool is_installed = false;
-    return app_db_query(db, "SELECT 1 WHERE to_regclass('lease_outbox.source') IS NOT NULL", NULL, 0,
-                        &(struct app_reader){app_db_note_row, &is_installed}, error) &&
+    return outbox_db_is_named(db, &is_installed, error) &&
            (is_installed || replicas_mind_subscribers(cli, postgresql, true, error)) &&
            append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&
            db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;
@@ -108,12 +108,28 @@ static enum cli_exit print(struct cli *cli, struct buf *sql) {
     return CLI_YES;
 }
 
+struct settings_check {
+    struct cli *cli;
+    struct error *error;
+    bool is_fatal;
+};
+
+static void note_setting(void *context, const struct app_row *row) {
+    struct settings_check *check = context;
+    if (strcmp(row->values[2], "1") == 0)
+        check->is_fatal = !error_set(check->error, ERROR_REJECT, "setting", "%s", row->values[1]);
+    else
+        cli_note(check->cli, "warning: %s", row->values[1]);
+}
+
 static enum cli_exit load(struct cli *cli, struct buf *sql) {
     struct app_db *db = NULL;
     struct error error;
     if (cli->options.app_database == NULL)
         return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+    struct settings_check check = {cli, &error, false};
     bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) &&
+                 outbox_db_check_settings(db, &(struct app_reader){note_setting, &check}, &error) && !check.is_fatal &&
                  (app_db_dialect(db) == APP_MYSQL ? install_mysql : install_postgresql)(cli, db, sql, &error);
     app_db_free(db);
     if (!is_ok)
@@ -133,10 +149,10 @@ const struct cli_command command_outbox_install = {
     .name = "outbox install",
     .usage = "--app-database URL [--print-sql]",
     .summary = "install the outbox and the gate in the application's database",
-    .help =
-        "Repeating it keeps all rows. On PostgreSQL, connect as the database's owner. On MySQL and MariaDB, the login\n"
-        "needs ALL on the application's database and on lease_gate.*, which replicas must not filter out. Dump\n"
-        "with --routines, or run this again after a restore.\n",
+    .help = "Repeating it upgrades the outbox, keeps all rows, and names any server setting that breaks it.\n"
+            "On PostgreSQL, connect as the database's owner. On MySQL and MariaDB, the login\n"
+            "needs ALL on the application's database and on lease_gate.*, which replicas must not filter out. Dump\n"
+            "with --routines, or run this again after a restore.\n",
     .examples = "$ leasectl outbox install --app-database postgresql://owner@db/shop\n"
                 "  installs both\n"
                 "$ leasectl outbox install --print-sql=mysql > V7__outbox.sql\n"

@@ -26,6 +26,50 @@ bool outbox_db_call(struct app_db *db, const char *routine, const char *const *p
     return is_ok;
 }
 
+void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members) {
+    buf_append_text(answers, answers->size == 0 ? "[{\"name\":" : ",{\"name\":");
+    buf_json_string(answers, name, strlen(name));
+    buf_appendf(answers, ",\"serial\":%lld,%s}", (long long)serial, members);
+}
+
+bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, struct error *error) {
+    if (answers->size == 0)
+        return true;
+    buf_append_byte(answers, ']');
+    bool is_ok = outbox_db_call(db, "settle", (const char *const[]){kind, buf_text(answers), NULL}, NULL, error);
+    buf_reset(answers);
+    return is_ok;
+}
+
+bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *error) {
+    const char *sql = app_db_dialect(db) == APP_MYSQL
+                          ? "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND "
+                            "table_name = 'leasehold_source'"
+                          : "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
+                            "WHERE n.nspname = 'lease_outbox' AND c.relname = 'source'";
+    *ret_is_named = false;
+    return app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, ret_is_named}, error);
+}
+
+#define NOT_DURABLE "a crash can undo commits, so that a deleted file is taken back into use"
+
+bool outbox_db_check_settings(struct app_db *db, const struct app_reader *reader, struct error *error) {
+    static const char mysql[] =
+        "SELECT 'binlog_format', 'binlog_format is STATEMENT, so no row can be sent: set it to ROW or MIXED', 1"
+        " FROM DUAL WHERE @@log_bin AND 'STATEMENT' IN (@@binlog_format, @@global.binlog_format)"
+        " UNION ALL SELECT 'innodb_flush_log_at_trx_commit', CONCAT('with innodb_flush_log_at_trx_commit = ',"
+        " @@innodb_flush_log_at_trx_commit, ', " NOT_DURABLE ": set it to 1'), 0"
+        " FROM DUAL WHERE @@innodb_flush_log_at_trx_commit NOT IN (1, 3)"
+        " UNION ALL SELECT 'sync_binlog', CONCAT('with sync_binlog = ', @@sync_binlog, ', " NOT_DURABLE
+        ": set it to 1'), 0 FROM DUAL WHERE @@log_bin AND @@sync_binlog <> 1";
+    static const char postgresql[] =
+        "SELECT 'fsync', 'with fsync = off, " NOT_DURABLE ": turn it on', 0 WHERE current_setting('fsync') = 'off'"
+        " UNION ALL SELECT 'server_encoding', 'the database is encoded in ' || current_setting('server_encoding') ||"
+        " ', so some keys are refused, and hold up their kind: move it to UTF8', 0"
+        " WHERE current_setting('server_encoding') <> 'UTF8'";
+    return app_db_query(db, app_db_dialect(db) == APP_MYSQL ? mysql : postgresql, NULL, 0, reader, error);
+}
+
 struct search {
     bool is_mysql;
     outbox_problem_fn *report;
@@ -57,6 +101,14 @@ static void report_backlog(const struct search *search, const char *const *row, 
     buf_release(&command);
 }
 
+static void report_setting(void *context, const struct app_row *row) {
+    const struct search *search = context;
+    struct buf command = BUF_INIT;
+    buf_appendf(&command, search->is_mysql ? "SELECT @@global.%s" : "SELECT current_setting('%s')", row->values[0]);
+    search->report(search->context, "outbox_setting", row->values[0], row->values[1], buf_text(&command));
+    buf_release(&command);
+}
+
 static void judge_status(void *context, const struct app_row *status) {
     const struct search *search = context;
     const char *const *row = status->values;
@@ -82,6 +134,7 @@ bool outbox_db_find_problems(struct app_db *db, outbox_problem_fn *report, void 
                                         "table_name = 'leasehold_outbox'"
                                       : "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'";
     return app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &is_installed}, error) &&
-           (!is_installed || outbox_db_call(db, "status", (const char *const[]){NULL},
-                                            &(struct app_reader){judge_status, &search}, error));
+           (!is_installed || (outbox_db_check_settings(db, &(struct app_reader){report_setting, &search}, error) &&
+                              outbox_db_call(db, "status", (const char *const[]){NULL},
+                                             &(struct app_reader){judge_status, &search}, error)));
 }

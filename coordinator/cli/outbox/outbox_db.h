@@ -1,4 +1,4 @@
-/* The outbox in the application's database, in either dialect. The routines are in outbox.sql of sql/gate/
+/* The outbox in the application's database, in either dialect. The routines are in forwarding.sql of sql/gate/
  * and sql/mysql/. */
 #ifndef LEASE_CLI_OUTBOX_DB_H
 #define LEASE_CLI_OUTBOX_DB_H
@@ -16,6 +16,18 @@ enum { OUTBOX_WINDOW = 20000 };
  * no_outbox if none is installed. */
 bool outbox_db_call(struct app_db *db, const char *routine, const char *const *parameters,
                     const struct app_reader *reader, struct error *error) MUST_USE;
+
+/* Collects what `settle` takes. `members` are the answer's other fields, as JSON without braces. */
+void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members);
+/* Stores the answers, if any, and empties them. */
+bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, struct error *error) MUST_USE;
+
+/* False for version 1, and where none is installed. */
+bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *error) MUST_USE;
+
+/* Gives a row for each server setting that breaks the outbox: its name, the harm with the remedy, and "1" if no row can
+ * be sent at all. */
+bool outbox_db_check_settings(struct app_db *db, const struct app_reader *reader, struct error *error) MUST_USE;
 
 typedef void outbox_problem_fn(void *context, const char *problem, const char *subject, const char *detail,
                                const char *command);

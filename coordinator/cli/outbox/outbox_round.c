@@ -9,12 +9,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { ROWS_MAX = 2 * LEASE_ITEMS_MAX }; /* new ones, and as many repeats */
+enum {
+    ROWS_MAX = 2 * LEASE_ITEMS_MAX, /* new ones, and as many repeats */
+    UNANSWERED_MAX = 4,             /* messages; large payloads fill a hundred */
+};
 
 struct outbox_row {
     char *name, *payload; /* the payload is JSON, or empty */
     int64_t serial;
-    bool was_refused, has_ended;
+    bool was_refused, has_ended, has_not_begun;
+    size_t message; /* its number in the round, from 1 */
     char *refusal;
 };
 
@@ -50,6 +54,24 @@ static int compare_rows(const void *left, const void *right) {
     return strcmp(((const struct outbox_row *)left)->name, ((const struct outbox_row *)right)->name);
 }
 
+bool outbox_round_take(struct outbox_round *round, struct app_db *db, int64_t window, struct error *error) {
+    round->rows = memory_alloc_array(ROWS_MAX, sizeof *round->rows);
+    const char *const parameters[] = {round->kind, LOG_N(LEASE_ITEMS_MAX), LOG_N(window), NULL};
+    bool is_ok = outbox_db_call(db, "take", parameters, &(struct app_reader){keep_row, round}, error);
+    qsort(round->rows, round->taken, sizeof *round->rows, compare_rows);
+    return is_ok;
+}
+
+void outbox_round_release(struct outbox_round *round) {
+    for (size_t i = 0; i < round->taken; i++) {
+        free(round->rows[i].name);
+        free(round->rows[i].payload);
+        free(round->rows[i].refusal);
+    }
+    free(round->rows);
+    *round = (struct outbox_round){0};
+}
+
 /* ---- answers ---- */
 
 static void take_item(struct outbox_round *round, const struct document *item) {
@@ -57,93 +79,106 @@ static void take_item(struct outbox_round *round, const struct document *item) {
     const struct outbox_row key = {.name = (char *)document_text(item, "lease")};
     if (key.name == NULL || outcome == NULL)
         return;
-    struct outbox_row *row =
-        bsearch(&key, round->rows + round->first, round->end - round->first, sizeof key, compare_rows);
+    struct outbox_row *row = bsearch(&key, round->rows, round->taken, sizeof key, compare_rows);
     if (row == NULL || row->refusal != NULL)
         return;
-    if (strcmp(outcome, "final") == 0)
-        row->has_ended = true;
-    else if (strcmp(outcome, "unknown") == 0 || strcmp(outcome, "malformed") == 0)
+    row->has_ended = strcmp(outcome, "final") == 0;
+    row->has_not_begun = reason != NULL && strcmp(reason, "not_begun") == 0;
+    if (strcmp(outcome, "unknown") == 0 || strcmp(outcome, "malformed") == 0)
         refuse(row, reason != NULL ? reason : outcome);
 }
 
-bool outbox_round_take_result(void *context, const struct document *result, struct error *error) {
-    struct outbox_round *round = context;
+/* `count` is how many names went into bundles. */
+static void confirm_bundled(struct outbox_round *round, size_t message, const struct document *result) {
+    int64_t bundled = 0, number = 0, sent = 0;
+    for (size_t i = 0; i < round->taken; i++)
+        sent += round->rows[i].message == message;
+    bool has_all =
+        document_number(result, "count", &bundled) && bundled == sent && document_number(result, "number", &number);
+    for (size_t i = 0; i < round->taken; i++)
+        if (round->rows[i].message == message && round->rows[i].serial == round->newest)
+            outbox_endings_confirm(round->endings, round->kind, round->rows[i].name, has_all ? number : 0);
+}
+
+void outbox_round_note(struct outbox_round *round, const struct document *result) {
     const char *reason = document_text(result, "reason");
-    (void)error;
+    size_t message = strtoul(document_text(result, "lease") + strlen(round->subject), NULL, 10);
     bool is_refused = strcmp(document_text(result, "outcome"), "malformed") == 0;
-    for (size_t i = round->first; is_refused && i < round->end; i++)
-        if (round->rows[i].refusal == NULL)
+    for (size_t i = 0; is_refused && i < round->taken; i++)
+        if (round->rows[i].message == message)
             refuse(&round->rows[i], reason != NULL ? reason : "malformed");
+    confirm_bundled(round, message, result);
     struct document *item;
     for (size_t i = 0; (item = document_element(result, "items", i)) != NULL; i++) {
         take_item(round, item);
         document_free(item);
     }
-    return true;
 }
 
-static bool settle(struct outbox_round *round, struct app_db *db, const char *kind, struct error *error) {
-    struct buf answers = BUF_INIT;
-    for (size_t i = round->first; i < round->end; i++) {
+bool outbox_round_settle(struct outbox_round *round, struct app_db *db, struct error *error) {
+    struct buf answers = BUF_INIT, members = BUF_INIT;
+    for (size_t i = 0; i < round->taken; i++) {
         const struct outbox_row *row = &round->rows[i];
         if (!row->has_ended && !row->was_refused && row->refusal == NULL)
             continue;
         round->ended += row->has_ended;
-        buf_append_text(&answers, answers.size == 0 ? "[{\"name\":" : ",{\"name\":");
-        buf_json_string(&answers, row->name, strlen(row->name));
-        buf_appendf(&answers, ",\"serial\":%lld,\"ended\":%s", (long long)row->serial,
-                    row->has_ended ? "true" : "false");
+        buf_reset(&members);
+        buf_appendf(&members, "\"ended\":%s%s", row->has_ended ? "true" : "false",
+                    row->has_not_begun ? ",\"not_begun\":true" : "");
         if (row->refusal != NULL) {
-            buf_append_text(&answers, ",\"refusal\":");
-            buf_json_string(&answers, row->refusal, strlen(row->refusal));
+            buf_append_text(&members, ",\"refusal\":");
+            buf_json_string(&members, row->refusal, strlen(row->refusal));
         }
-        buf_append_byte(&answers, '}');
+        outbox_db_add_answer(&answers, row->name, row->serial, buf_text(&members));
     }
-    bool is_empty = answers.size == 0;
-    buf_append_byte(&answers, ']');
-    bool is_ok =
-        is_empty || outbox_db_call(db, "settle", (const char *const[]){kind, buf_text(&answers), NULL}, NULL, error);
+    bool is_ok = outbox_db_settle(db, round->kind, &answers, error);
     buf_release(&answers);
+    buf_release(&members);
     return is_ok;
 }
 
 /* ---- requests ---- */
 
-/* Sends the rows from `first` on that fit into one message. An invalid one would get them all refused. */
-static bool send_message(struct outbox_round *round, struct exchange *exchange, struct error *error) {
+/* Sends the newest rows, or the others, from *at on that fit into one message. An invalid one would get them all
+ * refused. */
+static bool send_message(struct outbox_round *round, bool of_newest, size_t *at, struct exchange *exchange,
+                         struct error *error) {
     struct item_message message = {0};
-    char subject[COMPOSE_ID_SIZE];
-    for (round->end = round->first; round->end < round->taken; round->end++) {
-        struct outbox_row *row = &round->rows[round->end];
+    char subject[2 * sizeof round->subject];
+    size_t number = round->messages + 1;
+    for (; *at < round->taken; ++*at) {
+        struct outbox_row *row = &round->rows[*at];
         struct error fault;
-        if (!item_message_check(row->name, row->payload, &fault))
+        if ((row->serial == round->newest) != of_newest)
+            continue;
+        if (!item_message_check(row->name, row->payload, &fault)) {
             refuse(row, fault.message);
-        else if (!item_message_add(&message, row->name, row->payload, row->serial))
+            continue;
+        }
+        if (!item_message_add(&message, row->name, row->payload, row->serial))
             break;
+        row->message = number;
+        if (of_newest)
+            outbox_endings_await(round->endings, round->kind, row->name, row->serial);
     }
-    compose_make_id(subject);
+    round->messages += message.count > 0;
+    snprintf(subject, sizeof subject, "%s%zu", round->subject, number);
     bool is_ok = message.count == 0 ||
                  (exchange_send(exchange, subject, item_message_close(&message, "\"verbatim\":true"), error) &&
-                  exchange_drain(exchange, error));
+                  (number % UNANSWERED_MAX != 0 || exchange_drain(exchange, error)));
     item_message_release(&message);
     return is_ok;
 }
 
-bool outbox_round_run(struct outbox_round *round, struct app_db *db, struct exchange *exchange, const char *kind,
-                      struct error *error) {
-    *round = (struct outbox_round){.rows = memory_alloc_array(ROWS_MAX, sizeof *round->rows)};
-    const char *const parameters[] = {kind, LOG_N(LEASE_ITEMS_MAX), LOG_N(OUTBOX_WINDOW), NULL};
-    bool is_ok = outbox_db_call(db, "take", parameters, &(struct app_reader){keep_row, round}, error);
-    qsort(round->rows, round->taken, sizeof *round->rows, compare_rows);
-    for (; is_ok && round->first < round->taken; round->first = round->end)
-        is_ok = send_message(round, exchange, error) && settle(round, db, kind, error);
-    for (size_t i = 0; i < round->taken; i++) {
-        free(round->rows[i].name);
-        free(round->rows[i].payload);
-        free(round->rows[i].refusal);
-    }
-    free(round->rows);
-    round->rows = NULL;
+/* New rows have the highest serial. They go apart from repeats, so that an answer's count tells whether all are in
+ * bundles. */
+bool outbox_round_send(struct outbox_round *round, struct exchange *exchange, struct error *error) {
+    bool is_ok = true;
+    compose_make_id(round->subject);
+    for (size_t i = 0; i < round->taken; i++)
+        round->newest = round->rows[i].serial > round->newest ? round->rows[i].serial : round->newest;
+    for (int of_newest = 1; of_newest >= 0; of_newest--)
+        for (size_t at = 0; is_ok && at < round->taken;)
+            is_ok = send_message(round, of_newest, &at, exchange, error);
     return is_ok;
 }

@@ -59,6 +59,10 @@ SELECT q.problem,
        LEFT JOIN LATERAL (SELECT at, operator FROM lease.timeline WHERE kind = k.kind AND subject = k.kind AND event = 'paused' ORDER BY number DESC LIMIT 1) AS t ON true
       WHERE k.is_paused ORDER BY k.kind LIMIT 6)
     UNION ALL
+    (SELECT 3.42, 'outbox_held', kind, first_at, format('the outbox of %s is not forwarded: %s', name, advice),
+            'SELECT * FROM lease.outbox_sources', 'SELECT * FROM lease.outbox_sources'
+       FROM lease.outbox_sources WHERE problem <> 'waiting' AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY first_at LIMIT 6)
+    UNION ALL
     (SELECT 3.45, 'braked', kind, braked_at, format('%s grants in a row have failed, so only one lease at a time is tried until one finishes', failures),
             format('leasectl ls --state ready --kind %s', kind), 'SELECT * FROM lease.brakes'
        FROM lease.brakes WHERE is_braked ORDER BY braked_at LIMIT 6)

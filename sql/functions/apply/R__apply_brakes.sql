@@ -22,7 +22,8 @@ END
 $$;
 
 -- The phase of lease.apply before the matching: counts failures in a row, and lets a resume release the brake and renew the
--- budget. A failure without retry says nothing about the target. A bundle has failed if none of its items has finished.
+-- budget. A failure without retry says nothing about the target. A bundle has failed if none of its items has finished, and
+-- one may be retried. A new item brings the next probe forward, and is its choice.
 CREATE OR REPLACE FUNCTION lease.note_failures(p_batch lease.batch, p_inputs lease.input[], p_results lease.result[]) RETURNS void
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -37,20 +38,29 @@ BEGIN
     b := v_was;
     FOR v_event IN
       SELECT CASE WHEN (r).outcome = 'finished' AND ((r).count IS NULL OR NOT starts_with((r).payload, '{"finished":[]')) THEN 'success'
+                  WHEN (r).outcome = 'finished' AND NOT EXISTS (
+                         SELECT FROM json_array_elements((c).payload::json -> 'failed') g WHERE g ->> 'retry' IS DISTINCT FROM 'false')
+                    THEN 'permanent'
+                  WHEN (c).command = 'request' THEN 'new'
                   WHEN (r).outcome = 'resumed' THEN 'resume' ELSE 'failure' END
         FROM (SELECT unnest(p_inputs) AS c, unnest(p_results) AS r) u
        WHERE (c).kind = k.kind AND ((r).outcome = 'resumed' OR (r).outcome = 'finished' AND (c).command = 'finish'
-                                    OR (r).outcome = 'failed' AND (c).retry IS NOT FALSE OR (r).outcome = 'released' AND (c).delay_ms > 0)
+                                    OR (r).outcome = 'failed' AND (c).retry IS NOT FALSE OR (r).outcome = 'released' AND (c).delay_ms > 0
+                                    OR v_was.braked_at IS NOT NULL AND (c).command = 'request' AND coalesce((c).delay_ms, 0) = 0
+                                       AND ((r).changes_lease OR (c).bundled > 0))
     LOOP
       IF v_event = 'resume' THEN
         b.budget_from := b.begun;
         b.is_spent := false;
       END IF;
-      IF v_event <> 'failure' THEN
+      IF v_event = 'new' AND b.braked_at IS NOT NULL AND b.probe_at > p_batch.at + interval '5 seconds' THEN
+        b.probe_at := p_batch.at + interval '5 seconds';
+        b.probes := (b.probes + 2) / 3 * 3;
+      ELSIF v_event IN ('success', 'resume') THEN
         b.failures := 0;
         b.probes := 0;
         b.braked_at := NULL;
-      ELSIF lease.brake_after(k) > 0 THEN
+      ELSIF v_event = 'failure' AND lease.brake_after(k) > 0 THEN
         b.failures := b.failures + 1;
         IF b.braked_at IS NULL AND b.failures >= lease.brake_after(k) THEN
           b.braked_at := p_batch.at;
@@ -66,12 +76,15 @@ BEGIN
 END
 $$;
 
--- How many leases and items may be granted now, NULL for any number, and from which ready_at on. A probe is of the lease with
--- the fewest attempts, so that items which always fail do not keep the brake on for the others.
-CREATE OR REPLACE FUNCTION lease.brake_room(k lease.kind, INOUT first timestamptz, p_at timestamptz, OUT leases int, OUT items int)
+-- How many leases and items may be granted now, NULL for any number, and from which ready_at on. Items that always fail must not
+-- keep the brake on for the others. So a probe is of a lease with the fewest attempts: in turn the last, the first and the middle
+-- one in the queue. `probe` names it, unless it has expired before.
+DROP FUNCTION IF EXISTS lease.brake_room(lease.kind, timestamptz, timestamptz);
+CREATE FUNCTION lease.brake_room(k lease.kind, INOUT first timestamptz, p_at timestamptz, OUT leases int, OUT items int, OUT probe text)
 LANGUAGE plpgsql AS $$
 DECLARE
-  look_max constant int := 10000;   -- some milliseconds, once for each probe
+  look_max constant int := 5000;   -- at each end; some milliseconds, once for each probe
+  v_from constant timestamptz := first;
   b lease.brake;
 BEGIN
   SELECT * INTO STRICT b FROM lease.brake x WHERE x.kind = k.kind;
@@ -79,14 +92,29 @@ BEGIN
     leases := 0;
   ELSIF b.braked_at IS NOT NULL THEN
     leases := 1;
-    SELECT q.ready_at INTO first
-      FROM (SELECT l.ready_at, l.attempt FROM lease.lease l WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN first AND p_at
-             ORDER BY l.ready_at LIMIT look_max) q
-     ORDER BY q.attempt, q.ready_at LIMIT 1;
+    WITH ready AS NOT MATERIALIZED (
+           SELECT l.ready_at, l.lease, l.attempt, l.claim_id FROM lease.lease l
+            WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN v_from AND p_at
+              AND (l.must_split OR l.items > lease.size_max(k)) IS NOT TRUE),
+         ends AS ((SELECT * FROM ready ORDER BY ready_at, lease LIMIT look_max)
+                  UNION (SELECT * FROM ready ORDER BY ready_at DESC, lease DESC LIMIT look_max))
+    SELECT q.ready_at, CASE WHEN q.claim_id IS NULL THEN q.lease END INTO first, probe
+      FROM (SELECT e.*, row_number() OVER (ORDER BY e.ready_at, e.lease) AS no, count(*) OVER () AS count
+              FROM ends e WHERE e.attempt = (SELECT min(x.attempt) FROM ends x)) q
+     WHERE q.no = CASE b.probes % 3 WHEN 0 THEN q.count WHEN 1 THEN 1 ELSE (q.count + 1) / 2 END;
+    first := coalesce(first, v_from);
   END IF;
   IF k.rate IS NOT NULL THEN
     items := greatest(k.rate - b.granted + coalesce((lease.spent_before(k.kind, p_at - interval '1 second')).granted, b.granted), 0);
   END IF;
+END
+$$;
+
+CREATE OR REPLACE FUNCTION lease.lock_probe(k lease.kind, p_name text, p_limit int) RETURNS text[]
+LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN ARRAY(SELECT l.lease FROM lease.lease l WHERE l.kind = k.kind AND l.lease = p_name AND (l.state = 'ready') IS TRUE
+                LIMIT p_limit FOR NO KEY UPDATE SKIP LOCKED);
 END
 $$;
 

@@ -21,7 +21,7 @@ BEGIN
       FROM (SELECT c.kind COLLATE "C" AS kind, c.subject COLLATE "C" AS name, array_agg(c.ordinality::int) AS ords
               FROM unnest(p_inputs) WITH ORDINALITY c
              WHERE c.refusal IS NULL AND c.items IS NULL AND c.bundle_state IS NULL
-               AND c.command NOT IN ('claim', 'pause', 'resume', 'report')
+               AND c.command NOT IN ('claim', 'pause', 'resume', 'report', 'announce')
                AND c.kind = ANY (ARRAY(SELECT k.kind FROM unnest(batch.kinds) k WHERE k.mode <> 'edit'))
              GROUP BY 1, 2 ORDER BY 1, 2 OFFSET 0) q
   LOOP

@@ -55,6 +55,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   v_grants lease.pool_grant[] := '{}'::lease.pool_grant[];
   v_first timestamptz;
+  v_probe text;
   v_free text[];
   v_items text[];
   v_wanted int;
@@ -79,6 +80,7 @@ BEGIN
   IF lease.has_brakes(k) THEN
     allowed := lease.brake_room(k, v_first, p_at);
     v_first := allowed.first;
+    v_probe := CASE WHEN NOT p_suspects THEN allowed.probe END;
     v_item_room := least(v_item_room, allowed.items);
     p_room := least(p_room, allowed.leases);
   END IF;
@@ -103,13 +105,16 @@ BEGIN
     ELSIF k.covers IS NOT NULL THEN
       v_items := v_free[cardinality(v_grants) + 1 : cardinality(v_grants) + v_wanted];
     ELSIF k.bundle_max IS NOT NULL THEN
-      v_items := lease.ready_for_batch_worker(demand, v_wanted, lease.size_max(k), v_first, p_at);
+      v_items := CASE WHEN v_probe IS NOT NULL THEN lease.lock_probe(k, v_probe, v_wanted)
+                      ELSE lease.ready_for_batch_worker(demand, v_wanted, lease.size_max(k), v_first, p_at) END;
       IF v_item_room IS NOT NULL THEN
         fitting := lease.first_that_fit(k.kind, v_items, v_item_room);
         v_items := fitting.names;
         v_item_room := v_item_room - fitting.items;
       END IF;
       PERFORM lease.seal_bundles(k.kind, v_items);
+    ELSIF v_probe IS NOT NULL THEN
+      v_items := lease.lock_probe(k, v_probe, v_wanted);
     ELSE
       v_items := lease.ready_items(k, p_suspects, v_wanted, v_first, p_at);
     END IF;

@@ -4,7 +4,8 @@ SET LOCAL ROLE lease_owner;
 -- request until it is answered `final`. A repeat begins nothing, however late it comes, and a higher serial is new work.
 
 -- What becomes of each name: 'new' work, 'open' while it or its predecessor is in progress or dead, 'final', or 'unknown' with
--- a reason. A name is unknown if the serial that would tell may have been purged, or lost in a restore.
+-- a reason. A name is unknown if the serial that would tell may have been purged, or lost in a restore. `final` has the reason
+-- 'not_begun' if the item was cancelled before its first grant.
 CREATE OR REPLACE FUNCTION lease.judge_serials(c lease.input, k lease.kind, p_at timestamptz)
 RETURNS TABLE (no int, verdict text, reason text) LANGUAGE plpgsql AS $$
 DECLARE
@@ -13,8 +14,9 @@ DECLARE
   is_replay constant boolean := EXISTS (SELECT FROM lease.lost_command x WHERE x.message_key = lease.message_key(c.source, c.message_id));
 BEGIN
   RETURN QUERY
-  SELECT q.no, CASE WHEN q.doubt IS NOT NULL THEN 'unknown' WHEN q.is_open THEN 'open' WHEN q.is_repeat THEN 'final' ELSE 'new' END, q.doubt
-    FROM (SELECT u.no::int, s.serial = u.serial AS is_repeat, l.is_open,
+  SELECT q.no, CASE WHEN q.doubt IS NOT NULL THEN 'unknown' WHEN q.is_open THEN 'open' WHEN q.is_repeat THEN 'final' ELSE 'new' END,
+         coalesce(q.doubt, CASE WHEN q.is_repeat AND q.is_untouched THEN 'not_begun' END)
+    FROM (SELECT u.no::int, s.serial = u.serial AS is_repeat, l.is_open, l.is_untouched AND u.serial < v_jumped IS NOT TRUE AS is_untouched,
                  CASE WHEN s.serial = u.serial THEN NULL
                       WHEN s.serial > u.serial THEN 'superseded'
                       WHEN u.serial < v_kept_from THEN 'purged'
@@ -24,7 +26,8 @@ BEGIN
             FROM unnest(c.names, c.serials) WITH ORDINALITY u (name, serial, no)
             LEFT JOIN LATERAL (SELECT x.serial FROM lease.item_serial x WHERE x.lease = u.name AND x.kind = k.kind LIMIT 1) s ON true
             LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = u.name AND x.kind = k.kind LIMIT 1) b ON true
-            LEFT JOIN LATERAL (SELECT x.ended_at IS NULL OR x.state = 'dead' AND x.dismissed_at IS NULL AS is_open FROM lease.lease x
+            LEFT JOIN LATERAL (SELECT x.ended_at IS NULL OR x.state = 'dead' AND x.dismissed_at IS NULL AS is_open,
+                                      x.state = 'cancelled' AND x.since IS NULL AS is_untouched FROM lease.lease x
                                 WHERE x.lease = coalesce(b.bundle, u.name) AND x.kind = k.kind LIMIT 1) l ON true
            WHERE u.serial IS NOT NULL OFFSET 0) q;
 END

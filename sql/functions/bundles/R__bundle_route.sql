@@ -49,7 +49,7 @@ LANGUAGE sql STABLE AS $$
          (SELECT l.state FROM lease.lease l WHERE l.kind = c.kind AND l.lease = b.bundle)
     FROM unnest(p_inputs) WITH ORDINALITY c,
          LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = c.subject AND x.kind = c.kind LIMIT 1) b
-   WHERE c.refusal IS NULL AND c.repeat IS NULL AND c.items IS NULL AND c.command NOT IN ('claim', 'pause', 'resume')
+   WHERE c.refusal IS NULL AND c.repeat IS NULL AND c.items IS NULL AND c.command NOT IN ('claim', 'pause', 'resume', 'announce')
      AND b.bundle IS NOT NULL
 $$;
 

@@ -362,6 +362,17 @@ void commands_write_data(const struct command *command, struct buf *json) {
     buf_append_byte(json, '{');
     if (command->command == LEASE_COMMAND_EDIT) {
         write_edit(command, json);
+    } else if (command->command == LEASE_COMMAND_ANNOUNCE) {
+        write_text(json, "place", command->outbox.place);
+        write_text(json, "origin", command->outbox.origin);
+        write_text(json, "server", command->outbox.server);
+        write_text(json, "name", command->outbox.name);
+        write_text(json, "was", command->outbox.was);
+        write_number(json, "mark", command->outbox.mark);
+        write_number(json, "known", command->outbox.known);
+        write_text(json, "allow", command->code);
+        write_text(json, "actor", command->holder);
+        write_text(json, "reason", command->why);
     } else if (command->command == LEASE_COMMAND_REPORT) {
         write_text(json, "holder", command->holder);
         write_text(json, "code", command->code);

@@ -42,7 +42,10 @@ def _same_as(command, data, decoded):
     """What was sent is what was understood, member by member."""
     assert decoded["command"] == command
     assert decoded["subject"] == examples.SUBJECT
-    places = {"reason": "why", "result": "payload", "editor": "holder", "actor": "holder", "follows": "edit_id", "edit": "edit_id", "verdict": "resolution", "digest": "read_digest", "close": "code", "started_over": "why"}
+    places = {"reason": "why", "result": "payload", "editor": "holder", "actor": "holder", "follows": "edit_id", "edit": "edit_id", "verdict": "resolution", "digest": "read_digest", "close": "code", "started_over": "why", "allow": "code"}
+    if command == "announce":       # the outbox is the payload
+        outbox = {name: value for name, value in data.items() if name not in ("allow", "actor", "reason")}
+        data = {**{name: value for name, value in data.items() if name not in outbox}, "payload": outbox}
     if command == "edit":      # what was seen and what is wanted stand together in the payload
         both = {name: data[name] for name in ("old", "new") if name in data}
         data = {**{name: value for name, value in data.items() if name not in both}, "payload": both}
@@ -98,7 +101,7 @@ VALUES = [None, True, False, 0, 1, -1, 7, 2 ** 53 - 1, 2 ** 53, 2 ** 63, 2 ** 70
           [examples.item()], [examples.item("a"), examples.item("b")], [examples.item("a"), examples.item("a")],
           [examples.item(reason="r")], [examples.item(), {}], [examples.item(fence=0)], [examples.item(result={})],
           examples.TOKEN, examples.TOKEN[1:], 86400000, 86400001, 2592000000, 2592000001]
-MEMBERS = ["started_over", "close", "every", "first", "next", "zone", "late_ms", "after", "start_over", "scheduled", "progress", "code", "pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
+MEMBERS = ["place", "origin", "server", "name", "mark", "known", "was", "allow", "started_over", "close", "every", "first", "next", "zone", "late_ms", "after", "start_over", "scheduled", "progress", "code", "pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
            "reason", "retry", "delay_ms", "credit_total", "refresh", "wait_ms", "items", "actor", "verdict", "Holder", "", "unknown"]
 ROUNDS = 4000
 

@@ -648,15 +648,27 @@ static struct model_lease *next_ready(struct model *model, int kind, bool suspec
     return best;
 }
 
-/* Where a probe begins to look: at the oldest of the items with the fewest attempts. */
-static int64_t probe_from(const struct model *model, int kind) {
-    const struct model_lease *best = NULL;
+/* Of the ready items with the fewest attempts: in turn the last, the first and the middle one in the queue. -1 for none. */
+static int choose_probe(const struct model *model, int kind) {
+    int fewest = INT32_MAX, count = 0, turn = (model->brakes[kind].probes - 1) % 3; /* it counts the awaited one too */
     for (int number = 0; number < model->leases_per_kind; number++) {
         const struct model_lease *lease = lease_of(model, kind, number);
-        if (is_ready(model, lease) && (!best || lease->attempt < best->attempt || (lease->attempt == best->attempt && lease->ready_at < best->ready_at)))
-            best = lease;
+        if (!is_ready(model, lease) || lease->attempt > fewest) continue;
+        count = lease->attempt < fewest ? 1 : count + 1;
+        fewest = lease->attempt;
     }
-    return best ? best->ready_at : 0;
+    for (int number = 0; number < model->leases_per_kind; number++) {
+        const struct model_lease *lease = lease_of(model, kind, number);
+        int place = 1;
+        if (!is_ready(model, lease) || lease->attempt != fewest) continue;
+        for (int other = 0; other < model->leases_per_kind; other++) {
+            const struct model_lease *rival = lease_of(model, kind, other);
+            place += is_ready(model, rival) && rival->attempt == fewest &&
+                     (rival->ready_at < lease->ready_at || (rival->ready_at == lease->ready_at && other < number));
+        }
+        if (place == (turn == 0 ? count : turn == 1 ? 1 : (count + 1) / 2)) return number;
+    }
+    return -1;
 }
 
 static bool may_hold_suspect(const struct model *model, int kind, int worker) {
@@ -694,11 +706,13 @@ static int hand_out(struct model *model, int kind, bool suspects, int most) {
     const struct model_kind *rules = &model->kinds[kind];
     struct brake *brake = &model->brakes[kind];
     int granted = 0, room = room_of(model, kind);
-    int64_t from = brake->is_on ? probe_from(model, kind) : 0;
+    int probe = brake->is_on ? choose_probe(model, kind) : -1;
+    int64_t from = probe >= 0 ? lease_of(model, kind, probe)->ready_at : 0;
     if (brake->is_on) most = most > 0 && brake->probe_at <= model->at;
     for (; granted < most && granted < room && !model_is_paused(model, kind); granted++) {
         int worker, number;
         struct model_lease *item = next_ready(model, kind, suspects, from, &number);
+        if (probe >= 0 && !suspects && !lease_of(model, kind, probe)->has_grant) item = lease_of(model, kind, number = probe);
         struct model_demand *demand = item ? next_demand(model, kind, suspects, &worker) : NULL;
         if (!demand || (rules->rate > 0 && count_grants(model, kind, 1000, 0, false) >= rules->rate)) break;
         if (brake->is_on) await_probe(model, kind);

@@ -1,79 +1,16 @@
 # ctest: LABEL kafka,slow TIMEOUT 1200 TAKES 120
 """leasectl outbox forward between each server and a coordinator."""
 
-import secrets
-import shlex
 import signal
-import sys
 import unicodedata
 
 import pytest
 
-from audit import Books
-from fixtures import folder_of
-from harness import Place
-from leasectl import CONFIGURATION, Leasectl, small_topics
+from forwarding import WHO, record, stuck
+from leasectl import CONFIGURATION, Leasectl
 from outboxes import SERVERS, app_on
 from processes import free_port
-from rules import ROOT
 from waiting import eventually
-
-sys.path.insert(0, f"{ROOT}/clients/python/src")
-import leasehold
-
-WHO = ("--actor", "ann", "--reason", "a test")
-
-
-@pytest.fixture(scope="module")
-def place(request, postgres, kafka, build):
-    place = Place(postgres, kafka, build, folder_of(request, build))
-    try:
-        place.ctl("migrate")
-        small_topics(place).coordinator().start()
-        yield place
-        place.wait_idle()
-        found = Books(place).audit()
-        assert found.code == 0, found
-    finally:
-        place.close()
-
-
-@pytest.fixture(params=SERVERS)
-def app(request, place):
-    with app_on(request.param, request, Leasectl.of(place)) as app:
-        yield app
-
-
-@pytest.fixture
-def kind(place):
-    name = f"files-{secrets.token_hex(3)}"
-    place.ctl("kind", "add", name, "--mode", "pool", "--bundle", 1000)
-    return name
-
-
-@pytest.fixture
-def client(place):
-    with leasehold.Client(place.kafka.brokers, topic_prefix=place.prefix) as client:
-        yield client
-
-
-def record(client, kind):
-    done = []
-    client.batch_worker(kind, lambda batch: done.extend((item.name, item.payload) for item in batch.items))
-    return done
-
-
-def stuck(place, app):
-    """The outbox's problems. Each suggested command is pasted, and must change no row."""
-    rows, before = place.ctl_json("stuck", app_database=app.url), app.keys()
-    found = {row["problem"]: row for row in rows if "outbox" in row["problem"] + row["subject"]}
-    for row in found.values():
-        if row["command"].startswith("leasectl"):
-            place.ctl(*shlex.split(row["command"])[1:], ok=(0, 1))
-        else:
-            row["listed"] = app.query(row["command"])
-    assert app.keys() == before
-    return found
 
 
 def test_rows__run_once_each_through_kills_of_two_forwarders(place, app, kind, client):
@@ -96,6 +33,32 @@ def test_rows__run_once_each_through_kills_of_two_forwarders(place, app, kind, c
     assert all(forwarder.stop() and forwarder.returncode() == 0 for forwarder in forwarders)
 
 
+def test_a_finished_bundle__ends_its_rows_without_a_repeat(place, app, kind, client):
+    def delete(batch):
+        for item in batch.items:
+            if item.name == "dead":
+                item.fail("denied", retry=False)
+
+    session, forwarder = app.session(), app.forwarder(place)
+    session.ask("enqueue_all", kind, ["a", "b", "dead"], None, None)
+    session.commit()
+    eventually(lambda: place.database.query("SELECT 1 FROM lease.outbox_items WHERE kind = %s", (kind,)), 60)
+    app.query(f"UPDATE {app.table} SET due_at = '2999-01-01'")
+    client.batch_worker(kind, delete)
+    eventually(lambda: app.keys() == ["dead"], 60)
+    eventually(lambda: forwarder.metric(f'lease_outbox_ended_total{{kind="{kind}"}}') == 2)
+
+
+def test_the_bundle_of_another_request__does_not_end_a_row(place, app, kind, client):
+    Leasectl.of(place)("request", kind, "-", given=b"a\n").check(0)
+    app.session().enqueue(kind, "a", {"own": True}).enqueue(kind, "b").commit()
+    app.forwarder(place)
+    eventually(lambda: place.database.query("SELECT 1 FROM lease.outbox_items WHERE kind = %s", (kind,)), 60)
+    done = record(client, kind)
+    eventually(lambda: not app.keys(), 60)
+    assert [payload for name, payload in done if name == "a"] == [{}, {"own": True}]
+
+
 def test_a_dead_items_row__stays_until_an_operator_acts(place, app, kind, client):
     session, forwarder = app.session(), app.forwarder(place)
     session.enqueue(kind, "retried").enqueue(kind, "dismissed").commit()
@@ -111,6 +74,19 @@ def test_a_dead_items_row__stays_until_an_operator_acts(place, app, kind, client
     place.ctl("retry", f"{kind}/retried", *WHO)
     eventually(lambda: not app.keys(), 60)
     assert done == [("retried", {})]
+
+
+def test_a_window_of_dead_items__holds_up_no_other_row(request, place, kind, client):
+    def delete(batch):
+        for item in batch.items:
+            done.append(item.name) if item.name == "good" else item.fail("denied", retry=False)
+
+    with app_on("postgresql", request, Leasectl.of(place)) as app:
+        session, done = app.session(), []
+        session.ask("enqueue_all", kind, [f"bad-{n}" for n in range(20000)], None, None)
+        session.enqueue(kind, "good").commit()
+        app.forwarder(place), client.batch_worker(kind, delete)
+        eventually(lambda: done, 120)
 
 
 def test_refusals__are_listed_and_hold_up_no_other_row(place, app, kind, client):

@@ -143,7 +143,18 @@ def test_a_key_enqueued_after_it_was_sent__is_new_work_when_the_first_has_ended(
 
 
 def test_enqueue_all__is_enqueue_for_each_key(app):
-    keys = [COMPOSED, DECOMPOSED, "a", "A", "a ", "😀'\"\\$1", "가" * 400, "~BUNDLE/1", "x" * 1199 + "a", "x" * 1199 + "b"]
+    keys = [
+        COMPOSED,
+        DECOMPOSED,
+        "a",
+        "A",
+        "a ",
+        "😀'\"\\$1",
+        "가" * 400,
+        "~BUNDLE/1",
+        "x" * 1199 + "a",
+        "x" * 1199 + "b",
+    ]
     one = app.session()
     one.enqueue("files", "a").commit()
     first = take(app)["a"]

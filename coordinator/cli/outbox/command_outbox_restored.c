@@ -1,0 +1,226 @@
+/* leasectl outbox restored: reconciles a restored outbox with what the coordinator has done since the dump.
+ *
+ * The outbox's mark dates the dump. It is raised last, so the command can be repeated after any failure. */
+#include "common/clock.h"
+#include "common/log.h"
+#include "common/rfc3339.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/outbox/outbox_action.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { KEYS_MAX = 1000, LISTEN_MS = 1000 };
+
+/* The columns of outbox_rivals.sql. */
+enum { KIN, LIVE_NAME, LIVE_AT, HIGHEST_MARK, STRANGERS, KEPT_FROM, FACTS };
+
+enum fate { UNAFFECTED, CANCELLED, NO_ROW, AGAIN, FATES };
+static const char *const fate_names[FATES] = {[CANCELLED] = "cancelled", [NO_ROW] = "no_row", [AGAIN] = "again"};
+
+static const struct argument_option options[] = {
+    {"dry-run", 0, NULL, "list what ran; change nothing"},
+    {"since", 0, "TIME", "when the dump was made, such as 2026-07-01T03:00:00+09:00, if the outbox cannot tell"},
+    WORD_WHO("recorded in the journal"),
+    {0},
+};
+
+static const struct output_column columns[] = {
+    {"fate", "FATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"granted_at", "RAN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+struct restore {
+    struct outbox_action *action;
+    int64_t facts[FACTS], since_us;
+    struct db_result *items;
+    enum fate *fates;
+    size_t first, end; /* the items of the call in progress */
+};
+
+static bool read_facts(struct restore *restore, struct buf *live_name, struct error *error) {
+    const struct outbox_source *source = &restore->action->source;
+    struct db_result *rows = NULL;
+    char self[2 * OUTBOX_PLACE_SIZE];
+    snprintf(self, sizeof self, "%s/%s", source->place, source->server);
+    bool is_ok = outbox_action_ask(restore->action, "outbox_rivals", source->origin, self, &rows, error) &&
+                 (db_rows(rows) > 0 || error_set(error, ERROR_REJECT, "usage", "there is no kind '%s'", source->kind));
+    for (size_t i = 0; is_ok && i < FACTS; i++)
+        restore->facts[i] = db_is_null(rows, 0, i) ? 0 : strtoll(db_text(rows, 0, i, NULL), NULL, 10);
+    buf_reset(live_name);
+    if (is_ok && restore->facts[LIVE_AT] != 0)
+        buf_append_text(live_name, db_text(rows, 0, LIVE_NAME, NULL));
+    db_result_free(rows);
+    return is_ok;
+}
+
+/* An original that was heard a moment ago has either just been replaced, or will be heard again. */
+static bool await_silence(struct restore *restore, struct buf *live_name, struct error *error) {
+    bool is_ok = read_facts(restore, live_name, error);
+    for (int64_t heard = restore->facts[LIVE_AT]; is_ok && heard != 0 && restore->facts[LIVE_AT] == heard;) {
+        cli_pause_ms(LISTEN_MS);
+        is_ok = read_facts(restore, live_name, error);
+    }
+    return is_ok;
+}
+
+static void note_row(void *context, const struct app_row *row) {
+    struct restore *restore = context;
+    for (size_t i = restore->first; i < restore->end; i++)
+        if (restore->fates[i] == NO_ROW && strcmp(db_text(restore->items, i, ITEM_KEY, NULL), row->values[0]) == 0)
+            restore->fates[i] = AGAIN;
+}
+
+/* Of the items that ran, those with a row become AGAIN. */
+static bool rerun(struct restore *restore, struct error *error) {
+    struct outbox_action *action = restore->action;
+    struct buf keys = BUF_INIT;
+    bool is_ok = true;
+    for (size_t count = db_rows(restore->items); is_ok && restore->end < count; restore->first = restore->end) {
+        buf_reset(&keys);
+        for (; restore->end < count && restore->end < restore->first + KEYS_MAX; restore->end++) {
+            const char *key = db_text(restore->items, restore->end, ITEM_KEY, NULL);
+            if (restore->fates[restore->end] != NO_ROW)
+                continue;
+            buf_append_byte(&keys, keys.size == 0 ? '[' : ',');
+            buf_json_string(&keys, key, strlen(key));
+        }
+        buf_append_byte(&keys, ']');
+        const char *const parameters[] = {action->source.kind, buf_text(&keys), action->is_dry ? "1" : "0", NULL};
+        is_ok = keys.size == 1 ||
+                outbox_db_call(action->sender.db, "rerun", parameters, &(struct app_reader){note_row, restore}, error);
+    }
+    buf_release(&keys);
+    return is_ok;
+}
+
+/* An open item that the restored database has not sent could delete a file that is in use again. If other outboxes feed
+ * the kind, it may be theirs. */
+static bool settle(struct restore *restore, struct error *error) {
+    struct outbox_action *action = restore->action;
+    if (!outbox_action_read(action, restore->since_us, &restore->items, error))
+        return false;
+    size_t count = db_rows(restore->items);
+    bool *chosen = memory_alloc_array(count + 1, sizeof *chosen);
+    restore->fates = memory_alloc_array(count + 1, sizeof *restore->fates);
+    for (size_t i = 0; i < count; i++) {
+        const struct sent_row *row = outbox_action_find(action, db_text(restore->items, i, ITEM_KEY, NULL));
+        const char *state = db_text(restore->items, i, ITEM_STATE, NULL);
+        int64_t serial = strtoll(db_text(restore->items, i, ITEM_SERIAL, NULL), NULL, 10);
+        if (row != NULL && row->serial > serial && serial <= restore->since_us)
+            continue; /* an earlier use of the key */
+        chosen[i] = (strcmp(state, "ready") == 0 || strcmp(state, "held") == 0) &&
+                    (row == NULL ? restore->facts[STRANGERS] == 0 : row->serial < serial);
+        bool has_run = !db_is_null(restore->items, i, ITEM_GRANTED_AT) || (row != NULL && row->serial < serial);
+        restore->fates[i] = has_run ? NO_ROW : chosen[i] ? CANCELLED : UNAFFECTED;
+    }
+    bool is_ok =
+        (action->is_dry || outbox_action_cancel(action, restore->items, chosen, error)) && rerun(restore, error);
+    free(chosen);
+    return is_ok;
+}
+
+static void print(const struct restore *restore) {
+    struct cli *cli = restore->action->cli;
+    const struct db_result *items = restore->items;
+    size_t counts[FATES] = {0};
+    char since[CLOCK_TEXT_SIZE];
+    struct output output;
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    for (size_t i = 0; i < db_rows(items); i++) {
+        const char *ran = db_is_null(items, i, ITEM_GRANTED_AT) ? NULL : db_text(items, i, ITEM_GRANTED_AT, NULL);
+        counts[restore->fates[i]]++;
+        if (restore->fates[i] != UNAFFECTED)
+            output_row(&output,
+                       (const char *const[]){fate_names[restore->fates[i]], ran, db_text(items, i, ITEM_KEY, NULL)});
+    }
+    output_end(&output);
+    fflush(cli->out);
+    cli_note(
+        cli,
+        "since %s: %zu ran and run again, %zu ran and have no row here, and %zu that had not begun are cancelled%s",
+        clock_format(restore->since_us, since), counts[AGAIN], counts[NO_ROW], counts[CANCELLED],
+        restore->action->is_dry ? "; nothing was changed" : "");
+    if (counts[NO_ROW] > 0)
+        cli_note(cli, "warning: the database may refer to the no_row files, which may be gone: restore them, or remove "
+                      "their references. Keep this list; a later run needs --since to give it again");
+    if (restore->facts[STRANGERS] > 0)
+        cli_note(cli,
+                 "warning: other outboxes feed this kind, so the list has their items too, and those without a row "
+                 "were not cancelled. A worker that does not check for references will delete their files");
+    if (restore->since_us < restore->facts[KEPT_FROM])
+        cli_note(cli, "warning: the dump is older than the kind's --keep, so the list lacks files that were deleted "
+                      "earlier: compare the database with the store");
+}
+
+static bool reconcile(struct restore *restore, struct error *error) {
+    struct outbox_action *action = restore->action;
+    const char *kind = action->source.kind;
+    bool was_paused = false;
+    if ((!action->is_dry && !outbox_action_pause(action, &was_paused, error)) || !settle(restore, error))
+        return false;
+    print(restore);
+    if (action->is_dry)
+        return true;
+    if (was_paused)
+        cli_note(action->cli, "%s was paused before, and stays so until 'leasectl resume %s'", kind, kind);
+    const char *const parameters[] = {kind, LOG_N(restore->facts[HIGHEST_MARK]), NULL};
+    return outbox_db_call(action->sender.db, "raise_mark", parameters, NULL, error) &&
+           outbox_action_allow(action, "restored", error) &&
+           (was_paused || outbox_action_send(action, LEASE_COMMAND_RESUME, kind, true, error));
+}
+
+static enum cli_exit act(struct outbox_action *action) {
+    struct cli *cli = action->cli;
+    const char *since = arguments_text(&cli->arguments, "since");
+    struct restore restore = {.action = action, .since_us = action->source.mark};
+    struct buf live_name = BUF_INIT;
+    struct error error;
+    enum cli_exit code = CLI_YES;
+    if (since != NULL && rfc3339_parse(since, strlen(since), &restore.since_us) != RFC3339_OK)
+        return cli_fail(cli, CLI_USAGE, "write it like 2026-07-01T03:00:00+09:00", "invalid --since '%s'", since);
+    bool is_ok = await_silence(&restore, &live_name, &error);
+    if (is_ok && live_name.size > 0)
+        code = cli_fail(cli, CLI_DATA, "if this database replaces that one, stop that forwarder first",
+                        "this is a copy: its original, %s, is still forwarded", buf_text(&live_name));
+    else if (is_ok && restore.facts[KIN] == 0 && since == NULL)
+        code = cli_fail(cli, CLI_DATA, "check the kind and the database, and give the dump's time with --since",
+                        "the coordinator does not know this outbox, so it cannot tell when the dump was made");
+    else if (!is_ok || !reconcile(&restore, &error))
+        code = outbox_action_fail(action, &error);
+    buf_release(&live_name);
+    db_result_free(restore.items);
+    free(restore.fates);
+    return code;
+}
+
+static enum cli_exit run(struct cli *cli) {
+    return outbox_action_run(cli, arguments_has(&cli->arguments, "dry-run"), act);
+}
+
+const struct cli_command command_outbox_restored = {
+    .name = "outbox restored",
+    .usage = "KIND --app-database URL [--dry-run] [--since TIME] --actor NAME --reason TEXT",
+    .summary = "settle the outbox after a restore of the application's database",
+    .help = "Run it before the application starts again. It holds the kind, lists the items that were sent since\n"
+            "the dump, settles each, and lets forwarders go on:\n"
+            "\n"
+            "  again       it ran, and its row is back. It runs again, because the restore undid its writes to the\n"
+            "              database, and it can no longer be withdrawn\n"
+            "  no_row      it ran, and was enqueued after the dump. The database may refer to a file that is gone:\n"
+            "              restore the file, or remove the reference\n"
+            "  cancelled   it had not begun, and the restored database has not sent it\n"
+            "\n"
+            "A copy whose original is still forwarded is refused; finding that out can take 15 s.\n"
+            "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
+    .examples = "$ leasectl outbox restored files --app-database mysql://shop@db/shop --actor ann --reason restore -o "
+                "jsonl > ran\n"
+                "  settles the rows, and keeps the whole list\n",
+    .options = options,
+    .words_least = 1,
+    .words_most = 1,
+    .run = run,
+};

@@ -1,0 +1,207 @@
+/* leasectl outbox withdraw: sets aside all of a kind's rows whose work has not begun.
+ *
+ * A row that was sent comes back only by the coordinator's answer that its item was cancelled before any grant. So the
+ * command may be interrupted, and the kind resumed, at any point. */
+#include "common/log.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/outbox/outbox_action.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum { SHIFT_MAX = 5000, TRIES_MAX = 20, TRY_MS = 500 };
+
+static const struct argument_option options[] = {
+    {"dry-run", 0, NULL, "list and count the keys; change nothing"},
+    {"requeue", 0, NULL, "undo it for the rows that are left, which are due when they were before"},
+    {"discard", 0, NULL, "remove the rows that are left; their files stay for good"},
+    WORD_WHO("recorded in the journal"),
+    {0},
+};
+
+static const struct output_column columns[] = {{"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE}};
+
+static void keep_number(void *number, const struct app_row *row) {
+    *(int64_t *)number = strtoll(row->values[0], NULL, 10);
+}
+
+static void print_key(void *output, const struct app_row *row) {
+    output_row(output, row->values);
+}
+
+/* Selects `what` of the waiting rows that are set aside, or of the others. */
+static bool select_waiting(struct outbox_action *action, const char *what, bool is_aside,
+                           const struct app_reader *reader, struct error *error) {
+    bool is_mysql = app_db_dialect(action->sender.db) == APP_MYSQL;
+    struct buf sql = BUF_INIT;
+    buf_appendf(&sql, "SELECT %s FROM %s AND kind = $1 AND due_at %c '5000-01-01'", what,
+                is_mysql ? "leasehold_outbox WHERE is_sent = 0" : "lease_outbox.item WHERE serial IS NULL",
+                is_aside ? '>' : '<');
+    bool is_ok =
+        app_db_query(action->sender.db, buf_text(&sql), (const char *const[]){action->source.kind}, 1, reader, error);
+    buf_release(&sql);
+    return is_ok;
+}
+
+static bool shift(struct outbox_action *action, const char *how, int64_t *total, struct error *error) {
+    bool is_repeat = strcmp(how, "repeat") == 0;
+    const char *const parameters[] = {action->source.kind, how, LOG_N(is_repeat ? INT32_MAX : SHIFT_MAX), NULL};
+    for (int64_t count = SHIFT_MAX; count >= SHIFT_MAX; *total += count) {
+        if (!outbox_db_call(action->sender.db, "shift", parameters, &(struct app_reader){keep_number, &count}, error))
+            return false;
+        if (is_repeat) {
+            *total += count;
+            break;
+        }
+    }
+    return true;
+}
+
+/* Marks the sent rows whose work has begun and, unless this is a dry run, cancels the items of the others. */
+static bool cancel_others(struct outbox_action *action, struct error *error) {
+    struct db_result *items = NULL;
+    if (!outbox_action_read(action, INT64_MAX, &items, error))
+        return false;
+    bool *chosen = memory_alloc_array(db_rows(items) + 1, sizeof *chosen);
+    for (size_t i = 0; i < db_rows(items); i++) {
+        struct sent_row *row = outbox_action_find(action, db_text(items, i, ITEM_KEY, NULL));
+        if (row == NULL || row->serial != strtoll(db_text(items, i, ITEM_SERIAL, NULL), NULL, 10))
+            continue;
+        row->has_begun |= !db_is_null(items, i, ITEM_GRANTED_AT);
+        chosen[i] = !row->has_begun && strcmp(db_text(items, i, ITEM_STATE, NULL), "ready") == 0;
+    }
+    bool is_ok = action->is_dry || outbox_action_cancel(action, items, chosen, error);
+    free(chosen);
+    db_result_free(items);
+    return is_ok;
+}
+
+static bool can_return(const struct sent_row *row) {
+    return !row->has_begun && !row->is_refused;
+}
+
+/* Each sent row is requested again: the coordinator learns of those that were still on their way, and says which of the
+ * others it has cancelled. Rows that the application has locked are left for the next try. */
+static bool try_once(struct outbox_action *action, int64_t *ret_left, struct error *error) {
+    int64_t shifted = 0, repeats = 0;
+    if (!shift(action, "withdraw", &shifted, error) || !shift(action, "repeat", &repeats, error) ||
+        !outbox_sender_announce(&action->sender, &action->source, "", error) ||
+        !outbox_sender_run(&action->sender, &action->source, (size_t)(repeats + OUTBOX_WINDOW) / LEASE_ITEMS_MAX,
+                           error) ||
+        !cancel_others(action, error) ||
+        !select_waiting(action, "COUNT(*)", false, &(struct app_reader){keep_number, ret_left}, error))
+        return false;
+    for (size_t i = 0; i < action->sent_count; i++)
+        *ret_left += can_return(&action->sent[i]);
+    return true;
+}
+
+static bool withdraw_all(struct outbox_action *action, int64_t *ret_left, struct error *error) {
+    bool was_paused = false;
+    if (!outbox_action_pause(action, &was_paused, error))
+        return false;
+    for (int tries = 0; tries < TRIES_MAX; tries++) {
+        if (!try_once(action, ret_left, error))
+            return false;
+        if (*ret_left == 0)
+            break;
+        cli_pause_ms(TRY_MS);
+    }
+    return true;
+}
+
+/* The rows that are set aside, and in a dry run those that would be. */
+static bool list(struct outbox_action *action, bool has_others, size_t *ret_count, struct error *error) {
+    struct cli *cli = action->cli;
+    struct output output;
+    const struct app_reader printer = {print_key, &output};
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, 1);
+    bool is_ok = select_waiting(action, "name", true, &printer, error) &&
+                 (!has_others || select_waiting(action, "name", false, &printer, error));
+    for (size_t i = 0; has_others && i < action->sent_count; i++)
+        if (can_return(&action->sent[i]))
+            output_row(&output, (const char *const[]){action->sent[i].name});
+    *ret_count = output_end(&output);
+    return is_ok;
+}
+
+static enum cli_exit decide_rest(struct outbox_action *action, const char *how) {
+    struct error error;
+    size_t listed = 0;
+    int64_t count = 0, left = 0;
+    if (!(action->is_dry
+              ? list(action, false, &listed, &error)
+              : shift(action, how, &count, &error) &&
+                    select_waiting(action, "COUNT(*)", true, &(struct app_reader){keep_number, &left}, &error)))
+        return outbox_action_fail(action, &error);
+    if (action->is_dry)
+        cli_note(action->cli, "%zu withdrawn rows are left; nothing was changed", listed);
+    else
+        cli_note(action->cli, "%lld rows were %s", (long long)count, *how == 'r' ? "requeued" : "discarded");
+    return left == 0 ? CLI_YES
+                     : cli_fail(action->cli, CLI_TEMPORARY, "run this again", "the application has locked %lld more",
+                                (long long)left);
+}
+
+static enum cli_exit withdraw(struct outbox_action *action) {
+    struct cli *cli = action->cli;
+    const struct outbox_source *source = &action->source;
+    bool requeues = arguments_has(&cli->arguments, "requeue"), discards = arguments_has(&cli->arguments, "discard");
+    struct error error;
+    size_t count = 0, begun = 0;
+    int64_t left = 0;
+    if (requeues && discards)
+        return cli_fail(cli, CLI_USAGE, NULL, "give either --requeue or --discard");
+    if (requeues || discards)
+        return decide_rest(action, requeues ? "requeue" : "discard");
+    if (!action->is_dry && !outbox_sender_announce(&action->sender, &action->source, "", &error))
+        return outbox_action_fail(action, &error);
+    if (!action->is_dry && !source->is_allowed)
+        return cli_fail(cli, CLI_DATA, NULL, "nothing was changed, because this outbox is held: %s", source->advice);
+    if (!(action->is_dry ? cancel_others(action, &error) : withdraw_all(action, &left, &error)) ||
+        !list(action, action->is_dry, &count, &error))
+        return outbox_action_fail(action, &error);
+    for (size_t i = 0; i < action->sent_count; i++)
+        begun += !can_return(&action->sent[i]);
+    if (action->is_dry) {
+        cli_note(cli, "%zu would be withdrawn, and %zu more may have begun; nothing was changed", count, begun);
+        return CLI_YES;
+    }
+    cli_note(cli, "%zu are withdrawn, and their files can be taken back into use. %zu more may have begun", count,
+             begun);
+    cli_note(cli,
+             "%s is paused. When the mistake is mended, add --requeue for the rows that are left, and run "
+             "'leasectl resume %s'",
+             source->kind, source->kind);
+    return left == 0 ? CLI_YES
+                     : cli_fail(cli, CLI_TEMPORARY, "stop what enqueues or locks them, and run this again",
+                                "%lld more are not withdrawn yet, and would run after a resume", (long long)left);
+}
+
+static enum cli_exit run(struct cli *cli) {
+    return outbox_action_run(cli, arguments_has(&cli->arguments, "dry-run"), withdraw);
+}
+
+const struct cli_command command_outbox_withdraw = {
+    .name = "outbox withdraw",
+    .usage = "KIND --app-database URL [--dry-run] [--requeue|--discard] --actor NAME --reason TEXT",
+    .summary = "withdraw all of a kind's rows whose work has not begun",
+    .help = "Undoes a mistaken mass deletion. It pauses the kind, cancels its items that no worker has had, and\n"
+            "lists the keys. Their rows, and all that were not sent yet, stay in the outbox but are never due. So the\n"
+            "application's withdraw and reference succeed, and it can undelete the files.\n"
+            "\n"
+            "That includes rows with a delay, and deletions that were meant: their files stay until you run this with\n"
+            "--requeue. The kind stays paused until 'leasectl resume'. You can interrupt this and run it again.\n"
+            "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
+    .examples =
+        "$ leasectl outbox withdraw files --app-database mysql://shop@db/shop --dry-run\n"
+        "  lists what can still be saved\n"
+        "$ leasectl outbox withdraw files --app-database mysql://shop@db/shop --actor ann --reason 'wrong filter'\n"
+        "  saves it\n",
+    .options = options,
+    .words_least = 1,
+    .words_most = 1,
+    .run = run,
+};

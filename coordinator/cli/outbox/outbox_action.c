@@ -1,0 +1,180 @@
+/* See outbox_action.h. */
+#include "coordinator/cli/outbox/outbox_action.h"
+
+#include "common/log.h"
+#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/report/embedded.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static void forget_sent(struct outbox_action *action) {
+    for (size_t i = 0; i < action->sent_count; i++)
+        free(action->sent[i].name);
+    free(action->sent);
+    action->sent = NULL;
+    action->sent_count = 0;
+}
+
+static bool read_arguments(struct outbox_action *action, struct error *error) {
+    const char *kind = action->cli->arguments.words[0], *actor = NULL, *reason = NULL;
+    if (!lease_kind_is_well_formed(kind, strlen(kind)))
+        return error_set(error, ERROR_REJECT, "usage", "invalid kind '%s'", kind);
+    snprintf(action->source.kind, sizeof action->source.kind, "%s", kind);
+    if (action->is_dry)
+        return true;
+    if (!word_check_who(&action->cli->arguments, error) ||
+        !word_read_who(&action->cli->arguments, &actor, &reason, error))
+        return false;
+    buf_append_text(&action->who, "\"actor\":");
+    buf_json_string(&action->who, actor, strlen(actor));
+    buf_append_text(&action->who, ",\"reason\":");
+    buf_json_string(&action->who, reason, strlen(reason));
+    return true;
+}
+
+static bool connect_all(struct outbox_action *action, struct error *error) {
+    struct outbox_sender *sender = &action->sender;
+    if (!outbox_sender_open(sender, action->cli, error))
+        return false;
+    if (!sender->is_named)
+        return error_set(error, ERROR_FATAL, "no_outbox",
+                         "this needs version 2 of the outbox: run 'leasectl outbox install'");
+    return exchange_set_kind(sender->exchange, action->source.kind, error) &&
+           outbox_source_identify(&action->source, sender->db, true, error);
+}
+
+enum cli_exit outbox_action_fail(struct outbox_action *action, const struct error *error) {
+    if (strcmp(error->code, "no_outbox") == 0)
+        return cli_fail(action->cli, CLI_CONFIGURATION, NULL, "%s", error->message);
+    return action->sender.db == NULL || !app_db_is_usable(action->sender.db) ? app_db_fail(action->cli, error)
+                                                                             : cli_fail_with(action->cli, error);
+}
+
+enum cli_exit outbox_action_run(struct cli *cli, bool is_dry, outbox_action_fn *act) {
+    struct outbox_action action = {.cli = cli, .is_dry = is_dry};
+    struct error error;
+    enum cli_exit code;
+    if (!read_arguments(&action, &error))
+        code = cli_fail_usage(cli, &error);
+    else if (cli->options.app_database == NULL)
+        code = cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+    else
+        code = connect_all(&action, &error) ? act(&action) : outbox_action_fail(&action, &error);
+    forget_sent(&action);
+    db_free(action.db);
+    outbox_sender_close(&action.sender);
+    buf_release(&action.who);
+    return code;
+}
+
+bool outbox_action_send(struct outbox_action *action, enum lease_command command, const char *subject, bool is_last,
+                        struct error *error) {
+    struct buf data = BUF_INIT;
+    buf_appendf(&data, "{%s}", buf_text(&action->who));
+    bool is_ok = exchange_send_as(action->sender.exchange, command, subject, buf_text(&data), error) &&
+                 (!is_last || exchange_drain(action->sender.exchange, error));
+    buf_release(&data);
+    return is_ok;
+}
+
+bool outbox_action_ask(struct outbox_action *action, const char *query, const char *second, const char *third,
+                       struct db_result **ret_rows, struct error *error) {
+    struct db_params params;
+    if (action->db == NULL && !cli_connect(action->cli, 0, CLI_UNBOUNDED, &action->db, error))
+        return false;
+    db_params_init(&params);
+    db_param_text(&params, action->source.kind);
+    if (second != NULL)
+        db_param_text(&params, second);
+    if (third != NULL)
+        db_param_text(&params, third);
+    bool is_ok = db_query_text(action->db, embedded_query(query), &params, ret_rows, error);
+    db_params_release(&params);
+    return is_ok;
+}
+
+static bool is_paused(struct outbox_action *action, bool *ret_is_paused, struct error *error) {
+    struct db_result *rows = NULL;
+    bool is_ok = outbox_action_ask(action, "outbox_paused", NULL, NULL, &rows, error);
+    *ret_is_paused = is_ok && db_rows(rows) > 0;
+    db_result_free(rows);
+    return is_ok;
+}
+
+bool outbox_action_pause(struct outbox_action *action, bool *ret_was_paused, struct error *error) {
+    bool is_now = false;
+    return is_paused(action, ret_was_paused, error) &&
+           (*ret_was_paused ||
+            (outbox_action_send(action, LEASE_COMMAND_PAUSE, action->source.kind, true, error) &&
+             is_paused(action, &is_now, error) &&
+             (is_now || error_set(error, ERROR_FATAL, "not_paused", "the kind could not be paused"))));
+}
+
+bool outbox_action_allow(struct outbox_action *action, const char *how, struct error *error) {
+    struct buf members = BUF_INIT;
+    buf_appendf(&members, ",\"allow\":\"%s\",%s", how, buf_text(&action->who));
+    bool is_ok = outbox_sender_announce(&action->sender, &action->source, buf_text(&members), error);
+    buf_release(&members);
+    return is_ok;
+}
+
+static void keep_sent(void *context, const struct app_row *row) {
+    const struct sent_row sent = {memory_copy_text(row->values[0]), strtoll(row->values[1], NULL, 10),
+                                  *row->values[2] == '1', *row->values[3] == '1'};
+    buf_append(context, &sent, sizeof sent);
+}
+
+static int compare_sent(const void *left, const void *right) {
+    return strcmp(((const struct sent_row *)left)->name, ((const struct sent_row *)right)->name);
+}
+
+static bool read_sent(struct outbox_action *action, struct error *error) {
+    const char *sql = app_db_dialect(action->sender.db) == APP_MYSQL
+                          ? "SELECT name, serial, has_begun, refusal IS NOT NULL FROM leasehold_outbox"
+                            " FORCE INDEX (by_time) WHERE kind = $1 AND is_sent = 1"
+                          : "SELECT name, serial, has_begun::int, (refusal IS NOT NULL)::int FROM lease_outbox.item"
+                            " WHERE kind = $1 AND serial IS NOT NULL";
+    struct buf rows = BUF_INIT;
+    forget_sent(action);
+    bool is_ok = app_db_query(action->sender.db, sql, (const char *const[]){action->source.kind}, 1,
+                              &(struct app_reader){keep_sent, &rows}, error);
+    action->sent_count = rows.size / sizeof *action->sent;
+    action->sent = memory_alloc_array(action->sent_count + 1, sizeof *action->sent);
+    memcpy(action->sent, buf_text(&rows), rows.size);
+    qsort(action->sent, action->sent_count, sizeof *action->sent, compare_sent);
+    buf_release(&rows);
+    return is_ok;
+}
+
+bool outbox_action_read(struct outbox_action *action, int64_t since_us, struct db_result **ret_items,
+                        struct error *error) {
+    struct buf keys = BUF_INIT;
+    if (!read_sent(action, error))
+        return false;
+    buf_append_byte(&keys, '[');
+    for (size_t i = 0; i < action->sent_count; i++) {
+        buf_append_text(&keys, i > 0 ? "," : "");
+        buf_json_string(&keys, action->sent[i].name, strlen(action->sent[i].name));
+    }
+    buf_append_byte(&keys, ']');
+    bool is_ok = outbox_action_ask(action, "outbox_items", buf_text(&keys), LOG_N(since_us), ret_items, error);
+    buf_release(&keys);
+    return is_ok;
+}
+
+struct sent_row *outbox_action_find(const struct outbox_action *action, const char *name) {
+    const struct sent_row key = {.name = (char *)name};
+    return bsearch(&key, action->sent, action->sent_count, sizeof key, compare_sent);
+}
+
+/* A cancel rewrites the item's bundle. The items are in the order of their bundles, so a window rewrites few. */
+bool outbox_action_cancel(struct outbox_action *action, const struct db_result *items, const bool *chosen,
+                          struct error *error) {
+    for (size_t i = 0; i < db_rows(items); i++)
+        if (chosen[i] &&
+            !outbox_action_send(action, LEASE_COMMAND_CANCEL, db_text(items, i, ITEM_KEY, NULL), false, error))
+            return false;
+    return exchange_drain(action->sender.exchange, error);
+}

@@ -1,0 +1,115 @@
+/* See outbox_sender.h. */
+#include "coordinator/cli/outbox/outbox_sender.h"
+
+#include "common/clock.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+
+#include <string.h>
+
+enum {
+    ANSWER_MS = 10000,
+    KNOWN_US = 30000000, /* since an older answer, other forwarders may have advanced the mark */
+};
+
+/* An operator's other commands are checked by their effect. */
+static bool take_result(void *context, const struct document *result, struct error *error) {
+    struct outbox_sender *sender = context;
+    (void)error;
+    if (sender->source != NULL && strcmp(document_text(result, "lease"), OUTBOX_SUBJECT) == 0)
+        outbox_source_note(sender->source, result);
+    else if (sender->round != NULL)
+        outbox_round_note(sender->round, result);
+    return true;
+}
+
+static void take_other(void *sender, const struct document *result) {
+    outbox_endings_note(&((struct outbox_sender *)sender)->endings, result);
+}
+
+bool outbox_sender_open(struct outbox_sender *sender, struct cli *cli, struct error *error) {
+    const struct exchange_options options = {.command = LEASE_COMMAND_REQUEST,
+                                             .wait_ms = ANSWER_MS,
+                                             .on_result = take_result,
+                                             .on_other = take_other,
+                                             .context = sender};
+    if (sender->db == NULL && !(app_db_open_setting(&cli->options, "app_database", CLI_QUERY_MS, &sender->db, error) &&
+                                outbox_db_is_named(sender->db, &sender->is_named, error)))
+        return false;
+    return sender->exchange != NULL || exchange_open(cli, &options, &sender->exchange, error);
+}
+
+void outbox_sender_close(struct outbox_sender *sender) {
+    exchange_free(sender->exchange);
+    app_db_free(sender->db);
+    outbox_endings_release(&sender->endings);
+    *sender = (struct outbox_sender){0};
+}
+
+static bool send_announcement(struct outbox_sender *sender, struct outbox_source *source, const char *members,
+                              struct error *error) {
+    struct buf data = BUF_INIT;
+    if (!outbox_source_identify(source, sender->db, sender->is_named, error))
+        return false;
+    buf_append_byte(&data, '{');
+    outbox_source_append(source, &data);
+    buf_appendf(&data, "%s}", members);
+    sender->source = source;
+    bool is_ok = exchange_send_as(sender->exchange, LEASE_COMMAND_ANNOUNCE, OUTBOX_SUBJECT, buf_text(&data), error);
+    buf_release(&data);
+    return is_ok;
+}
+
+/* The first answer tells the highest mark, and only the second can compare the database with it. */
+bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *source, const char *members,
+                            struct error *error) {
+    source->has_known &= source->is_allowed && clock_monotonic_us() - source->answered_us < KNOWN_US;
+    bool is_first = !source->has_known;
+    bool is_ok = send_announcement(sender, source, members, error) && exchange_drain(sender->exchange, error);
+    if (is_ok && is_first && source->has_known)
+        is_ok = send_announcement(sender, source, "", error) && exchange_drain(sender->exchange, error);
+    sender->source = NULL;
+    return is_ok;
+}
+
+/* Dead items wait for an operator, so they take no room from the others. */
+static bool take(struct outbox_sender *sender, const struct outbox_source *source, struct outbox_round *round,
+                 struct error *error) {
+    int64_t window = source->is_paused ? 0 : OUTBOX_WINDOW + source->dead;
+    *round = (struct outbox_round){.kind = source->kind, .endings = &sender->endings};
+    bool is_ok = outbox_round_take(round, sender->db, window, error);
+    sender->taken += round->taken;
+    return is_ok;
+}
+
+static bool settle(struct outbox_sender *sender, const char *kind, struct outbox_round *round, struct error *error) {
+    bool is_ok = outbox_round_settle(round, sender->db, error) &&
+                 outbox_endings_settle(&sender->endings, sender->db, kind, &sender->ended, error);
+    sender->ended += round->ended;
+    outbox_round_release(round);
+    return is_ok;
+}
+
+/* While the coordinator decides a round, the database settles the one before and takes the one after. The mark advances
+ * after a round was taken, so a dump that lacks the round lacks the mark. */
+bool outbox_sender_run(struct outbox_sender *sender, struct outbox_source *source, size_t rounds, struct error *error) {
+    struct outbox_round before = {0}, round = {0}, after = {0};
+    sender->taken = sender->ended = 0;
+    sender->round = &round;
+    bool is_ok = take(sender, source, &round, error);
+    for (size_t turn = 1; is_ok && round.taken > 0 && source->is_allowed; turn++) {
+        bool goes_on = round.taken >= LEASE_ITEMS_MAX && turn < rounds;
+        is_ok = outbox_round_send(&round, sender->exchange, error) && send_announcement(sender, source, "", error) &&
+                settle(sender, source->kind, &before, error) && (!goes_on || take(sender, source, &after, error)) &&
+                exchange_drain(sender->exchange, error);
+        outbox_round_release(&before);
+        before = round;
+        round = after;
+        after = (struct outbox_round){0};
+    }
+    is_ok = is_ok && settle(sender, source->kind, &before, error);
+    outbox_round_release(&before);
+    outbox_round_release(&round);
+    sender->round = NULL;
+    sender->source = NULL;
+    return is_ok;
+}

@@ -1,0 +1,7 @@
+-- $1 kind, $2 a JSON array of keys, $3 a serial. The items of those keys, and those that were sent after that serial.
+SELECT i.lease, i.serial, i.state, to_char(i.granted_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
+  FROM (SELECT o.* FROM json_array_elements_text($2::text::json) AS k (key),
+                        LATERAL (SELECT * FROM lease.outbox_items WHERE kind = $1::text AND lease = k.key LIMIT 1) AS o
+        UNION
+        SELECT * FROM lease.outbox_items WHERE kind = $1::text AND serial > $3::text::bigint AND $3::text::bigint < 9223372036854775807) AS i
+ ORDER BY i.bundle, i.lease

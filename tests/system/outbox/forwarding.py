@@ -1,0 +1,33 @@
+"""What the tests of forwarders share."""
+
+import shlex
+import sys
+
+from rules import ROOT
+
+sys.path.insert(0, f"{ROOT}/clients/python/src")
+import leasehold
+
+__all__ = ["WHO", "leasehold", "record", "stuck"]
+
+WHO = ("--actor", "ann", "--reason", "a test")
+
+
+def record(client, kind):
+    done = []
+    client.batch_worker(kind, lambda batch: done.extend((item.name, item.payload) for item in batch.items))
+    return done
+
+
+def stuck(place, app):
+    """The outbox's problems. Each suggested command is pasted, and must change no row."""
+    rows, before = place.ctl_json("stuck", app_database=app.url), app.keys()
+    found = {row["problem"]: row for row in rows if "outbox" in row["problem"] + row["subject"]}
+    found.pop("outbox_held", None)  # the coordinator lists those of earlier tests too
+    for row in found.values():
+        if row["command"].startswith("leasectl"):
+            place.ctl(*shlex.split(row["command"])[1:], ok=(0, 1))
+        else:
+            row["listed"] = app.query(row["command"])
+    assert app.keys() == before
+    return found
