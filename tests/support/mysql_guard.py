@@ -12,6 +12,7 @@ import pymysql
 
 from leasectl import YES, Leasectl
 from mysql import rows_of
+from waiting import eventually
 
 # contract → share → line; contract refers to album, whose child is track.
 SCHEMA = """
@@ -172,6 +173,15 @@ class Shop:
     def annexed(self, table):
         """The name of this database's own copy of a table of lease_guard."""
         return f"lease_guard.{table}_{hashlib.sha256(self.database.name.encode()).hexdigest()[:8]}"
+
+    def age_terms(self, pin):
+        """To this database's triggers, 3,000 seconds have passed for the pin."""
+        passed = "until BETWEEN '1001-01-01' AND UTC_TIMESTAMP() + INTERVAL 3000 SECOND"
+        self.sql(f"DELETE FROM {self.annexed('term')} WHERE fence = %s AND {passed}", pin.fence)
+
+    def await_expiry(self, pin):
+        live = "SELECT 1 FROM lease_guard.pinned WHERE fence = %s"
+        eventually(lambda: not self.sql(live, pin.fence), 60, "the pin has expired")
 
     def pin(self, **options):
         return Pin(self.pins, **options)

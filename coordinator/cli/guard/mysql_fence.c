@@ -10,6 +10,7 @@
 #include <zlib.h>
 
 enum { CHECKSUM_SIZE = 9, STEM_SIZE = 32 };
+enum { TRIGGER_REVISION = 1 }; /* raise it with each release that changes their text, so that they are replaced */
 
 struct fence {
     struct mysql_session session;
@@ -37,6 +38,7 @@ static void name_triggers(struct fence *fence) {
     uLong sum =
         crc32(crc32(0, (const Bytef *)table, (uInt)strlen(table) + 1), (const Bytef *)column, (uInt)strlen(column));
     sum = crc32(sum, (const Bytef *)fence->session.annex.text, (uInt)strlen(fence->session.annex.text));
+    sum += TRIGGER_REVISION;
     snprintf(fence->checksum, sizeof fence->checksum, "%08lx", sum);
     if (fence->column != NULL)
         snprintf(fence->stem, sizeof fence->stem, "lease_guard_%s_fence_", fence->checksum);
@@ -79,14 +81,38 @@ static bool find_column(struct fence *fence) {
     return true;
 }
 
+/* An upsert that updates a row shows its fence only to a BEFORE INSERT trigger. The AFTER triggers see the value that
+ * other triggers have set. */
+static const struct trigger {
+    const char *name, *moment;
+} upsert = {"upsert", "BEFORE insert"}, insert = {"insert", "AFTER insert"}, update = {"update", "AFTER update"};
+
 /* A check costs twenty times as much as a row in bulk, and its locks last until the commit. So further rows of the
  * statement skip it. A statement is known by the microsecond of its start. A session can freeze that clock, so a check
- * is remembered for only 2 ms of real time, and not at all at a whole second. An AFTER trigger sees the value that
- * other triggers have set. */
-static void add_trigger(const struct fence *fence, const char *event, struct buf *script) {
+ * is remembered for only 2 ms of real time, and not at all at a whole second. */
+static void append_condition(const struct trigger *trigger, const char *column, struct buf *sql) {
+    if (trigger == &upsert)
+        buf_appendf(sql, "IF NEW.%s IS NULL THEN SET @lease_guard_fence = NULL; ELSE", column);
+    if (trigger == &insert) /* the row has just passed the other trigger */
+        buf_appendf(sql, "IF (@lease_guard_fence = NEW.%s) IS NOT TRUE\n", column);
+    else
+        buf_appendf(sql,
+                    "IF (@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
+                    "    AND TIMESTAMPDIFF(MICROSECOND, @lease_guard_checked, SYSDATE(6)) BETWEEN 0 AND 2000)\n"
+                    "    IS NOT TRUE\n",
+                    column);
+    if (trigger == &update)
+        buf_appendf(sql, "    AND NOT OLD.%s <=> NEW.%s\n", column, column);
+    buf_appendf(sql,
+                "    AND NOT @lease_guard_restoring <=> 1\n"
+                "    AND (@lease_guard_test_kit = 1 AND NEW.%s > 0) IS NOT TRUE THEN", /* the kits pin nothing */
+                column);
+}
+
+static void add_trigger(const struct fence *fence, const struct trigger *trigger, struct buf *script) {
     const char *database = fence->session.database.text, *schema = fence->table.schema.text;
     struct buf name = BUF_INIT, column = BUF_INIT;
-    buf_appendf(&name, "%s%s", fence->stem, event);
+    buf_appendf(&name, "%s%s", fence->stem, trigger->name);
     mysql_append_quoted(fence->column, '`', &column);
     if (mysql_session_replaces_triggers(&fence->session)) {
         buf_append_text(script, "DROP TRIGGER IF EXISTS ");
@@ -95,22 +121,15 @@ static void add_trigger(const struct fence *fence, const char *event, struct buf
     }
     buf_append_text(script, "CREATE TRIGGER IF NOT EXISTS ");
     mysql_append_name(database, schema, name.data, script);
-    buf_appendf(script, " AFTER %s ON ", event);
+    buf_appendf(script, " %s ON ", trigger->moment);
     mysql_append_name(database, schema, fence->table.name.text, script);
-    buf_append_text(script, " FOR EACH ROW\nBEGIN IF ");
-    if (strcmp(event, "update") == 0)
-        buf_appendf(script, "NOT OLD.%s <=> NEW.%s AND ", column.data, column.data);
-    buf_appendf(script,
-                "(@lease_guard_fence = NEW.%s AND @lease_guard_began = @@timestamp\n"
-                "    AND SYSDATE(6) < TIMESTAMP(@lease_guard_until)) IS NOT TRUE\n"
-                "    AND NOT @lease_guard_restoring <=> 1\n"
-                "    AND (@lease_guard_test_kit = 1 AND NEW.%s > 0) IS NOT TRUE THEN BEGIN\n" /* the kits pin nothing */
-                "DECLARE v_fence bigint DEFAULT NEW.%s;\n",
-                column.data, column.data, column.data);
+    buf_append_text(script, " FOR EACH ROW\nBEGIN ");
+    append_condition(trigger, column.data, script);
+    buf_appendf(script, " BEGIN\nDECLARE v_fence bigint DEFAULT NEW.%s;\n", column.data);
     mysql_script_append_part("triggers/fence.sql", fence->session.annex.text, script);
     buf_append_text(script,
                     "SET @lease_guard_fence = v_fence, @lease_guard_began = NULLIF(@@timestamp, FLOOR(@@timestamp)),\n"
-                    "    @lease_guard_until = SYSDATE(6) + INTERVAL 2000 MICROSECOND;\n"
+                    "    @lease_guard_checked = SYSDATE(6);\n"
                     "END; END IF; END");
     mysql_script_end_statement(script);
     buf_release(&name);
@@ -127,8 +146,9 @@ static bool add_fence(struct fence *fence) {
     mysql_append_quoted(fence->column, '\'', &steps);
     mysql_script_add(&steps, ", '%s', '%s')", fence->stem, fence->session.annex.text);
     bool is_ok = find_drops(fence, false, &steps);
-    add_trigger(fence, "insert", &steps);
-    add_trigger(fence, "update", &steps);
+    add_trigger(fence, &upsert, &steps);
+    add_trigger(fence, &insert, &steps);
+    add_trigger(fence, &update, &steps);
     buf_append_text(&steps, "CALL lease_guard.complete_fenced_table(");
     append_table(fence, &steps);
     mysql_script_add(&steps, ", '%s')", fence->stem);

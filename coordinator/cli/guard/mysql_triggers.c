@@ -6,7 +6,10 @@
 
 #include <string.h>
 
-enum { BULK_LOOKUPS = 500 }; /* by then it holds a tenth of the slots anyway */
+enum {
+    BULK_LOOKUPS = 500, /* by then it holds a tenth of the slots, so most pins wait for it anyway */
+    BULK_SKIP_US = 500, /* a hundred rows or more */
+};
 
 enum event { EVENT_INSERT, EVENT_UPDATE, EVENT_DELETE, EVENT_COUNT };
 
@@ -52,14 +55,16 @@ static void append_key(const struct mysql_node *node, const char *variable, cons
 }
 
 /* No pin has the key '', so it needs a slot only to meet a pin of the whole table. NULL has slot 4096. The row's name
- * is a statement of its own, which a renamed column may fail. sql/mysql/triggers/meet.sql has the form of v_met. */
+ * is a statement of its own, which a renamed column may fail. sql/mysql/triggers/meet.sql has the form of v_met,
+ * and the reason for the LIMIT. */
 static void append_lookup(const struct trigger *trigger, const struct mysql_node *node, const char *variable,
                           const char *row, struct buf *sql) {
     buf_appendf(
         sql,
         "  SET v_no = IF(%s = '', %d, COALESCE(CRC32(%s) %% 4096, 4096));\n"
         "  /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
-        "  SELECT fences INTO v_fences FROM lease_guard.slot%s WHERE type = v_type AND no = v_no LOCK IN SHARE MODE;\n"
+        "  SELECT fences INTO v_fences FROM lease_guard.slot%s\n"
+        "   WHERE type = v_type AND no = v_no LIMIT 1 LOCK IN SHARE MODE;\n"
         "  IF v_fences <> '' THEN\n"
         "    SET v_met = CONCAT_WS('', v_met, v_fences, '|', LEFT(SHA2(CONCAT(v_type, '/', COALESCE(%s, '?')), 256), "
         "32), '|'),\n"
@@ -74,9 +79,10 @@ static void append_lookup(const struct trigger *trigger, const struct mysql_node
                     "    SET v_met = CONCAT(v_met, HEX(COALESCE(v_fences, '*')), ';'), v_fences = NULL;\n  END IF;\n");
 }
 
-/* A lookup costs twenty times as much as an edit in bulk. So once a statement has made BULK_LOOKUPS, it locks all
- * slots, and if they list no pin its further rows skip the trigger. A statement is known by the microsecond of its
- * start, unless the session has set its clock to a whole second. */
+/* A lookup costs twenty times as much as an edit in bulk. So once a statement has made BULK_LOOKUPS, it locks slot
+ * 4096, which every pin must enter, and if that lists no pin its further rows skip the trigger. A statement is known by
+ * the microsecond of its start. A session can freeze that clock, so the slot is read again after BULK_SKIP_US of real
+ * time, and no row is skipped at a whole second. */
 static void append_bulk_lock(const struct trigger *trigger, struct buf *sql) {
     const char *type = trigger->plan->type;
     buf_appendf(sql,
@@ -85,12 +91,15 @@ static void append_bulk_lock(const struct trigger *trigger, struct buf *sql) {
                 "  ELSE\n"
                 "    SET @`lease_guard_rows_%s` = @`lease_guard_rows_%s` + 1;\n"
                 "    IF @`lease_guard_rows_%s` = %d AND @@timestamp <> FLOOR(@@timestamp) THEN\n"
+                "      SET @`lease_guard_read_%s` = SYSDATE(6);\n"
                 "      /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */\n"
                 "      SELECT IF(MAX(LENGTH(fences)) = 0, %s, NULL) INTO @`lease_guard_open_%s`\n"
-                "        FROM lease_guard.slot%s WHERE type = v_type AND no < 4096 LOCK IN SHARE MODE;\n"
+                "        FROM lease_guard.slot%s WHERE type = v_type AND no = 4096 LIMIT 1 LOCK IN SHARE MODE;\n"
+                "      SET @`lease_guard_rows_%s` = %d - (@`lease_guard_open_%s` IS NOT NULL);\n"
                 "    END IF;\n"
                 "  END IF;\n",
-                type, type, type, type, type, type, BULK_LOOKUPS, trigger->mark, type, trigger->annex);
+                type, type, type, type, type, type, BULK_LOOKUPS, type, trigger->mark, type, trigger->annex, type,
+                BULK_LOOKUPS, type);
 }
 
 /* Equality alone would let a collation hide a change of case; the bytes alone would round floats. */
@@ -171,8 +180,11 @@ static void add_trigger(struct buf *script, const struct mysql_plan *plan, const
     mysql_append_name(plan->database, table->schema.text, name.data, script);
     buf_appendf(script, " AFTER %s ON ", event_names[event]);
     mysql_append_name(plan->database, table->schema.text, table->name.text, script);
-    buf_appendf(script, " FOR EACH ROW\nBEGIN IF NOT @`lease_guard_open_%s` <=> %s THEN BEGIN\n", plan->type,
-                mark.data);
+    buf_appendf(script,
+                " FOR EACH ROW\nBEGIN IF (@`lease_guard_open_%s` = %s\n"
+                "    AND TIMESTAMPDIFF(MICROSECOND, @`lease_guard_read_%s`, SYSDATE(6)) BETWEEN 0 AND %d)\n"
+                "    IS NOT TRUE THEN BEGIN\n",
+                plan->type, mark.data, plan->type, BULK_SKIP_US);
     buf_append_text(script, "  DECLARE v_type varbinary(64) DEFAULT ");
     mysql_triggers_append_key(plan, table->schema.text, script);
     buf_appendf(script, ";\n%s", declarations);

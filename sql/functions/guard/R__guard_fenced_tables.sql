@@ -26,9 +26,23 @@ BEGIN
     RAISE EXCEPTION 'lost: fence %, its run has ended, or the client does not name this database', p_fence
       USING ERRCODE = 'LE101';
   END IF;
-  PERFORM lease_guard.verify(p_fence, v_claim_id, false);
+  PERFORM lease_guard.verify(p_fence, v_claim_id, false) WHERE current_setting('lease.proposed', true) IS DISTINCT FROM p_fence::text;
   PERFORM set_config('lease.fences', coalesce(nullif(current_setting('lease.fences', true), ''), ',') || p_fence || ',', true);
   RETURN true;
+END
+$$;
+
+-- An upsert that updates a row shows its fence only to a BEFORE INSERT trigger, which cannot queue an event. So this leaves
+-- lease.fences to the other triggers, and notes the fence in lease.proposed. Returns false, so that no trigger fires.
+CREATE OR REPLACE FUNCTION lease_guard.admit_upsert(p_fence bigint) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_queued constant text := coalesce(current_setting('lease.fences', true), '');
+BEGIN
+  IF lease_guard.admit_fence(p_fence) THEN
+    PERFORM set_config('lease.fences', v_queued, true), set_config('lease.proposed', p_fence::text, true);
+  END IF;
+  RETURN false;
 END
 $$;
 
@@ -49,7 +63,7 @@ LANGUAGE sql AS $$
   SELECT pg_catalog.set_config('lease.moving', CASE WHEN p_is_moving
     THEN pg_catalog.concat(p_fence, ' ', extract(epoch FROM pg_catalog.statement_timestamp())) ELSE '' END, true) IS NULL
 $$;
-GRANT EXECUTE ON FUNCTION lease_guard.admit_fence, lease_guard.note_update TO PUBLIC;
+GRANT EXECUTE ON FUNCTION lease_guard.admit_fence, lease_guard.admit_upsert, lease_guard.note_update TO PUBLIC;
 
 -- CREATE OR REPLACE cannot change a column's collation. The views that depend on these are in later files.
 DO $$
@@ -80,12 +94,12 @@ CREATE OR REPLACE VIEW lease.fenced_table_damage AS
                         WHERE c.oid = f.relation OR format('%I.%I', n.nspname, c.relname) = f.table_name)
     UNION
     SELECT format('%I.%I', n.nspname, c.relname), f.column_name, 'fence_not_checked',
-           'stale fences are not refused: a trigger is missing or disabled, or the table was replaced'
+           'stale fences are not refused: a trigger is missing or disabled, the table was replaced, or 0.4.0 fenced it'
       FROM lease.fenced_table f CROSS JOIN pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
      WHERE (c.oid = f.relation OR format('%I.%I', n.nspname, c.relname) = f.table_name)
        AND EXISTS (SELECT FROM lease.guard_tree(c.oid) p
-                    WHERE 2 > (SELECT count(*) FROM pg_trigger t WHERE t.tgrelid = p AND t.tgenabled IN ('O', 'A')
-                                  AND t.tgname IN ('lease_fence_insert', 'lease_fence_update')))
+                    WHERE 3 > (SELECT count(*) FROM pg_trigger t WHERE t.tgrelid = p AND t.tgenabled IN ('O', 'A')
+                                  AND t.tgname IN ('lease_fence_upsert', 'lease_fence_insert', 'lease_fence_update')))
   )
   SELECT d.table_name COLLATE "default", d.code, d.finding,
          CASE d.code WHEN 'fence_table_dropped' THEN format('SELECT lease.unfence_table(%L)', d.table_name)
@@ -124,7 +138,8 @@ DECLARE
   v_name name;
 BEGIN
   FOR v_name IN SELECT t.tgname FROM pg_trigger t
-                 WHERE t.tgrelid = p_table AND t.tgname IN ('lease_fence_insert', 'lease_fence_update', 'lease_fence_move') LOOP
+                 WHERE t.tgrelid = p_table
+                   AND t.tgname IN ('lease_fence_upsert', 'lease_fence_insert', 'lease_fence_update', 'lease_fence_move') LOOP
     PERFORM lease.lock_output(p_table, 'ACCESS EXCLUSIVE');
     EXECUTE format('DROP TRIGGER %I ON %s', v_name, p_table);
   END LOOP;
@@ -137,6 +152,8 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   v_check constant text := format($sql$CASE WHEN strpos(current_setting('lease.fences', true), ',' || NEW.%1$I::text || ',') > 0
                                             THEN false ELSE lease_guard.admit_fence(NEW.%1$I) END$sql$, p_column);
+  v_upsert constant text := format($sql$CASE WHEN NEW.%1$I IS NULL OR current_setting('lease.proposed', true) = NEW.%1$I::text
+                                             THEN false ELSE lease_guard.admit_upsert(NEW.%1$I) END$sql$, p_column);
   v_keeps constant text := format('OLD.%1$I IS NOT DISTINCT FROM NEW.%1$I', p_column);
   v_create constant text := 'CREATE CONSTRAINT TRIGGER lease_fence_%1$s AFTER %1$s ON %2$s DEFERRABLE INITIALLY DEFERRED '
                             'FOR EACH ROW WHEN (%3$s) EXECUTE FUNCTION lease_guard.verify_fences()';
@@ -149,6 +166,9 @@ BEGIN
                    'WHEN (lease_guard.note_update(%s, NEW.%I)) EXECUTE FUNCTION lease_guard.verify_fences()',
                    p_table, v_keeps, p_column);
   END IF;
+  EXECUTE format('CREATE TRIGGER lease_fence_upsert BEFORE INSERT ON %s FOR EACH ROW WHEN (%s) '
+                 'EXECUTE FUNCTION lease_guard.verify_fences()', p_table,   -- a generated column has no value yet
+                 CASE (lease.column_of(p_table, p_column)).attgenerated WHEN '' THEN v_upsert ELSE 'false' END);
   EXECUTE format(v_create, 'insert', p_table, format('CASE WHEN %s THEN true ELSE %s END', v_check, v_ends));
   EXECUTE format(v_create, 'update', p_table, format('CASE WHEN %s OR %s THEN false ELSE %s END', v_ends, v_keeps, v_check));
 END

@@ -162,17 +162,20 @@ BEGIN
 END
 $$;
 
--- A live run keeps its verdict when its guard grows, because it need not read the new table.
-CREATE OR REPLACE FUNCTION lease.warn_of_live_runs(p_type text, p_table regclass) RETURNS void
+-- Follows lease.build_side_guard, whose lock keeps starts out. Nothing has seen the new table's edits until now, and the
+-- runs may have read it, so they can no longer end as unchanged.
+DROP FUNCTION IF EXISTS lease.warn_of_live_runs;
+CREATE OR REPLACE FUNCTION lease.tell_runs_of_new_link(p_type text, p_table regclass) RETURNS void
 LANGUAGE plpgsql SET client_min_messages = notice AS $$
 DECLARE
   v_fences constant bigint[] := lease.runs_over(ARRAY[p_type]);
   r record;
 BEGIN
+  PERFORM lease.record_unknown_edits(p_type, lease.runs_watching(p_type));
   FOR r IN SELECT l.kind, l.lease FROM lease.guard_run l
             WHERE l.fence = ANY (v_fences) AND l.state = 'held' ORDER BY l.fence LOOP
-    RAISE WARNING '%/% began before this link to % was guarded, and will not notice edits made until now', r.kind, r.lease, p_table
-      USING HINT = 'If it reads those rows, cancel it, discard its output and use leasectl start-over.';
+    RAISE WARNING '%/% began before this link to % was guarded, so its rows now count as changed', r.kind, r.lease, p_table
+      USING HINT = 'It can commit nothing more. A job starts over, or blocks if it cannot discard its output.';
   END LOOP;
 END
 $$;
@@ -189,7 +192,7 @@ BEGIN
     PERFORM lease.refuse_unlinked(p_type, p_table, p_role);
   END IF;
   PERFORM lease.build_side_guard(p_type);
-  PERFORM lease.warn_of_live_runs(p_type, p_table);
+  PERFORM lease.tell_runs_of_new_link(p_type, p_table);
 END
 $$;
 
@@ -205,7 +208,7 @@ BEGIN
   END IF;
   is_new := EXISTS (SELECT FROM lease.guard_member m WHERE m.type = p_type AND m.parts IS NULL);
   PERFORM lease.build_side_guard(p_type);
-  PERFORM lease.warn_of_live_runs(p_type, p_link.relation) WHERE is_new;
+  PERFORM lease.tell_runs_of_new_link(p_type, p_link.relation) WHERE is_new;
 END
 $$;
 

@@ -28,7 +28,8 @@ CREATE PROCEDURE lease_guard.require_grant(p_fence bigint, p_claim_id text) SQL 
                         'a fence is 1 to 2^53 - 1, and a claim id is a UUID') //
 
 -- Runs a call as a transaction of its own, restores the session's settings, and returns (outcome, detail). A lock that
--- is not granted within a second, or LE022, makes it `busy`. Inside a transaction it fails with 25001.
+-- is not granted within a second, a table that was just rebuilt, or LE022 makes it `busy`.
+-- Inside a transaction it fails with 25001.
 DROP PROCEDURE IF EXISTS lease_guard.transact //
 CREATE PROCEDURE lease_guard.transact(p_call text, p_fence bigint, p_claim_id text, p_name text, p_text longtext,
                                       p_number bigint) SQL SECURITY INVOKER
@@ -44,7 +45,7 @@ BEGIN
   START TRANSACTION READ WRITE;
   SET innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, group_concat_max_len = 16000000, sql_safe_updates = 0;
   BEGIN
-    DECLARE EXIT HANDLER FOR 1205, 1213, SQLSTATE 'LE022'
+    DECLARE EXIT HANDLER FOR 1205, 1213, 1412, SQLSTATE 'LE022'
     BEGIN
       GET DIAGNOSTICS CONDITION 1 v_detail = MESSAGE_TEXT;
       ROLLBACK;

@@ -76,15 +76,17 @@ BEGIN
   END LOOP;
 END //
 
--- Why a sealed pin's basis has changed although no trigger said so, or NULL.
+-- Why a sealed pin's basis has changed although no trigger said so, or NULL. Raises 40001 if the caller's snapshot
+-- cannot tell, because OPTIMIZE TABLE looks like TRUNCATE to it.
 DROP PROCEDURE IF EXISTS lease_guard.find_change //
 CREATE PROCEDURE lease_guard.find_change(p_fence bigint, p_digest char(64), OUT o_change text) SQL SECURITY INVOKER
 BEGIN
   DECLARE v_type, v_table, v_code, v_finding text;
   DECLARE v_digest char(64);
   DECLARE types CURSOR FOR SELECT type FROM pinned_type WHERE fence = p_fence;
-  -- An unknown column or table, or a table that was rebuilt after the caller's snapshot.
-  DECLARE EXIT HANDLER FOR 1054, 1146, 1412 SET o_change = 'a guarded table was altered or truncated';
+  DECLARE EXIT HANDLER FOR 1054, 1146 SET o_change = 'a guarded column or table is gone';
+  DECLARE EXIT HANDLER FOR 1412 SIGNAL SQLSTATE '40001'
+    SET MYSQL_ERRNO = 1412, MESSAGE_TEXT = 'a guarded table was rebuilt after this transaction began; retry the transaction';
 
   BEGIN
     DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;

@@ -46,7 +46,7 @@ BEGIN
   CALL run_sql(CONCAT('SELECT COUNT(*) INTO @lease_guard_result FROM ', v_view));
 END //
 
--- Follows the triggers, which are created only if none has their name.
+-- Follows the triggers, which are created only if none has their name. A script of 0.4.0 has two, and a later one three.
 DROP PROCEDURE IF EXISTS lease_guard.complete_fenced_table //
 CREATE PROCEDURE lease_guard.complete_fenced_table(
   p_schema varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin, p_table varchar(64) CHARSET utf8mb3 COLLATE utf8mb3_bin,
@@ -59,7 +59,7 @@ BEGIN
   SELECT COUNT(*), MIN(HEX(definer) = HEX(CURRENT_USER())) INTO v_triggers, v_are_mine FROM information_schema.triggers
    WHERE event_object_schema = p_schema AND event_object_table = p_table
      AND LEFT(trigger_name, CHAR_LENGTH(p_triggers)) = p_triggers;
-  CALL refuse(IF(v_triggers = 2, NULL, 'a renamed table has kept the triggers: print the script from this database'));
+  CALL refuse(IF(v_triggers >= 2, NULL, 'a renamed table has kept the triggers: print the script from this database'));
   IF v_are_mine THEN
     CALL name_fence_probe(p_schema, p_table, v_view);
     CALL run_sql(CONCAT('CREATE OR REPLACE DEFINER = CURRENT_USER SQL SECURITY DEFINER VIEW ', v_view,
@@ -107,7 +107,8 @@ BEGIN
       WHEN v_engine IS NULL THEN 'the fenced table is gone or was renamed'
       WHEN v_trigger_count < 2 THEN 'stale fences are not refused: a trigger is missing, or the table was replaced'
       WHEN NOT v_has_column THEN CONCAT('writes fail, because column ', v_column, ' was renamed or dropped')
-      WHEN v_engine <> 'InnoDB' THEN 'a refused row stays, because the table does not use InnoDB' END;
+      WHEN v_engine <> 'InnoDB' THEN 'a refused row stays, because the table does not use InnoDB'
+      WHEN v_trigger_count < 3 THEN 'stale upserts are not refused: a trigger is missing, or 0.4.0 fenced the table' END;
     IF p_lists THEN
       SELECT NULL, v_name, IF(v_finding IS NULL, 'true', 'false'),
              COALESCE(v_finding, CONCAT('INSERT, UPDATE of ', v_column, ', except under a live run (fenced table)'));

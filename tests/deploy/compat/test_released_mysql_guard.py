@@ -77,3 +77,21 @@ def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgr
         assert [admit(4, "new"), admit(5, "pay"), admit(6, "new")] == ["stale", "duplicate", "admit"]
         assert shop.sql("SELECT home FROM lease_gate.resource") == [(mysql_database.name,)]
         assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(3,)], [])
+
+
+def test_triggers_of_0_4_0__stay_under_a_live_pin_and_are_replaced_after_it(mysql_database, build):
+    with contextlib.closing(Shop(mysql_database, build)) as shop:
+        mysql_database.script(SCHEMA + "CREATE TABLE paid (id int PRIMARY KEY, amount int, fence bigint)")
+        released = leasectl_for(release.build(release.VERSIONS["0.4.0"]), mysql_database.url())
+        for words in (("add", *GUARD), ("fence", "paid")):
+            released("guard", *words).check(YES)
+        triggers, pin = shop.sql("SHOW TRIGGERS"), shop.pin().take(None)
+        shop.guard(*GUARD, "--beside-runs")
+        assert (shop.sql("SHOW TRIGGERS"), shop.findings()) == (triggers, ["fence_not_checked"])
+        shop.leasectl("guard", "fence", "paid").check(YES)
+        upsert = f"INSERT INTO paid VALUES (1, 70, {pin.fence}) ON DUPLICATE KEY UPDATE amount = 60"
+        assert (shop.sql.refusal(upsert), pin.verify(shop.sql), pin.close()) == (None, "intact", "unchanged")
+        assert shop.sql.refusal(upsert).startswith("ended")
+        shop.guard()
+        assert not {row[0] for row in triggers} & {row[0] for row in shop.sql("SHOW TRIGGERS")}
+        assert (shop.pin().take(None).digest, shop.findings()) == (pin.digest, [])

@@ -210,7 +210,18 @@ def test_writer__needs_no_privilege_of_leasehold(labelled, connect):
     assert writer.query("SELECT * FROM lease_guard.fenced_tables ORDER BY 1")[1] == ("payout", "fence", False)
 
 
+@pytest.mark.slow
+def test_stale_upsert__leaves_its_successors_row(host):
+    upsert = "INSERT INTO payout VALUES (1, '{}', {}) ON CONFLICT (n) DO UPDATE SET state = excluded.state"
+    host.stop(stale := host.start())
+    fence = host.start()
+    assert [cause(host.lane, upsert.format(state, fence)) for state in ("new", "right")] == [None, None]
+    assert cause(host.lane, upsert.format("wrong", stale))
+    assert host.lane.query("SELECT state, fence FROM payout") == [("right", fence)]
+
+
 DAMAGE = {
+    "DROP TRIGGER lease_fence_upsert ON payout": "fence_not_checked",
     "DROP TRIGGER lease_fence_update ON payout": "fence_not_checked",
     "ALTER TABLE payout DISABLE TRIGGER USER": "fence_not_checked",
     "ALTER TABLE parted_sent DISABLE TRIGGER lease_fence_insert": "fence_not_checked",

@@ -46,3 +46,22 @@ def test_verify__refuses_after_a_rewrite_or_an_end_that_the_snapshot_hides(datab
     begin(editor, "REPEATABLE READ")
     lane.decide(grant.says("release"))
     assert verify(editor, grant) == "40001" and verify(editor, grant) in ("ended", "lost")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "joining",
+    [
+        "guard_related('album-contract', 'rebate', 'child')",
+        "guard_linked('album-contract', lease.link('rebate', '{contract_id}'))",
+    ],
+)
+def test_table__that_joins_the_guard_during_a_run_makes_it_changed(database, lane, editor, joining):
+    database.query("CREATE TABLE rebate (contract_id bigint REFERENCES album_contract, pct int)")
+    grant = run_over(lane, "r", ONE)
+    database.query("INSERT INTO rebate VALUES (1, 5)")
+    database.query(f"SELECT lease.{joining}")
+    assert verify(editor, grant) == "changed"
+    number = lane.decide(grant.says("finish")).number
+    assert lane.value("SELECT basis ->> 'basis' FROM lease.journal WHERE number = %s", (number,)) == "changed"
+    assert verify(editor, run_over(lane, "s", ONE)) is None

@@ -23,6 +23,15 @@ def grow(shop, first, count):
     shop.sql(f"INSERT INTO line SELECT n, n, 1 FROM {rows}")
 
 
+def verdict_of(pin, session):
+    """None if the transaction must be retried."""
+    try:
+        return pin.verify(session)
+    except pymysql.MySQLError as error:
+        assert "retry the transaction" in error.args[1]
+        return None
+
+
 def cost_of_check(shop, pin):
     """The rows read and the statements run."""
     counters = "SHOW SESSION STATUS WHERE variable_name LIKE 'Handler_read%' OR variable_name LIKE 'Com_%'"
@@ -100,12 +109,23 @@ def test_migration__that_began_before_the_seal_or_keeps_the_columns_fails_the_ne
     if has_snapshot:
         results.begin()("SELECT * FROM payout")
     shop.database.script(f"SET timestamp = {altered + seconds}; {change}")
-    if has_snapshot and pin.verify(results) == "intact":  # then it must still read the values of the seal
+    if has_snapshot and verdict_of(pin, results) == "intact":  # then it must still read the values of the seal
         assert results(
             "SELECT rate, payee, amount FROM contract, share, line WHERE contract.id + share.id + line.id = 3"
         ) == [(70.25, "Ann", 100)]
     results("COMMIT")
     assert pin.verify(results) == "changed"
+
+
+@pytest.mark.parametrize(("rebuild", "verdict"), [("OPTIMIZE TABLE", "intact"), ("TRUNCATE", "changed")])
+def test_rebuild__after_the_snapshot_is_judged_by_the_next_transaction(shop, rebuild, verdict):
+    pin, results = shop.pin().take([1]), shop.session().begin()
+    results("SELECT * FROM payout")
+    results("INSERT INTO payout (amount) VALUES (1)")
+    shop.sql(f"{rebuild} line")
+    assert verdict_of(pin, results) in (None, verdict)
+    results("ROLLBACK")
+    assert (pin.verify(results), pin.close()) == (verdict, verdict.replace("intact", "unchanged"))
 
 
 def test_trigger__that_was_away_for_an_edit_fails_the_next_commit(shop):
@@ -214,13 +234,15 @@ def test_prepared_result__holds_up_endings_and_late_edits(shop, is_fenced):
     shop.sql("CREATE TABLE paid (fence bigint)")
     if is_fenced:
         shop.leasectl("guard", "fence", "paid").check(YES)
-    pin, results, editor, successor = shop.pin().take([1]), shop.session(), shop.session(), shop.pin()
+    pin, results, editor, successor = shop.pin().take([1], ttl_ms=0), shop.session(), shop.session(), shop.pin()
+    assert pin.extend(2000) == "intact"
     results("XA START 'r'")
     assert is_fenced or pin.verify(results) == "intact"
     for statement in (f"INSERT INTO paid VALUES ({pin.fence})", "XA END 'r'", "XA PREPARE 'r'"):
         results(statement)
     try:
-        editor("SET innodb_lock_wait_timeout = 1, timestamp = UNIX_TIMESTAMP() + 3000")  # to it, the pin has expired
+        editor("SET innodb_lock_wait_timeout = 1")
+        shop.await_expiry(pin)
         with pytest.raises(pymysql.MySQLError, match="Lock wait"):
             editor("UPDATE contract SET rate = 60 WHERE id = 1")
         assert (pin.extend(700_000), successor.open(), successor.rows([1])) == ("intact", "intact", "busy")

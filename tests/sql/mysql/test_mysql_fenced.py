@@ -90,15 +90,43 @@ def test_updates__pass_unless_they_change_the_fence(shop):
     assert cause(shop.sql, "DELETE FROM paid") is None
 
 
+@pytest.mark.slow
+def test_stale_upsert__leaves_its_successors_row(shop):
+    upsert = "INSERT INTO paid VALUES (1, '{}', {}) ON DUPLICATE KEY UPDATE state = VALUES(state)"
+    pin = empty_pin(shop)
+    successor = empty_pin(shop, run=pin.run)
+    assert [cause(shop.sql, upsert, state, successor.fence) for state in ("new", "right")] == [None, None]
+    assert cause(shop.sql, upsert, "wrong", pin.fence) == "superseded"
+    assert shop.sql("SELECT state, fence FROM paid") == [("right", successor.fence)]
+
+
+@pytest.mark.slow
+def test_fence__that_a_later_trigger_sets_is_checked(shop):
+    pin = empty_pin(shop)
+    shop.sql(f"CREATE TRIGGER stamp BEFORE INSERT ON paid FOR EACH ROW SET NEW.fence = {pin.fence}")
+    assert cause(shop.sql, INSERT, "NULL") is None
+    assert revoke(shop, pin) == "revoked" and cause(shop.sql, INSERT, "NULL") == "revoked"
+
+
+@pytest.mark.slow
+def test_select_limit__refuses_no_valid_row(shop):
+    writer, pin = shop.session(), empty_pin(shop)
+    writer("SET sql_select_limit = 0")
+    assert cause(writer, INSERT, pin.fence) is None
+    assert revoke(shop, pin) == "revoked" and cause(writer, INSERT, pin.fence) == "revoked"
+
+
 @pytest.mark.parametrize("level", LEVELS)
 def test_write_and_stop__exclude_each_other_in_both_orders(shop, level):
-    writer, editor, pin = shop.session(), shop.session(), shop.pin().take([1])
-    editor("SET innodb_lock_wait_timeout = 1, timestamp = UNIX_TIMESTAMP() + 3000")  # to the editor, pins have expired
+    writer, editor, pin = shop.session(), shop.session(), shop.pin().take([1], ttl_ms=0)
+    editor("SET innodb_lock_wait_timeout = 1")
+    assert pin.extend(2000) == "intact"
     writer.begin(level)(INSERT.format(pin.fence))
-    assert (pin.extend(700_000), shop.pin(run=pin.run).open()) == ("intact", "busy")
+    shop.await_expiry(pin)
     with pytest.raises(pymysql.MySQLError) as waited:
         editor("UPDATE contract SET rate = 60 WHERE id = 1")
     assert waited.value.args[0] == LOCK_WAIT_TIMEOUT
+    assert (pin.extend(700_000), shop.pin(run=pin.run).open()) == ("intact", "busy")
     writer("COMMIT")
     writer.begin(level)("SELECT * FROM album")
     assert revoke(shop, pin) == "revoked" and cause(writer, INSERT, pin.fence) == "revoked"
@@ -172,7 +200,7 @@ def test_commands__list_check_repair_and_remove(shop):
         assert (listed(), shop.findings(), ctl("guard", "check").code) == ([False], ["fence_not_checked"], NO), damage
         load(shop.database, ctl("guard", "fence", "paid", "--column", column, "--print-sql").check(YES).out)
         assert shop.findings() == [] and cause(shop.sql, "INSERT INTO paid () VALUES ()") == "lost", damage
-    assert len(shop.sql("SHOW TRIGGERS LIKE 'paid'")) == 2
+    assert len(shop.sql("SHOW TRIGGERS LIKE 'paid'")) == 3
     assert "add --fenced" in ctl("guard", "remove", "paid").check(DATA).err
     ctl("guard", "remove", "--fenced", "paid").check(YES)
     assert listed() == [] and cause(shop.sql, "INSERT INTO paid () VALUES ()") is None
@@ -199,6 +227,8 @@ def test_replica__gets_the_rows_and_refuses_the_pin_once_promoted(build):
         shop = fenced(Shop(database, build))
         pin = empty_pin(shop)
         assert {cause(shop.sql, write, pin.fence) for write in WRITES} == {None}
+        shop.sql("SET binlog_format = STATEMENT")
+        assert "needs ROW or MIXED" in cause(shop.sql, INSERT, pin.fence)
         shop.sql("UPDATE paid SET state = 'sent'")
         catch_up(replica, primary)
         promoted = Shop(MysqlDatabase(replica, database.name), build)

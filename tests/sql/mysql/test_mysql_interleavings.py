@@ -75,8 +75,8 @@ def test_open_transactions__leave_other_rows_and_pins_alone(shop, level):
 @pytest.mark.parametrize("level", LEVELS)
 def test_result_and_late_edit__exclude_each_other_in_both_orders(shop, level):
     editor, results = shop.session(), shop.session()
-    editor("SET innodb_lock_wait_timeout = 1, timestamp = UNIX_TIMESTAMP() + 3000")  # to the editor, pins have expired
-    pin = shop.pin().take([1])
+    editor("SET innodb_lock_wait_timeout = 1")
+    shop.age_terms(pin := shop.pin().take([1]))
     assert pin.verify(results.begin(level), compares=False) == "intact"
     with pytest.raises(pymysql.MySQLError) as waited:
         editor(EDITS[0])

@@ -73,7 +73,7 @@ def test_bulk_edit__skips_lookups_only_for_itself_and_only_without_pins(shop):
     numbers = "JSON_TABLE(CONCAT('[0', REPEAT(',0', 599), ']'), '$[*]' COLUMNS (n FOR ORDINALITY)) j"
     editor, bulk = shop.session(), "UPDATE contract SET rate = rate + 1 WHERE id > 3 ORDER BY id"
     editor(f"INSERT INTO contract SELECT j.n + 3, 70, NULL, NULL FROM {numbers}")
-    for clock in ("DEFAULT", "UNIX_TIMESTAMP()"):
+    for clock in ("DEFAULT", "UNIX_TIMESTAMP()", "UNIX_TIMESTAMP() + 0.5"):
         editor(f"SET timestamp = {clock}")
         editor(bulk)
         pin = shop.pin().take([603])
@@ -82,6 +82,30 @@ def test_bulk_edit__skips_lookups_only_for_itself_and_only_without_pins(shop):
     shop.session().begin()(bulk)
     pin = shop.pin()
     assert (pin.open(), pin.rows([603])) == ("intact", "busy")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "timestamp = UNIX_TIMESTAMP() + 90000",
+        "timestamp = UNIX_TIMESTAMP() - 90000",
+        "time_zone = '+09:00'",
+        "time_zone = '-09:00'",
+        "sql_select_limit = 0",
+        "sql_safe_updates = 1, max_join_size = 100",
+        "sql_mode = 'ANSI,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH', sql_auto_is_null = 1",
+        "NAMES euckr, group_concat_max_len = 4",
+        "foreign_key_checks = 0, unique_checks = 0",
+    ],
+)
+def test_editors_settings__change_no_verdict(shop, setting):
+    editor, live, expired = shop.session(), shop.pin().take([1]), shop.pin().take([2], ttl_ms=0)
+    editor(f"SET {setting}")
+    edits = ["UPDATE contract SET rate = 1 WHERE id = {}", "DELETE FROM line WHERE id = {}"]
+    assert [editor.tries(edit.format(id)) for id in (1, 2) for edit in edits] == [False, False, True, True]
+    editor(edits[0].format(2))
+    assert (live.verify(shop.sql), expired.verify(shop.sql)) == ("intact", "changed")
 
 
 def test_rejection__names_resource_run_holder_and_latest_expiry(shop):

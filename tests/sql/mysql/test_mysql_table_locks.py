@@ -10,7 +10,6 @@ from leasectl import DATA, YES
 from mysql_guard import GUARD, SCHEMA, Shop, leasectl_for, load, run_client
 
 EDIT = "UPDATE contract SET rate = rate + 1 WHERE id = {}"
-LATER = "SET timestamp = UNIX_TIMESTAMP() + 3000"
 
 
 def prepare(shop):
@@ -64,7 +63,7 @@ def test_lock__leaves_another_databases_edits_and_runs_alone(shop, twin, table):
         assert twin.sql.tries(EDIT.format(1))
         pin, late = take(twin, [1]), take(twin, [2], ttl_ms=0)
         assert (twin.sql.tries(EDIT.format(1)), pin.extend(9_000_000), pin.verify(twin.sql)) == (False, *["intact"] * 2)
-        twin.sql(LATER)
+        twin.age_terms(pin)
         assert not twin.sql.tries(EDIT.format(1))
         twin.sql(f"INSERT INTO paid VALUES ({pin.fence})")
         twin.sql(EDIT.format(2))
@@ -77,7 +76,7 @@ def test_lock__lets_its_own_databases_run_renew_and_hides_no_edit(shop, is_edite
     with locked(shop, "contract") as locker:
         assert locker.refusal(EDIT.format(1)).startswith("contract/1 is in use")
         assert pin.extend(9_000_000) == "intact"
-    shop.sql(LATER)
+    shop.age_terms(pin)
     if is_edited:
         shop.sql(EDIT.format(1))
         shop.sql("UPDATE contract SET rate = 70")
@@ -156,9 +155,10 @@ def test_pin__of_two_databases_meets_the_edits_of_both(shop, twin):
     with locked(twin, "share"):
         assert pin.extend(700_000) == "busy"
 
+    twin.age_terms(pin)
     results = shop.session().begin()
     assert pin.verify(results) == "intact"
-    twin.sql(LATER + ", innodb_lock_wait_timeout = 1")
+    twin.sql("SET innodb_lock_wait_timeout = 1")
     with pytest.raises(pymysql.MySQLError, match="Lock wait"):
         twin.sql(EDIT.format(1))
     results("COMMIT")
