@@ -1,6 +1,7 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 120
-"""A job meets changes that fire no trigger, and a migration of a watched table."""
+"""A job meets changes that fire no trigger, a migration of a watched table, and a failover."""
 
+import contextlib
 import copy
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,7 +10,9 @@ import pytest
 from frameworks import leasehold, stack_of
 from mysql import MARIADB, MYSQL
 from mysql_fixtures import catch_up, follow, running_server
-from royalties import CONTRACTS, TABLES, Royalties, execute, java_sources, royalty_shop
+from pins.test_pins_failover import PostgresqlPair
+from proxy import Proxy
+from royalties import CONTRACTS, TABLES, Royalties, execute, fill, java_sources, royalty_shop
 from shops import mysql_shop
 from spring_builds import kit, libraries, run_junit, starter
 from test_python_job import ALL_AT_60, ALL_AT_70, WATCH, client  # noqa: F401
@@ -70,6 +73,29 @@ def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, rep
     assert (job(discard=job.discard), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_60)
 
 
+@pytest.mark.parametrize("flavor", [MARIADB, MYSQL])
+def test_table_swapped_in_the_last_chunk__never_finishes_at_two_rates(client, place, name, flavor):  # noqa: F811
+    def pay(chunk):
+        execute(chunk, "SELECT 1 FROM audit")  # takes the snapshot
+        if chunk.position == 3 and not shop.query("SHOW TABLES LIKE 'old'"):
+            shop.query("RENAME TABLE share TO old, next TO share")
+        paid = execute(chunk, f"SELECT id, payee FROM share WHERE id = {chunk.position + 1}")
+        execute(chunk, f"INSERT INTO settled VALUES ('{name}', {paid[0][0]}, {paid[0][1]}, {chunk.fence})")
+        return chunk.position + 1 if chunk.position < 3 else leasehold.DONE
+
+    with running_server(flavor) as server:
+        shop = mysql_shop(server.create_database()).create()
+        job = Royalties(client, fill(shop, place, 4), shop.connect, name)
+        shop.query("INSERT INTO share SELECT id, id, '70' FROM contract")
+        shop.query("CREATE TABLE next LIKE share")
+        shop.query("INSERT INTO next SELECT id, id, '60' FROM contract")
+        with pytest.raises(leasehold.BasisChanged):
+            job(pay, discard=job.discard)
+        guard = ["guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share(contract_id)"]
+        place.ctl(*guard, "--app-database", shop.url)
+        assert (job(pay, discard=job.discard), job.paid()) == (leasehold.Outcome.FINISHED, (4, 4, {60}))
+
+
 def test_migration_of_a_watched_table__goes_first(job):
     def migrate(chunk):
         execute(chunk, WATCH)
@@ -103,3 +129,22 @@ def test_spring__on_a_replica(place, replicated):
 def test_spring__on_postgresql(place, request):
     with royalty_shop("postgresql", request, place) as shop:
         assert run_java(place, DATABASE=shop.jdbc_url) == 1
+
+
+def test_spring__behind_an_address_that_moves(place):
+    def move_when_asked():
+        eventually(lambda: pair.old.query("SELECT 1 FROM audit WHERE job = 'move'"), 300, "the job asks", every=0.1)
+        address.target = ("127.0.0.1", pair.replica.port)
+        pair.old.query("INSERT INTO audit VALUES ('moved')")
+
+    with contextlib.ExitStack() as parts:
+        pair = PostgresqlPair(parts)
+        fill(pair.old.create(), place, CONTRACTS)
+        pair.stop_replicating()
+        address = parts.enter_context(contextlib.closing(Proxy("127.0.0.1", pair.primary.port, False).start()))
+        moving = parts.enter_context(ThreadPoolExecutor()).submit(move_when_asked)
+        url = pair.old.jdbc_url.replace(f":{pair.primary.port}/", f":{address.port}/")
+        sources, libraries_used = java_sources(4), starter() + kit() + libraries(4)
+        assert run_junit(sources, libraries_used, ["FailoverTest"], place.environment() | {"DATABASE": url}) == 1
+        moving.result()
+        assert [len(shop.query("TABLE settled")) for shop in (pair.old, pair.new)] == [CONTRACTS, 0]

@@ -164,6 +164,28 @@ def test_next_attempt__redoes_exactly_the_chunks_that_the_promoted_server_lacks(
     assert (cluster.new.paid(CONTRACT), result_of(place, name, "finished")["basis"]) == ([70] * 3, "unchanged")
 
 
+def test_job__does_not_finish_on_a_former_primary_that_its_connection_still_reaches(cluster, name):
+    def work(_):
+        cluster.app.execute(pay(CONTRACT))
+        if not moved:
+            moved.append(setattr(cluster.address, "target", ("127.0.0.1", cluster.pair.replica.port)))
+        return leasehold.DONE
+
+    def settle(period="june", chunk=work):
+        return cluster.client.settle(name, period, chunk, reads="contract/*", database=cluster.app.database)
+
+    moved = []
+    settle("may", lambda _: leasehold.DONE)  # creates its table
+    cluster.pair.stop_replicating()
+    with pytest.raises(leasehold.NotCommitted, match="has not finished"):
+        settle()
+    with pytest.raises(leasehold.LeaseError, match="another server"):
+        settle()
+    assert (cluster.old.paid(CONTRACT), cluster.new.paid(CONTRACT)) == ([70], [])
+    cluster.app.close()
+    assert (settle(), cluster.new.paid(CONTRACT)) == (leasehold.Outcome.FINISHED, [70])
+
+
 def test_restart__loses_the_pin_only_on_postgresql(place, cluster, name):
     is_lost = cluster.old.dialect == "postgresql"
     with pytest.raises(leasehold.LeaseLost, match="lost") if is_lost else contextlib.nullcontext(), cluster.run():

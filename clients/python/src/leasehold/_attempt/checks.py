@@ -112,6 +112,12 @@ class Basis:
         """Closes the pin, and returns the `basis` of the finish: None if there is none, or it is unknown."""
         return None
 
+    def require_primary(self, driver: Any) -> None:
+        """Raises if a connection from the pin's own source leads to another server than the pin's."""
+
+    def confirm_primary(self) -> None:
+        """For a job whose period is complete: closes the pin, and raises unless its server is still the primary."""
+
     def sources(self) -> list[tuple[str, str]]:
         """A description and a digest of the guarded rows, and of each watched query, as they were after the grant."""
         return []

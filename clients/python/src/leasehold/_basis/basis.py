@@ -9,7 +9,7 @@ from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, Hold, Moment, Route, T
 from .._db import sql
 from .._db.database import Source
-from .._errors import BasisChanged, LeaseError
+from .._errors import BasisChanged, LeaseError, NotCommitted
 from .._link.kafka import log
 from .._link.link import clock
 from . import digest
@@ -160,12 +160,26 @@ class RunBasis(Basis):
             raise self._pin.error_of(outcome)
         return "changed" if "changed" in verdicts else "unchanged" if verdicts == {"unchanged"} else None
 
+    def require_primary(self, driver: Any) -> None:
+        if self._pin and not self._pin.is_on_server_of(driver):
+            raise LeaseError(
+                f"{self._attempt} did not begin: its connection leads to another server than a new one does, as "
+                "after a failover. Close the application's connections, and call it again"
+            )
+
+    def confirm_primary(self) -> None:
+        if self._pin and self._pin.is_open and self._pin.close(BUSY_S, UNAVAILABLE_S) in ("lost", None):
+            raise NotCommitted(
+                f"{self._attempt} has not finished: a new connection does not find its pin, so the database may "
+                "have failed over"
+            )
+
     def note_renewal(self, is_renewed: bool) -> None:
         if self._pin:
             (self._pin.wake if is_renewed else self._pin.drop)()
 
     def give_up(self, is_blocked: bool) -> None:
-        if self._pin:
+        if self._pin and not self._pin.is_closed:
             (self._pin.drop if is_blocked else self._pin.close)()
 
     def disconnect(self) -> None:

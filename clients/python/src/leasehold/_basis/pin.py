@@ -114,6 +114,17 @@ class Pin:
         is_elsewhere = sql.dialect(driver) == sql.MYSQL and found.scope != self._description.scope
         return found.server == self._description.server and not is_elsewhere
 
+    def is_on_server_of(self, driver: Any) -> bool:
+        return not self._is_stored or sql.describe(driver).server == self._description.server
+
+    @property
+    def is_open(self) -> bool:
+        return self._state is State.OPEN
+
+    @property
+    def is_closed(self) -> bool:
+        return self._state is State.CLOSED
+
     def follow_failover(self, found: sql.Description) -> None:
         """A server that is new to the run may have replaced the pin's, which would go on calling the pin intact."""
         if found.server not in (self._description.server, *self._other_servers):

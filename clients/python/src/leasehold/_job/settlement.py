@@ -86,6 +86,7 @@ class Settlement(chunks.Progress):
             if is_table_new and self._run.attempt > 1 and not self._record.read(self._transactions):
                 self.disown("has had an attempt")
             self._settle()
+            self._attempt.basis.confirm_primary()
         except (Waiting, Foreign, Stopped):
             self._run.release()
             self._count_again()
@@ -112,6 +113,9 @@ class Settlement(chunks.Progress):
     def _settle(self) -> None:
         """A period that must start over at its end does so once in the same attempt."""
         _backend.current.note_period((self._run.kind, self._run.name), self._job.can_discard, self._transactions.source)
+        if self._attempt.basis.has_pin and self._job.guard_database == self._transactions.source:
+            with self._transactions.begin() as (_, driver, _):
+                self._attempt.basis.require_primary(driver)
         rows = self._record.take_over(self._transactions)
         for is_last in (False, True):
             if has_work := self._begin(rows):

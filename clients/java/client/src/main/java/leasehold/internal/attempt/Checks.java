@@ -68,6 +68,9 @@ public interface Checks {
         return null;
     }
 
+    /** For a job whose period is complete: closes the pin, and throws unless the server that has it is the primary. */
+    default void confirmPrimary() {}
+
     /** Closes the pin without a verdict. */
     default void abandon() {}
 }

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 import leasehold.BasisChangedException;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
+import leasehold.NotCommittedException;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Checks;
 import leasehold.internal.attempt.Moment;
@@ -168,6 +169,15 @@ public final class Basis implements Checks {
             isKnown &= verdict.equals("unchanged") && !verifier.hasFailedOver; // it may be the former server's
         }
         return change != null || verdict.equals("changed") ? "changed" : haveDigest() && isKnown ? "unchanged" : null;
+    }
+
+    @Override
+    public void confirmPrimary() {
+        if (pin != null && pin.isOpen()
+                && (Set.of("lost", "unknown").contains(pin.close()) || verifier.hasFailedOver)) {
+            throw new NotCommittedException(attempt + " has not finished: a new connection does not find its pin, so "
+                    + "the database may have failed over", null);
+        }
     }
 
     @Override

@@ -12,6 +12,7 @@ import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.RefusedException;
 import leasehold.internal.attempt.Attempt;
+import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -49,6 +50,10 @@ final class Pin {
 
     boolean isEmpty() {
         return guards.pinned().isEmpty();
+    }
+
+    boolean isOpen() {
+        return state == State.OPEN;
     }
 
     /** Pins all rows and returns the digest of their values, which is null for an empty pin. Throws the refusal. */
@@ -199,12 +204,14 @@ final class Pin {
     private Answer call(int silenceMs, String routine, Object... more) {
         Object[] arguments = Stream.concat(Stream.of(attempt.fence(), attempt.claimId()), Stream.of(more)).toArray();
         try {
-            List<String> row = keeper.call(silenceMs, connection -> {
+            Borrowed.Work<List<String>> work = connection -> {
                 if (guards.dialect() == Dialect.MYSQL && routine.equals("open_pin")) { // a procedure cannot see it
                     Dialect.query(connection, "SET @lease_guard_database = DATABASE()");
                 }
                 return Dialect.call(connection, "lease_guard." + routine, arguments).get(0);
-            });
+            };
+            boolean isVerdict = routine.equals("close_pin") && !isAbandoned;
+            List<String> row = isVerdict ? keeper.callAnew(silenceMs, work) : keeper.call(silenceMs, work);
             return new Answer(row.get(0), row.get(1));
         } catch (SQLException error) {
             throw new LeaseException(attempt + ": lease_guard." + routine + " failed: " + error.getMessage(), error);

@@ -75,6 +75,21 @@ public final class PinKeeper {
         }
     }
 
+    /** On a new connection if possible, because after a failover the present ones may lead to the former primary. */
+    <T> T callAnew(int silenceMs, Borrowed.Work<T> work) throws SQLException {
+        try (Borrowed fresh = guards.database().connectAnew(guards.address())) {
+            if (fresh != null) {
+                fresh.limitSilence(silenceMs);
+                return work.on(fresh.connection);
+            }
+        }
+        if (pins.size() == 1 && turn.tryLock()) { // a DataSource without a pool then opens one
+            giveBack();
+            turn.unlock();
+        }
+        return call(silenceMs, work);
+    }
+
     private boolean takeTurn(long waitMs) {
         boolean wasInterrupted = Thread.interrupted(); // an interrupted holder must still close its pin
         try {

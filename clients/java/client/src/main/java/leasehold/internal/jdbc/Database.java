@@ -2,6 +2,7 @@ package leasehold.internal.jdbc;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Set;
 import javax.sql.DataSource;
 import leasehold.internal.link.Link;
 
@@ -11,6 +12,8 @@ import leasehold.internal.link.Link;
  * its own.
  */
 public final class Database {
+    private static final Set<String> REJECTED = Set.of("08004", "08P01"); // too many connections, also to PgBouncer
+
     private final DataSource source;
     private final ConnectionPool pool;
 
@@ -37,6 +40,37 @@ public final class Database {
     /** For a long use, in autocommit mode. It is not the pool's, unless only those lead to the server. */
     public Borrowed connect(Object server) throws SQLException {
         return Interceptor.exempt(() -> new Borrowed(own(server), true));
+    }
+
+    /**
+     * A new connection in autocommit mode, to whichever server has that {@link Dialect#addressOf address} now. Null if
+     * the pool cannot open one, or the server has no room for it. Throws if no server answers.
+     */
+    public Borrowed connectAnew(String address) throws SQLException {
+        return Interceptor.exempt(() -> {
+            Connection connection;
+            try {
+                connection = pool.connect();
+            } catch (SQLException | RuntimeException error) {
+                String state = error instanceof SQLException sql ? String.valueOf(sql.getSQLState()) : "";
+                if (state.startsWith("08") && !REJECTED.contains(state)) {
+                    throw error;
+                }
+                Link.LOG.warn("cannot open a connection beside the pool, so a failover may go unnoticed: {}",
+                        error.toString());
+                return null;
+            }
+            Borrowed borrowed = connection == null ? null : new Borrowed(connection, true);
+            boolean isThere = false;
+            try {
+                isThere = borrowed != null && address.equals(Dialect.addressOf(connection));
+                return isThere ? borrowed : null;
+            } finally {
+                if (borrowed != null && !isThere) {
+                    borrowed.close();
+                }
+            }
+        });
     }
 
     /** Takes a connection and returns it, which makes a pool test its idle ones and replace those that are dead. */

@@ -203,6 +203,7 @@ final class PeriodAttempt {
     }
 
     private JobOutcome finish() {
+        attempt.checks.confirmPrimary();
         attempt.finishChecked(record.plan().result());
         history.markFinished();
         return JobOutcome.FINISHED;
