@@ -5,14 +5,17 @@ import contextlib
 import hashlib
 import importlib
 import pickle
+import statistics
 import subprocess
 import threading
+import time
 import types
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 import release
+import speed
 from applications import python_environment
 from frameworks import client_of, leasehold, sqlalchemy, stack_of
 from mysql_guard import run_client
@@ -323,3 +326,14 @@ pickle.dump([run.permit, run, leasehold.Item(grant, 1e12, run._terms)], sys.stdo
             run.gate(stack.connection)
     place.ctl("cancel", f"settlement/{name}", "--actor", "test", "--reason", "test")
     assert run.held and pickle.loads(pickle.dumps(run)).fence == permit.fence
+
+
+def test_first_start__does_not_wait_for_a_scan_of_the_topics(place, name):
+    times = []
+    for number in range(5):
+        with client_of(place) as new:
+            began = time.monotonic()
+            with new.run("settlement", f"{name}-{number}"):
+                times.append(time.monotonic() - began)
+    speed.at_most("a new Python client's first start, median", statistics.median(times), 0.5)
+    assert {state_of(place, f"{name}-{number}") for number in range(5)} == {"finished"}

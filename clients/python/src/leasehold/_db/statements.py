@@ -58,6 +58,7 @@ _MYSQL_TOKEN = re.compile(
     re.DOTALL,
 )
 _COMMENT_MARK = re.compile(r"/\*|\*/")
+_PLACEHOLDERS = re.compile(r"%s(?:, %s)+")
 _PLAIN_WRITE = re.compile(r"\s*(insert|update|delete)\s[^;]*", re.IGNORECASE)
 
 # These patterns see tokens in lower case, each followed by a space, with 0 for a text and _ for a quoted name.
@@ -130,6 +131,7 @@ def of(statement: Any, driver: Any) -> Statement:
         statement = statement.decode(errors="replace")
     if not isinstance(statement, str):
         return Statement(Kind.OTHER)
+    statement = _PLACEHOLDERS.sub("%s", statement)  # an ORM's IN list then costs no tokens
     return (_cached if len(statement) <= CACHED_CHARACTERS else classify)(statement, sql.dialect(driver))
 
 

@@ -59,6 +59,8 @@ class Reader:
         for name in (self._grants, self._results, topic):
             if name not in self._partitions:
                 self._partitions[name] = self._count_partitions(name)
+        for name in () if self._used else (self._grants, self._results):
+            count_partitions(self._consumer, name, QUERY_S)  # or it finds their leaders only at its scan each second
         places = self._places(subject)
         # In one call, or the first fetch would hold up the partitions after it.
         if ends := [find_end(self._lookups, *place, QUERY_S) for place in sorted(places - self._used.keys())]:
