@@ -103,6 +103,14 @@ static void note_sharer(void *cli, const struct app_row *row) {
              row->values[0]);
 }
 
+/* No finding either: the guard is intact, and no command would remove it. */
+static void note_partitions(void *cli, const struct app_row *row) {
+    cli_note(cli,
+             "%s has partitions, and this server does not show when one is exchanged. So each commit of a run reads "
+             "all covered rows: commit in few, large chunks",
+             row->values[0]);
+}
+
 static bool check_fences(struct check *check) {
     return print_all(check, "CALL lease_guard.report_fenced_tables(DATABASE(), false)") &&
            print_all(check, mysql_embedded("queries/unlisted_fences.sql")) &&
@@ -125,6 +133,8 @@ static bool check_guards(struct check *check) {
         return session->version == 0 || print_concerned(check, "CALL lease_guard.check_guards()");
     return print_concerned(check, "CALL lease_guard.check_guards(DATABASE())") &&
            (check->has_query || check_fences(check)) &&
+           mysql_session_query(&check->session, mysql_embedded("queries/slow_partitions.sql"), NULL,
+                               &(struct app_reader){note_partitions, check->session.cli}) &&
            print_concerned(check, "CALL lease_guard.report_open_links(DATABASE(), @lease_guard_reads)");
 }
 

@@ -155,7 +155,7 @@ BEGIN
     v_cause := CASE WHEN NOT FOUND THEN 'lost'
                     WHEN l.obstacle IS NOT NULL THEN l.obstacle
                     WHEN EXISTS (SELECT FROM lease.admitted_edit e WHERE e.fence = p_fence) THEN 'changed'
-                    WHEN p_compare AND EXISTS (SELECT FROM unnest(l.types) t WHERE lease.is_in_doubt(t)) THEN 'changed'
+                    WHEN p_compare AND lease.is_newly_in_doubt(l.types) THEN 'changed'
                     WHEN current_setting('transaction_isolation') <> 'read committed'
                          AND current_setting('lease.verified', true) = p_fence::text THEN NULL
                     WHEN NOT lease.stamp_is_live(p_fence, l.lease_until) OR l.lease_until <= clock_timestamp()

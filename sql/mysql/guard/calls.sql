@@ -170,7 +170,7 @@ BEGIN
   CALL find_pin(p_fence, p_claim_id, NULL);
 
   -- A snapshot that does not show the seal may have shown rows from before they were frozen.
-  CALL read_verdict(p_fence, p_claim_id, v_state, v_detail, v_digest);
+  CALL read_shared_verdict(p_fence, p_claim_id, v_state, v_detail, v_digest);
   IF v_state = 'intact' AND v_digest IS NULL THEN
     SET v_state = 'incomplete', v_detail = 'the pin was not sealed when this transaction began';
   ELSEIF v_state = 'intact' THEN
@@ -197,6 +197,8 @@ BEGIN
   END IF;
   IF v_state <> 'intact' THEN
     SET v_message = LEFT(CONCAT_WS(': ', v_state, v_detail), 128);
+    CALL read_verdict(p_fence, p_claim_id, v_state, v_detail, v_digest);   -- a late edit is the better cause
+    SET v_message = IF(v_state = 'changed', LEFT(CONCAT_WS(': ', v_state, v_detail), 128), v_message);
     SIGNAL SQLSTATE 'LE101' SET MESSAGE_TEXT = v_message;
   END IF;
   CALL outlast_prepare(p_fence);

@@ -3,6 +3,9 @@
 -- Covered rows can change without a trigger in four ways. A cascade meets a trigger on the table that it starts from.
 -- TRUNCATE removes a witness: a covered row of each table, which no insert can bring back. DDL shows in the catalog.
 -- A definer that may no longer read the slots fails the guard's probe. In any doubt, the digest decides.
+--
+-- The catalog is slow, and hides an exchanged partition. But MySQL prepares a statement again after any DDL on its tables.
+-- So a session keeps the witnesses' query prepared, and needs neither catalog nor digest until that happens.
 
 -- A hash of when the pin's tables were last altered, and one of their triggers. The former has only whole seconds, so it
 -- includes the columns and foreign keys of a table that was altered about p_since or later. MySQL records when an
@@ -85,20 +88,21 @@ BEGIN
   END WHILE;
 END //
 
--- Whether rows of the pin can change in a way that neither the witnesses nor the catalog show.
+-- Whether rows of the pin can change in a way that neither the witnesses nor the catalog show, and whether even without DDL.
 DROP PROCEDURE IF EXISTS lease_guard.needs_digest //
-CREATE PROCEDURE lease_guard.needs_digest(p_fence bigint, OUT o_is_needed boolean) SQL SECURITY INVOKER
+CREATE PROCEDURE lease_guard.needs_digest(p_fence bigint, OUT o_is_needed boolean, OUT o_is_always boolean)
+SQL SECURITY INVOKER
 BEGIN
   DECLARE v_type, v_table, v_key text;
   DECLARE types CURSOR FOR SELECT type FROM pinned_type WHERE fence = p_fence;
   DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
 
-  SET o_is_needed = false;
+  SET o_is_needed = false, o_is_always = false;
   OPEN types;
-  WHILE NOT o_is_needed DO
+  WHILE NOT o_is_always DO
     FETCH types INTO v_type;
     CALL find_bypass(v_type, v_table, v_key);
-    SET o_is_needed = v_table IS NOT NULL;
+    SET o_is_needed = o_is_needed OR v_table IS NOT NULL, o_is_always = v_key IS NOT NULL;
   END WHILE;
 END //
 
@@ -145,20 +149,25 @@ BEGIN
   DECLARE v_since bigint DEFAULT UNIX_TIMESTAMP();
   DECLARE v_no int;
   DECLARE v_type, v_probe, v_tables, v_triggers text;
-  DECLARE v_one, v_all mediumtext;
-  DECLARE v_needs_digest boolean;
+  DECLARE v_name, v_one, v_all mediumtext;
+  DECLARE v_needs_digest, v_is_always, v_is_covered boolean;
   DECLARE nodes CURSOR FOR
-    SELECT n.type, n.no FROM pinned_type t STRAIGHT_JOIN node n ON n.type = t.type
-     WHERE t.fence = p_fence AND n.role <> 'cascade';
+    SELECT n.type, n.no, n.role <> 'cascade',
+           CONCAT('`', REPLACE(n.table_schema, '`', '``'), '`.`', REPLACE(n.table_name, '`', '``'), '`')
+      FROM pinned_type t STRAIGHT_JOIN node n ON n.type = t.type WHERE t.fence = p_fence;
 
   CALL read_catalog(p_fence, v_since, v_tables, v_triggers);
-  CALL needs_digest(p_fence, v_needs_digest);
+  CALL needs_digest(p_fence, v_needs_digest, v_is_always);
   BEGIN
     DECLARE EXIT HANDLER FOR NOT FOUND BEGIN END;
     OPEN nodes;
     LOOP
-      FETCH nodes INTO v_type, v_no;
-      CALL choose_witness(p_fence, v_type, v_no, v_one);
+      FETCH nodes INTO v_type, v_no, v_is_covered, v_name;
+      SET v_one = NULL;
+      IF v_is_covered THEN
+        CALL choose_witness(p_fence, v_type, v_no, v_one);
+      END IF;
+      SET v_one = COALESCE(v_one, CONCAT('NOT EXISTS (SELECT 1 FROM ', v_name, ' WHERE false)'));   -- for its DDL
       CALL build_probe_sql(v_type, v_probe);
       SET v_all = CONCAT_WS(' AND ', v_all, v_one, IF(v_no = 0, v_probe, NULL));
     END LOOP;
@@ -168,34 +177,61 @@ BEGIN
 END //
 
 -- Why a sealed pin's basis has changed although no trigger said so, or NULL. After a harmless ALTER TABLE, each session
--- computes the digest once, and remembers that the rows were the same under that catalog.
+-- computes the digest once, and remembers in @lease_guard_compared that the rows were the same under that catalog.
+--
+-- @lease_guard_passed counts the session's transactions that have passed since the query was prepared. The first one's
+-- snapshot may be older than the DDL, so it takes two. A savepoint tells the second from the first.
 DROP PROCEDURE IF EXISTS lease_guard.check_witnesses //
 CREATE PROCEDURE lease_guard.check_witnesses(p_fence bigint, p_digest char(64), OUT o_change text) SQL SECURITY INVOKER
 this: BEGIN
-  DECLARE v_since bigint;
-  DECLARE v_sealed_tables, v_sealed_triggers, v_tables, v_triggers, v_memo text;
-  DECLARE v_sql mediumtext;
-  DECLARE v_needs_digest boolean;
+  DECLARE v_since, v_before, v_after bigint;
+  DECLARE v_passed int DEFAULT COALESCE(@lease_guard_passed, 0);
+  DECLARE v_sealed_tables, v_sealed_triggers, v_query, v_tables, v_triggers, v_memo text;
+  DECLARE v_needs_digest, v_is_always boolean DEFAULT false;
 
-  SELECT MAX(since), MAX(tables_hash), MAX(triggers_hash), MAX(rows_sql)
-    INTO v_since, v_sealed_tables, v_sealed_triggers, v_sql FROM witness WHERE fence = p_fence;
-  IF v_sealed_tables IS NOT NULL THEN
+  SET @lease_guard_passed = 0;
+  SELECT MAX(since), MAX(tables_hash), MAX(triggers_hash), MAX(SHA2(CONCAT(p_fence, p_digest, rows_sql), 256))
+    INTO v_since, v_sealed_tables, v_sealed_triggers, v_query FROM witness WHERE fence = p_fence;
+  IF v_query IS NOT NULL THEN
     BEGIN
-      -- A column or table is gone or was rebuilt after the caller's snapshot, or the probe has failed.
-      DECLARE EXIT HANDLER FOR 1045, 1054, 1142, 1143, 1146, 1267, 1356, 1412, 1449 BEGIN END;
-      CALL run_sql(v_sql);
-      IF @lease_guard_result THEN
+      -- A column or table is gone or was rebuilt after the caller's snapshot, or the probe has failed. 1243: the
+      -- session has dropped the statement.
+      DECLARE EXIT HANDLER FOR 1045, 1054, 1142, 1143, 1146, 1243, 1267, 1356, 1412, 1449
+        SET @lease_guard_query = NULL;
+      IF NOT HEX(v_query) <=> HEX(@lease_guard_query) THEN
+        SET v_passed = 0, @lease_guard_query = NULL;
+        SELECT rows_sql INTO @lease_guard_sql FROM witness WHERE fence = p_fence;
+        PREPARE lease_guard_witnesses FROM @lease_guard_sql;
+        SET @lease_guard_query = v_query;
+      END IF;
+      /*!80000 SELECT MAX(variable_value) INTO v_before FROM performance_schema.session_status
+                WHERE variable_name = 'Com_stmt_reprepare' */ /*M! DO 0 */;
+      EXECUTE lease_guard_witnesses;
+      /*!80000 SELECT MAX(variable_value) INTO v_after FROM performance_schema.session_status
+                WHERE variable_name = 'Com_stmt_reprepare' */ /*M! DO 0 */;
+      SET v_passed = IF(v_before = v_after, v_passed, 0);
+      IF @lease_guard_result AND v_passed = 2 THEN
+        SET @lease_guard_passed = 2;
+        LEAVE this;
+      ELSEIF @lease_guard_result THEN
         CALL read_catalog(p_fence, v_since, v_tables, v_triggers);
         SET v_memo = IF(v_triggers = v_sealed_triggers, SHA2(CONCAT(p_fence, p_digest, v_tables), 256), NULL);
       END IF;
     END;
   END IF;
-  IF v_memo IS NOT NULL AND (v_tables = v_sealed_tables OR HEX(v_memo) = HEX(@lease_guard_compared)) THEN
-    LEAVE this;
-  END IF;
-  CALL find_change(p_fence, p_digest, o_change);
-  IF o_change IS NULL AND v_memo IS NOT NULL THEN
-    CALL needs_digest(p_fence, v_needs_digest);
+  IF v_memo IS NULL OR v_before <> v_after
+     OR (v_tables = v_sealed_tables OR HEX(v_memo) = HEX(@lease_guard_compared)) IS NOT TRUE THEN
+    CALL find_change(p_fence, p_digest, o_change);
+    IF o_change IS NOT NULL OR v_memo IS NULL THEN LEAVE this; END IF;
+    CALL needs_digest(p_fence, v_needs_digest, v_is_always);
     SET @lease_guard_compared = IF(v_needs_digest, NULL, v_memo);
+  END IF;
+  IF v_after IS NOT NULL AND NOT v_is_always THEN
+    BEGIN
+      DECLARE EXIT HANDLER FOR 1305 SET v_passed = v_passed + 1;
+      RELEASE SAVEPOINT lease_guard_passed;
+    END;
+    SAVEPOINT lease_guard_passed;
+    SET @lease_guard_passed = GREATEST(v_passed, 1);
   END IF;
 END //

@@ -27,7 +27,7 @@ SELECT SUBSTRING_INDEX(type, '@', 1), name, is_protected, detail FROM (
      AND NOT JSON_CONTAINS(n.column_names, JSON_QUOTE(CONVERT(c.column_name USING utf8mb4)))
    GROUP BY n.type, n.no, n.name
   UNION
-  SELECT n.type, n.name, 'false', 'changes of whole partitions; each commit reads all covered rows to detect them', 0
+  SELECT n.type, n.name, 'false', 'changes of whole partitions, which are detected; on MariaDB each commit reads all covered rows for that', 0
     FROM named n
     JOIN information_schema.tables t
       ON HEX(t.table_schema) = HEX(n.table_schema) AND HEX(t.table_name) = HEX(n.table_name)

@@ -65,3 +65,35 @@ def test_table__that_joins_the_guard_during_a_run_makes_it_changed(database, lan
     number = lane.decide(grant.says("finish")).number
     assert lane.value("SELECT basis ->> 'basis' FROM lease.journal WHERE number = %s", (number,)) == "changed"
     assert verify(editor, run_over(lane, "s", ONE)) is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "migration",
+    [
+        "ALTER TABLE cut DISABLE TRIGGER USER; ALTER TABLE cut ENABLE TRIGGER USER",
+        "ALTER TABLE cut ALTER pct TYPE int USING pct + 1",
+        "ALTER TABLE cut DROP pct",
+        "ALTER TABLE cut RENAME TO old; CREATE TABLE cut (LIKE old)",
+        "ALTER TABLE cut DETACH PARTITION cut_rest",
+        "ALTER TABLE cut ATTACH PARTITION spare FOR VALUES IN (9)",
+        "ALTER TABLE cut_rest DISABLE TRIGGER USER",
+        "ALTER TABLE cut ENABLE ROW LEVEL SECURITY",
+        "ALTER TABLE deal DROP CONSTRAINT deal_pkey CASCADE",
+        "ALTER TYPE tier RENAME VALUE 'low' TO 'high'",
+    ],
+)
+def test_verify__reads_the_facts_only_after_a_migration(database, connect, lane, migration):
+    database.query("""
+        CREATE TYPE tier AS ENUM ('low'); CREATE TABLE deal (id int PRIMARY KEY, tier tier);
+        CREATE TABLE cut (deal_id int REFERENCES deal, pct int) PARTITION BY LIST (deal_id);
+        CREATE TABLE cut_rest PARTITION OF cut DEFAULT; CREATE TABLE spare (LIKE cut);
+        INSERT INTO deal VALUES (1, 'low'), (9, 'low'); INSERT INTO cut VALUES (1, 5); INSERT INTO spare VALUES (9, 5);
+        SELECT lease.add_guard('deal', 'deal', p_children => '{cut}')""")
+    grant, holder = run_over(lane, "r", "deal/*"), connect(database)
+    holder.query("SET track_functions = pl")
+    assert [verify(holder, grant) for _ in range(3)] == [None] * 3
+    assert holder.value("SELECT calls FROM pg_stat_xact_user_functions WHERE funcname = 'catalog_facts'") == 1
+    holder.commit()
+    database.query(migration)
+    assert verify(holder, grant) == "changed"

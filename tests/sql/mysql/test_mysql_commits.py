@@ -32,6 +32,12 @@ def verdict_of(pin, session):
         return None
 
 
+def settled(pin, session):
+    """After two transactions, a session of MySQL reads the catalog only after DDL."""
+    assert [pin.verify(session) for _ in range(3)] == ["intact"] * 3
+    return pin
+
+
 def cost_of_check(shop, pin):
     """The rows read and the statements run."""
     counters = "SHOW SESSION STATUS WHERE variable_name LIKE 'Handler_read%' OR variable_name LIKE 'Com_%'"
@@ -60,6 +66,48 @@ def test_check__costs_the_same_for_few_rows_and_many(bare_shop, is_whole):
     assert more_rows <= rows + 10 and more_statements == statements and more_rows < count
 
 
+@pytest.fixture(name="mysql_shop")
+def fixture_mysql_shop(bare_shop):
+    if bare_shop.database.server.is_mariadb:
+        pytest.skip("MariaDB does not prepare a statement again after all DDL")
+    return bare_shop
+
+
+def test_check__runs_as_many_statements_for_five_tables_as_for_one(mysql_shop):
+    shop, costs = mysql_shop, []
+    for words in (GUARD[:5], GUARD):
+        shop.guard(*words)
+        costs.append(cost_of_check(shop, pin := settled(shop.pin().take([1]), shop.sql))[1])
+        assert pin.close() == "unchanged"
+    assert costs[0] == costs[1]
+
+
+@pytest.mark.parametrize("has_rows", [False, True])
+def test_table__that_is_swapped_after_the_snapshot_fails_that_commit_and_the_next(mysql_shop, has_rows):
+    shop = mysql_shop
+    shop.database.script("CREATE TABLE next LIKE line; INSERT INTO next VALUES (1, 1, 200)")
+    shop.sql(f"DELETE FROM line WHERE NOT {has_rows}")
+    shop.guard()
+    results, newcomer = shop.session(), shop.session()
+    pin = settled(shop.pin().take([1]), results)
+    for session in (results, newcomer):
+        session.begin()("SELECT * FROM payout")
+    shop.sql("RENAME TABLE line TO old, next TO line")
+    assert pin.verify(results) == "changed"
+    for _ in range(3):  # its snapshot may hide the swap, however often it asks
+        pin.verify(newcomer)
+    for session in (results, newcomer):
+        session("ROLLBACK")
+        assert pin.verify(session) == "changed"
+
+
+def test_cascade__that_the_guard_does_not_know_is_sought_at_every_commit(shop):
+    shop.database.script(LABELS + CASCADE)
+    pin = settled(shop.pin().take([1]), shop.sql)
+    shop.sql("UPDATE payee SET name = 'Anne' WHERE name = 'Ann'")
+    assert pin.verify(shop.sql) == "changed"
+
+
 def test_harmless_migration__costs_a_session_one_digest(shop):
     grow(shop, 10, 2000)
     pin = shop.pin().take(None)
@@ -79,8 +127,7 @@ def test_changes_without_a_trigger__fail_the_next_commit(shop, ids):
         f"{CASCADE}; UPDATE payee SET name = 'Anne' WHERE name = 'Ann'",
         "DELETE FROM label",
     ):
-        pin = shop.pin().take(ids)
-        assert pin.verify(shop.sql) == "intact"
+        pin = settled(shop.pin().take(ids), shop.sql)
         shop.database.script(change)
         assert pin.verify(shop.sql) == pin.close() == "changed", change
 
@@ -129,7 +176,7 @@ def test_rebuild__after_the_snapshot_is_judged_by_the_next_transaction(shop, reb
 
 
 def test_trigger__that_was_away_for_an_edit_fails_the_next_commit(shop):
-    pin = shop.pin().take([1])
+    pin = settled(shop.pin().take([1]), shop.sql)
     name = next(row[0] for row in shop.sql("SHOW TRIGGERS LIKE 'contract'") if row[1] == "UPDATE")
     text = shop.sql(f"SHOW CREATE TRIGGER {name}")[0][2]
     for statement in (f"DROP TRIGGER {name}", "UPDATE contract SET rate = 1", text):
@@ -169,7 +216,11 @@ def test_exchanged_partition__fails_the_next_commit(empty_shop):
         CREATE TABLE next (id int PRIMARY KEY, rate int);
         INSERT INTO contract VALUES (1, 70), (2, 70); INSERT INTO next VALUES (2, 60)""")
     assert "partitions" in shop.guard(*GUARD[:5])[-1]["detail"]
-    pin = shop.pin().take([1, 2])
+    is_mariadb = shop.database.server.is_mariadb
+    assert ("each commit" in shop.leasectl("guard", "check").check(YES).err) == is_mariadb
+    shop.sql(f"INSERT INTO contract SELECT n, 70 FROM {numbers(3000, 3)}")
+    pin = shop.pin().take(None)
+    assert [cost_of_check(shop, pin)[0] > 3000 for _ in range(4)] == [True, True, is_mariadb, is_mariadb]
     shop.sql("ALTER TABLE contract EXCHANGE PARTITION p0 WITH TABLE next")
     assert pin.verify(shop.sql) == "changed"
 

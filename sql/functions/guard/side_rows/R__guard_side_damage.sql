@@ -188,6 +188,53 @@ BEGIN
 END
 $$;
 
+-- A hash of the versions of the catalog's rows from which the guards' facts come. It is ten times as fast to read.
+CREATE OR REPLACE FUNCTION lease.catalog_version(p_types text[]) RETURNS text
+LANGUAGE plpgsql STABLE SET plan_cache_mode = force_generic_plan SET enable_seqscan = off SET enable_bitmapscan = off AS $$
+DECLARE
+  declared record;
+  v_tables oid[];
+  v_level oid[];
+  v_columns xid[];
+  v_types oid[];
+BEGIN
+  SELECT array_agg(m.relation::oid) AS tables, array_agg(m.table_name::name) AS names, array_agg(m.schema_name::name) AS schemas
+    INTO declared FROM lease.guard_member m WHERE m.type = ANY (p_types);
+  v_level := declared.tables;
+  WHILE v_level <> '{}' LOOP
+    v_tables := v_tables || v_level;
+    v_level := ARRAY(SELECT h.inhrelid FROM pg_inherits h WHERE h.inhparent = ANY (v_level));
+  END LOOP;
+  SELECT array_agg(a.xmin), array_agg(a.atttypid) FILTER (WHERE a.atttypid >= 16384) INTO v_columns, v_types
+    FROM pg_attribute a WHERE a.attrelid = ANY (v_tables) AND a.attnum > 0;
+  RETURN encode(sha256(convert_to(concat(p_types, v_tables, v_columns,
+    ARRAY(SELECT g.xmin FROM lease.guarded g WHERE g.type = ANY (p_types)),
+    ARRAY(SELECT c.xmin FROM pg_class c WHERE c.oid = ANY (v_tables)),
+    ARRAY(SELECT t.xmin FROM pg_trigger t WHERE t.tgrelid = ANY (v_tables) AND t.tgname >= 'lease_guard.'),
+    ARRAY(SELECT i.xmin FROM pg_index i WHERE i.indrelid = ANY (v_tables)),
+    ARRAY(SELECT concat(n.xmin, ARRAY(SELECT c.oid FROM pg_class c WHERE c.relname = ANY (declared.names) AND c.relnamespace = n.oid))
+            FROM pg_namespace n WHERE n.nspname = ANY (declared.schemas)),
+    ARRAY(SELECT e.xmin FROM pg_type y JOIN pg_enum e ON e.enumtypid = ANY (ARRAY[y.oid, y.typbasetype, y.typelem])
+           WHERE y.oid = ANY (v_types))), 'UTF8')), 'hex');
+END
+$$;
+
+-- lease.is_in_doubt for a commit. The session remembers in lease.compared the catalog under which there was no doubt.
+CREATE OR REPLACE FUNCTION lease.is_newly_in_doubt(p_types text[]) RETURNS boolean
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_version constant text := lease.catalog_version(p_types);
+BEGIN
+  IF v_version = current_setting('lease.compared', true) THEN
+    RETURN false;
+  ELSIF EXISTS (SELECT FROM unnest(p_types) t WHERE lease.is_in_doubt(t)) THEN
+    RETURN true;
+  END IF;
+  PERFORM set_config('lease.compared', v_version, false);
+  RETURN false;
+END
+$$;
+
 -- Tells the runs that any row of the type may have been edited unseen.
 CREATE OR REPLACE FUNCTION lease.record_unknown_edits(p_type text, p_fences bigint[]) RETURNS void
 LANGUAGE sql AS $$
