@@ -1,6 +1,6 @@
 """The benchmarks: interleaved runs of lease-bench, medians, and one table with each figure beside its aim.
 
-    bench.py [--json FILE] [--smoke] [--only NAME ...]
+    bench.py [--json FILE] [--smoke] [--only NAME ...] [--rounds N] [--contracts N] [--release VERSION]
 
 Runs on the system that `./dev bench` has started (LEASE_TEST_BROKERS, LEASE_TEST_DATABASE, LEASE_TEST_BIN). A ratio compares
 two things measured in turn in the same run on the same machine; the absolute figures behind it stand beside it.
@@ -29,12 +29,15 @@ from line import line
 from mysql_costs import mysql_costs
 from outbox_costs import outbox
 from ctl import ctl
+from rounds import cpu_s, in_turn, postmaster_of, ratio_of
 from runs import runs
 
 # name, aim, which way is better, what is measured
 ROWS = [
-    ("settlement_vs_none", 1.5, "lower", "a settlement job of 10^5 contracts, against the same work without Leasehold"),
-    ("settlement_10x_vs_1x", 12, "lower", "the job over 10^6 contracts against 10^5"),
+    ("settlement_1000_vs_none", 1.25, "lower", "a settlement job in chunks of 1,000, against the same work without Leasehold"),
+    ("settlement_vs_none", 1.5, "lower", "the same in chunks of 100"),
+    ("verify_20_vs_2_tables", 2, "lower", "a commit's check of a guard with 20 tables, against one with 2"),
+    ("settlement_10x_vs_1x", 12, "lower", "the job over ten times the contracts, also with a partitioned table"),
     ("fenced_bulk_vs_none", 2.5, "lower", "1,000 rows into a fenced table: the worse of PostgreSQL and MySQL"),
     ("busy_start_s", 5, "lower", "what 50 edits a second add to a start over 20,000 rows"),
     ("outbox_vs_peer", 0.7, "higher", "committed outbox rows → finished bundled items, against graphile-worker's enqueue and work"),
@@ -108,6 +111,8 @@ class Sizes:
         self.covered = 20_000 if smoke else 1_000_000
         self.covered_rounds = 10 if smoke else 200
         self.items = 2000 if smoke else 100_000
+        self.contracts = self.items
+        self.release = release.LATEST
         self.guard_rounds = 3 if smoke else 40
         self.turns = 3 if smoke else 200
         self.warm_up_s = 0.2 if smoke else 20
@@ -136,7 +141,7 @@ class Bench:
     def released(self):
         """The same servers with the released programs."""
         other = copy.copy(self)
-        other.build, other.folder = str(release.benchmark_build()), os.path.join(self.folder, "release")
+        other.build, other.folder = str(release.benchmark_build(self.sizes.release)), os.path.join(self.folder, "release")
         return other
 
     def tell(self, text):
@@ -186,33 +191,43 @@ class Bench:
 
 
 def mixed_load(bench, run):
+    """Also the database's microseconds of CPU time for each event, with those that prepare the load."""
     place = bench.place()
     try:
-        return bench.full_path(place, run, "mixed", bench.sizes.events)
+        server = postmaster_of(place.database.connect)
+        before = cpu_s(server)
+        rate, rss = bench.full_path(place, run, "mixed", bench.sizes.events)
+        return rate, rss, (cpu_s(server) - before) * 1e6 / bench.sizes.events
+    finally:
+        place.close()
+
+
+def bare_load(bench, run):
+    place = bench.place()
+    try:
+        return (bench.per_second(place, "sql", run, count=bench.sizes.events),)
     finally:
         place.close()
 
 
 def throughput(bench):
     """The bare connection, the full path and the released version's, in turn."""
-    full, bare, released, rss = [], [], [], []
-    old = bench.released() if bench.sizes.with_release else None
-    if old:
-        mixed_load(old, "warm-up")      # a cold broker would count against whichever comes first
+    sides = {"sql": (bare_load, bench), "full": (mixed_load, bench)}
+    if bench.sizes.with_release:
+        sides["release"] = mixed_load, bench.released()
+        mixed_load(sides["release"][1], "warm-up")      # a cold broker would count against whichever comes first
+    found = {name: [] for name in sides}
     for i in range(bench.sizes.rounds):
-        place = bench.place()
-        bare.append(bench.per_second(place, "sql", f"sql{i}", count=bench.sizes.events))
-        place.close()
-        rate, size = mixed_load(bench, f"full{i}")
-        full.append(rate)
-        rss.append(size)
-        if old:
-            released.append(mixed_load(old, f"full{i}")[0])
-        bench.tell(f"  full path {full[-1]:,.0f}/s, bare {bare[-1]:,.0f}/s, resident {rss[-1]:.1f} MB")
-    for name, others in (("full_path_vs_sql", bare), ("full_path_vs_release", released)):
-        if others:
-            yield (name, statistics.median(x / y for x, y in zip(full, others)),
-                   f"{statistics.median(full):,.0f}/s against {statistics.median(others):,.0f}/s")
+        for name in in_turn(sides, i):
+            load, of = sides[name]
+            found[name].append(load(of, f"{name}{i}"))
+        bench.tell("  " + ", ".join(f"{name} {rounds[-1][0]:,.0f}/s" for name, rounds in found.items()))
+    full, rss, cpu = zip(*found.pop("full"))
+    for name, rounds in found.items():
+        others, *more = zip(*rounds)
+        ratio, spread = ratio_of(full, others)
+        text = f"{spread}: {statistics.median(full):,.0f}/s against {statistics.median(others):,.0f}/s"
+        yield f"full_path_vs_{name}", ratio, text + (f"; database CPU {ratio_of(cpu, more[1])[1]}" if more else "")
     yield "rss_mb", max(rss), f"{bench.sizes.events:,} events waiting"
 
 
@@ -298,11 +313,17 @@ def main():
     parser.add_argument("--json", help="also write the rows to this file")
     parser.add_argument("--smoke", action="store_true", help="just enough to see that everything works; the figures mean nothing")
     parser.add_argument("--only", nargs="+", choices=sorted(PARTS), help=f"these parts only (without it: all but {', '.join(BY_NAME)})")
+    parser.add_argument("--rounds", type=int, help="how often the sides of a ratio take turns (3)")
+    parser.add_argument("--contracts", type=int, help="the size of a settlement (100000)")
+    parser.add_argument("--release", choices=release.VERSIONS, help="the release to compare with (the latest)")
     options = parser.parse_args()
+    sizes = Sizes(options.smoke)
+    sizes.rounds, sizes.contracts = options.rounds or sizes.rounds, options.contracts or sizes.contracts
+    sizes.release = release.VERSIONS.get(options.release, sizes.release)
     found = {}
     with tempfile.TemporaryDirectory(prefix="leasehold-bench-") as folder:
         os.chmod(folder, 0o711)
-        bench = Bench(folder, Sizes(options.smoke))
+        bench = Bench(folder, sizes)
         for part in options.only or [part for part in PARTS if part not in BY_NAME]:
             bench.tell(f"{part} ...")
             for name, value, behind in PARTS[part](bench):

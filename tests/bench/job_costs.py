@@ -5,45 +5,63 @@ import itertools
 import json
 import os
 import statistics
+import subprocess
 import threading
 import time
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 
 import fence_costs
 from applications import python
 from java_client import JAVA
 from mysql import MYSQL, MysqlServer
-from processes import run
+from rounds import cpu_s, in_turn, postmaster_of, ratio_of
 from shops import mysql_shop, postgresql_shop, run_on
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 
 PROGRAMS = Path(__file__).with_name("jobs")
+CONTRACT = "CREATE TABLE contract (id int PRIMARY KEY, rate int NOT NULL)"
+SHARE = "CREATE TABLE {} (id int PRIMARY KEY, contract_id int NOT NULL, payee varchar(20), percent int{})"
+FOREIGN_KEY = ", FOREIGN KEY (contract_id) REFERENCES contract (id)"
+PARTITIONS = {
+    "mysql": [f"{CONTRACT} PARTITION BY HASH (id) PARTITIONS 2"],
+    "postgresql": [f"{CONTRACT} PARTITION BY HASH (id)"]
+    + [f"CREATE TABLE part{n} PARTITION OF contract FOR VALUES WITH (MODULUS 2, REMAINDER {n})" for n in (0, 1)],
+}
 TABLES = [
-    "CREATE TABLE contract (id int PRIMARY KEY, rate int NOT NULL)",
-    "CREATE TABLE share (id int PRIMARY KEY, contract_id int NOT NULL, payee varchar(20), percent int,"
-    " FOREIGN KEY (contract_id) REFERENCES contract (id))",
     "CREATE INDEX share_of_contract ON share (contract_id)",
-    "CREATE TABLE payout (id serial PRIMARY KEY, period varchar(40), payee varchar(20), contract_id int, amount int)",
+    "CREATE TABLE payout (id serial PRIMARY KEY, period varchar(40), payee varchar(20), share_id int, amount int,"
+    " UNIQUE (period, share_id))",
     "CREATE TABLE digit (n int)",
     "INSERT INTO digit VALUES " + ", ".join(f"({n})" for n in range(10)),
 ]
 EDITORS, EDIT_S = 10, 0.2  # 50 edits a second
-LIMIT_S = 7200
+WARM_UP = 5000  # contracts, after which a JVM has compiled the job
+VERIFIES = 200
 
 
-def fill(shop, place, contracts):
+def fill(shop, place, contracts, is_partitioned=False, more_tables=0):
+    """MySQL allows no foreign key to a partitioned table."""
     places = range(len(str(contracts - 1)))
     number = "1 + " + " + ".join(f"d{at}.n * {10**at}" for at in places)
     digits = ", ".join(f"digit d{at}" for at in places)
-    analyze = "ANALYZE TABLE contract, share" if shop.dialect == "mysql" else "VACUUM ANALYZE"
-    for statement in TABLES:
+    children = ["share", *(f"share{n}" for n in range(more_tables))]
+    statements = [*PARTITIONS[shop.dialect]] if is_partitioned else [CONTRACT]
+    statements += [SHARE.format(name, "" if is_partitioned else FOREIGN_KEY) for name in children] + TABLES
+    statements.append(
+        f"INSERT INTO contract SELECT {number}, 70 FROM {digits} WHERE {number} <= {contracts} ORDER BY 1"
+    )
+    for name in children:
+        statements.append(
+            f"INSERT INTO {name} SELECT id * 2 + n, id, 'ann', 50 FROM contract, digit WHERE n < 2 ORDER BY 1"
+        )
+    for statement in statements:
         shop.query(statement)
-    shop.query(f"INSERT INTO contract SELECT {number}, 70 FROM {digits} WHERE {number} <= {contracts} ORDER BY 1")
-    shop.query("INSERT INTO share SELECT id * 2 + n, id, 'ann', 50 FROM contract, digit WHERE n < 2 ORDER BY 1")
-    guard = ["guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share"]
-    place.ctl(*guard, "--app-database", shop.url)
-    shop.query(analyze)
+    links = [f"--child={name}{'(contract_id)' * is_partitioned}" for name in children]
+    place.ctl("guard", "add", "contract", "--type", "contract", *links, "--app-database", shop.url)
+    shop.query("ANALYZE TABLE contract, share" if shop.dialect == "mysql" else "VACUUM ANALYZE")
     return shop
 
 
@@ -61,31 +79,58 @@ def django(shop):
     return [*python(), PROGRAMS / "settlement.py"], {"DATABASE": json.dumps(settings)}
 
 
-def settle(place, shop, framework, contracts, mode, passes=1):
-    """The seconds and megabytes of the fastest pass of one process. A plain one has none of Leasehold's hooks."""
+class Pass(NamedTuple):
+    seconds: float
+    cpu_s: float
+    """Of the application and its database server."""
+    megabytes: float
+
+
+@contextlib.contextmanager
+def settler(place, shop, framework, mode):
+    """A function that settles in one warm process. A plain one has none of Leasehold's hooks."""
     command, environment = framework(shop)
     if mode == "plain":
         environment["SPRING_AUTOCONFIGURE_EXCLUDE"] = "leasehold.spring.LeaseholdAutoConfiguration"
-    said = run([*command, *[mode] * passes], env=environment | place.environment(), limit=LIMIT_S)
-    lines = [line.split()[1:] for line in said.splitlines() if line.startswith("settled ")]
-    assert [int(paid) for _, paid, _ in lines] == [2 * contracts] * passes, said
-    return min((float(seconds), float(memory)) for seconds, _, memory in lines)
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+
+    def settle(chunk, contracts):
+        shop.query("TRUNCATE payout")
+        before = cpu_s(shop.server_pid) + cpu_s(process.pid)
+        print(f"job-{uuid.uuid4().hex[:8]} {chunk} {contracts}", file=process.stdin, flush=True)
+        line = next((line for line in process.stdout if line.startswith("settled ")), None)
+        assert line, f"{framework.__name__} has ended"
+        used = cpu_s(shop.server_pid) + cpu_s(process.pid) - before
+        assert shop.query("SELECT count(*) FROM payout")[0][0] == 2 * contracts
+        return Pass(float(line.split()[1]), used, float(line.split()[2]))
+
+    with subprocess.Popen([*command, mode], env=os.environ | environment | place.environment(), **pipes) as process:
+        try:
+            settle(100, min(WARM_UP, shop.query("SELECT count(*) FROM contract")[0][0]))
+            yield settle
+        finally:
+            process.kill()
 
 
 @contextlib.contextmanager
 def servers(bench):
     """A place with a coordinator, and a function for each server that makes a new application's database."""
     place, mysql = bench.place(), MysqlServer(os.path.join(bench.folder, f"jobs-{bench.places}"), MYSQL)
+
+    def on_postgresql():
+        shop = postgresql_shop(bench.postgres.create_database("lease_app"))
+        shop.server_pid = postmaster_of(shop.connect)
+        return shop
+
+    def on_mysql():
+        shop = mysql_shop(mysql.create_database())
+        shop.server_pid = mysql.child.process.pid
+        return shop
+
     try:
         place.coordinator().start()
         mysql.start()
-        yield (
-            place,
-            {
-                "PostgreSQL": lambda: postgresql_shop(bench.postgres.create_database("lease_app")),
-                "MySQL": lambda: mysql_shop(mysql.create_database()),
-            },
-        )
+        yield place, {"PostgreSQL": on_postgresql, "MySQL": on_mysql}
     finally:
         mysql.kill()
         place.close()
@@ -96,30 +141,78 @@ def worst(name, cases):
     return name, max(value for value, _ in cases.values()), "; ".join(f"{k}: {text}" for k, (_, text) in cases.items())
 
 
+def compare(ours, others):
+    (seconds, cpu, _), (other_seconds, other_cpu, _) = zip(*ours, strict=True), zip(*others, strict=True)
+    (ratio, spread), median = ratio_of(seconds, other_seconds), statistics.median
+    times = f"{median(seconds):.1f} s against {median(other_seconds):.1f}"
+    return ratio, f"{spread}, {times}, CPU {median(cpu):.1f} s against {median(other_cpu):.1f}"
+
+
 def settlements(bench):
-    """Each side gets two passes, because a JVM is still compiling during the first."""
-    contracts, cases = bench.sizes.items, {}
+    rows, contracts = {1000: "settlement_1000_vs_none", 100: "settlement_vs_none"}, bench.sizes.contracts
+    cases = {chunk: {} for chunk in rows}
     with servers(bench) as (place, shops):
         for server, create in shops.items():
             shop = fill(create(), place, contracts)
-            for framework in (spring, django):
-                plain, job = (settle(place, shop, framework, contracts, mode, 2)[0] for mode in ("plain", "job"))
-                cases[label := f"{framework.__name__} on {server}"] = job / plain, f"{job:.1f} s against {plain:.1f}"
-                bench.tell(f"  {label}: {cases[label][1]}")
-    yield worst("settlement_vs_none", cases)
+            for framework in (django, spring):
+                label = f"{framework.__name__} on {server}"
+                with settler(place, shop, framework, "plain") as plain, settler(place, shop, framework, "job") as job:
+                    for chunk in rows:
+                        passes = {job: [], plain: []}
+                        for number in range(bench.sizes.rounds):
+                            for side in in_turn(passes, number):
+                                passes[side].append(side(chunk, contracts))
+                        cases[chunk][label] = compare(*passes.values())
+                        bench.tell(f"  {label}, chunks of {chunk}: {cases[chunk][label][1]}")
+    for chunk, name in rows.items():
+        yield worst(name, cases[chunk])
 
 
 def growth(bench):
-    sizes, cases = (bench.sizes.items, 10 * bench.sizes.items), {}
+    """One pass of each size, in chunks of 1,000."""
+    sizes, cases = (bench.sizes.contracts, 10 * bench.sizes.contracts), {}
     with servers(bench) as (place, shops):
-        for server, create in shops.items():
-            filled = {size: fill(create(), place, size) for size in sizes}
-            for framework in (spring, django):
-                small, large = (settle(place, shop, framework, size, "job") for size, shop in filled.items())
-                text = f"{large[0]:.0f} s and {large[1]:.0f} MB against {small[0]:.1f} and {small[1]:.0f}"
-                cases[label := f"{framework.__name__} on {server}"] = large[0] / small[0], text
+        for (server, create), is_partitioned in itertools.product(shops.items(), (False, True)):
+            filled = {size: fill(create(), place, size, is_partitioned) for size in sizes}
+            for framework in [django] if is_partitioned else [django, spring]:
+                passes = []
+                for size, shop in filled.items():
+                    with settler(place, shop, framework, "job") as job:
+                        passes.append(job(1000, size))
+                small, large = passes
+                text = f"{large.seconds:.0f} s, CPU {large.cpu_s:.0f} s and {large.megabytes:.0f} MB against "
+                text += f"{small.seconds:.1f}, {small.cpu_s:.1f} and {small.megabytes:.0f}"
+                label = f"{framework.__name__} on {server}{', partitioned' * is_partitioned}"
+                cases[label] = large.seconds / small.seconds, text
                 bench.tell(f"  {label}: {text}")
     yield worst("settlement_10x_vs_1x", cases)
+
+
+def verifies(bench):
+    """Each is the only statement of its transaction."""
+    from frameworks import client_of  # noqa: PLC0415  (it installs and configures Django)
+
+    cases = {}
+    with servers(bench) as (place, shops), client_of(place) as client:
+        for server, create in shops.items():
+            with contextlib.ExitStack() as held:
+                times = {}
+                for tables in (20, 2):
+                    shop = fill(create(), place, 100, more_tables=tables - 2)
+                    run = client.run("settlement", f"{server}-{tables}", [f"contract/{tables}"], database=shop.connect)
+                    held.enter_context(run)
+                    verb = "CALL" if shop.dialect == "mysql" else "SELECT"
+                    call = f"{verb} lease_guard.verify({run.fence}, '{run.claim_id}', true)"
+                    times[held.enter_context(contextlib.closing(shop.connect())), call] = []
+                for _, (connection, call) in itertools.product(range(VERIFIES), times):
+                    run_on(connection, "BEGIN")
+                    began = time.perf_counter()
+                    run_on(connection, call)
+                    times[connection, call].append(1000 * (time.perf_counter() - began))
+                    run_on(connection, "COMMIT")
+            many, few = map(statistics.median, times.values())
+            cases[server] = many / few, f"{many:.2f} ms against {few:.2f}"
+    yield worst("verify_20_vs_2_tables", cases)
 
 
 @contextlib.contextmanager
@@ -183,4 +276,10 @@ def fenced_bulk(bench):
     yield worst("fenced_bulk_vs_none", {k: (a / b, f"{a:.1f} ms against {b:.1f}") for k, (a, b) in pairs.items()})
 
 
-PARTS = {"settlement": settlements, "busy": busy_starts, "fenced_bulk": fenced_bulk, "growth": growth}
+PARTS = {
+    "settlement": settlements,
+    "verify": verifies,
+    "busy": busy_starts,
+    "fenced_bulk": fenced_bulk,
+    "growth": growth,
+}

@@ -66,15 +66,15 @@ def build(commit: str = COMMIT) -> Path:
     return cached(f"release-{commit[:7]}-build", fill)
 
 
-def benchmark_build() -> Path:
-    """The latest release's programs and their benchmark drivers, compiled like build-release/."""
+def benchmark_build(commit: str = LATEST) -> Path:
+    """A release's programs and their benchmark drivers, compiled like build-release/."""
 
     def fill(folder: Path) -> None:
         run(
             [
                 "cmake",
                 "-S",
-                source(LATEST),
+                source(commit),
                 "-B",
                 folder,
                 "-G",
@@ -86,7 +86,7 @@ def benchmark_build() -> Path:
         targets = ("lease-coordinator", "leasectl", "lease-bench", "bench-worker")
         run(["cmake", "--build", folder, "--target", *targets], limit=1800)
 
-    return cached(f"release-{LATEST[:7]}-benchmark", fill)
+    return cached(f"release-{commit[:7]}-benchmark", fill)
 
 
 def view_of(place: "Place", commit: str = COMMIT) -> "Place":

@@ -5,40 +5,47 @@ import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
 import java.lang.management.ManagementFactory;
+import java.time.YearMonth;
+import java.time.ZoneOffset;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Scanner;
 import java.util.stream.Collectors;
+import leasehold.Every;
+import leasehold.JobPeriod;
 import leasehold.spring.CurrentJob;
 import leasehold.spring.LeasedJob;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.data.domain.Limit;
 import org.springframework.data.jpa.repository.JpaRepository;
-import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.stereotype.Component;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.Assert;
 
-/** The settlement of job_costs.py in Spring. Each argument is `plain` or `job`, and gets a line with its seconds. */
+/** The settlement of job_costs.py in Spring, with the argument, input and output of settlement.py. */
 @SpringBootApplication
 class Settlement {
-    public static void main(String[] modes) {
+    public static void main(String[] mode) {
         try (var beans = SpringApplication.run(Settlement.class, "--logging.level.root=WARN")) {
             var royalties = beans.getBean(Royalties.class);
-            for (int number = 0; number < modes.length; number++) {
-                beans.getBean(JdbcTemplate.class).execute("TRUNCATE payout");
-                String period = ProcessHandle.current().pid() + "-" + number;
+            String month = YearMonth.now(ZoneOffset.UTC).minusMonths(1).toString();
+            for (var input = new Scanner(System.in); input.hasNext();) {
+                String name = input.next();
+                int size = input.nextInt();
+                int last = input.nextInt();
                 long began = System.nanoTime();
-                if (modes[number].equals("job")) {
-                    royalties.job(period);
+                if (mode[0].equals("job")) {
+                    royalties.job(name, month, size, last);
                 } else {
-                    royalties.plain(period);
+                    royalties.plain(month, size, last);
                 }
                 double seconds = (System.nanoTime() - began) / 1e9;
                 System.gc();
                 long heap = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
-                long paid = beans.getBean(Payouts.class).count();
-                System.out.println("settled " + seconds + " " + paid + " " + (heap >> 20));
+                System.out.println("settled " + seconds + " " + (heap >> 20));
             }
         }
     }
@@ -51,30 +58,38 @@ class Royalties {
     @Autowired Payouts payouts;
     @Autowired TransactionTemplate transactions;
 
-    @LeasedJob(name = "royalties", period = "#{#period}", reads = "contract/*")
-    public void job(String period) {
-        CurrentJob.get().inChunks(0, after -> pay(period, after));
+    @LeasedJob(name = "#{#name}", every = Every.MONTH, first = "#{#month}", zone = "UTC", version = 1,
+            reads = "contract/*", output = "payout.period")
+    public void job(String name, String month, int size, int last) {
+        JobPeriod job = CurrentJob.get();
+        job.inChunks(0, after -> after < last ? pay(job.period(), after, size) : null);
+        job.check("one payout per share", () -> isAllPaid(job.period(), last));
     }
 
-    public void plain(String period) {
-        for (Integer after = 0; after != null;) {
+    public void plain(String month, int size, int last) {
+        for (int after = 0; after < last;) {
             int from = after;
-            after = transactions.execute(status -> pay(period, from));
+            after = transactions.execute(status -> pay(month, from, size));
         }
+        Assert.state(isAllPaid(month, last), "one payout per share");
     }
 
-    private Integer pay(String period, int after) {
-        List<Contract> page = contracts.findTop100ByIdGreaterThanOrderById(after);
+    private boolean isAllPaid(String period, int last) {
+        return payouts.countByPeriod(period) == shares.countByContractIdLessThanEqual(last);
+    }
+
+    private Integer pay(String period, int after, int size) {
+        List<Contract> page = contracts.findByIdGreaterThanOrderById(after, Limit.of(size));
         Map<Integer, Integer> rates = page.stream().collect(Collectors.toMap(one -> one.id, one -> one.rate));
         for (Share share : shares.findByContractIdIn(rates.keySet())) {
             var payout = new Payout();
             payout.period = period;
             payout.payee = share.payee;
-            payout.contractId = share.contractId;
+            payout.shareId = share.id;
             payout.amount = rates.get(share.contractId) * share.percent;
             payouts.save(payout);
         }
-        return page.isEmpty() ? null : page.get(page.size() - 1).id;
+        return page.get(page.size() - 1).id;
     }
 }
 
@@ -97,16 +112,20 @@ class Payout {
     @Id @GeneratedValue(strategy = GenerationType.IDENTITY) Long id;
     String period;
     String payee;
-    int contractId;
+    int shareId;
     int amount;
 }
 
 interface Contracts extends JpaRepository<Contract, Integer> {
-    List<Contract> findTop100ByIdGreaterThanOrderById(int after);
+    List<Contract> findByIdGreaterThanOrderById(int after, Limit limit);
 }
 
 interface Shares extends JpaRepository<Share, Integer> {
     List<Share> findByContractIdIn(Collection<Integer> ids);
+
+    long countByContractIdLessThanEqual(int last);
 }
 
-interface Payouts extends JpaRepository<Payout, Long> {}
+interface Payouts extends JpaRepository<Payout, Long> {
+    long countByPeriod(String period);
+}

@@ -1,5 +1,9 @@
-"""The settlement of job_costs.py in Django. Each argument is `plain` or `job`, and gets a line with its seconds."""
+"""The settlement of job_costs.py in Django. Its argument is `plain` or `job`.
 
+Each line of input has a name, a chunk size and the last contract. It gets a line with seconds and megabytes.
+"""
+
+import datetime
 import json
 import os
 import resource
@@ -7,7 +11,7 @@ import sys
 import time
 
 import django.conf
-from django.db import connection, models, transaction
+from django.db import models, transaction
 
 import leasehold
 
@@ -31,36 +35,53 @@ class Share(models.Model):
 
 class Payout(models.Model):
     period, payee = models.TextField(), models.TextField()
-    contract_id, amount = models.IntegerField(), models.IntegerField()
+    share_id, amount = models.IntegerField(), models.IntegerField()
 
     class Meta:
         app_label, db_table = "shop", "payout"
 
 
+MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(days=1):%Y-%m}"
+
+
 def pay(period, after):
-    rates = {one.id: one.rate for one in Contract.objects.filter(id__gt=after).order_by("id")[:100]}
+    if after >= last:
+        return leasehold.DONE
+    rates = {one.id: one.rate for one in Contract.objects.filter(id__gt=after).order_by("id")[:size]}
     Payout.objects.bulk_create(
-        Payout(period=period, payee=one.payee, contract_id=one.contract_id, amount=rates[one.contract_id] * one.percent)
+        Payout(period=period, payee=one.payee, share_id=one.id, amount=rates[one.contract_id] * one.percent)
         for one in Share.objects.filter(contract_id__in=rates)
     )
-    return max(rates, default=leasehold.DONE)
+    return max(rates)
 
 
-def plain(period):
+def all_paid(period):
+    return Payout.objects.filter(period=period).count() == Share.objects.filter(contract_id__lte=last).count()
+
+
+def plain(_name):
     after = 0
     while after is not leasehold.DONE:
         with transaction.atomic():
-            after = pay(period, after)
+            after = pay(MONTH, after)
+    assert all_paid(MONTH)
 
 
-def job(period):
+def job(name):
     with leasehold.Client() as client:
-        client.settle("royalties", period, lambda chunk: pay(chunk.period, chunk.position), reads="contract/*")
+        client.settle(
+            name,
+            leasehold.Calendar("month", first=MONTH, zone="UTC"),
+            lambda chunk: pay(chunk.period, chunk.position),
+            reads="contract/*",
+            output=Payout.period,
+            check=lambda chunk: all_paid(chunk.period),
+            version=1,
+        )
 
 
-for number, mode in enumerate(sys.argv[1:]):
-    connection.cursor().execute("TRUNCATE payout")
+for line in sys.stdin:
+    size, last = map(int, line.split()[1:])
     began = time.monotonic()
-    {"plain": plain, "job": job}[mode](f"{os.getpid()}-{number}")
-    seconds, peak_mb = time.monotonic() - began, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-    print("settled", seconds, Payout.objects.count(), peak_mb, flush=True)
+    {"plain": plain, "job": job}[sys.argv[1]](line.split()[0])
+    print("settled", time.monotonic() - began, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024, flush=True)
