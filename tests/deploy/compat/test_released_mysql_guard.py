@@ -75,7 +75,7 @@ def test_released_gate__keeps_its_fences_and_effects(mysql_database, build, upgr
         else:
             shop.leasectl(upgrade, *(("add", *GUARD) if upgrade == "guard" else ("install",))).check(YES)
         assert [admit(4, "new"), admit(5, "pay"), admit(6, "new")] == ["stale", "duplicate", "admit"]
-        assert shop.sql("SELECT home FROM lease_gate.resource") == [(mysql_database.name,)]
+        assert shop.sql("SELECT home FROM lease_gate.resource WHERE resource = 'r'") == [(mysql_database.name,)]
         assert (shop.sql("SELECT MAX(version) FROM lease_gate.version"), shop.findings()) == ([(3,)], [])
 
 

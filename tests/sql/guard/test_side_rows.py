@@ -216,13 +216,16 @@ def test_convert__keeps_live_runs_and_parked_edits(database, lane):
     database.query("SELECT lease.serve_edits(10)")
     add_child = "SELECT lease.guard_related('album-contract', 'share_ratio', 'child')"
     assert edit(lane, add_child) == "LE020" and "version_not_declared" in codes(database)
-    database.query(f"SELECT lease.convert_guard('album-contract'); {add_child}")
+    database.query("SELECT lease.convert_guard('album-contract')")
     database.query("SELECT lease.set_version_column('album-contract', 'version')")
-    assert edit(lane, EDITS["row"]) == edit(lane, EDITS["child insert"]) == "LE010"
+    assert edit(lane, EDITS["row"]) == "LE010"
     assert lane.outcomes(start("whole", resources=[ALL])) == "held"
     assert result(lane, grant.says("finish"))["basis"] == "unchanged"
     database.query("SELECT lease.serve_edits(10)")
     assert database.query("SELECT rate, version FROM album_contract WHERE id = 1") == [(5, 1)]
+    assert run_over(lane, "next", ONE)
+    database.query(add_child)
+    assert edit(lane, EDITS["child insert"]) == "LE010"
 
 
 @pytest.mark.parametrize("is_live", [True, False])
