@@ -1,6 +1,6 @@
 /* leasectl close: tells a job that it no longer owes a period. R__decide_close.sql decides. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/commands/word_send.h"
 
 static const struct argument_option options[] = {
     {"paid-elsewhere", 0, NULL, "the period was paid by hand or by other code"},

@@ -1,6 +1,6 @@
 /* leasectl extend: moves a live lease's expiry on, without its holder. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/commands/word_send.h"
 
 static const struct argument_option options[] = {
     {"for", 0, "DURATION", "minimum remaining time, up to the kind's maximum TTL; required"},

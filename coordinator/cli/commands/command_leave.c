@@ -1,6 +1,6 @@
 /* leasectl leave: takes a start out of the line. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/commands/word_send.h"
 
 static const struct argument_option options[] = {
     {"holder", 0, "NAME", "the queued holder, as 'leasectl line' shows it; required"},

@@ -1,6 +1,6 @@
 /* leasectl release: takes a live lease away from its holder. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/commands/word_send.h"
 
 static const struct argument_option options[] = {
     {"fence", 0, "N", "the lease's fence as 'leasectl ls' showed it; required"},

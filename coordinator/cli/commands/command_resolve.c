@@ -1,6 +1,6 @@
 /* leasectl resolve: an operator's word about work that nobody holds under a grant. */
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/commands/word_send.h"
 
 static const struct argument_option options[] = {
     {"done", 0, NULL, "the work was done: finish the lease permanently"},

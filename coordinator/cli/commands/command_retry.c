@@ -3,7 +3,7 @@
 #include "coordinator/cli/messages/exchange.h"
 #include "coordinator/cli/guard/pins.h"
 #include "coordinator/cli/messages/tally.h"
-#include "coordinator/cli/messages/word.h"
+#include "coordinator/cli/commands/word_send.h"
 #include "coordinator/report/report.h"
 
 #include <string.h>

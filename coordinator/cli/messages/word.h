@@ -23,21 +23,8 @@ bool word_check_who(const struct arguments *arguments, struct error *error) MUST
 /* How long to wait for an answer: --wait, or 10 s. */
 bool word_read_wait(const struct arguments *arguments, int64_t *ret_ms, struct error *error) MUST_USE;
 
-#define WORD_UNFENCED 0 /* the lease had no fence */
-
-struct word {
-    const char *verdict; /* as schemas/command.resolve.json has them */
-    int64_t fence;       /* as the operator saw it, or WORD_UNFENCED */
-    int64_t ttl_ms;      /* of an extension; else 0 */
-};
-
-/* Says it about the lease that the command's first word names, KIND/ID, and prints the answer. CLI_NO for a refusal. */
-enum cli_exit word_send(struct cli *cli, const struct word *word);
-
-/* Any other command about that lease, likewise; `fill` adds the members of its data. */
-typedef bool word_compose_fn(struct compose *compose, const struct arguments *arguments, const void *context, struct error *error);
-enum cli_exit word_send_command(struct cli *cli, enum lease_command command, word_compose_fn *fill, const void *context);
 /* Adds --actor and --reason; ignores the context. */
+typedef bool word_compose_fn(struct compose *compose, const struct arguments *arguments, const void *context, struct error *error);
 word_compose_fn word_compose_who;
 
 /* --fence N, required. */
