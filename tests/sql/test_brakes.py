@@ -143,7 +143,9 @@ def test_permanent_failures__do_not_brake(lane, size):
     lane.decide(bulk(names(10)), at=0)
     grants = take(lane, 10)
     lane.decide(*(finish(one, one.names, retry=False) if size else one.fails(retry=False) for one in grants), at=0)
-    assert {state for state, _ in states(lane).values()} == {"dead"} and brakes(lane) == (False, False)
+    assert {state for state, _ in states(lane).values()} == {"dead"}
+    lane.decide(bulk(names(10, "good")), at=0)
+    assert count(take(lane, 10)) == 10
 
 
 def test_rate__counts_the_items_of_bundles_across_workers(lane):

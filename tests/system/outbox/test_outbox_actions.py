@@ -131,8 +131,8 @@ def test_a_restore__is_held_until_it_is_settled(place, app, kind, client):
 
 @pytest.mark.parametrize("has_bundles", [False, True], ids=["single", "bundled"])
 def test_withdraw__saves_all_that_has_not_begun(place, app, client, has_bundles):
-    kind, keys = f"files-{secrets.token_hex(3)}", [f"파일 {n:05}" for n in range(21000 if has_bundles else 300)]
-    place.ctl("kind", "add", kind, "--mode", "pool", "--budget", 5, *["--bundle", 1000] * has_bundles)
+    kind, keys = f"files-{secrets.token_hex(3)}", [f"파일 {n:05}" for n in range(22000 if has_bundles else 300)]
+    place.ctl("kind", "add", kind, "--mode", "pool", "--budget", *[500, "--bundle", 100] if has_bundles else [5])
     session, forwarder = app.session(), app.forwarder(place)
     session.ask("enqueue_all", kind, keys, None, None)
     session.enqueue(kind, "trash", delay=3600).commit()
