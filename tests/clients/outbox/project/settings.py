@@ -4,6 +4,7 @@ import json
 import os
 
 DATABASES = json.loads(os.environ["DATABASES"])
+DATABASES["replica"] = DATABASES["default"] | {"TEST": {"MIRROR": "default"}}
 INSTALLED_APPS = ["leasehold.django", "archive", "setup"]
 MEDIA_ROOT = os.path.join(os.environ["STORES"], "media")
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"

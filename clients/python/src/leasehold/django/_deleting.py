@@ -55,9 +55,10 @@ def _columns(own: str) -> list[tuple[Any, str]]:
     def has_table(alias: str, model: Any) -> bool:
         if alias == router.db_for_write(model) and model._meta.can_migrate(alias):
             return True
-        if not connections[alias].settings_dict["NAME"] or not (
-            alias in (own, router.db_for_write(model)) or router.allow_migrate_model(alias, model)
-        ):
+        settings = connections[alias].settings_dict
+        if not settings["NAME"] or settings["TEST"]["MIRROR"]:  # a replica's rows are outdated, and not its own
+            return False
+        if alias not in (own, router.db_for_write(model)) and not router.allow_migrate_model(alias, model):
             return False
         if alias not in tables:
             tables[alias] = connections[alias].introspection.table_names(include_views=True)

@@ -173,8 +173,7 @@ def _save(original: Callable[..., Any], queryset: Any, values: list[Any], *more:
     if not (fields := _tracked(new, alias)):
         return original(queryset, values, *more, **options)
     with _changing(alias) as changes:
-        rows = queryset.using(alias).order_by().select_related(None).select_for_update()
-        before = {row[0]: row[1:] for row in rows.values_list("pk", *(field.name for field in fields))}
+        before = _lock_all(queryset, alias, fields)
         result = original(queryset, values, *more, **options)
         if any(hasattr(new[field], "resolve_expression") for field in fields):
             after = _lock_each(queryset.model, alias, fields, list(before))

@@ -43,14 +43,14 @@ def query(statement, alias="default"):
 
 
 class Stage:
-    databases = "__all__"
+    databases = ("default", "other")  # Django fails a test that reads the replica
 
     def setUp(self):
         shutil.rmtree(os.environ["STORES"], ignore_errors=True)
         self.kit = self.enterContext(leasehold.testing.Kit())
         if IS_SERVER:
             self.kit._backend.outboxes = None
-            for alias in connections:
+            for alias in self.databases:
                 query(f"DELETE FROM {TABLE}", alias)
 
     def work(self, alias="default", delete=None):
