@@ -1,10 +1,12 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 300
-"""Random calls of the file services, while hosts and forwarders are killed and paused and the store throttles.
+# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 700
+"""Random calls of the pages' applications, while hosts and forwarders are killed and paused and the store throttles.
 
 Replay with LEASE_TEST_SEED.
 """
 
 import collections
+import contextlib
+import itertools
 import os
 import random
 import signal
@@ -15,11 +17,15 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from audit import Books
-from file_service import ACCOUNTS, QUOTA, Service, django, site_of, spring
+from file_service import ACCOUNTS, QUOTA, Archive, Service, django, site_of, spring
+from leasectl import Leasectl
+from outboxes import app_on
 from waiting import eventually
 
 SEED = int(os.environ.get("LEASE_TEST_SEED", "7"))
 ROUNDS, TTL_S = 2, 30  # the pages leave the TTL at its default
+BAD_KEYS = {f"documents/locked-{number}" for number in range(30)}
+WHO = ("--actor", "ann", "--reason", "a test")
 
 
 class Storm:
@@ -99,14 +105,17 @@ class Storm:
         time.sleep(self.random.random() * 5)
         self.throttled = 0.1
 
-    def run(self):
+    def faults(self):
         faults = [self.kill_a_host, self.kill_a_forwarder, self.pause_forwarders, self.lose_the_store] * ROUNDS
         for method in ("PUT", "DELETE"):
             faults += [lambda method=method: self.kill_hosts(method), lambda method=method: self.pause_hosts(method)]
+        return self.random.sample(faults, len(faults))
+
+    def run(self):
         with ThreadPoolExecutor() as threads:
             users = [threads.submit(self.use, 0), threads.submit(self.use, 1), threads.submit(self.end_grace_periods)]
             try:
-                for fault in self.random.sample(faults, len(faults)):
+                for fault in self.faults():
                     time.sleep(self.random.random() * 3)
                     fault()
             finally:
@@ -132,3 +141,134 @@ def test_rows_objects_and_quotas_agree(request, framework, server):
         site.place.wait_idle()
         found = Books(site.place).audit()
         assert found.code == 0, found
+
+
+class ArchiveStorm(Storm):
+    """Rows share files, and the faults include those that need an operator. No file in use may reach a DELETE."""
+
+    def __init__(self, site, copy):
+        super().__init__(site)
+        self.copy, self.lost, self.strays = copy, [], set()
+        self.turns = [threading.Lock() for _ in range(3)]
+        site.throttle.may_delete = self.may_delete
+
+    def may_delete(self, key):
+        if key in self.site.rows().values():
+            self.lost.append(key)
+        return key not in BAD_KEYS
+
+    def use(self, number):
+        chance, known = random.Random(f"{SEED}/{number}"), []
+        for turn in itertools.count():
+            if self.is_over.wait(chance.random() / 20):
+                return
+            with self.turns[number]:
+                verb, name = chance.choice(["put", "put", "link", "link", "drop"]), f"파일-{number}-{turn}"
+                known = [*known[-20:], *self.site.rows().values()]
+                argument = {"put": name, "link": chance.choice(known or ["none"]), "drop": ""}[verb]
+                answer = self.hosts[number].call(f"{verb} {chance.randrange(20)} {argument}".strip())
+                self.answers[verb, "too late" if "TooLate" in answer else answer if answer == "ok" else "failed"] += 1
+                if verb == "put" and answer != "ok":
+                    self.strays.add(f"documents/{name}")
+
+    def end_grace_periods(self):
+        chance = random.Random(f"{SEED}/time")
+        while not self.is_over.wait(chance.random() / 10):
+            with self.turns[2]:
+                if keys := self.site.app.keys("serial IS NULL"):
+                    self.site.end_delay(chance.choice(keys))
+
+    @contextlib.contextmanager
+    def without_users(self):
+        with contextlib.ExitStack() as turns:
+            for turn in self.turns:
+                turns.enter_context(turn)
+            yield
+
+    @contextlib.contextmanager
+    def without_hosts(self):
+        for host in self.hosts:
+            host.kill()
+        eventually(lambda: not self.site.throttle.open_requests, 60)
+        yield
+        self.hosts = [self.site.host(), self.site.host()]
+
+    def outbox(self, *words):
+        ctl = Leasectl.of(self.site.place, app_database=self.site.app.url)
+        return ctl("outbox", *words, "files", *WHO, "-o", "jsonl").check(0).rows
+
+    def drop_bad_keys(self):
+        for key in BAD_KEYS:
+            self.site.store.put_object(Bucket="files", Key=key, Body=b"")
+        session = self.site.app.session()
+        for key in BAD_KEYS:
+            session.enqueue("files", self.site.key_prefix + key)
+        session.commit()
+
+    def forward_a_copy(self):
+        """Someone empties the staging copy, whose forwarder has production's brokers."""
+
+        def is_held():
+            return any(row["problem"] == "outbox_held" for row in self.site.place.ctl_json("stuck", ok=(0, 1)))
+
+        self.copy.load(self.site.app.dump())
+        session = self.copy.session()
+        for key in sorted(set(self.site.rows().values())):
+            session.enqueue("files", self.site.key_prefix + key)
+        session.query(f"DELETE FROM {self.site.table}")
+        session.commit()
+        forwarder = self.copy.forwarder(self.site.place)
+        eventually(is_held, 120, "the copy is held", every=1)
+        forwarder.kill()
+
+    def undo_a_mass_deletion(self):
+        with self.without_users():
+            backup = self.site.rows()
+            assert backup and self.hosts[0].call("clear") == "ok"
+            with self.without_hosts():
+                for key in backup.values():
+                    self.site.end_delay(self.site.key_prefix + key)
+                assert self.outbox("withdraw")
+                self.site.put_back(backup)
+                self.outbox("withdraw", "--requeue")
+                self.site.place.ctl("resume", "files", *WHO)
+            assert set(backup.values()) <= self.site.objects().keys()
+
+    def restore(self):
+        """The command must name each file that the restored rows have lost."""
+        with self.without_users():
+            dump, files = self.site.app.dump(), set(self.site.rows().values())
+            queued = set(self.site.app.keys())
+        eventually(lambda: files - self.site.objects().keys(), 300, "a file of the dump is deleted", every=1)
+        with self.without_users(), self.without_hosts():
+            for forwarder in self.forwarders:
+                forwarder.kill()
+            self.site.app.load(dump)
+            ran = {row["key"] for row in self.outbox("restored") if row["fate"] != "cancelled"}
+            objects = self.site.objects().keys()
+            for key in files - objects:
+                assert self.site.key_prefix + key in ran
+                self.site.app.query(f"DELETE FROM {self.site.table} WHERE file = %s", key)
+            self.strays |= {key for key in objects - files if self.site.key_prefix + key not in queued}
+            self.forwarders = [self.site.app.forwarder(self.site.place) for _ in self.forwarders]
+
+    def faults(self):
+        faults = [self.kill_a_host, self.kill_a_forwarder, self.pause_forwarders, self.lose_the_store]
+        faults += [lambda: self.kill_hosts("DELETE"), lambda: self.pause_hosts("DELETE")]
+        faults += [self.forward_a_copy, self.undo_a_mass_deletion, self.restore]
+        return [self.drop_bad_keys, *self.random.sample(faults, len(faults))]
+
+
+@pytest.mark.parametrize(("framework", "server"), [(django, "any_mysql"), (spring, "postgresql")])
+def test_shared_files_outlive_copies_restores_and_mistakes(request, framework, server):
+    print(f"LEASE_TEST_SEED={SEED}")
+    with site_of(Archive, framework, server, request) as site, app_on(server, request) as copy:
+        site.place.ctl("kind", "set", "files", "--backoff", "100ms", "--backoff-max", "2s")
+        storm = ArchiveStorm(site, copy)
+        storm.run()
+        print(storm.answers)
+        site.end_delays(but={site.key_prefix + key for key in BAD_KEYS})
+        files, objects = set(site.rows().values()), site.objects().keys()
+        assert storm.lost == [] and files <= objects and objects - files - storm.strays <= BAD_KEYS <= objects
+        assert all(storm.answers[verb, "ok"] for verb in ("put", "link", "drop"))
+        assert not storm.answers["put", "too late"]

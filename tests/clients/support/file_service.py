@@ -110,7 +110,7 @@ class Site:
     def __init__(self, framework, place, app, store, folder):
         self.place, self.app, self.store = place, app, store
         self.shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
-        setup, *self.other_commands = snippets(f"{self.page}-{framework.__name__}.md", "text")
+        setup, *_ = snippets(f"{self.page}-{framework.__name__}.md", "text")
         assert "leasectl outbox forward --app-database URL" in setup.splitlines()
         for line in setup.splitlines():
             if line.startswith("leasectl") and " forward " not in line:
@@ -139,11 +139,11 @@ class Site:
         """As if its day or its month had passed. A condition that matches many rows would lock them in any order."""
         self.app.make_due(f"kind = 'files' AND name = '{key}' AND serial IS NULL")
 
-    def end_delays(self):
+    def end_delays(self, but=frozenset()):
         def is_empty():
             for key in self.app.keys("serial IS NULL"):
                 self.end_delay(key)
-            return not self.app.keys()
+            return but.issuperset(self.app.keys())
 
         eventually(is_empty, 300, "the outbox is empty", every=0.2)
 
@@ -175,9 +175,10 @@ class Service(Site):
 class Archive(Site):
     page = "cleanup"
 
-    @property
-    def table(self):
-        return f"{self.prefix}document"
+    def __init__(self, framework, *arguments):
+        super().__init__(framework, *arguments)
+        self.table = f"{self.prefix}document"
+        self.key_prefix = "default:" if framework is django else ""
 
     def rows(self):
         return dict(self.app.query(f"SELECT id, file FROM {self.table}"))

@@ -5,7 +5,7 @@ import http.client
 import http.server
 import threading
 from collections.abc import Callable
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 
 SLOW_DOWN = b"<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>"
 DENIED = b"<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>"
@@ -33,7 +33,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_PUT = do_HEAD = do_DELETE = relay  # noqa: N815
 
     def decide(self, body: bytes) -> tuple[int, list[tuple[str, str]], bytes]:
-        if self.command == "DELETE" and self.server.protected and self.server.protected in self.path:
+        if self.command == "DELETE" and not self.server.may_delete(unquote(urlsplit(self.path).path).split("/", 2)[2]):
             return 403, [], DENIED
         if self.command != "HEAD" and not self.server.admits(self.command):
             return 503, [], SLOW_DOWN
@@ -52,13 +52,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Throttle(http.server.ThreadingHTTPServer):
-    """`admits` is asked with each write's method, and may block. No path that contains `protected` can be deleted."""
+    """`admits` is asked with each write's method, and may block. `may_delete` is asked with the object's key."""
 
     def __init__(self, store_url: str) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.store, self.url = urlsplit(store_url).netloc, f"http://127.0.0.1:{self.server_port}"
         self.admits: Callable[[str], bool] = lambda _method: True
-        self.protected = ""
+        self.may_delete: Callable[[str], bool] = lambda _key: True
         self.open_requests: set[Handler] = set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
