@@ -27,11 +27,13 @@ def settings_of(shop):
 
 
 @pytest.mark.parametrize("server", [*SERVERS, "sqlite"])
-def test_project(request, place, tmp_path, server):
+def test_project(request, bare_place, tmp_path, server):
     with shop_on(server, request) as shop, shop_on(server, request) as other:
         if shop.url:
             guard = ["guard", "add", "contract", "--type", "contract", "--columns", "rate", "--print-sql"]
-            (tmp_path / "guard.sql").write_text(Leasectl.of(place)(*guard, "--app-database", shop.url).check(0).out)
+            (tmp_path / "guard.sql").write_text(
+                Leasectl.of(bare_place)(*guard, "--app-database", shop.url).check(0).out
+            )
         environment = {
             "DATABASES": json.dumps({"default": settings_of(shop), "other": settings_of(other)}),
             "STORES": str(tmp_path / "stores"),
@@ -46,8 +48,8 @@ def test_project(request, place, tmp_path, server):
 
 
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
-def test_the_package_has_the_script_that_leasectl_prints(place, dialect):
-    printed = Leasectl.of(place)("outbox", "install", f"--print-sql={dialect}").check(0).out
+def test_the_package_has_the_script_that_leasectl_prints(bare_place, dialect):
+    printed = Leasectl.of(bare_place)("outbox", "install", f"--print-sql={dialect}").check(0).out
     path = ROOT / f"clients/python/src/leasehold/django/sql/outbox.{dialect}.sql"
     if os.environ.get("LEASE_TEST_WRITE"):
         path.write_text(printed, encoding="utf-8")

@@ -226,7 +226,7 @@ class ArchiveStorm(Storm):
             backup = self.site.rows()
             assert backup and self.hosts[0].call("clear") == "ok"
             with self.without_hosts():
-                for key in backup.values():
+                for key in sorted(set(backup.values()))[1:]:  # the dead hosts may still be granted these
                     self.site.end_delay(self.site.key_prefix + key)
                 assert self.outbox("withdraw")
                 self.site.put_back(backup)
