@@ -109,9 +109,10 @@ CREATE OR REPLACE FUNCTION lease.note_end(l lease.lease, p_at timestamptz) RETUR
 LANGUAGE plpgsql AS $$
 BEGIN
   l.health := lease.health_after(l.health, l.state, p_at);
-  PERFORM lease.forget_refusal(l), lease.note_success(l);
-  IF l.state = 'finished' THEN
-    PERFORM lease.note_left_behind(l, p_at);
+  PERFORM lease.forget_refusal(l);
+  IF (l.health).job IS NOT NULL THEN
+    PERFORM lease.note_success(l);
+    PERFORM lease.note_left_behind(l, p_at) WHERE l.state = 'finished';
   END IF;
   RETURN l.health;
 END
