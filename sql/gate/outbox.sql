@@ -178,13 +178,17 @@ BEGIN
 END
 $$;
 
--- From the worker's commit on, a new reference to one of the keys is too late.
-CREATE OR REPLACE FUNCTION lease_outbox.begin_work(kind text, keys text[]) RETURNS void
+-- From the worker's commit on, a new reference to one of the keys is too late. Returns those that may be deleted: one that was
+-- enqueued again with a delay is left to that later work.
+CREATE OR REPLACE FUNCTION lease_outbox.begin_work(kind text, keys text[]) RETURNS SETOF text
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 BEGIN
   PERFORM lease_outbox.commit_durably();
+  RETURN QUERY
   UPDATE lease_outbox.item i SET has_begun = true
-   WHERE i.kind = begin_work.kind AND i.name = ANY (keys) AND (i.serial IS NOT NULL) IS TRUE;
+   WHERE i.kind = begin_work.kind AND i.name = ANY (keys) AND (i.serial IS NOT NULL) IS TRUE
+     AND (i.has_begun OR i.next_due_at > clock_timestamp() IS NOT TRUE)
+  RETURNING i.name;
 END
 $$;
 

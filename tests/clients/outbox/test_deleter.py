@@ -87,6 +87,20 @@ def test_keys_in_use_are_kept_and_counted(place, app, framework):
     assert deleter.counts == {"kept": 3, "deleted": 2}
 
 
+def test_a_key_that_is_dropped_again__gets_its_new_delay(place, app, name):
+    outbox, deleted, connect = new_kind(place), [], connect_at(app, "READ COMMITTED")
+    enqueue(app, outbox, [name])
+    with client_of(place) as client, contextlib.closing(connect()) as editor:
+        outbox.enqueue(editor, name, delay=3600)
+        editor.commit()
+        client.worker(outbox.kind, leasehold.Deleter(in_use, deleted.append, database=connect))
+        eventually(lambda: app.keys(f"kind = '{outbox.kind}' AND serial IS NULL"), 60)
+        assert deleted == []
+        app.make_due(f"kind = '{outbox.kind}'")
+        wait_until_empty(app, outbox)
+    assert deleted == [name]
+
+
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
 def test_race__the_reference_comes_first(place, app, name, level):
     outbox, deleted, connect = new_kind(place), [], connect_at(app, level)

@@ -197,6 +197,16 @@ def test_reference__is_in_time_until_the_work_has_begun(app):
     assert answers == ["none", "withdrawn", "sent", "too_late", "sent"]
 
 
+def test_begin_work__leaves_a_key_with_a_new_delay_to_its_later_work(app):
+    keys, one = ["begun", "delayed", "due", "plain"], app.session()
+    one.ask("enqueue_all", "files", keys, None, None)
+    one.commit()
+    assert take(app) and one.ask("begin_work", "files", ["begun"]) == ["begun"]
+    one.enqueue("files", "begun", delay=60).enqueue("files", "delayed", delay=60).enqueue("files", "due").commit()
+    assert sorted(one.ask("begin_work", "files", [*keys, "missing"])) == ["begun", "due", "plain"]
+    assert one.ask("reference", "files", "delayed") == ["sent"]
+
+
 def test_an_item_cancelled_before_its_first_grant__leaves_a_row_that_can_be_withdrawn(app):
     one = app.session()
     one.ask("enqueue_all", "files", ["a", "begun", "again"], '{"n": 1}', None)

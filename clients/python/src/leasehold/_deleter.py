@@ -73,7 +73,7 @@ class Deleter:
                 entry.fail(_UNKNOWN, retry=False)
                 outcome = "unknown"
             elif entry.name not in unused:
-                log.info("%s/%s is kept, because it is in use", kind, entry.name)
+                log.info("%s/%s is kept, because it is in use or has a new delay", kind, entry.name)
                 if not batch._lease._is_bundle:
                     batch._lease.finish({"kept": True})
                 outcome = "kept"
@@ -96,10 +96,9 @@ class Deleter:
         with self._transaction(batch, loop) as connection:
             sent = call(table.lock_sent, sorted(entry.name for entry in batch.items))
             unused = _unused(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
-            if unused:
-                call(table.begin_work, unused)
-                if self._forget:
-                    _require_done(_finished(self._forget(connection, list(unused)), loop), "forget")
+            unused = unused and sorted(call(table.begin_work, unused))
+            if unused and self._forget:
+                _require_done(_finished(self._forget(connection, list(unused)), loop), "forget")
             batch.check()
         return set(sent), set(unused)
 

@@ -90,5 +90,5 @@ class _Tables:
                 sql.rows(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
         return _call(connection, "lock_sent", kind, keys)
 
-    def begin_work(self, connection: sql.Connection, kind: str, keys: list[str]) -> None:
-        _call(connection, "begin_work", kind, keys)
+    def begin_work(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
+        return _call(connection, "begin_work", kind, keys)

@@ -61,8 +61,9 @@ class Outboxes:
         with self._coordinator.lock:
             return [key for key in keys if (kind, key) in self._sent]
 
-    def begin_work(self, connection: sql.Connection, kind: str, keys: list[str]) -> None:
+    def begin_work(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
         self._change(connection, Change({(kind, key) for key in keys}, begins=True))
+        return keys
 
     def tick(self, due_kind: str | None = None) -> None:
         """The rows of `due_kind` are sent whatever their delay. The caller holds the coordinator's lock."""

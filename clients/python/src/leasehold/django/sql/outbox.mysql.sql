@@ -1,5 +1,5 @@
 -- liquibase formatted sql
--- changeset leasehold:outbox-6acfbb2d endDelimiter:// runInTransaction:false stripComments:false
+-- changeset leasehold:outbox-9c023bc2 endDelimiter:// runInTransaction:false stripComments:false
 -- ignoreLines:1
 DELIMITER //
 SET NAMES utf8mb4
@@ -746,7 +746,10 @@ BEGIN
   UPDATE (SELECT DISTINCT CAST(j.item AS BINARY) AS item
             FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
   STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
-     SET o.has_begun = true WHERE o.serial IS NOT NULL;
+     SET o.has_begun = true WHERE o.serial IS NOT NULL AND (o.next_due_at > UTC_TIMESTAMP(6)) IS NOT TRUE;
+  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
+  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+   WHERE o.serial IS NOT NULL AND o.has_begun;
 END
 //
 CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_next_kind(

@@ -86,7 +86,7 @@ public final class Deleter implements Handler<Batch, Exception> {
                 entry.fail(UNKNOWN, false);
                 outcome = "unknown";
             } else if (!unused.contains(entry.name())) {
-                Link.LOG.info("{}/{} is kept, because it is in use", lease.kind(), entry.name());
+                Link.LOG.info("{}/{} is kept, because it is in use or has a new delay", lease.kind(), entry.name());
                 if (!lease.isBundle()) {
                     lease.finish(Map.of("kept", true));
                 }
@@ -114,11 +114,12 @@ public final class Deleter implements Handler<Batch, Exception> {
             sent.addAll(table.lockSent(open.connection(), lease.kind(), keys));
             List<String> found = OutboxTable.ordered(unusedAmong(open.connection(), OutboxTable.ordered(sent)));
             if (!found.isEmpty()) {
-                table.beginWork(open.connection(), lease.kind(), found);
-                forget.forget(open.connection(), found);
+                unused.addAll(table.beginWork(open.connection(), lease.kind(), found));
+            }
+            if (!unused.isEmpty()) {
+                forget.forget(open.connection(), OutboxTable.ordered(unused));
             }
             open.flush();
-            unused.addAll(found);
         }, client.backend.isInTestTransaction());
     }
 

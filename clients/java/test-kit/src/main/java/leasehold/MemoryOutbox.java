@@ -73,12 +73,13 @@ final class MemoryOutbox extends OutboxTable {
     }
 
     @Override
-    public void beginWork(Connection connection, String kind, List<String> keys) {
+    public List<String> beginWork(Connection connection, String kind, List<String> keys) {
         backend.transactions.afterCompletion(hasCommitted -> {
             synchronized (backend) {
                 keys.stream().filter(key -> hasCommitted).forEach(key -> begun.add(kind + "/" + key));
             }
         });
+        return keys;
     }
 
     /** Sends the rows that are due, and those of {@code dueKind} whatever their delay. */

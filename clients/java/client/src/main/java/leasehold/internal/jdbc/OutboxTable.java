@@ -64,8 +64,9 @@ public class OutboxTable {
         return call(connection, "lock_sent", kind, keys);
     }
 
-    public void beginWork(Connection connection, String kind, List<String> keys) throws SQLException {
-        call(connection, "begin_work", kind, keys);
+    /** Returns the keys that may be deleted. */
+    public List<String> beginWork(Connection connection, String kind, List<String> keys) throws SQLException {
+        return call(connection, "begin_work", kind, keys);
     }
 
     /** {@code keys} is a key or a list, and {@code more} nothing or a payload and a delay. Returns the first column. */
