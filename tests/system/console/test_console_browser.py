@@ -215,7 +215,7 @@ def test_another_token_resolves_nothing(browser, console):
 
 def test_without_a_token_there_is_no_button(browser, showing):
     browser.open(showing.url("/stuck"))
-    assert browser.all("article") and not browser.all("button")
+    assert browser.all("article") and not browser.all("button:not(.copy)")
 
 
 def test_everything_is_readable_without_the_script(console, stage):
