@@ -1,5 +1,5 @@
 # ctest: LABEL unit TIMEOUT 60
-"""The folders of leasectl depend on each other in one direction."""
+"""The folders of leasectl, and the Java client's internal packages, depend on each other in one direction."""
 
 import graphlib
 import re
@@ -18,3 +18,10 @@ def test_leasectl__has_no_circle_of_folders():
     graph = uses(ROOT / "coordinator/cli", r'#include "coordinator/cli/(\w+)/')
     assert "messages" in graph["commands"]
     graphlib.TopologicalSorter(graph).prepare()
+
+
+def test_java__internal_packages_use_only_those_below_them():
+    order = ["link", "attempt", "jdbc", "basis", "job", "backend"]
+    graph = uses(ROOT / "clients/java/client/src/main/java/leasehold/internal", r"leasehold\.internal\.(\w+)\.")
+    assert set(graph) == set(order) and "link" in graph["job"]
+    assert {name: used - set(order[: order.index(name)]) for name, used in graph.items()} == dict.fromkeys(order, set())

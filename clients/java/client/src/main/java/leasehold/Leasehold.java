@@ -11,12 +11,12 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.Renewals;
+import leasehold.internal.backend.Backend;
+import leasehold.internal.backend.KafkaBackend;
 import leasehold.internal.basis.PinKeeper;
 import leasehold.internal.job.Application;
 import leasehold.internal.job.Stopping;
-import leasehold.internal.link.Backend;
 import leasehold.internal.link.Command;
-import leasehold.internal.link.Kafka;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Payloads;
 import leasehold.internal.link.Wire;
@@ -102,7 +102,7 @@ public final class Leasehold implements AutoCloseable {
         }
 
         public Leasehold build() {
-            return new Leasehold(this, new Kafka(properties, topicPrefix));
+            return new Leasehold(this, new KafkaBackend(properties, topicPrefix));
         }
     }
 

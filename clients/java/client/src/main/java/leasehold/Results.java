@@ -11,7 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
-import leasehold.internal.link.Backend;
+import leasehold.internal.backend.Backend;
 import leasehold.internal.link.Kafka;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;

@@ -42,7 +42,7 @@ public final class Renewals {
             onLoss.run();
         });
         next = Math.min(next, attempt.renewAt);
-        link.backend.follow(attempt.grant, () -> link.monitor.run(() -> lose(attempt, Hold.OVER)));
+        link.transport.follow(attempt.grant, () -> link.monitor.run(() -> lose(attempt, Hold.OVER)));
     }
 
     public void remove(Attempt attempt) {

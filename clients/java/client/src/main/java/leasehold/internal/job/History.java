@@ -11,7 +11,6 @@ import leasehold.LeaseLostException;
 import leasehold.LeaseScope;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.link.Backend;
 import leasehold.internal.link.Link;
 
 /**
@@ -20,7 +19,7 @@ import leasehold.internal.link.Link;
  *
  * @param run the label of the period's run
  */
-public record History(Backend backend, Table table, Transactions transactions, String run) {
+public record History(JobHooks backend, Table table, Transactions transactions, String run) {
     /** The part whose row stands for the whole period. */
     static final String PERIOD = "";
     static final String LEFT_OVER = "every table but " + Table.NAME + " was replaced after its last attempt. If an "

@@ -19,7 +19,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Creates Kafka clients from the user's properties and those that the protocol fixes. */
-public final class Kafka implements Backend {
+public class Kafka implements Transport {
     private static final Duration PROBE = Duration.ofSeconds(3);
     // Command ids already make retries safe, and an idempotent producer can fail permanently after an outage.
     // A send never blocks: until the topic's metadata has arrived it fails, and is repeated.

@@ -27,7 +27,7 @@ import org.apache.kafka.common.utils.Utils;
  * Sends one holder's commands, and reads the partitions of lease.grants and lease.results on which it expects records.
  * One thread does all the reading.
  */
-final class KafkaChannel implements Backend.Channel {
+final class KafkaChannel implements Transport.Channel {
     private static final Duration QUERY = Duration.ofSeconds(2);
     private static final Duration POLL = Duration.ofMillis(50);
     // How long an unused partition stays assigned, because assigning it again costs a round trip.

@@ -44,7 +44,7 @@ public final class Link {
     private static final long ORIGIN = System.nanoTime();
 
     public final Monitor monitor = new Monitor();
-    public final Backend backend;
+    public final Transport transport;
     public final String holder;
     /** An unsampled trace, by which claims ask for the traces of their items. Null without tracing. */
     public final String claimTrace;
@@ -57,7 +57,7 @@ public final class Link {
     private final String prefix;
     private final long timeoutMs;
     private final Tracing tracing;
-    private final Backend.Channel channel;
+    private final Transport.Channel channel;
     private final Map<String, Command> commands = new LinkedHashMap<>();
     private final Queue<Runnable> callbacks = new ConcurrentLinkedQueue<>();
     private final Thread readerThread = daemon("leasehold-reader", () -> repeat(this::read));
@@ -68,14 +68,14 @@ public final class Link {
     private volatile Exception kafkaError;
     private volatile boolean isClosed;
 
-    public Link(Backend backend, String service, Duration timeout, Tracing tracing) {
-        this.backend = backend;
+    public Link(Transport transport, String service, Duration timeout, Tracing tracing) {
+        this.transport = transport;
         this.tracing = tracing;
         holder = service + "." + incarnation;
-        prefix = backend.topicPrefix();
+        prefix = transport.topicPrefix();
         timeoutMs = timeout.toMillis();
         claimTrace = tracing == Tracing.NONE ? null : "00-" + incarnation.repeat(2) + "-" + incarnation + "-00";
-        channel = backend.connect(holder);
+        channel = transport.connect(holder);
         readerThread.start();
         timerThread.start();
     }
