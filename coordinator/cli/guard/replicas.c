@@ -2,8 +2,8 @@
 #include "coordinator/cli/guard/replicas.h"
 
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/guard/mysql_catalog.h"
-#include "coordinator/cli/guard/mysql_session.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_session.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>

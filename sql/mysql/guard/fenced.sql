@@ -1,5 +1,5 @@
 -- Fenced tables: a row may be inserted, or given another fence, only under a live and intact pin.
--- coordinator/cli/guard/mysql_fence.c writes their triggers, around triggers/fence.sql.
+-- coordinator/cli/guard/mysql/mysql_fence.c writes their triggers, around triggers/fence.sql.
 
 CREATE TABLE IF NOT EXISTS lease_guard.fenced_table (
   table_schema varchar(64),

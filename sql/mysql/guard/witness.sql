@@ -67,7 +67,7 @@ BEGIN
   OPEN nodes;
   WHILE o_key IS NULL DO
     FETCH nodes INTO v_schema, v_table, v_known, v_followed;
-    -- The same form as in coordinator/cli/guard/mysql_cascades.c.
+    -- The same form as in coordinator/cli/guard/mysql/mysql_cascades.c.
     SELECT MAX(CONVERT(c.constraint_name USING utf8mb4)) INTO o_key
       FROM information_schema.referential_constraints c
       JOIN (SELECT HEX(constraint_name) AS name, GROUP_CONCAT(column_name ORDER BY ordinal_position) AS column_names

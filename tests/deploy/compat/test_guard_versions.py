@@ -11,7 +11,7 @@ import pytest
 
 import release
 
-SCRIPT = "coordinator/cli/guard/mysql_script.c"
+SCRIPT = "coordinator/cli/guard/mysql/mysql_script.c"
 POSTGRESQL_VERSION = r"\.version\(\) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT (\d+)'"
 
 

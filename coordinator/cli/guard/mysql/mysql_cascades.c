@@ -1,7 +1,7 @@
 /* See mysql_cascades.h. */
-#include "coordinator/cli/guard/mysql_cascades.h"
+#include "coordinator/cli/guard/mysql/mysql_cascades.h"
 
-#include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_CASCADES_H
 #define LEASE_CLI_MYSQL_CASCADES_H
 
-#include "coordinator/cli/guard/mysql_plan.h"
+#include "coordinator/cli/guard/mysql/mysql_plan.h"
 
 /* Adds the cascade nodes to a finished tree. It leaves out a table that the login cannot see. */
 bool mysql_cascades_close(struct app_db *db, struct mysql_plan *plan, struct error *error) MUST_USE;

@@ -1,5 +1,5 @@
 /* Reads information_schema; see mysql_catalog.h. */
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
 
 #include "coordinator/report/embedded.h"
 

@@ -1,9 +1,9 @@
 /* Collects the findings of the catalog, of trial writes and of lease_guard; see mysql_check.h. */
-#include "coordinator/cli/guard/mysql_check.h"
+#include "coordinator/cli/guard/mysql/mysql_check.h"
 
-#include "coordinator/cli/guard/mysql_script.h"
-#include "coordinator/cli/guard/mysql_session.h"
-#include "coordinator/cli/guard/mysql_trial.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
+#include "coordinator/cli/guard/mysql/mysql_session.h"
+#include "coordinator/cli/guard/mysql/mysql_trial.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /* Writes the triggers of a fenced table; see mysql_fence.h and sql/mysql/guard/fenced.sql. */
-#include "coordinator/cli/guard/mysql_fence.h"
+#include "coordinator/cli/guard/mysql/mysql_fence.h"
 
 #include "coordinator/cli/guard/guard_sql.h"
-#include "coordinator/cli/guard/mysql_keys.h"
-#include "coordinator/cli/guard/mysql_script.h"
-#include "coordinator/cli/guard/mysql_session.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
+#include "coordinator/cli/guard/mysql/mysql_session.h"
 
 #include <string.h>
 #include <zlib.h>

@@ -1,10 +1,10 @@
 /* guard add, remove and ls on MySQL and MariaDB; see mysql_guard.h. */
-#include "coordinator/cli/guard/mysql_guard.h"
+#include "coordinator/cli/guard/mysql/mysql_guard.h"
 
 #include "coordinator/cli/guard/guard_sql.h"
-#include "coordinator/cli/guard/mysql_keys.h"
-#include "coordinator/cli/guard/mysql_script.h"
-#include "coordinator/cli/guard/mysql_session.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
+#include "coordinator/cli/guard/mysql/mysql_session.h"
 #include "coordinator/cli/guard/open_reads.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* How each kind of key is compared, printed and parsed; see mysql_keys.h. */
-#include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_KEYS_H
 #define LEASE_CLI_MYSQL_KEYS_H
 
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
 
 /* LE020 unless the two keys can be compared exactly. */
 bool mysql_key_check(const struct mysql_key *key, const struct mysql_key *other, struct error *error) MUST_USE;

@@ -1,7 +1,7 @@
 /* The rules of lease.follow_next_link, which tests/sql/guard/test_plans.py compares with these. A table is added in one
  * way and never in a cycle. A key whose columns the query does not read is followed last, and only to a table that
  * nothing else links. */
-#include "coordinator/cli/guard/mysql_links.h"
+#include "coordinator/cli/guard/mysql/mysql_links.h"
 
 #include <strings.h>
 

@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_LINKS_H
 #define LEASE_CLI_MYSQL_LINKS_H
 
-#include "coordinator/cli/guard/mysql_plan.h"
+#include "coordinator/cli/guard/mysql/mysql_plan.h"
 
 /* Describes the next node for a table that the query reads, and takes that table into the plan. If there is none, it
  * leaves ret_node alone. */

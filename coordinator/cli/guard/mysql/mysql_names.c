@@ -1,7 +1,7 @@
 /* Follows a statement's clauses just far enough to know where a table can stand; see mysql_names.h. */
-#include "coordinator/cli/guard/mysql_names.h"
+#include "coordinator/cli/guard/mysql/mysql_names.h"
 
-#include "coordinator/cli/guard/mysql_tokens.h"
+#include "coordinator/cli/guard/mysql/mysql_tokens.h"
 
 enum { DEPTH_MAX = 256 }; /* MySQL nests at most 63 SELECTs, and prints a view's every operator in parentheses */
 

@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_NAMES_H
 #define LEASE_CLI_MYSQL_NAMES_H
 
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
 
 enum mysql_use {
     MYSQL_USE_TABLE,  /* qualifier.name AS alias; it may also be a view or a common table expression */

@@ -1,9 +1,9 @@
 /* Resolves tables and links; see mysql_plan.h. */
-#include "coordinator/cli/guard/mysql_plan.h"
+#include "coordinator/cli/guard/mysql/mysql_plan.h"
 
-#include "coordinator/cli/guard/mysql_cascades.h"
-#include "coordinator/cli/guard/mysql_keys.h"
-#include "coordinator/cli/guard/mysql_links.h"
+#include "coordinator/cli/guard/mysql/mysql_cascades.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_links.h"
 
 #include <stdlib.h>
 #include <string.h>

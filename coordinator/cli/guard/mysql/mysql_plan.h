@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_PLAN_H
 #define LEASE_CLI_MYSQL_PLAN_H
 
-#include "coordinator/cli/guard/mysql_reads.h"
+#include "coordinator/cli/guard/mysql/mysql_reads.h"
 
 enum {
     MYSQL_PATHS_MAX = 64,  /* each costs a lookup for each edit of its table */

@@ -1,9 +1,9 @@
 /* Resolves the names of a query against the catalog; see mysql_reads.h. */
-#include "coordinator/cli/guard/mysql_reads.h"
+#include "coordinator/cli/guard/mysql/mysql_reads.h"
 
 #include "coordinator/cli/guard/guard_sql.h"
-#include "coordinator/cli/guard/mysql_names.h"
-#include "coordinator/cli/guard/mysql_tokens.h"
+#include "coordinator/cli/guard/mysql/mysql_names.h"
+#include "coordinator/cli/guard/mysql/mysql_tokens.h"
 
 #include <stdlib.h>
 #include <string.h>

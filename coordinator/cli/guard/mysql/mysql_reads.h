@@ -5,7 +5,7 @@
 #ifndef LEASE_CLI_MYSQL_READS_H
 #define LEASE_CLI_MYSQL_READS_H
 
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
 
 struct mysql_read {
     struct mysql_table table; /* of any engine */

@@ -1,9 +1,9 @@
 /* Assembles scripts from sql/mysql/ and from a plan; see mysql_script.h. */
-#include "coordinator/cli/guard/mysql_script.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
 
-#include "coordinator/cli/guard/mysql_cascades.h"
-#include "coordinator/cli/guard/mysql_keys.h"
-#include "coordinator/cli/guard/mysql_triggers.h"
+#include "coordinator/cli/guard/mysql/mysql_cascades.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_triggers.h"
 
 #include <stdarg.h>
 #include <string.h>

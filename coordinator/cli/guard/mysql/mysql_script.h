@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_SCRIPT_H
 #define LEASE_CLI_MYSQL_SCRIPT_H
 
-#include "coordinator/cli/guard/mysql_plan.h"
+#include "coordinator/cli/guard/mysql/mysql_plan.h"
 
 /* What the files of sql/mysql/ record in lease_guard.version and lease_gate.version. */
 enum { MYSQL_GUARD_VERSION = 3, MYSQL_GATE_VERSION = 3 };

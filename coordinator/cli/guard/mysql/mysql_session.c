@@ -1,11 +1,11 @@
 /* See mysql_session.h. */
-#include "coordinator/cli/guard/mysql_session.h"
+#include "coordinator/cli/guard/mysql/mysql_session.h"
 
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
-#include "coordinator/cli/guard/mysql_keys.h"
-#include "coordinator/cli/guard/mysql_script.h"
-#include "coordinator/cli/guard/mysql_trial.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
+#include "coordinator/cli/guard/mysql/mysql_trial.h"
 #include "coordinator/cli/guard/replicas.h"
 
 #include <stdlib.h>

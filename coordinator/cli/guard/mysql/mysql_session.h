@@ -3,7 +3,7 @@
 #ifndef LEASE_CLI_MYSQL_SESSION_H
 #define LEASE_CLI_MYSQL_SESSION_H
 
-#include "coordinator/cli/guard/mysql_plan.h"
+#include "coordinator/cli/guard/mysql/mysql_plan.h"
 
 #define MYSQL_IS_HERE "DATABASE() IS NULL OR table_schema = DATABASE()"
 #define MYSQL_NODES_HERE "type IN (SELECT type FROM lease_guard.node WHERE " MYSQL_IS_HERE ")"

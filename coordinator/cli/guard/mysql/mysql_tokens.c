@@ -1,5 +1,5 @@
 /* See mysql_tokens.h. */
-#include "coordinator/cli/guard/mysql_tokens.h"
+#include "coordinator/cli/guard/mysql/mysql_tokens.h"
 
 #include <ctype.h>
 #include <string.h>

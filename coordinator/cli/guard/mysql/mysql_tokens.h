@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_TOKENS_H
 #define LEASE_CLI_MYSQL_TOKENS_H
 
-#include "coordinator/cli/guard/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
 
 /* A word is a keyword, a name or a number. Text in double quotes counts as a name, as it is under ANSI_QUOTES. */
 enum mysql_token_kind { MYSQL_END, MYSQL_WORD, MYSQL_QUOTED_NAME, MYSQL_STRING, MYSQL_SIGN };

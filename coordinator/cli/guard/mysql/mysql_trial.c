@@ -1,8 +1,8 @@
 /* See mysql_trial.h. */
-#include "coordinator/cli/guard/mysql_trial.h"
+#include "coordinator/cli/guard/mysql/mysql_trial.h"
 
-#include "coordinator/cli/guard/mysql_catalog.h"
-#include "coordinator/cli/guard/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_catalog.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
 
 #include <string.h>
 

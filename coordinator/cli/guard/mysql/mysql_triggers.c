@@ -1,8 +1,8 @@
 /* Writes triggers; see mysql_triggers.h. With no pin in its slot, an edited row costs one locking read. */
-#include "coordinator/cli/guard/mysql_triggers.h"
+#include "coordinator/cli/guard/mysql/mysql_triggers.h"
 
-#include "coordinator/cli/guard/mysql_keys.h"
-#include "coordinator/cli/guard/mysql_script.h"
+#include "coordinator/cli/guard/mysql/mysql_keys.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
 #ifndef LEASE_CLI_MYSQL_TRIGGERS_H
 #define LEASE_CLI_MYSQL_TRIGGERS_H
 
-#include "coordinator/cli/guard/mysql_plan.h"
+#include "coordinator/cli/guard/mysql/mysql_plan.h"
 
 /* Their name without the event. It contains the definition, so triggers from another one do not pass for them. */
 void mysql_triggers_append_stem(const struct mysql_plan *plan, const struct mysql_table *table, const char *definition,
