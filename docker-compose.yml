@@ -4,7 +4,7 @@
 #   docker compose run --rm demo
 #   docker compose run --rm leasectl stuck
 #
-# docs/compose.md is the manual.
+# docs/operating/compose.md is the manual.
 #
 # More comes with profiles, as in `docker compose --profile workers --profile examples up -d`:
 #
@@ -190,7 +190,7 @@ services:
     restart: unless-stopped
 
   # Runs at each `up` and ends: what is already there is left as it is. With a newer image that has something to migrate, it ends with 75, and `up` with it,
-  # while coordinators are at work: stop them, and `up` again (docs/upgrade.md).
+  # while coordinators are at work: stop them, and `up` again (docs/operating/upgrade.md).
   init:
     <<: *leasehold
     build: .
@@ -257,7 +257,7 @@ services:
     restart: "no"
 
   # Puts into the volume the file by which a worker tells that it is there, and not only an empty place for it. Runs at each `up` and ends.
-  # An account's directory wants such a file of its own, if all its others may go (docs/workers.md).
+  # An account's directory wants such a file of its own, if all its others may go (docs/basics/workers.md).
   file-volume:
     <<: *leasehold
     profiles: [workers]

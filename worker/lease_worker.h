@@ -375,7 +375,7 @@ LEASE_API enum lease_status lease_run_report(struct lease_run *run, const char *
 LEASE_API void lease_run_set_basis(struct lease_run *run, bool is_changed);
 /* For lease_run_fail and lease_run_release: this attempt left nothing behind, so it does not count for the basis. */
 LEASE_API void lease_run_set_rolled_back(struct lease_run *run);
-/* For lease_run_fail: a code for reports, such as "basis_changed" (docs/events.md). Borrowed until lease_run_free; NULL: none. */
+/* For lease_run_fail: a code for reports, such as "basis_changed" (docs/reference/events.md). Borrowed until lease_run_free; NULL: none. */
 LEASE_API void lease_run_set_code(struct lease_run *run, const char *code);
 
 /* NULL before it was granted; borrowed until lease_run_free. */

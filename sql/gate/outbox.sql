@@ -1,4 +1,4 @@
--- The outbox for an application's PostgreSQL 14 or later. See docs/cleanup.md; 'leasectl outbox install' loads it after the gate,
+-- The outbox for an application's PostgreSQL 14 or later. See docs/files/cleanup.md; 'leasectl outbox install' loads it after the gate,
 -- and then forwarding.sql.
 --
 -- A key has one row. It waits until due_at, and can be replaced or withdrawn. Then a forwarder gives it a serial, commits,

@@ -1,4 +1,4 @@
--- The SQL gate for MySQL and MariaDB: rejects a stale holder in the transaction of its effect. See docs/gates.md.
+-- The SQL gate for MySQL and MariaDB: rejects a stale holder in the transaction of its effect. See docs/basics/gates.md.
 --
 --   mysql < gate.sql
 --

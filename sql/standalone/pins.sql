@@ -1,4 +1,4 @@
--- Pins: the calls with which a holder copies its grant into this database. docs/own-database.md has the protocol.
+-- Pins: the calls with which a holder copies its grant into this database. docs/tables/own-database.md has the protocol.
 -- Each is a READ COMMITTED transaction of its own and can be repeated. USAGE on the schema lease_guard allows all of them.
 
 -- `guard` is the name that pin_rows takes. It has the schema in which the session's search_path finds the guarded table's

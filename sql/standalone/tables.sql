@@ -3,7 +3,7 @@
 --   psql -1 -v ON_ERROR_STOP=1 -f guard.sql 'host=… dbname=… user=<the owner of the tables>'
 --
 -- Load it again to upgrade; guards and pins stay. An older file refuses to replace a newer one.
--- docs/own-database.md is the manual. The build assembles this file from sql/standalone/ and sql/functions/guard/.
+-- docs/tables/own-database.md is the manual. The build assembles this file from sql/standalone/ and sql/functions/guard/.
 
 DO $$
 DECLARE

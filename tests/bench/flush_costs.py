@@ -1,4 +1,4 @@
-"""What a broker that flushes each write costs. Run it with pytest -s; docs/performance.md has the command."""
+"""What a broker that flushes each write costs. Run it with pytest -s; docs/operating/performance.md has the command."""
 
 import contextlib
 import statistics

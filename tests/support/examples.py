@@ -237,7 +237,7 @@ def event(command, data, subject=SUBJECT):
             "type": f"{kind_of(command)}.{command}", "subject": subject, "data": data}
 
 
-# What docs/events.md shows of a command, where its first row above is not what people would send.
+# What docs/reference/events.md shows of a command, where its first row above is not what people would send.
 SHOWN = {
     "start": {"holder": "run-1", "ttl_ms": 60000, "resources": ["album-contract/42"], "wait_ms": 600000, "refresh": 1},
     "begin": {**GRANT, "count": 1000000},

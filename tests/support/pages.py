@@ -4,12 +4,18 @@ import pathlib
 import re
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
+PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
+
+
+def path_of(name):
+    """The page with that file name, in whichever folder of docs/."""
+    (found,) = (ROOT / "docs").glob(f"*/{name}")
+    return found
 
 
 def compare(page, name, text):
-    """The part of docs/<page> between the marks of that name is `text`. `LEASE_TEST_WRITE=1` writes it anew."""
-    path = ROOT / "docs" / page
+    """The part of the page between the marks of that name is `text`. `LEASE_TEST_WRITE=1` writes it anew."""
+    path = path_of(page)
     whole = path.read_text(encoding="utf-8")
     pattern = re.compile(rf"(<!-- begin {name} -->\n)(.*?)(<!-- end {name} -->)", re.S)
     found = pattern.search(whole)

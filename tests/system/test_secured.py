@@ -32,7 +32,7 @@ from topics import read_topic
 
 HERE = pathlib.Path(__file__).resolve().parent
 EX_NOPERM = 77
-# What a coordinator needs, as docs/security.md says: operation, type and name (the prefix comes before). Everything else is refused to it.
+# What a coordinator needs, as docs/operating/security.md says: operation, type and name (the prefix comes before). Everything else is refused to it.
 NEEDS = ([("Read", "topic", topic) for topic in INPUTS] + [("Read", "topic", topic) for topic in OUTPUTS]
          + [("Write", "topic", topic) for topic in OUTPUTS] + [("Read", "group", "lease-coordinator")])
 WHOLE, NOBODY, CLIENT = "whole", "nobody", "client"

@@ -52,7 +52,7 @@ class FileServer:
 
     def keep_folder(self, account):
         """Puts something that stays into the account's folder: all of its files may go, and whoever comes late still sees that it is no place where
-        nothing is mounted (docs/workers.md). A folder, since the books count files."""
+        nothing is mounted (docs/basics/workers.md). A folder, since the books count files."""
         os.makedirs(os.path.join(self.root, account, ".mounted"), exist_ok=True)
 
     def name_of(self, file, account):

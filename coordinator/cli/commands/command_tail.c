@@ -102,7 +102,7 @@ static bool read_arguments(struct tail *tail, struct error *error) {
     if (tail->outcome != NULL && tail->topic != TOPIC_RESULTS)
         return error_set(error, ERROR_REJECT, "usage", "only results have an --outcome");
     if (tail->outcome != NULL && !is_outcome(tail->outcome))
-        return error_set(error, ERROR_REJECT, "usage", "unknown outcome '%s'; docs/events.md lists the outcomes", tail->outcome);
+        return error_set(error, ERROR_REJECT, "usage", "unknown outcome '%s'; docs/reference/events.md lists the outcomes", tail->outcome);
     if ((tail->kind || tail->lease || tail->holder) && tail->topic == TOPIC_DEAD_LETTERS)
         return error_set(error, ERROR_REJECT, "usage", "a dead letter has no kind, lease or holder: it could not be identified");
     if (tail->cli->format == OUTPUT_TSV)

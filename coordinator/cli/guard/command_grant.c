@@ -72,7 +72,7 @@ static void grant_locks(struct cli *cli, struct app_db *db) {
     if (!is_ok || is_mariadb)
         cli_note(cli,
                  "jobs cannot report a table that they use unprotected, until the login can read the server's locks "
-                 "(see docs/jobs.md): %s",
+                 "(see docs/jobs/jobs.md): %s",
                  is_ok ? "MariaDB needs two settings and two grants for that" : error.message);
     buf_release(&sql);
 }

@@ -6,7 +6,7 @@
 #include "coordinator/cli/appdb/app_db.h"
 
 #define REPLICAS_READY_OPTION                                                                                          \
-    {"replicas-ready", 0, NULL, "install although a replica or subscriber is connected; see docs/dba.md"}
+    {"replicas-ready", 0, NULL, "install although a replica or subscriber is connected; see docs/tables/dba.md"}
 
 /* Without the option, both fail with LE020 if `is_first` and something reads the server's changes. */
 bool replicas_mind_subscribers(struct cli *cli, struct db *db, bool is_first, struct error *error) MUST_USE;

@@ -26,7 +26,7 @@ END
 $$;
 
 -- Adds what a consumer needs to a result that finishes a job's period, or withdraws its output. l is the period before
--- the command. docs/job-results.md has the fields.
+-- the command. docs/jobs/job-results.md has the fields.
 CREATE OR REPLACE FUNCTION lease.about_period(r lease.result, l lease.lease, c lease.input) RETURNS lease.result
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE

@@ -1,4 +1,4 @@
--- The calls that holders and operators make; see docs/own-database.md. They run with the privileges of the login that
+-- The calls that holders and operators make; see docs/tables/own-database.md. They run with the privileges of the login that
 -- installed them. The other procedures run with the caller's, so EXECUTE on lease_guard.* gives access to no table.
 
 -- Dynamic SQL exchanges values through user variables, whose names all begin with lease_guard_.

@@ -20,7 +20,7 @@ import pytest
 
 import harness
 from leasectl import small_topics
-from pages import PAGES, ROOT, blocks
+from pages import PAGES, ROOT, blocks, path_of
 from processes import is_gone
 from system import data_parent
 from waiting import eventually
@@ -38,14 +38,14 @@ ELSEWHERE = [
 ]
 # These, where they are no part of a transcript.
 NEEDS_A_CASE = [
-    (r"leasectl (cases|resolve|release|extend) +\S+/\S+ .*--(root|fence|unfenced)", "needs a case of that name: integration/test_cli_cases.py, and docs/tutorial.md"),
+    (r"leasectl (cases|resolve|release|extend) +\S+/\S+ .*--(root|fence|unfenced)", "needs a case of that name: integration/test_cli_cases.py, and docs/basics/tutorial.md"),
 ]
 STAYS = re.compile(r"lease-(coordinator|worker) ")      # runs until it is stopped
 DATABASES, LOGINS = ("lease", "files", "royalty"), ("lease_admin", "coordinator", "worker")
 PASSWORD = "secret"
 SHOWN = 8        # commands before one that does not end
 LIMIT = 300      # seconds for a page, on a machine that is busy
-# Numbers that a reader takes from what was printed before: a lease's fence, the last dead letter. (In docs/tutorial.md, which begins with an empty database, the fences
+# Numbers that a reader takes from what was printed before: a lease's fence, the last dead letter. (In docs/basics/tutorial.md, which begins with an empty database, the fences
 # are those that stand there.)
 SEEN = [(re.compile(r"^(leasectl \w+ (\S+) .*--fence) \d+"), r"\1 $(fence \2)"), (re.compile(r"^(leasectl dlq \w+) \d+"), r"\1 $(letter)")]
 # Whoever waits for an answer waits longer here, and no lease lapses: the machine may be busy.
@@ -198,7 +198,7 @@ def fixture_world(kafka, build):
 
 @pytest.fixture(name="place", scope="module")
 def fixture_place(world):
-    """What all pages but docs/tutorial.md work on."""
+    """What all pages but docs/basics/tutorial.md work on."""
     place = small_topics(world.place("lease"))
     place.ctl("migrate")
     place.coordinator().start()
@@ -293,7 +293,7 @@ def test_the_client_in_the_readme__finishes_its_settlement(place, tmp_path):
 def test_the_tutorial__prints_what_it_shows(world):
     """It begins with an empty database."""
     world.server.query("CREATE DATABASE tasks TEMPLATE template0 ENCODING 'UTF8'")
-    check(ROOT / "docs" / "tutorial.md", play(commands_of(ROOT / "docs" / "tutorial.md"), world, world.place("tasks"), seen=SEEN[1:], token_key=None))
+    check(path_of("tutorial.md"), play(commands_of(path_of("tutorial.md")), world, world.place("tasks"), seen=SEEN[1:], token_key=None))
 
 
 # --- what is only named ----------------------------------------------------------------------------------------------------------------------------------------------

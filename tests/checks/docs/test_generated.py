@@ -8,7 +8,7 @@ import subprocess
 import pytest
 import yaml
 
-from pages import ROOT, cell, compare, table
+from pages import ROOT, cell, compare, path_of, table
 from waiting import eventually
 
 
@@ -51,7 +51,7 @@ def outcomes_of(database, command, mode):
 
 def explanation(page, block, name, column):
     """A cell that is written on the page, not generated. A new row of the database needs its row there first."""
-    text = (ROOT / "docs" / page).read_text(encoding="utf-8").split(f"<!-- begin {block} -->")[1].split("<!-- end")[0]
+    text = path_of(page).read_text(encoding="utf-8").split(f"<!-- begin {block} -->")[1].split("<!-- end")[0]
     row = re.search(rf"^\| (\[?`{re.escape(name)}`.*) \|$", text, re.M)
     assert row, f"{page} does not explain {name} in the table '{block}'"
     return row[1].split(" | ")[column]

@@ -43,4 +43,4 @@ def test_every_link_leads_somewhere():
 
 def test_every_page_of_the_documentation_is_linked_from_the_readme():
     linked = ["README.md", *LINK.findall((ROOT / "docs" / "README.md").read_text(encoding="utf-8"))]
-    assert [path.name for path in (ROOT / "docs").glob("*.md") if path.name not in linked] == []
+    assert [path.name for path in (ROOT / "docs").rglob("*.md") if str(path.relative_to(ROOT / "docs")) not in linked] == []

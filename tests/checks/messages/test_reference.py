@@ -1,11 +1,11 @@
-"""docs/events.md tells every command and every result: from the schemas, with examples that fit them. `LEASE_TEST_WRITE=1` writes it anew."""
+"""docs/reference/events.md tells every command and every result: from the schemas, with examples that fit them. `LEASE_TEST_WRITE=1` writes it anew."""
 import json
 import re
 import textwrap
 
 import examples
 import test_records as records
-from pages import PAGES, ROOT, blocks, cell, compare, table
+from pages import PAGES, blocks, cell, compare, path_of, table
 
 WIDTH = 150
 COMMON = ("number", "outcome", "kind", "lease", "command", "origin")
@@ -104,7 +104,7 @@ def test_reference__of_a_grant_and_a_state(schemas, probe):
 
 def test_reasons__are_all_explained(probe):
     names = probe.run("names")[0]
-    told = re.search(r"## Invalid input\n(.*?)\n## ", (ROOT / "docs" / "events.md").read_text(encoding="utf-8"), re.S).group(1)
+    told = re.search(r"## Invalid input\n(.*?)\n## ", path_of("events.md").read_text(encoding="utf-8"), re.S).group(1)
     assert re.findall(r"^[|] `(\w+)` [|]", told, re.M) == names["dead_letter"] + names["malformed"]
 
 

@@ -8,6 +8,7 @@ import subprocess
 import pytest
 
 import sanitizers
+from pages import path_of
 from stranger import SAYS, settle
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -52,7 +53,7 @@ def test_installed__is_found_by_pkg_config(installed):
 
 
 def test_installed__compiles_the_example_of_the_documentation(installed):
-    blocks = re.findall(r"```c\n(.*?)```", (ROOT / "docs" / "c.md").read_text(), re.DOTALL)
+    blocks = re.findall(r"```c\n(.*?)```", path_of("c.md").read_text(), re.DOTALL)
     assert len(blocks) == 2
     for example in blocks:
         (installed / "example.c").write_text(example)

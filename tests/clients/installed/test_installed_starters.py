@@ -45,6 +45,6 @@ def test_starter(installed_java_client, tmp_path, boot, status, message):
 
     with zipfile.ZipFile(next(tmp_path.glob(f"target/dependency/{STARTER}-*.jar"))) as jar:
         properties = json.loads(jar.read("META-INF/spring-configuration-metadata.json"))["properties"]
-    documented = re.findall(r"`(leasehold\.[a-z-]+)", (ROOT / "docs/java.md").read_text(encoding="utf-8"))
+    documented = re.findall(r"`(leasehold\.[a-z-]+)", (ROOT / "docs/clients/java.md").read_text(encoding="utf-8"))
     assert {one["name"] for one in properties} <= set(documented) and len(properties) == 11
     assert all(one["description"] for one in properties)

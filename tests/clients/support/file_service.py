@@ -1,4 +1,4 @@
-"""The code of docs/trash-*.md and docs/cleanup-*.md, set up and run as printed, before a real store that can throttle.
+"""The code of the pages in docs/files/, set up and run as printed, before a real store that can throttle.
 
 A host is a process with the application and its worker. It answers each call with `ok` or with the exception.
 

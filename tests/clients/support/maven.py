@@ -5,12 +5,12 @@ import shutil
 from pathlib import Path
 
 from kafka import JVM_QUICK, cache_folder
-from pages import ROOT, blocks
+from pages import ROOT, blocks, path_of
 from processes import run
 
 
 def snippets(page, language):
-    return [text for _, _, text in blocks((ROOT / "docs" / page).read_text(encoding="utf-8"), language)]
+    return [text for _, _, text in blocks(path_of(page).read_text(encoding="utf-8"), language)]
 
 
 def copy(path, clone):

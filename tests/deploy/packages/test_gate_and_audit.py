@@ -29,7 +29,7 @@ def grants(small_place, tmp_path):
 
 
 def test_gate__runs_the_documented_program(root, small_place, grants):
-    page = (ROOT / "docs/gates.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/basics/gates.md").read_text(encoding="utf-8")
     ((_, _, program),) = blocks(page, "c")
     (command,) = [text for _, _, text in blocks(page, "sh") if text.startswith("cc ")]
     uses_reader = "#include <common/results_reader.h>\nvoid *linked = results_reader_poll;\n"

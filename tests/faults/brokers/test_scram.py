@@ -1,6 +1,6 @@
 # ctest: LABEL brokers,long TIMEOUT 900 TAKES 40 BUSY
 """SASL/SCRAM by a broker that the oldest client still gets on with: Debian's librdkafka, which newer brokers refuse as if the password were wrong
-(docs/security.md). With a newer librdkafka, integration/test_secured.py logs in at a new one.
+(docs/operating/security.md). With a newer librdkafka, integration/test_secured.py logs in at a new one.
 """
 import pathlib
 import secrets

@@ -217,7 +217,7 @@ class World:
         self.refused = answer["number"]
 
     def add_partitions(self, topic):
-        """Twice as many, as docs/operations.md tells: while nobody works."""
+        """Twice as many, as docs/operating/operations.md tells: while nobody works."""
         name = self.place.prefix + topic
         count = 2 * self.place.kafka.partition_count(name)
         admin = self.place.kafka.admin()      # its futures end with it
@@ -231,7 +231,7 @@ class World:
         self._come_to_rest()
 
     def forget(self, topic):
-        """The topic is deleted, and forgotten as docs/operations.md tells: nobody works meanwhile."""
+        """The topic is deleted, and forgotten as docs/operating/operations.md tells: nobody works meanwhile."""
         name = self.place.prefix + topic
         self.place.kafka.delete_topics([name])
         eventually(lambda: name not in self.place.kafka.topics(), 60, "the topic is gone")

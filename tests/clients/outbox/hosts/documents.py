@@ -1,4 +1,4 @@
-"""An application with the model of docs/cleanup-django.md, and its worker. file_service.py lists the calls."""
+"""An application with the model of docs/files/cleanup-django.md, and its worker. file_service.py lists the calls."""
 
 import django
 from calls import answer_in_background

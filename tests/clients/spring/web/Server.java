@@ -9,7 +9,7 @@ import org.springframework.web.bind.annotation.PathVariable;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 
-/** A web application around the snippets of docs/spring.md. It launches their job when it starts. */
+/** A web application around the snippets of docs/clients/spring.md. It launches their job when it starts. */
 @SpringBootApplication
 @RestController
 public class Server {

@@ -1,4 +1,4 @@
-"""What a period has committed, in the table leasehold_job beside the output. docs/job-record.md describes it.
+"""What a period has committed, in the table leasehold_job beside the output. docs/reference/job-record.md describes it.
 
 Each write names the fence that it expects, so the database refuses an attempt that has a successor.
 """

@@ -1,4 +1,4 @@
-"""Runs a job with and without failures, and compares the tables. docs/rehearsal.md describes it."""
+"""Runs a job with and without failures, and compares the tables. docs/testing/rehearsal.md describes it."""
 
 import re
 from collections import Counter, defaultdict

@@ -1,6 +1,6 @@
 package leasehold.internal.job;
 
-/** A row of the table leasehold_job, which docs/job-record.md describes. */
+/** A row of the table leasehold_job, which docs/reference/job-record.md describes. */
 public record Row(long fence, long commits, String state, String position, String basis, String fences) {
     static Row of(long fence, long commits, State state) {
         return new Row(fence, commits, state.stored(), null, null, null);
