@@ -13,7 +13,7 @@ WORDS = ("guard", "add", "contract", "--type", "contract", "--columns", "rate", 
 
 def test_the_example__is_what_leasectl_prints(bare_shop):
     statements = bare_shop.leasectl(*WORDS).check(YES).out.split("\n//\n")
-    (trigger,) = [one for one in statements if re.match(r"CREATE .*TRIGGER .* UPDATE ON \S*`contract`", one)]
+    (trigger,) = [one for one in statements if re.match(r"CREATE TRIGGER \S+ AFTER update ON `contract`", one)]
     text = f"-- Generated, to read: the trigger on UPDATE of\n--   leasectl {' '.join(WORDS)}\n{trigger}\n"
     if os.environ.get("LEASE_TEST_WRITE"):
         EXAMPLE.write_text(text, encoding="utf-8")
