@@ -146,7 +146,7 @@ BEGIN
   IF p_known IS NOT NULL THEN
     PERFORM lease_outbox.commit_durably();
     INSERT INTO lease_outbox.source SELECT p_kind, s.mark FROM lease_outbox.source s WHERE s.kind = '' ON CONFLICT DO NOTHING;
-    UPDATE lease_outbox.source s SET mark = greatest(s.mark + 1, extract(epoch FROM clock_timestamp()) * 1000000)
+    UPDATE lease_outbox.source s SET mark = greatest(s.mark + 1, extract(epoch FROM clock_timestamp()) * 1000000), origin = lease_outbox.place()
      WHERE s.kind = p_kind AND s.mark >= p_known;
   END IF;
   RETURN QUERY

@@ -58,7 +58,7 @@ END $$;
 CREATE TABLE IF NOT EXISTS lease_outbox.source (
   kind   text COLLATE "C" PRIMARY KEY,
   mark   bigint NOT NULL,   -- when a forwarder last worked for the kind, in microseconds
-  origin text               -- of the kind '': the place where the outbox was installed
+  origin text               -- the place where that was; for the kind '', where the outbox was installed
 );
 
 -- The wait is bounded, because the application's new transactions queue behind it.
@@ -169,10 +169,17 @@ END
 $$;
 
 -- A worker's first statement, before it looks for references: those of the keys that were sent from this database.
--- Locks: their rows, in the order of their keys.
+-- Locks: their rows, in the order of their keys. A worker on a copy would finish the original's items in another store, so it
+-- gets 55000.
 CREATE OR REPLACE FUNCTION lease_outbox.lock_sent(kind text, keys text[]) RETURNS SETOF text
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 BEGIN
+  IF (SELECT s.origin FROM lease_outbox.source s WHERE s.kind IN ('', lock_sent.kind) AND s.origin IS NOT NULL
+       ORDER BY s.kind DESC LIMIT 1) <> lease_outbox.place()
+     OR EXISTS (SELECT FROM lease_outbox.forwarder f WHERE f.kind = lock_sent.kind AND starts_with(f.refusal, 'this outbox is held')
+                   AND f.seen_at > clock_timestamp() - interval '30 seconds') THEN
+    RAISE EXCEPTION 'this outbox is held as a copy or a restore: stop this worker, and see leasectl stuck' USING ERRCODE = '55000';
+  END IF;
   RETURN QUERY SELECT i.name FROM lease_outbox.item i
                 WHERE i.kind = lock_sent.kind AND i.name = ANY (keys) AND (i.serial IS NOT NULL) IS TRUE ORDER BY i.name FOR UPDATE;
 END

@@ -164,7 +164,9 @@ END //
 -- A contested row is never purged.
 CREATE PROCEDURE leasehold_outbox_place(OUT o_place varchar(16) CHARSET ascii) SQL SECURITY INVOKER
 BEGIN
-  IF NOT EXISTS (SELECT 1 FROM lease_gate.resource WHERE resource = '~outbox/server') THEN
+  DECLARE v_found int;
+  SELECT COUNT(*) INTO v_found FROM lease_gate.resource WHERE resource = '~outbox/server';
+  IF v_found = 0 THEN
     INSERT IGNORE INTO lease_gate.resource (resource, claim_id, is_contested) VALUES ('~outbox/server', UUID(), true);
   END IF;
   SELECT LEFT(SHA2(CONCAT(claim_id, HEX(DATABASE())), 256), 16) INTO o_place
@@ -182,8 +184,8 @@ BEGIN
   CALL leasehold_outbox_place(v_place);
   SELECT origin, mark INTO v_origin, v_installed FROM leasehold_source WHERE kind = '';
   IF p_known IS NOT NULL THEN
-    INSERT INTO leasehold_source (kind, mark) VALUES (p_kind, IF(v_installed >= p_known, GREATEST(v_installed + 1, v_now_us), v_installed))
-    ON DUPLICATE KEY UPDATE mark = IF(mark >= p_known, GREATEST(mark + 1, v_now_us), mark);
+    INSERT INTO leasehold_source (kind, mark) VALUES (p_kind, v_installed) ON DUPLICATE KEY UPDATE mark = mark;
+    UPDATE leasehold_source SET mark = GREATEST(mark + 1, v_now_us), origin = v_place WHERE kind = p_kind AND mark >= p_known;
   END IF;
   SELECT v_place AS place, v_origin AS origin, LEFT(SHA2(CONCAT_WS('/', @@hostname, @@port, @@server_id, @@datadir), 256), 16) AS server,
          CONCAT(DATABASE(), ' at ', @@hostname, ':', @@port) AS name,

@@ -137,19 +137,30 @@ BEGIN
   SELECT v_verdict AS verdict;
 END //
 
--- It reads no table without a lock, so the caller's snapshot begins after the wait.
+-- It takes the locks before its first plain read, so the caller's snapshot begins after the wait.
 CREATE PROCEDURE leasehold_lock_sent(p_kind longtext CHARSET utf8mb4, p_keys longtext CHARSET utf8mb4)
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_kind varchar(32) CHARSET ascii COLLATE ascii_bin;
+  DECLARE v_place varchar(16) CHARSET ascii;
+  DECLARE v_locked, v_is_held bigint;
   CALL leasehold_outbox_check_keys(p_kind, p_keys);
   SET v_kind = p_kind;
-  SELECT o.name
+  SELECT COUNT(o.serial) INTO v_locked
     FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
             FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j
            ORDER BY 1 LIMIT 1000000) k
-    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
-   WHERE o.serial IS NOT NULL FOR UPDATE;
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item FOR UPDATE;
+  CALL leasehold_outbox_place(v_place);
+  SELECT (SELECT origin FROM leasehold_source WHERE kind IN ('', v_kind) AND origin IS NOT NULL ORDER BY kind DESC LIMIT 1) <> v_place
+         OR EXISTS (SELECT 1 FROM leasehold_forwarder WHERE kind = v_kind AND refusal LIKE 'this outbox is held%'
+                       AND seen_at > UTC_TIMESTAMP(6) - INTERVAL 30 SECOND) INTO v_is_held;
+  IF v_is_held THEN
+    SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'this outbox is held as a copy or a restore: stop this worker, and see leasectl stuck';
+  END IF;
+  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
+  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+   WHERE o.serial IS NOT NULL;
 END //
 
 CREATE PROCEDURE leasehold_begin_work(p_kind longtext CHARSET utf8mb4, p_keys longtext CHARSET utf8mb4)

@@ -7,10 +7,10 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
          SELECT CASE s.problem
            WHEN 'waiting' THEN 'it is on another server now, and is forwarded once the former one has been silent for 30 s'
            WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since. If it was restored, run '
-                              || '''leasectl outbox restored ' || s.kind || '''; if it is a copy, stop its forwarder'
+                              || '''leasectl outbox restored ' || s.kind || '''; if it is a copy, stop its forwarder and its workers'
            WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind, '
                                 || 'or if both share their files, run ''leasectl outbox allow ' || s.kind || ''''
-           ELSE 'it is a copy of an outbox, and would have the original''s files deleted. Give a copy its own Leasehold or topic prefix. '
+           ELSE 'it is a copy of an outbox, and would have the original''s files deleted. Stop its forwarder and its workers, or give it its own Leasehold. '
                 || 'After a restore, run ''leasectl outbox restored ' || s.kind || '''; after a move, ''leasectl outbox allow ' || s.kind || ' --move'''
            END COLLATE "default") a (advice) ON s.problem IS NOT NULL;
 COMMENT ON VIEW lease.outbox_sources IS 'The outboxes that feed each kind, and those that are held.';

@@ -7,9 +7,22 @@ static bool has_code(const struct error *error, const char *code) {
     return strcmp(error->code, code) == 0;
 }
 
+/* MySQL denies a login even a lease_guard that does not exist. */
+static bool has_only_an_outbox(struct app_db *db) {
+    static const char sql[] =
+        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'leasehold_outbox' "
+        "AND NOT EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "
+        "AND LEFT(trigger_name, 12) = 'lease_guard_')";
+    struct error unread;
+    bool found = false;
+    return app_db_dialect(db) == APP_MYSQL &&
+           app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &found}, &unread) && found;
+}
+
 bool app_reports_has_pins(struct app_db *db, bool *ret_found, struct error *error) {
     *ret_found = app_db_query(db, "SELECT 1 FROM lease_guard.pinned LIMIT 0", NULL, 0, NULL, error);
-    return *ret_found || has_code(error, "42P01") || has_code(error, "3D000");
+    return *ret_found || has_code(error, "42P01") || has_code(error, "3D000") ||
+           (has_code(error, "42501") && has_only_an_outbox(db));
 }
 
 struct question {

@@ -13,7 +13,7 @@ static const struct argument_option options[] = {
 };
 
 enum { PROBLEM, SUBJECT, SINCE, AGE, DETAIL, COMMAND, COLUMNS };
-enum { OF_A_PROBLEM_MAX = 5, APP_ROWS_MAX = 30 }; /* as for each problem of the coordinator */
+enum { OF_A_PROBLEM_MAX = 5, APP_ROWS_MAX = 35 }; /* as for each problem of the coordinator */
 
 /* The problems in the application's database. The texts are owned. */
 struct app_problems {
@@ -43,24 +43,12 @@ static void keep_open_result(void *context, const struct app_row *row) {
     buf_release(&detail);
 }
 
-/* MySQL denies a login even a lease_guard that does not exist. */
-static bool has_only_an_outbox(struct app_db *db) {
-    static const char sql[] =
-        "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'leasehold_outbox' "
-        "AND NOT EXISTS (SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() "
-        "AND LEFT(trigger_name, 12) = 'lease_guard_')";
-    struct error unread;
-    bool found = false;
-    return app_db_dialect(db) == APP_MYSQL && app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &found}, &unread) && found;
-}
-
 /* The coordinator's problems are worth listing even if this fails. */
 static void ask_application(struct cli *cli, struct app_problems *problems) {
     struct app_db *db = NULL;
     struct error error;
     if (!app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) ||
-        !(app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error) ||
-          (strcmp(error.code, "42501") == 0 && has_only_an_outbox(db))))
+        !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
         add_problem(problems, "not_visible", "app_database", error.message, "leasectl guard check");
     if (db != NULL && !outbox_db_find_problems(db, add_problem, problems, &error))
         add_problem(problems, "not_visible", "outbox", error.message, "leasectl outbox install --help");
@@ -99,10 +87,11 @@ const struct cli_command command_stuck = {
         "  not_reaped            a lease that expired 10 s ago and has not been reaped\n"
         "  guard                 a guarded table that was altered, so that no run can cover its rows\n"
         "  open_result           a run that is over, but whose open transaction blocks edits; see --app-database\n"
-        "  no_forwarder          an outbox that no forwarder has served for 1 min; this and the next three need --app-database\n"
+        "  no_forwarder          an outbox that no forwarder has served for 1 min; this and the next four need --app-database\n"
         "  outbox_backlog        a row of the outbox that has been due for 5 min\n"
         "  outbox_refused        rows of the outbox that the coordinator refused, or whose kind has no topic\n"
         "  outbox_setting        a setting of the application's server under which a file in use can be deleted, or none is\n"
+        "  outbox_withdrawn      rows that an operator has withdrawn or cancelled, until they are requeued or discarded\n"
         "  outbox_held           an outbox that is a copy, was restored, or is not the one that feeds its kind\n"
         "  paused                a kind that an operator or its budget has paused\n"
         "  braked                a kind whose items all fail, so that only probes are granted\n"

@@ -85,13 +85,12 @@ static bool announce(struct forwarder *forwarder, struct kind *kind, struct erro
     if (strcmp(source->problem, "waiting") == 0)
         log_write(&forwarder->log, LOG_INFO, "waiting", "of", source->kind, "cause", source->advice, NULL);
     else if (source->problem[0] != '\0')
-        return refuse_kind(forwarder, kind, "this outbox is held", source->advice, error);
+        return refuse_kind(forwarder, kind, "this outbox is held" /* lock_sent looks for these words */, source->advice,
+                           error);
     if (!kind->is_reported)
         return true;
     kind->is_reported = false;
-    const char *sql = app_db_dialect(forwarder->sender.db) == APP_MYSQL ? "CALL leasehold_outbox_report($1, NULL)"
-                                                                        : "SELECT lease_outbox.report($1, NULL)";
-    return app_db_query(forwarder->sender.db, sql, (const char *const[]){source->kind}, 1, NULL, error);
+    return outbox_db_clear_refusal(forwarder->sender.db, source->kind, error);
 }
 
 /* The coordinator is asked first, so that rows can still be withdrawn while it is unavailable. */

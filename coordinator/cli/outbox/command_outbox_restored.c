@@ -145,8 +145,11 @@ static void print(const struct restore *restore) {
         clock_format(restore->since_us, since), counts[AGAIN], counts[NO_ROW], counts[CANCELLED],
         restore->action->is_dry ? "; nothing was changed" : "");
     if (counts[NO_ROW] > 0)
-        cli_note(cli, "warning: the database may refer to the no_row files, which may be gone: restore them, or remove "
-                      "their references. Keep this list; a later run needs --since to give it again");
+        cli_note(
+            cli,
+            "warning: the no_row files may be gone, although the database refers to them; a worker may also have "
+            "kept them. Look for each in the store, and restore the missing ones or remove their references. Keep this "
+            "list; a later run needs --since to give it again");
     if (restore->facts[STRANGERS] > 0)
         cli_note(cli,
                  "warning: other outboxes feed this kind, so the list has their items too, and those without a row "
@@ -211,7 +214,7 @@ const struct cli_command command_outbox_restored = {
             "  again       it ran, and its row is back. It runs again, because the restore undid its writes to the\n"
             "              database, and it can no longer be withdrawn\n"
             "  no_row      it ran, and was enqueued after the dump. The database may refer to a file that is gone:\n"
-            "              restore the file, or remove the reference\n"
+            "              if the store lacks it, restore the file or remove the reference\n"
             "  cancelled   it had not begun, and the restored database has not sent it\n"
             "\n"
             "A copy whose original is still forwarded is refused; finding that out can take 15 s.\n"

@@ -31,18 +31,9 @@ static void print_key(void *output, const struct app_row *row) {
     output_row(output, row->values);
 }
 
-/* Selects `what` of the waiting rows that are set aside, or of the others. */
 static bool select_waiting(struct outbox_action *action, const char *what, bool is_aside,
                            const struct app_reader *reader, struct error *error) {
-    bool is_mysql = app_db_dialect(action->sender.db) == APP_MYSQL;
-    struct buf sql = BUF_INIT;
-    buf_appendf(&sql, "SELECT %s FROM %s AND kind = $1 AND due_at %c '5000-01-01'", what,
-                is_mysql ? "leasehold_outbox WHERE is_sent = 0" : "lease_outbox.item WHERE serial IS NULL",
-                is_aside ? '>' : '<');
-    bool is_ok =
-        app_db_query(action->sender.db, buf_text(&sql), (const char *const[]){action->source.kind}, 1, reader, error);
-    buf_release(&sql);
-    return is_ok;
+    return outbox_db_select_waiting(action->sender.db, action->source.kind, what, is_aside, reader, error);
 }
 
 static bool shift(struct outbox_action *action, const char *how, int64_t *total, struct error *error) {
@@ -173,7 +164,7 @@ static enum cli_exit withdraw(struct outbox_action *action) {
              begun);
     cli_note(cli,
              "%s is paused. When the mistake is mended, add --requeue for the rows that are left, and run "
-             "'leasectl resume %s'",
+             "'leasectl resume %s --actor NAME --reason TEXT'",
              source->kind, source->kind);
     return left == 0 ? CLI_YES
                      : cli_fail(cli, CLI_TEMPORARY, "stop what enqueues or locks them, and run this again",

@@ -115,7 +115,8 @@ bool outbox_action_pause(struct outbox_action *action, bool *ret_was_paused, str
 bool outbox_action_allow(struct outbox_action *action, const char *how, struct error *error) {
     struct buf members = BUF_INIT;
     buf_appendf(&members, ",\"allow\":\"%s\",%s", how, buf_text(&action->who));
-    bool is_ok = outbox_sender_announce(&action->sender, &action->source, buf_text(&members), error);
+    bool is_ok = outbox_sender_announce(&action->sender, &action->source, buf_text(&members), error) &&
+                 (!action->source.is_allowed || outbox_db_clear_refusal(action->sender.db, action->source.kind, error));
     buf_release(&members);
     return is_ok;
 }

@@ -26,6 +26,12 @@ bool outbox_db_call(struct app_db *db, const char *routine, const char *const *p
     return is_ok;
 }
 
+bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *error) {
+    const char *sql = app_db_dialect(db) == APP_MYSQL ? "CALL leasehold_outbox_report($1, NULL)"
+                                                      : "SELECT lease_outbox.report($1, NULL)";
+    return app_db_query(db, sql, (const char *const[]){kind}, 1, NULL, error);
+}
+
 void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members) {
     buf_append_text(answers, answers->size == 0 ? "[{\"name\":" : ",{\"name\":");
     buf_json_string(answers, name, strlen(name));
@@ -74,6 +80,8 @@ struct search {
     bool is_mysql;
     outbox_problem_fn *report;
     void *context;
+    struct buf kinds; /* each is followed by a NUL */
+    const char *kind;
 };
 
 static void report_refused(const struct search *search, const char *const *row) {
@@ -109,8 +117,34 @@ static void report_setting(void *context, const struct app_row *row) {
     buf_release(&command);
 }
 
-static void judge_status(void *context, const struct app_row *status) {
+static void report_withdrawn(void *context, const struct app_row *row) {
     const struct search *search = context;
+    struct buf detail = BUF_INIT, command = BUF_INIT;
+    buf_appendf(&detail,
+                "%s rows were withdrawn or cancelled, so their files stay for good. Once the wanted ones are in use "
+                "again, replace --dry-run with --actor and --reason; or use --discard to keep all files",
+                row->values[0]);
+    buf_appendf(&command, "leasectl outbox withdraw %s --requeue --dry-run", search->kind);
+    if (strcmp(row->values[0], "0") != 0)
+        search->report(search->context, "outbox_withdrawn", search->kind, buf_text(&detail), buf_text(&command));
+    buf_release(&detail);
+    buf_release(&command);
+}
+
+bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *what, bool is_aside,
+                              const struct app_reader *reader, struct error *error) {
+    struct buf sql = BUF_INIT;
+    buf_appendf(&sql, "SELECT %s FROM %s AND kind = $1 AND due_at %c '5000-01-01'", what,
+                app_db_dialect(db) == APP_MYSQL ? "leasehold_outbox WHERE is_sent = 0"
+                                                : "lease_outbox.item WHERE serial IS NULL",
+                is_aside ? '>' : '<');
+    bool is_ok = app_db_query(db, buf_text(&sql), (const char *const[]){kind}, 1, reader, error);
+    buf_release(&sql);
+    return is_ok;
+}
+
+static void judge_status(void *context, const struct app_row *status) {
+    struct search *search = context;
     const char *const *row = status->values;
     long long late_ms = strtoll(row[OUTBOX_LATE_MS], NULL, 10);
     if (*row[OUTBOX_KIND] == '\0' && late_ms > SILENT_MS)
@@ -119,6 +153,7 @@ static void judge_status(void *context, const struct app_row *status) {
                        "leasectl outbox forward --help");
     if (!lease_kind_is_well_formed(row[OUTBOX_KIND], strlen(row[OUTBOX_KIND])))
         return;
+    buf_append(&search->kinds, row[OUTBOX_KIND], strlen(row[OUTBOX_KIND]) + 1);
     if (row[OUTBOX_REFUSAL] != NULL)
         search->report(search->context, "outbox_refused", row[OUTBOX_KIND], row[OUTBOX_REFUSAL], "leasectl kind ls");
     else if (late_ms > BACKLOG_MS)
@@ -128,13 +163,21 @@ static void judge_status(void *context, const struct app_row *status) {
 }
 
 bool outbox_db_find_problems(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) {
-    struct search search = {app_db_dialect(db) == APP_MYSQL, report, context};
+    struct search search = {.is_mysql = app_db_dialect(db) == APP_MYSQL, .report = report, .context = context};
     bool is_installed = false;
     const char *sql = search.is_mysql ? "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND "
                                         "table_name = 'leasehold_outbox'"
                                       : "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'";
-    return app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &is_installed}, error) &&
-           (!is_installed || (outbox_db_check_settings(db, &(struct app_reader){report_setting, &search}, error) &&
-                              outbox_db_call(db, "status", (const char *const[]){NULL},
-                                             &(struct app_reader){judge_status, &search}, error)));
+    bool is_ok =
+        app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &is_installed}, error) &&
+        (!is_installed || (outbox_db_check_settings(db, &(struct app_reader){report_setting, &search}, error) &&
+                           outbox_db_call(db, "status", (const char *const[]){NULL},
+                                          &(struct app_reader){judge_status, &search}, error)));
+    for (size_t at = 0; is_ok && at < search.kinds.size; at += strlen(search.kind) + 1) {
+        search.kind = search.kinds.data + at;
+        is_ok = outbox_db_select_waiting(db, search.kind, "COUNT(*)", true,
+                                         &(struct app_reader){report_withdrawn, &search}, error);
+    }
+    buf_release(&search.kinds);
+    return is_ok;
 }

@@ -17,6 +17,13 @@ enum { OUTBOX_WINDOW = 20000 };
 bool outbox_db_call(struct app_db *db, const char *routine, const char *const *parameters,
                     const struct app_reader *reader, struct error *error) MUST_USE;
 
+/* The kind can be sent again. */
+bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *error) MUST_USE;
+
+/* Selects `what` of the kind's waiting rows that are set aside, or of the others. */
+bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *what, bool is_aside,
+                              const struct app_reader *reader, struct error *error) MUST_USE;
+
 /* Collects what `settle` takes. `members` are the answer's other fields, as JSON without braces. */
 void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members);
 /* Stores the answers, if any, and empties them. */

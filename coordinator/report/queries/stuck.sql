@@ -53,13 +53,15 @@ SELECT q.problem,
     UNION ALL
     (SELECT 3.4, 'paused', k.kind, t.at,
             concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason'),
+                   (SELECT format('. To save the files of a mistake, see ''leasectl outbox withdraw %s --dry-run''', s.kind)
+                      FROM lease.outbox_sources AS s WHERE s.kind = k.kind LIMIT 1),
                    '. To grant them again, add --actor and --reason to this command'),
             format('leasectl resume %s', k.kind), 'SELECT kind FROM lease.kinds WHERE is_paused'
        FROM lease.kinds AS k
        LEFT JOIN LATERAL (SELECT at, operator FROM lease.timeline WHERE kind = k.kind AND subject = k.kind AND event = 'paused' ORDER BY number DESC LIMIT 1) AS t ON true
       WHERE k.is_paused ORDER BY k.kind LIMIT 6)
     UNION ALL
-    (SELECT 3.42, 'outbox_held', kind, first_at, format('the outbox of %s is not forwarded: %s', name, advice),
+    (SELECT 3.42, 'outbox_held', kind, CASE WHEN NOT is_allowed THEN first_at END, format('the outbox of %s is not forwarded: %s', name, advice),
             'SELECT * FROM lease.outbox_sources', 'SELECT * FROM lease.outbox_sources'
        FROM lease.outbox_sources WHERE problem <> 'waiting' AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY first_at LIMIT 6)
     UNION ALL

@@ -26,7 +26,7 @@ def stuck(place, app):
     found.pop("outbox_held", None)  # the coordinator lists those of earlier tests too
     for row in found.values():
         if row["command"].startswith("leasectl"):
-            place.ctl(*shlex.split(row["command"])[1:], ok=(0, 1))
+            place.ctl(*shlex.split(row["command"])[1:], ok=(0, 1), app_database=app.url)
         else:
             row["listed"] = app.query(row["command"])
     assert app.keys() == before

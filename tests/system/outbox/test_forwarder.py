@@ -129,6 +129,8 @@ def test_stuck__needs_no_more_privileges_than_the_installation(place, request):
             GRANT ALL ON {app.database.name}.* TO shop; GRANT ALL ON lease_gate.* TO shop""")
         listed = Leasectl.of(place, app_database=app.database.url("shop", "secret"))("stuck", "-o", "json").json
         assert [one for one in listed if one["subject"] == "app_database"] == []
+        shown = Leasectl.of(place, app_database=app.database.url("shop", "secret"))("show", "cleanup/a")
+        assert "not shown" not in shown.err
 
 
 def test_a_lost_connection__is_replaced(place, app, kind, client):

@@ -4,6 +4,8 @@
 import contextlib
 import secrets
 
+import psycopg2
+import pymysql
 import pytest
 
 from forwarding import WHO, record, stuck
@@ -43,6 +45,17 @@ def verdicts(app, kind, keys):
     return found
 
 
+def is_refused_to_workers(app, kind):
+    session = app.session()
+    try:
+        return bool(session.ask("lock_sent", kind, ["live"]))
+    except (psycopg2.Error, pymysql.Error) as error:
+        assert "held as a copy" in str(error)
+        return True
+    finally:
+        session.rollback()
+
+
 @pytest.fixture
 def other(request, app):
     """An empty database on the same server."""
@@ -57,10 +70,11 @@ def test_another_outbox__is_held_until_it_is_allowed(place, app, other, kind, cl
     eventually(lambda: done and not app.keys(), 60)
     other.load(app.dump()) if is_copy else Leasectl.of(place, app_database=other.url)("outbox", "install").check(0)
     enqueue(other, kind, ["live"])
+    assert is_refused_to_workers(other, kind) == is_copy and not is_refused_to_workers(app, kind)
     forwarder = other.forwarder(place)
     assert ("is a copy" if is_copy else "another outbox") in eventually(lambda: held(place, kind), 60)[0]
     eventually(lambda: forwarder.metric(f'lease_outbox_rows_refused{{kind="{kind}"}}'), 60)
-    assert "is held" in stuck(place, other)["outbox_refused"]["detail"]
+    assert "is held" in stuck(place, other)["outbox_refused"]["detail"] and is_refused_to_workers(other, kind)
     assert ("still forwarded" if is_copy else "--since") in outbox(place, other, "restored", kind, *WHO).check(DATA).err
     assert "is held" in outbox(place, other, "withdraw", kind, *WHO).check(DATA).err
     enqueue(app, kind, ["second"])
@@ -69,7 +83,7 @@ def test_another_outbox__is_held_until_it_is_allowed(place, app, other, kind, cl
 
     outbox(place, other, "allow", kind).check(USAGE)
     outbox(place, other, "allow", kind, *["--move"] * is_copy, *WHO).check(0)
-    eventually(lambda: not other.keys(), 60)
+    eventually(lambda: not other.keys() and not is_refused_to_workers(other, kind), 60)
     assert stuck(place, other) == {} and place.ctl_json("timeline", f"{kind}/~outbox")
     if is_copy:
         eventually(lambda: held(place, kind), 60)
@@ -148,6 +162,13 @@ def test_withdraw__saves_all_that_has_not_begun(place, app, client, has_bundles)
     for words in ["--dry-run"], WHO, WHO:
         assert sorted(row["key"] for row in outbox(place, app, "withdraw", kind, *words).check(0).json) == saved
     assert app.keys("serial IS NULL AND due_at > '5000-01-01'") == saved
+    assert stuck(place, app)["outbox_withdrawn"]["detail"].startswith(f"{len(saved)} rows")
+    assert (
+        f"outbox withdraw {kind}"
+        in next(row for row in place.ctl_json("stuck") if (row["problem"], row["subject"]) == ("paused", kind))[
+            "detail"
+        ]
+    )
     app.forwarder(place)
     place.ctl("kind", "set", kind, "--budget", 100000)
     place.ctl("resume", kind, *WHO)

@@ -32,6 +32,7 @@ def _dialect_of(connection: sql.Connection) -> Iterator[str]:
     except Exception as error:
         if sql.is_missing_routine(error) or sql.sqlstate(error) == "42P01" or sql.number_of(error) == 1146:
             advice = "this database has no outbox, or one of an earlier release: run 'leasectl outbox install'"
+            advice += ", or the migration that installs it"
             raise LeaseError(advice) from error
         raise
 

@@ -1,5 +1,5 @@
 -- liquibase formatted sql
--- changeset leasehold:outbox-9c023bc2 endDelimiter:// runInTransaction:false stripComments:false
+-- changeset leasehold:outbox-89a9dc91 endDelimiter:// runInTransaction:false stripComments:false
 -- ignoreLines:1
 DELIMITER //
 SET NAMES utf8mb4
@@ -727,14 +727,25 @@ CREATE PROCEDURE IF NOT EXISTS leasehold_lock_sent(p_kind longtext CHARSET utf8m
 SQL SECURITY INVOKER
 BEGIN
   DECLARE v_kind varchar(32) CHARSET ascii COLLATE ascii_bin;
+  DECLARE v_place varchar(16) CHARSET ascii;
+  DECLARE v_locked, v_is_held bigint;
   CALL leasehold_outbox_check_keys(p_kind, p_keys);
   SET v_kind = p_kind;
-  SELECT o.name
+  SELECT COUNT(o.serial) INTO v_locked
     FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
             FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j
            ORDER BY 1 LIMIT 1000000) k
-    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
-   WHERE o.serial IS NOT NULL FOR UPDATE;
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item FOR UPDATE;
+  CALL leasehold_outbox_place(v_place);
+  SELECT (SELECT origin FROM leasehold_source WHERE kind IN ('', v_kind) AND origin IS NOT NULL ORDER BY kind DESC LIMIT 1) <> v_place
+         OR EXISTS (SELECT 1 FROM leasehold_forwarder WHERE kind = v_kind AND refusal LIKE 'this outbox is held%'
+                       AND seen_at > UTC_TIMESTAMP(6) - INTERVAL 30 SECOND) INTO v_is_held;
+  IF v_is_held THEN
+    SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'this outbox is held as a copy or a restore: stop this worker, and see leasectl stuck';
+  END IF;
+  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
+  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+   WHERE o.serial IS NOT NULL;
 END
 //
 CREATE PROCEDURE IF NOT EXISTS leasehold_begin_work(p_kind longtext CHARSET utf8mb4, p_keys longtext CHARSET utf8mb4)
@@ -909,7 +920,9 @@ END
 //
 CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_place(OUT o_place varchar(16) CHARSET ascii) SQL SECURITY INVOKER
 BEGIN
-  IF NOT EXISTS (SELECT 1 FROM lease_gate.resource WHERE resource = '~outbox/server') THEN
+  DECLARE v_found int;
+  SELECT COUNT(*) INTO v_found FROM lease_gate.resource WHERE resource = '~outbox/server';
+  IF v_found = 0 THEN
     INSERT IGNORE INTO lease_gate.resource (resource, claim_id, is_contested) VALUES ('~outbox/server', UUID(), true);
   END IF;
   SELECT LEFT(SHA2(CONCAT(claim_id, HEX(DATABASE())), 256), 16) INTO o_place
@@ -929,8 +942,8 @@ BEGIN
   CALL leasehold_outbox_place(v_place);
   SELECT origin, mark INTO v_origin, v_installed FROM leasehold_source WHERE kind = '';
   IF p_known IS NOT NULL THEN
-    INSERT INTO leasehold_source (kind, mark) VALUES (p_kind, IF(v_installed >= p_known, GREATEST(v_installed + 1, v_now_us), v_installed))
-    ON DUPLICATE KEY UPDATE mark = IF(mark >= p_known, GREATEST(mark + 1, v_now_us), mark);
+    INSERT INTO leasehold_source (kind, mark) VALUES (p_kind, v_installed) ON DUPLICATE KEY UPDATE mark = mark;
+    UPDATE leasehold_source SET mark = GREATEST(mark + 1, v_now_us), origin = v_place WHERE kind = p_kind AND mark >= p_known;
   END IF;
   SELECT v_place AS place, v_origin AS origin, LEFT(SHA2(CONCAT_WS('/', @@hostname, @@port, @@server_id, @@datadir), 256), 16) AS server,
          CONCAT(DATABASE(), ' at ', @@hostname, ':', @@port) AS name,
