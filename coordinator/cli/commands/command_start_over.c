@@ -334,10 +334,12 @@ static enum cli_exit run(struct cli *cli) {
     restart.job_discards = arguments_has(&cli->arguments, "discard");
     restart.is_record_deleted = arguments_has(&cli->arguments, "record-deleted");
     if (!restart.job_discards && !arguments_has(&cli->arguments, "output-discarded"))
-        return cli_fail(cli, CLI_USAGE,
-                        "'leasectl show' tells how far it came. Remove what it wrote, then add that option. A job "
-                        "with declared output or a discard function removes it itself, with --discard",
-                        "%s would do all its work again, so --output-discarded is required", restart.run);
+        return cli_fail(
+            cli, CLI_USAGE,
+            "for a job with declared output or a discard function, add --discard --app-database URL, and it "
+            "removes its output itself. Otherwise remove what the run wrote, and add --output-discarded; "
+            "'leasectl show' tells how far it came",
+            "%s would do all its work again, so --discard or --output-discarded is required", restart.run);
     if (restart.job_discards && (restart.is_record_deleted || arguments_has(&cli->arguments, "output-discarded")))
         return cli_fail(cli, CLI_USAGE, "give --discard alone, or remove the output yourself",
                         "--discard cannot be combined with --output-discarded or --record-deleted");

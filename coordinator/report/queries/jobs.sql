@@ -1,9 +1,13 @@
 -- $1 kind or NULL, $2 limit. Problems first. A refused start or an owed period may have no lease.
+WITH problem AS MATERIALIZED (SELECT kind, lease, problem, since, advice FROM lease.run_problems
+                               WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change', 'unprotected'))
 SELECT kind || '/' || lease,
        kind,
        lease,
        CASE WHEN j.is_overdue THEN 'overdue' WHEN p.problem <> 'unfinished' THEN p.problem WHEN j.failures > 0 THEN 'failed'
-            WHEN r.cause IS NOT NULL THEN 'refused' ELSE coalesce(p.problem, 'ok') END,
+            WHEN r.cause IS NOT NULL THEN 'refused'
+            ELSE coalesce(p.problem, (SELECT min(x.problem) FROM problem AS x WHERE x.kind = c.kind AND split_part(x.lease, '/', 1) = c.job
+                                         AND x.problem IN ('blocked', 'owed')), 'ok') END,
        CASE WHEN lease = coalesce(j.job, c.job) OR p.problem = 'unprotected' THEN 'job' ELSE coalesce(l.state, 'absent') END,
        to_char(coalesce(j.succeeded_at, c.succeeded_at) AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        j.expect_every_ms,
@@ -22,8 +26,7 @@ SELECT kind || '/' || lease,
   FULL JOIN lease.refused_starts AS r USING (kind, lease)
   FULL JOIN (SELECT kind, job AS lease, job, k.succeeded_at FROM lease.calendars AS x FULL JOIN lease.known_jobs AS k USING (kind, job)
               WHERE x.every IS NOT NULL OR NOT k.is_retired) AS c USING (kind, lease)
-  FULL JOIN (SELECT kind, lease, problem, since, advice FROM lease.run_problems
-              WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change', 'unprotected')) AS p USING (kind, lease)
+  FULL JOIN problem AS p USING (kind, lease)
   LEFT JOIN LATERAL (SELECT x.state, x.state = 'free' AND x.claim_id IS NOT NULL AS has_expired FROM lease.leases AS x
                       WHERE x.kind = coalesce(j.kind, r.kind, p.kind) AND x.lease = coalesce(j.lease, r.lease, p.lease)) AS l ON true
  WHERE $1::text IS NULL OR kind = $1

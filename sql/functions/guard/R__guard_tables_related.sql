@@ -35,7 +35,7 @@ CREATE OR REPLACE VIEW lease.open_links AS
          o.parent_columns, o.is_member, o.role || ' ' || o.name AS link,
          format('%s %s (%s), editable during a run', CASE o.role WHEN 'child' THEN 'child of' ELSE 'referenced by' END,
                 o.parent, o.name) AS finding,
-         concat('if runs read it: ', CASE WHEN NOT o.has_side_rows THEN format('SELECT lease.convert_guard(%L); ', o.type) END,
+         concat('if runs read it and no job watches it: ', CASE WHEN NOT o.has_side_rows THEN format('SELECT lease.convert_guard(%L); ', o.type) END,
                 CASE WHEN o.is_member
                      THEN format('SELECT lease.guard_related(%1$L, %2$L, %3$L, p_foreign_key => %4$L); '
                                  'otherwise: SELECT lease.ignore_links(%1$L, %2$L, %4$L)', o.type, o.relation, o.role, o.name)

@@ -84,7 +84,7 @@ BEGIN
   CALL name_reads(p_schema, p_reads);
   SELECT DISTINCT o.type, o.far, 'related_not_guarded', 'false',
          CONCAT(IF(o.is_child, 'child of ', 'referenced by '), o.table_name, ' (', o.name, '), editable during a run'),
-         CONCAT('if runs read it: run ''leasectl guard add'' again with ', IF(o.is_child, '--child', '--reference'),
+         CONCAT('if runs read it and no job watches it: run ''leasectl guard add'' again with ', IF(o.is_child, '--child', '--reference'),
                 ' and this table, naming the columns if it has one for it already; otherwise: ',
                 'CALL lease_guard.ignore_related(DATABASE(), ', QUOTE(o.type), ', ',
                 QUOTE(TRIM(LEADING CONCAT(o.home, '.') FROM o.far)), ')')

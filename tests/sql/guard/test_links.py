@@ -42,7 +42,7 @@ def open_links(database):
 
 
 def follow(database, remedy):
-    database.query(remedy.removeprefix("if runs read it: ").split("; otherwise")[0])
+    database.query(remedy.removeprefix("if runs read it and no job watches it: ").split("; otherwise")[0])
 
 
 def check(database, query):

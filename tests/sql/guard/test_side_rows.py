@@ -180,7 +180,7 @@ def test_side__a_second_link_to_a_reference_is_reported(labelled):
     labelled.query("ALTER TABLE share_ratio ADD payee int REFERENCES studio")
     assert codes(labelled) == {"related_not_guarded"}
     remedy = labelled.value("SELECT remedy FROM lease.guard_findings WHERE finding LIKE 'referenced by%'")
-    labelled.query(remedy.removeprefix("if runs read it: ").split("; otherwise")[0])
+    labelled.query(remedy.removeprefix("if runs read it and no job watches it: ").split("; otherwise")[0])
     labelled.query("SELECT lease.ignore_links('album-contract')")
     assert codes(labelled) == set()
 

@@ -132,6 +132,7 @@ def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console
     assert abs(sum(row["duration_ms"] for row in attempts) - periods[REDONE[0]]["duration_ms"]) <= 1
     for report, rows in (("periods", periods[-10:]), ("attempts", attempts)):
         jsonschema.validate(rows, {"items": schemas[report] | {"additionalProperties": False}})
+    assert [row["health"] for row in stage.place.ctl_json("jobs") if row["lease"] == "royalties"] == ["owed"]
     assert {row["lease"] for row in stage.place.ctl_json("jobs") if row["state"] == "job"} == {
         "royalties",
         "fees",

@@ -20,7 +20,7 @@ static const struct {
     {"guard/edits.sql", 1},  {"guard/slots.sql", 2},    {"guard/witness.sql", 3}, {"guard/freezing.sql", 2},
     {"guard/homes.sql", 2},  {"guard/prepared.sql", 2}, {"guard/health.sql", 2},  {"guard/digest.sql", 3},
     {"guard/rows.sql", 2},   {"guard/terms.sql", 2},    {"guard/pins.sql", 2},    {"guard/purge.sql", 2},
-    {"guard/calls.sql", 3},  {"guard/links.sql", 2},    {"guard/reports.sql", 2}, {"guard/setup.sql", 3},
+    {"guard/calls.sql", 3},  {"guard/links.sql", 3},    {"guard/reports.sql", 2}, {"guard/setup.sql", 3},
 };
 
 static const char create_procedure[] = "CREATE PROCEDURE ";

@@ -14,7 +14,7 @@ BEGIN
   PERFORM lease.refuse_guard(
     format('%s is already guarded, without the link from %s (%s) to %s (%s)', m.type, v_parent,
            array_to_string(m.parent_columns, ', '), m.relation, array_to_string(m.own_columns, ', ')),
-    format('%sIf runs read it: %s; otherwise: %s',
+    format('%sIf runs read it and no job watches it: %s; otherwise: %s',
            (SELECT format('%s/%s is running without it: if it reads those rows, cancel it, discard its output and use '
                           'leasectl start-over. ', l.kind, l.lease) FROM lease.guard_run l WHERE l.fence = v_live),
            CASE WHEN m.foreign_key IS NULL
