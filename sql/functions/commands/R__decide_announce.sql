@@ -8,7 +8,7 @@ LANGUAGE plpgsql AS $$
 DECLARE
   dead_max constant int := 1000000;
   v_told constant jsonb := c.payload::jsonb;
-  v_known constant bigint := v_told ->> 'known';
+  v_known constant bigint := (v_told ->> 'known')::bigint;
   told constant lease.outbox_source := jsonb_populate_record(NULL::lease.outbox_source, v_told);
   s lease.outbox_source;
   r lease.result := lease.unapplied(NULL, c, 'reported');

@@ -105,7 +105,7 @@ class JavaHolder:
 
 
 class ScriptHolder:
-    """The command prints its LEASEHOLD_VERIFY and waits, and the test makes its transactions as docs/clients/scripts.md says.
+    """The command prints its LEASEHOLD_VERIFY and waits, and the test makes its transactions as scripts.md says.
 
     So they go on after leasectl has stopped the command, like those of a process that it cannot signal.
     """

@@ -10,7 +10,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 import software.amazon.awssdk.core.sync.RequestBody;
 import software.amazon.awssdk.services.s3.S3Client;
 
-/** An application with the entity of docs/files/cleanup-spring.md, and its worker. See file_service.py for the calls. */
+/** An application with the entity of cleanup-spring.md, and its worker. See file_service.py for the calls. */
 @SpringBootApplication
 class Documents {
     @Bean

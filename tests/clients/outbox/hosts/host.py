@@ -1,4 +1,4 @@
-"""Runs the code of docs/files/trash-django.md and its worker, or creates its tables. file_service.py lists the calls."""
+"""Runs the code of trash-django.md and its worker, or creates its tables. file_service.py lists the calls."""
 
 import importlib
 import sys

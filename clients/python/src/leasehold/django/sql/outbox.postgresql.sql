@@ -891,9 +891,9 @@ CREATE OR REPLACE FUNCTION lease_outbox.shift(p_kind text, p_action text, p_limi
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
   v_now constant timestamptz := clock_timestamp();
-  v_line constant timestamptz := '5000-01-01';
+  v_line constant timestamptz := '5000-01-01'::timestamptz;
   v_by constant interval := CASE p_action WHEN 'withdraw' THEN lease_outbox.aside() WHEN 'requeue' THEN -lease_outbox.aside() END;
-  v_waiting tid[] := '{}';
+  v_waiting tid[] := '{}'::tid[];
   v_sent tid[];
 BEGIN
   IF p_action <> 'repeat' THEN

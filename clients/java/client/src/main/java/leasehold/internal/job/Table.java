@@ -11,7 +11,7 @@ import java.util.TreeMap;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 
-/** The statements on leasehold_job, which docs/reference/job-record.md describes. The test kit keeps the rows in memory. */
+/** The statements on leasehold_job, which job-record.md describes. The test kit keeps the rows in memory. */
 public class Table {
     static final String NAME = "leasehold_job";
     private static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
