@@ -232,7 +232,8 @@ def test_expire_in__forgets_only_its_home(home):
     first.expire(700, FOREVER)
     assert [second.admit(3, "pay", name) for name in ("both", "first", "second")] == ["duplicate"] * 3
     second.expire(4, FOREVER)
-    assert first.shop.sql("SELECT resource FROM lease_gate.resource ORDER BY 1") == [(b"both",), (b"first",)]
+    left = first.shop.sql("SELECT resource FROM lease_gate.resource ORDER BY 1")
+    assert left == [(b"both",), (b"first",), (b"~outbox/server",)]
     assert first.shop.sql("SELECT * FROM lease_gate.effect") == []
     assert "effects.sql" in first.shop.sql.refusal("CALL lease_gate.expire_in('nowhere', 5, '[]', NULL, 1)")
 
