@@ -235,8 +235,10 @@ BEGIN
        SET o.is_sent = true, o.serial = TIMESTAMPDIFF(MICROSECOND, '1970-01-01', v_now), o.due_at = v_now, o.refusal = NULL,
            o.has_begun = true;
   END IF;
-  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
-  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = CAST(k.item AS BINARY);
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item;
 END //
 
 CREATE PROCEDURE leasehold_outbox_raise_mark(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_mark bigint)

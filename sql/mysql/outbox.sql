@@ -92,7 +92,7 @@ BEGIN
   SELECT CASE WHEN v_deleted = 0 THEN 'too_late' WHEN v_due IS NULL THEN 'none' ELSE 'withdrawn' END AS verdict;
 END //
 
--- Here and below, p_keys is a JSON array of strings.
+-- Here and below, p_keys is a JSON array of strings. Debezium 3.1 stops at a JSON_TABLE that is joined directly.
 CREATE PROCEDURE leasehold_outbox_check_keys(p_kind longtext CHARSET utf8mb4, p_keys longtext CHARSET utf8mb4)
 SQL SECURITY INVOKER
 BEGIN
@@ -158,8 +158,10 @@ BEGIN
   IF v_is_held THEN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'this outbox is held as a copy or a restore: stop this worker, and see leasectl stuck';
   END IF;
-  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
-  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
    WHERE o.serial IS NOT NULL;
 END //
 
@@ -173,8 +175,10 @@ BEGIN
             FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
   STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
      SET o.has_begun = true WHERE o.serial IS NOT NULL AND (o.next_due_at > UTC_TIMESTAMP(6)) IS NOT TRUE;
-  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
-  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
    WHERE o.serial IS NOT NULL AND o.has_begun;
 END //
 

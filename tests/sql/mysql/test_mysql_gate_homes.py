@@ -262,7 +262,7 @@ def test_expire_in__waits_for_no_other_databases_effect(home):
         one.admit(5, "old", resource)
     assert [busy.admit(50, "open", resource, session=session) for resource in ("b", "d")] == ["admit", "admit"]
     idle.expire(10, FOREVER)
-    assert idle.shop.sql("SELECT resource FROM lease_gate.resource") == [(b"b",)]
+    assert idle.shop.sql("SELECT resource FROM lease_gate.resource ORDER BY 1") == [(b"b",), (b"~outbox/server",)]
     assert idle.shop.sql("SELECT resource FROM lease_gate.effect") == [(b"b",)]
 
 

@@ -1,5 +1,5 @@
 -- liquibase formatted sql
--- changeset leasehold:outbox-89a9dc91 endDelimiter:// runInTransaction:false stripComments:false
+-- changeset leasehold:outbox-ece09742 endDelimiter:// runInTransaction:false stripComments:false
 -- ignoreLines:1
 DELIMITER //
 SET NAMES utf8mb4
@@ -743,8 +743,10 @@ BEGIN
   IF v_is_held THEN
     SIGNAL SQLSTATE '55000' SET MESSAGE_TEXT = 'this outbox is held as a copy or a restore: stop this worker, and see leasectl stuck';
   END IF;
-  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
-  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
    WHERE o.serial IS NOT NULL;
 END
 //
@@ -758,8 +760,10 @@ BEGIN
             FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
   STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
      SET o.has_begun = true WHERE o.serial IS NOT NULL AND (o.next_due_at > UTC_TIMESTAMP(6)) IS NOT TRUE;
-  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
-  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = CAST(k.item AS BINARY)
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = v_kind AND o.name = k.item
    WHERE o.serial IS NOT NULL AND o.has_begun;
 END
 //
@@ -991,8 +995,10 @@ BEGIN
        SET o.is_sent = true, o.serial = TIMESTAMPDIFF(MICROSECOND, '1970-01-01', v_now), o.due_at = v_now, o.refusal = NULL,
            o.has_begun = true;
   END IF;
-  SELECT o.name FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
-  STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = CAST(k.item AS BINARY);
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item;
 END
 //
 CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_raise_mark(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_mark bigint)
