@@ -223,12 +223,18 @@ class ArchiveStorm(Storm):
 
     def undo_a_mass_deletion(self):
         with self.without_users():
+            for turn in itertools.count():  # any older file may be shared, and have an item already
+                if self.hosts[0].call(f"put 1 fresh-{turn}") == "ok":
+                    break
+                assert turn < 50
+                self.strays.add(f"documents/fresh-{turn}")
             backup = self.site.rows()
-            assert backup and self.hosts[0].call("clear") == "ok"
+            (fresh,) = (key for key in backup.values() if key.endswith(f"fresh-{turn}"))
+            assert self.hosts[0].call("clear") == "ok"
             with self.without_hosts():
-                for key in sorted(set(backup.values()))[1:]:  # the dead hosts may still be granted these
+                for key in sorted(set(backup.values()) - {fresh}):  # the dead hosts may still be granted these
                     self.site.end_delay(self.site.key_prefix + key)
-                assert self.outbox("withdraw")
+                assert {"key": self.site.key_prefix + fresh} in self.outbox("withdraw")
                 self.site.put_back(backup)
                 self.outbox("withdraw", "--requeue")
                 self.site.place.ctl("resume", "files", *WHO)
