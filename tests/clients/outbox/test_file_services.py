@@ -43,6 +43,7 @@ def undelete_what_was_sent(site, host):
     site.place.ctl("pause", "files", "--actor", "test", "--reason", "test")
     assert host.call(f"trash 1 {key}") == "ok"
     site.end_delay(key)
+    site.app.session().call("take", "files", 10, 10)  # as a forwarder did just before the pause
     eventually(lambda: site.app.keys("serial IS NOT NULL") == [key], 60, "it is sent")
     assert host.call(f"undelete 1 {key}") == "ok"
     site.place.ctl("resume", "files", "--actor", "test", "--reason", "test")

@@ -116,6 +116,9 @@ class Site:
             if line.startswith("leasectl") and " forward " not in line:
                 self.run_command(line)
         store.create_bucket(Bucket="files")
+        # SeaweedFS fails some of the uploads that race for a bucket's first volume.
+        store.put_object(Bucket="files", Key="first", Body=b"x")
+        store.delete_object(Bucket="files", Key="first")
         self.throttle = Throttle(store.meta.endpoint_url)
         app.ending.callback(self.throttle.close)
         self.environment = os.environ | place.environment()
