@@ -38,7 +38,8 @@ BEGIN
     SELECT n.no, n.table_schema, n.table_name, IF(n.no = 0 AND r.no IS NULL, n.column_names, r.digested)
       FROM node n LEFT JOIN node_rule r ON r.type = n.type AND r.no = n.no
      WHERE n.type = p_type AND n.role <> 'cascade' ORDER BY n.no;
-  -- The LIMIT keeps the optimizer from merging the subquery, which would hash each row twice.
+  -- The LIMIT keeps the optimizer from merging the subquery, which would hash each row twice. Without the LEFT,
+  -- the cast would spend an eighth of the time on a warning for each row.
   DECLARE EXIT HANDLER FOR NOT FOUND SET o_sql = CONCAT(
     'SELECT COALESCE(SUM(CAST(CONV(LEFT(d.hash, 16), 16, 10) AS UNSIGNED)), 0),',
     ' COALESCE(SUM(CAST(CONV(RIGHT(d.hash, 16), 16, 10) AS UNSIGNED)), 0)',
@@ -53,7 +54,7 @@ BEGIN
       SIGNAL SQLSTATE 'LE022' SET MESSAGE_TEXT = 'a guarded table is being replaced';
     END IF;
     SET v_rows = CONCAT_WS(' UNION ALL ', v_rows, CONCAT(
-      'SELECT CAST(SHA2(', v_row, ', 256) AS BINARY(32)) AS hash FROM ', v_from));
+      'SELECT CAST(LEFT(SHA2(', v_row, ', 256), 32) AS BINARY(32)) AS hash FROM ', v_from));
   END LOOP;
 END //
 

@@ -263,7 +263,7 @@ BEGIN
     v_tables := v_tables || format('%s r%s', step.relation, step.no);
   END LOOP;
   RETURN format($sql$
-    SELECT concat(count(*), ' ', sum(('x' || encode(sha256(convert_to(concat(ROW(%s)), 'UTF8')), 'hex'))::bit(64)::bigint))
+    SELECT concat(count(*), ' ', sum(('x' || encode(substr(sha256(convert_to(concat(ROW(%s)), 'UTF8')), 1, 8), 'hex'))::bit(64)::bigint))
       FROM %s r%s %s$sql$, lease.text_of_list('r' || m.no, lease.watched_columns(m)), m.relation, m.no,
     'WHERE EXISTS (SELECT FROM ' || array_to_string(v_tables, ', ') || ' WHERE ' || array_to_string(v_conditions, ' AND ') || ')');
 END
