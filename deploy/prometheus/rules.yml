@@ -185,7 +185,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.run }} uses an unprotected table'
-          description: A job reads a table that is neither guarded nor watched, or writes one that its discard leaves, so a total can be wrong.
+          description: A job's total can be wrong. The job reads a table that is neither guarded nor watched, or it writes a table that its discard does not clean up.
           runbook: '"leasectl stuck" names the table and the remedy.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_dead) > 0
@@ -240,7 +240,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.kind }} rows are refused'
-          description: Rows are refused, their kind has no topic, or their outbox is held as a copy or a restore.
+          description: Outbox rows are not sent, so their files are not deleted. The coordinator refuses the rows, their kind has no topic, or the outbox is held because it was copied or restored.
           runbook: '"leasectl stuck --app-database URL" gives the cause.'
       - alert: LeaseholdStartsWait
         expr: max(lease_starts_waiting_seconds) > 3600

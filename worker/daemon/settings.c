@@ -38,7 +38,7 @@ const struct config_row settings_rows[] = {
      .help = "lease duration, renewed every third of it; a crashed worker's items wait this long. "
              "delivery: 3000 at least"},
     {FIELD(patience_ms), NUMBER(0, 3600000, "60000"),
-     .help = "wait for the database (then release the item) or the disk (then fail it); also the retry delay after a disk or permission error"},
+     .help = "how long an item waits for the database before it is released, or for the disk before it fails; also the retry delay after a disk or permission error"},
     {FIELD(drain_ms), NUMBER(0, 600000, "20000"), .help = "time allowed at shutdown to finish items in flight"},
     {FIELD(metrics), TEXT(1, 100), .check = http_address_check, .help = "address:port for Prometheus /metrics; disabled if not set"},
     {FIELD(file_root), TEXT(1, 4096), .help = "cleanup: root of the physical names; keep a permanent file there, because an empty root counts as unmounted"},

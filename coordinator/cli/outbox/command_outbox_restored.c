@@ -207,7 +207,7 @@ static enum cli_exit run(struct cli *cli) {
 const struct cli_command command_outbox_restored = {
     .name = "outbox restored",
     .usage = "KIND --app-database URL [--dry-run] [--since TIME] --actor NAME --reason TEXT",
-    .summary = "settle the outbox after a restore of the application's database",
+    .summary = "reconcile the outbox after a restore of the application's database",
     .help = "Run it before the application starts again. It holds the kind, lists the items that were sent since\n"
             "the dump, settles each, and lets forwarders go on:\n"
             "\n"
