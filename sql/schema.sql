@@ -910,7 +910,8 @@ CREATE TYPE lease.batch AS (
   has_reruns boolean,
   braking text[],
   has_budgets boolean,
-  has_runs boolean
+  has_runs boolean,
+  may_have_reports boolean
 );
 
 CREATE TYPE lease.decision AS (

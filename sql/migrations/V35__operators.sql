@@ -50,7 +50,9 @@ CREATE TABLE lease.period_attempt (
 );
 COMMENT ON TABLE lease.period_attempt IS 'The latest attempts at each period, and operators'' actions on it.';
 
-ALTER TYPE lease.batch ADD ATTRIBUTE has_runs boolean;
+ALTER TYPE lease.batch
+  ADD ATTRIBUTE has_runs boolean,
+  ADD ATTRIBUTE may_have_reports boolean;   -- a refusal or a report on one of its leases
 
 UPDATE lease.setting SET schema_version = 35;
 

@@ -101,6 +101,35 @@ def test_refusal__is_listed_until_a_grant(lane):
     assert refusals(lane) == []
 
 
+def test_refusal__is_forgotten_by_a_grant_in_the_same_batch(lane):
+    other = lane.grant_of(start("other", resources=["album/1"]))
+    batch = start("night", resources=["album/1"], scheduled=True), other.says("finish"), start("night")
+    assert lane.outcomes(*batch) == ["held", "finished", "granted"]
+    assert refusals(lane) == []
+
+
+def test_refusal__is_forgotten_by_the_finish_of_an_expired_holder(lane):
+    night = lane.grant_of(start("night", ttl=1000), at=0)
+    lane.decide(start("night", resources=["album/1"], require_guarded=True, scheduled=True), at=5)
+    assert len(refusals(lane)) == 1
+    assert lane.outcomes(night.says("finish"), at=6) == "finished"
+    assert refusals(lane) == []
+
+
+def test_refusal__of_one_run_costs_the_others_no_statement(lane):
+    lane.decide(start("night", resources=["album/1"], require_guarded=True, scheduled=True))
+    lane.query("""
+        CREATE TABLE public.deletion ();
+        CREATE FUNCTION public.count_deletion() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+          AS 'BEGIN INSERT INTO public.deletion DEFAULT VALUES; RETURN NULL; END';
+        CREATE TRIGGER counted AFTER DELETE ON lease.refused_start EXECUTE FUNCTION public.count_deletion()""")
+    grant = lane.grant_of(start("first"))
+    assert lane.outcomes(grant.says("finish"), start("second")) == ["finished", "granted"]
+    assert lane.value("SELECT count(*) FROM public.deletion") == 0
+    lane.grant_of(start("night"))
+    assert (lane.value("SELECT count(*) FROM public.deletion"), refusals(lane)) == (1, [])
+
+
 def test_refusal__names_what_another_host_waits_for(lane):
     lane.grant_of(start("other", resources=["album/1"]))
     lane.decide(period(resources=["album/1"], wait_ms=9000), period(resources=["album/1"], holder="h2"))

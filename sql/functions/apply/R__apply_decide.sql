@@ -26,6 +26,9 @@ BEGIN
   IF p_batch.stampers > 0 THEN
     v_fences := ARRAY(SELECT u.fence FROM unnest(leases) u);
   END IF;
+  IF p_batch.has_runs AND p_batch.commands && '{start,finish}' THEN
+    p_batch.may_have_reports := lease.may_have_reports(p_inputs, leases);
+  END IF;
   FOREACH c IN ARRAY p_inputs LOOP
     i := i + 1;
     CONTINUE WHEN c.command = 'lapse' OR c.is_item AND results[v_head].outcome <> 'answered';
@@ -70,7 +73,7 @@ BEGIN
       WHEN c.command = 'resolve' THEN lease.decide_resolve(l, c, k, v_usual, v_at)
       WHEN c.command = 'leave'   THEN lease.decide_leave(l, c, v_usual, v_at)
       WHEN v_usual = 'renewed'   THEN lease.decide_renew(l, c, v_at)
-      WHEN v_usual = 'finished'  THEN lease.decide_finish(l, c, k, v_at)
+      WHEN v_usual = 'finished'  THEN lease.decide_finish(l, c, k, v_at, p_batch.may_have_reports)
       WHEN c.start_over AND c.command = 'cancel' THEN lease.decide_start_over(l, c, v_at)
       WHEN c.code IS NOT NULL AND c.command = 'cancel' THEN lease.decide_close(l, c, v_at)
       WHEN k.rerun AND c.again   THEN lease.decide_rerun(l, c, v_at)

@@ -55,7 +55,9 @@ BEGIN
     END IF;
     RETURN (l, r);
   END IF;
-  PERFORM lease.forget_refusal(l);
+  IF p_batch.may_have_reports THEN
+    PERFORM lease.forget_refusal(l);
+  END IF;
   d := lease.grant_run(l, c, k, t, p_batch.at, p_batch.has_recovered);
   IF p_batch.has_queue THEN
     PERFORM lease.wait_for_grant(d.lease);

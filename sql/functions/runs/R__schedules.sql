@@ -60,6 +60,19 @@ BEGIN
 END
 $$;
 
+-- Whether one of the locked leases has a refusal or a report, or can get one in this batch. Asking for each start and finish
+-- would take a sixth of a batch's time.
+CREATE OR REPLACE FUNCTION lease.may_have_reports(p_inputs lease.input[], p_leases lease.lease[]) RETURNS boolean
+LANGUAGE plpgsql AS $$
+BEGIN
+  RETURN EXISTS (SELECT FROM unnest(p_inputs) c WHERE c.scheduled OR c.job IS NOT NULL OR c.command = 'report')
+      OR EXISTS (SELECT FROM unnest(p_leases) l
+                  WHERE (l.health).job IS NOT NULL
+                     OR (SELECT true FROM lease.refused_start r WHERE r.lease = l.lease AND r.kind = l.kind)
+                     OR (SELECT true FROM lease.period_report r WHERE r.lease = l.lease AND r.kind = l.kind));
+END
+$$;
+
 -- Also the report on a period or a job. False if there was neither.
 CREATE OR REPLACE FUNCTION lease.forget_refusal(l lease.lease) RETURNS boolean
 LANGUAGE plpgsql AS $$
@@ -105,11 +118,14 @@ END
 $$;
 
 -- The health of a run that has just ended as 'finished' or 'cancelled'.
-CREATE OR REPLACE FUNCTION lease.note_end(l lease.lease, p_at timestamptz) RETURNS lease.health
+DROP FUNCTION IF EXISTS lease.note_end(lease.lease, timestamptz);
+CREATE OR REPLACE FUNCTION lease.note_end(l lease.lease, p_at timestamptz, p_may_have_report boolean DEFAULT true) RETURNS lease.health
 LANGUAGE plpgsql AS $$
 BEGIN
   l.health := lease.health_after(l.health, l.state, p_at);
-  PERFORM lease.forget_refusal(l);
+  IF p_may_have_report THEN
+    PERFORM lease.forget_refusal(l);
+  END IF;
   IF (l.health).job IS NOT NULL THEN
     PERFORM lease.note_success(l);
     PERFORM lease.note_left_behind(l, p_at) WHERE l.state = 'finished';
