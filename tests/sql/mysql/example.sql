@@ -1,4 +1,4 @@
--- Generated, to read: the trigger on UPDATE of
+-- Generated, to read: the trigger on UPDATE, in the database shop, of
 --   leasectl guard add contract --type contract --columns rate --print-sql
 CREATE TRIGGER `lease_guard_contract_c564f9d1_0_update` AFTER update ON `contract` FOR EACH ROW
 BEGIN IF (@`lease_guard_open_contract` = CAST(CONCAT(@@timestamp, '/', CONVERT(DATABASE() USING utf8mb4)) AS BINARY)
@@ -15,7 +15,7 @@ BEGIN IF (@`lease_guard_open_contract` = CAST(CONCAT(@@timestamp, '/', CONVERT(D
   SET v_old = COALESCE(CONCAT('0:', CAST(OLD.`id` AS DECIMAL(65, 0))), '');
   SET v_no = IF(v_old = '', 0, COALESCE(CRC32(v_old) % 4096, 4096));
   /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-  SELECT fences INTO v_fences FROM lease_guard.slot_9bcaddf8
+  SELECT fences INTO v_fences FROM lease_guard.slot_8d9001d3
    WHERE type = v_type AND no = v_no LIMIT 1 LOCK IN SHARE MODE;
   IF v_fences <> '' THEN
     SET v_met = CONCAT_WS('', v_met, v_fences, '|', LEFT(SHA2(CONCAT(v_type, '/', COALESCE(v_old, '?')), 256), 32), '|'),
@@ -27,7 +27,7 @@ BEGIN IF (@`lease_guard_open_contract` = CAST(CONCAT(@@timestamp, '/', CONVERT(D
   IF v_new <> v_old THEN
   SET v_no = IF(v_new = '', 0, COALESCE(CRC32(v_new) % 4096, 4096));
   /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-  SELECT fences INTO v_fences FROM lease_guard.slot_9bcaddf8
+  SELECT fences INTO v_fences FROM lease_guard.slot_8d9001d3
    WHERE type = v_type AND no = v_no LIMIT 1 LOCK IN SHARE MODE;
   IF v_fences <> '' THEN
     SET v_met = CONCAT_WS('', v_met, v_fences, '|', LEFT(SHA2(CONCAT(v_type, '/', COALESCE(v_new, '?')), 256), 32), '|'),
@@ -44,7 +44,7 @@ BEGIN IF (@`lease_guard_open_contract` = CAST(CONCAT(@@timestamp, '/', CONVERT(D
       SET @`lease_guard_read_contract` = SYSDATE(6);
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
       SELECT IF(MAX(LENGTH(fences)) = 0, CAST(CONCAT(@@timestamp, '/', CONVERT(DATABASE() USING utf8mb4)) AS BINARY), NULL) INTO @`lease_guard_open_contract`
-        FROM lease_guard.slot_9bcaddf8 WHERE type = v_type AND no = 4096 LIMIT 1 LOCK IN SHARE MODE;
+        FROM lease_guard.slot_8d9001d3 WHERE type = v_type AND no = 4096 LIMIT 1 LOCK IN SHARE MODE;
       SET @`lease_guard_rows_contract` = 500 - (@`lease_guard_open_contract` IS NOT NULL);
     END IF;
   END IF;
@@ -59,28 +59,28 @@ WHILE v_met <> '' DO BEGIN
       v_met = SUBSTRING(v_met, LOCATE(',', v_met) + 1),
       v_met = IF(LEFT(v_met, 1) = '|', SUBSTRING(v_met, LOCATE(';', v_met) + 1), v_met);
   /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-  SELECT MAX(k.resource) INTO v_resource FROM lease_guard.pinned_key_9bcaddf8 k
+  SELECT MAX(k.resource) INTO v_resource FROM lease_guard.pinned_key_8d9001d3 k
    WHERE k.fence = v_fence AND k.hash = UNHEX(SUBSTRING(v_old, LOCATE('|', v_old) + 1, 32)) LIMIT 1 LOCK IN SHARE MODE;
   IF v_resource IS NULL AND v_new <> '' THEN
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT CONCAT(TRIM(TRAILING '*' FROM MAX(k.resource)), CONVERT(v_new USING utf8mb4)) INTO v_resource
-      FROM lease_guard.pinned_key_9bcaddf8 k
+      FROM lease_guard.pinned_key_8d9001d3 k
      WHERE k.fence = v_fence AND k.hash = UNHEX(LEFT(SHA2(CONCAT(v_type, '/*'), 256), 32)) LIMIT 1 LOCK IN SHARE MODE;
   END IF;
   IF v_resource IS NOT NULL THEN
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-    SELECT v.state INTO v_state FROM lease_guard.verdict_9bcaddf8 v WHERE v.fence = v_fence LIMIT 1;
+    SELECT v.state INTO v_state FROM lease_guard.verdict_8d9001d3 v WHERE v.fence = v_fence LIMIT 1;
     IF v_state IS NULL OR v_state = 'intact' THEN
       SET v_state = @@time_zone;
       SET time_zone = '+00:00';
       SET v_now = SYSDATE(6);
       SET time_zone = v_state;
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-      SELECT t.until, t.run, t.holder INTO v_until, v_run, v_holder FROM lease_guard.term_9bcaddf8 t FORCE INDEX (PRIMARY)
+      SELECT t.until, t.run, t.holder INTO v_until, v_run, v_holder FROM lease_guard.term_8d9001d3 t FORCE INDEX (PRIMARY)
        WHERE t.fence = v_fence AND t.until > v_now LIMIT 1 LOCK IN SHARE MODE;
       IF v_until < '9999-01-01' THEN
         /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-        SELECT GREATEST(v_until, COALESCE(t.latest, v_until)) INTO v_until FROM lease_guard.term_9bcaddf8 t
+        SELECT GREATEST(v_until, COALESCE(t.latest, v_until)) INTO v_until FROM lease_guard.term_8d9001d3 t
          WHERE t.fence = v_fence AND t.until = '1000-01-01' LIMIT 1;
         SET v_no = 84;
         WHILE LEAST(CHAR_LENGTH(v_resource), v_no) + LEAST(CHAR_LENGTH(v_run), v_no)
@@ -98,11 +98,11 @@ WHILE v_met <> '' DO BEGIN
     SET v_no = 1 + CONNECTION_ID() % 63;
     /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
     SELECT MAX(IF(e.detail IS NULL, v.state, NULL)) INTO v_state
-      FROM lease_guard.verdict_9bcaddf8 v STRAIGHT_JOIN lease_guard.late_edit_9bcaddf8 e
+      FROM lease_guard.verdict_8d9001d3 v STRAIGHT_JOIN lease_guard.late_edit_8d9001d3 e
      WHERE v.fence = v_fence AND e.no = 64 * v_fence + v_no LIMIT 1 LOCK IN SHARE MODE;
     IF v_state = 'intact' THEN
       /*M! SET STATEMENT innodb_snapshot_isolation = OFF FOR */
-      UPDATE lease_guard.late_edit_9bcaddf8 written
+      UPDATE lease_guard.late_edit_8d9001d3 written
          SET written.detail = CONCAT(v_resource, ' was edited by ', USER(), ' after the pin expired')
        WHERE written.no = 64 * v_fence + v_no;
     END IF;
