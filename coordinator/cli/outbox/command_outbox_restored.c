@@ -209,7 +209,7 @@ const struct cli_command command_outbox_restored = {
     .usage = "KIND --app-database URL [--dry-run] [--since TIME] --actor NAME --reason TEXT",
     .summary = "reconcile the outbox after a restore of the application's database",
     .help = "Run it before the application starts again. It holds the kind, lists the items that were sent since\n"
-            "the dump, settles each, and lets forwarders go on:\n"
+            "the dump, reconciles each, and lets forwarders go on:\n"
             "\n"
             "  again       it ran, and its row is back. It runs again, because the restore undid its writes to the\n"
             "              database, and it can no longer be withdrawn\n"

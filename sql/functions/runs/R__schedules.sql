@@ -60,8 +60,8 @@ BEGIN
 END
 $$;
 
--- Whether one of the locked leases has a refusal or a report, or can get one in this batch. Asking for each start and finish
--- would take a sixth of a batch's time.
+-- Whether one of the locked leases has a refusal or a report, or can get one in this batch. One query for the batch
+-- costs a fifth as much as lease.forget_refusal for each start and finish.
 CREATE OR REPLACE FUNCTION lease.may_have_reports(p_inputs lease.input[], p_leases lease.lease[]) RETURNS boolean
 LANGUAGE plpgsql AS $$
 BEGIN

@@ -74,7 +74,7 @@ def is_whole(text):
     word = re.search(r"<<\s*'?(\w+)'?", text)
     if word:
         return text.splitlines()[-1] == word[1]
-    if re.match(r"\w+\(\) \{\n|\w+\(\) \{$", text):      # a function of several lines
+    if re.match(r"\w+\(\) \{$", text, re.M):      # a function of several lines
         return text.endswith("\n}")
     try:
         shlex.split(text, comments=True)

@@ -3,6 +3,6 @@ foreach(version 8.0 8.4 9.6)
   add_test(NAME mysql.version_${version}
     COMMAND /usr/bin/python3 -m pytest -q -x -p no:cacheprovider --tb=short --ignore test_mysql_debezium.py .
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(mysql.version_${version} PROPERTIES LABELS "mysql;slow" TIMEOUT 3600 COST 600
+  set_tests_properties(mysql.version_${version} PROPERTIES LABELS "mysql;slow" TIMEOUT 3600 COST 1000
     ENVIRONMENT "PYTHONDONTWRITEBYTECODE=1;LEASE_TEST_MYSQL=${version}")
 endforeach()
