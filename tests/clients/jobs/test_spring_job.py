@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 35
+# ctest: LABEL clients TIMEOUT 1800 TAKES 350
 """Runs the JUnit tests of java/: jobs in Spring, in plain JDBC, around Spring Batch and in the kit."""
 
 import pytest

@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 60
+# ctest: LABEL clients TIMEOUT 1800 TAKES 500
 """Jobs with a calendar and declared output in Java: the JUnit tests of java/, and an application that is ended."""
 
 import datetime

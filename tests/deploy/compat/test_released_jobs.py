@@ -1,4 +1,4 @@
-# ctest: LABEL compat TIMEOUT 1800 TAKES 200 BUSY
+# ctest: LABEL compat TIMEOUT 1800 TAKES 700 BUSY
 """The periods and the outbox that release 0.4.0 stored, and its job programs, through the documented upgrade.
 
 The tests of one server share a deployment. Each job has a table of contracts to itself.
