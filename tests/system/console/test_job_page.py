@@ -1,4 +1,4 @@
-# ctest: LABEL console,slow TIMEOUT 900 TAKES 60
+# ctest: LABEL console,long TIMEOUT 900 TAKES 60
 """A daily job of three years, in the console, the API and leasectl. LEASE_TEST_WRITE=1 renews the README's picture."""
 
 import contextlib
