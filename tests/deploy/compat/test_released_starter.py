@@ -38,7 +38,7 @@ def package(folder, library):
     shutil.copytree(library / "clients/java", folder / "java", ignore=shutil.ignore_patterns("target"))
     app = shutil.copytree(released / "examples/spring", folder / "app")
     shutil.copy(released / "tests/clients/TestEndpoints.java", app / "src/main/java/royalties")
-    bean = blocks((released / "docs/clients/java.md").read_text(encoding="utf-8"), "java")[-1][2]
+    bean = blocks((released / "docs/java.md").read_text(encoding="utf-8"), "java")[-1][2]
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (app / "src/main/java/royalties/Billing.java").write_text(f"package royalties; {imports} {bean}")
     version = re.search("<version>.*?</version>", (folder / "java/pom.xml").read_text())[0]
