@@ -43,7 +43,8 @@ def store(boto3, tmp_path):
     weed = conda.environment("seaweedfs", "seaweedfs=4.18", alternative="leave this test out") / "bin/weed"
     parts = ("master", "volume", "filer", "s3")
     ports = {f"{part}.port{suffix}": free_port() for part in parts for suffix in ("", ".grpc")}
-    command = [weed, "server", "-s3", "-dir=.", "-ip=127.0.0.1", "-master.telemetry=false", "-s3.port.iceberg=0"]
+    command = [weed, "-logtostderr", "server", "-s3", "-dir=.", "-ip=127.0.0.1"]
+    command += ["-master.telemetry=false", "-s3.port.iceberg=0"]
     command += ["-master.volumeSizeLimitMB=8", "-volume.max=30", "-filer.localSocket=filer", "-s3.localSocket=s3"]
     command += [f"-{name}={port}" for name, port in ports.items()]
     server = Child("SeaweedFS", command, tmp_path / "server.log", cwd=tmp_path).start()

@@ -116,8 +116,7 @@ class Site:
             if line.startswith("leasectl") and " forward " not in line:
                 self.run_command(line)
         store.create_bucket(Bucket="files")
-        # SeaweedFS fails some of the uploads that race for a bucket's first volume.
-        store.put_object(Bucket="files", Key="first", Body=b"x")
+        store.put_object(Bucket="files", Key="first", Body=b"x")  # asks for the bucket's seven volumes
         store.delete_object(Bucket="files", Key="first")
         self.throttle = Throttle(store.meta.endpoint_url)
         app.ending.callback(self.throttle.close)
@@ -198,4 +197,7 @@ def site_of(kind, framework, server, request):
     place, store, folder = map(request.getfixturevalue, ("small_place", "store", "folder"))
     place.coordinator().start()
     with app_on(server, request) as app:
-        yield kind(framework, place, app, store, folder)
+        site = kind(framework, place, app, store, folder)
+        # SeaweedFS warms up for 15 s. Until then it fails some concurrent uploads, and creates only the first volume.
+        eventually((request.getfixturevalue("tmp_path") / "files_7.dat").exists, 120, "the store has warmed up")
+        yield site
