@@ -13,6 +13,8 @@ from applications import python
 from java_client import ROOT
 from leasectl import Leasectl
 from outboxes import SERVERS
+from pages import blocks
+from processes import run
 from shops import shop_on
 
 PROJECT = Path(__file__).parent / "project"
@@ -45,6 +47,18 @@ def test_project(request, bare_place, tmp_path, server):
                 [*command, *labels], cwd=PROJECT, env=os.environ | environment, capture_output=True, text=True
             )
             assert done.returncode == 0 and re.search(r"Ran [1-9]\d* test", done.stderr), done.stderr[-20000:]
+
+
+def test_readme__registers_its_model(tmp_path):
+    _, (_, _, model) = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
+    (tmp_path / "files").mkdir()
+    (tmp_path / "files/models.py").write_text(f"import leasehold.django\nfrom django.db import models\n{model}")
+    settings = "INSTALLED_APPS = ['leasehold.django', 'files']\n"
+    (tmp_path / "settings.py").write_text(
+        settings + "DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3'}}"
+    )
+    said = run([*python(), "-m", "django", "check", "--settings=settings"], cwd=tmp_path)
+    assert re.findall(r"leasehold\.\w+", said) == ["leasehold.W002"]  # only a registered model warns of SQLite
 
 
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql"])

@@ -6,12 +6,10 @@ import contextlib
 import datetime
 import json
 import unicodedata
-from types import SimpleNamespace
 
 import pytest
 
-from frameworks import Contract, asyncpg, client_of, django, leasehold, stack_of
-from maven import snippets
+from frameworks import asyncpg, client_of, django, leasehold, stack_of
 from outboxes import App
 from shops import shop_on
 
@@ -103,17 +101,6 @@ def test_in_the_kit(request, kit, server, framework):
             for _ in range(3):
                 kit.work("files", lambda item: done.append(item.payload))
             assert done == [{"at": "2026-06-01"}, {"n": 2}]
-
-
-def test_readme(shop):
-    shop.query(f"DELETE FROM {(table := App.table_of(shop.dialect == 'mysql'))}")
-    with stack_of(shop, "django") as stack:
-        file = Contract.objects.using(stack.database).get(id=shop.contract() + 1)
-        file.key = "a.pdf"
-        shop.query(f"DELETE FROM share WHERE contract_id = {file.id}")
-        names = {"transaction": SimpleNamespace(atomic=stack.transaction), "connection": stack.connection}
-        exec(snippets("../README.md", "python")[1], names | {"leasehold": leasehold, "file": file})
-    assert file.id is None and shop.query(f"SELECT count(*) FROM {table} WHERE name = 'a.pdf'") == [(1,)]
 
 
 def test_autocommit__is_refused(shop):
