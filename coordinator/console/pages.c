@@ -230,7 +230,7 @@ void pages_append_fault(const struct error *error, struct http_reply *reply) {
 
 /* One that cannot be answered leaves the others as they are. False if it was answered, and has no row. */
 static bool append_section(struct console *console, const struct page *here, const struct section *section,
-                           struct http_reply *reply) {
+                           bool follows_rows, struct http_reply *reply) {
     struct buf *page = &reply->body;
     struct report_rows rows;
     struct error error;
@@ -238,7 +238,8 @@ static bool append_section(struct console *console, const struct page *here, con
     console_read_parameters(reply->request, section->report, parameters);
     bool is_answered = console_ask(console, section->report, REPORT_SHORT, parameters, section->limit, &rows, &error);
     bool is_empty = is_answered && rows.count == 0;
-    if (!is_empty || section->nothing != NULL) {
+    bool is_period_alone = follows_rows && section->report == &report_lease; /* its history outlives its lease */
+    if (!is_empty || (section->nothing != NULL && !is_period_alone)) {
         buf_append_text(page, "<section>");
         if (section->heading != NULL)
             buf_appendf(page, "<h2>%s</h2>", section->heading);
@@ -285,7 +286,7 @@ static void append_sections(struct console *console, const struct page *here, st
     }
     bool has_any = false;
     for (size_t i = 0; i < SECTIONS_MAX && here->sections[i].report != NULL && is_asked(here, reply->request); i++)
-        has_any |= append_section(console, here, &here->sections[i], reply);
+        has_any |= append_section(console, here, &here->sections[i], has_any, reply);
     if (!has_any && (here->is & PAGE_OF_ONE))
         reply->status = 404;
 }

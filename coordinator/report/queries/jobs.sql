@@ -1,5 +1,5 @@
 -- $1 kind or NULL, $2 limit. Problems first. A refused start or an owed period may have no lease.
-WITH problem AS MATERIALIZED (SELECT kind, lease, problem, since, advice FROM lease.run_problems
+WITH problem AS MATERIALIZED (SELECT kind, lease, problem, since, advice, command FROM lease.run_problems
                                WHERE problem IN ('unfinished', 'blocked', 'owed', 'late_change', 'unprotected'))
 SELECT kind || '/' || lease,
        kind,
@@ -14,7 +14,7 @@ SELECT kind || '/' || lease,
        to_char(j.due_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        coalesce(j.failures, 0),
        to_char(j.failed_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       CASE WHEN p.problem <> 'unfinished' THEN p.advice
+       CASE WHEN p.problem <> 'unfinished' THEN concat(p.advice, CASE WHEN strpos(p.advice, 'this command') > 0 THEN '. Command: ' || p.command END)
             WHEN j.failures > 0 AND l.has_expired THEN 'the lease expired'
             ELSE (SELECT e.error FROM lease.errors AS e WHERE j.failures > 0 AND e.lease = j.lease AND e.kind = j.kind ORDER BY e.number DESC LIMIT 1) END,
        coalesce(j.job, r.job, c.job, CASE WHEN p.problem <> 'unfinished' THEN split_part(lease, '/', 1) END),

@@ -141,6 +141,19 @@ def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console
     assert console.ask("/job?kind=settlement&job=nobody").status == 404
 
 
+def test_jobs__name_the_command_that_their_advice_adds_to(stage):
+    (blocked,) = [row for row in stage.place.ctl_json("jobs") if row["lease"] == "fees/2026-05"]
+    assert "add --paid-elsewhere to this command" in blocked["last_error"]
+    assert blocked["last_error"].endswith("Command: leasectl close settlement/fees/2026-05 --actor NAME --reason TEXT")
+
+
+@pytest.mark.parametrize("lease", [f"royalties/{NAMES[0]}", "fees/2026-05", "never/2026-05"])
+def test_a_period_without_a_lease__is_called_missing_only_if_nothing_is_known(console, lease):
+    page = console.ask(f"/lease?kind=settlement&lease={lease}")
+    is_unknown = lease.startswith("never")
+    assert (page.status == 404, "There is no such lease" in page.text) == (is_unknown, is_unknown)
+
+
 def test_pages__fit_can_be_read_and_break_no_word(browser, console):
     period = f"/lease?kind=settlement&lease=royalties/{NAMES[REDONE[0]]}"
     pages = {"job": JOB, "fees": "/job?kind=settlement&job=fees", "period": period, "jobs": "/jobs", "overview": "/"}
