@@ -1,4 +1,4 @@
-# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 200
+# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 700
 """The code of the cleanup and trash pages, as printed."""
 
 import re

@@ -2,6 +2,6 @@
 
 from ._deleting import deleter
 from ._operations import InstallGuard, InstallOutbox
-from ._tracking import register
+from ._tracking import enqueue, register
 
-__all__ = ["InstallGuard", "InstallOutbox", "deleter", "register"]
+__all__ = ["InstallGuard", "InstallOutbox", "deleter", "enqueue", "register"]

@@ -20,12 +20,15 @@ _NOT_IN_CHARSET = (1267, 1270, 1271, 3988)  # MySQL's errors for a name that an 
 
 def deleter(database: str = DEFAULT_DB_ALIAS) -> Deleter:
     """The handler that `manage.py delete_files` runs, for the test kit or a worker of your own."""
-    return Deleter(_in_use, _delete, database=database, permanent=(_files.UnknownStorage, SuspiciousFileOperation))
+    return Deleter(_in_use, _delete, database=database, permanent=(_files.BadKey, SuspiciousFileOperation))
 
 
 def _delete(key: str) -> None:
     label, name = _files.split(key)
-    _files.storage_of(label).delete(name)
+    storage = _files.storage_of(label)
+    if _files.key_of(f"{label}:", name) != key:  # decoding it would name another file
+        raise _files.BadKey("a % in a file's name must be written %25: queue it with leasehold.django.enqueue")
+    storage.delete(name)
 
 
 def _in_use(db: Any, keys: list[str]) -> Iterator[str]:
@@ -37,8 +40,9 @@ def _in_use(db: Any, keys: list[str]) -> Iterator[str]:
     for label, keys_by_name in by_label.items():
         try:
             storage = _files.storage_of(label)
-        except _files.UnknownStorage:  # which `_delete` reports for these keys alone
+        except _files.BadKey:  # which `_delete` reports for these keys alone
             continue
+        yield from (key for name, key in keys_by_name.items() if _files.is_kept(name))
         for field, alias in columns:
             names = _files.names_in(field.storage, storage, list(keys_by_name))
             yield from (keys_by_name[names[name]] for name in _referenced(field, alias, list(names)))

@@ -2,6 +2,7 @@
 
 import os
 import re
+from fnmatch import fnmatchcase
 from typing import Any
 from urllib.parse import quote, unquote
 
@@ -21,8 +22,8 @@ delays: dict[Any, float] = {}
 """Each registered field, with the seconds for which its files outlive their last reference."""
 
 
-class UnknownStorage(LookupError):
-    """A key names a field that was renamed or removed."""
+class BadKey(LookupError):
+    """A key names a field that was renamed or removed, or was not made by `key_of`."""
 
 
 def outbox_of(alias: str) -> Outbox:
@@ -83,6 +84,12 @@ def prefix_of(storage: Any) -> str:
     return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if _is_same(storage, one.storage))
 
 
+def is_kept(name: str) -> bool:
+    """Whether the application has declared that its code refers to the file."""
+    patterns = getattr(settings, "LEASEHOLD_FILES_KEEP", ())
+    return any(fnmatchcase(name, pattern) for pattern in ([patterns] if isinstance(patterns, str) else patterns))
+
+
 def key_of(prefix: str, name: str) -> str:
     return prefix + _ESCAPED.sub(lambda found: quote(found[0]), name)
 
@@ -100,4 +107,4 @@ def storage_of(label: str) -> Any:
     try:
         return apps.get_model(model)._meta.get_field(field).storage
     except (LookupError, ValueError, AttributeError, FieldDoesNotExist):
-        raise UnknownStorage(f"the key must begin with 'default:' or an existing FileField, not {label!r}") from None
+        raise BadKey(f"the key must begin with 'default:' or an existing FileField, not {label!r}") from None

@@ -8,6 +8,7 @@ Locks: the changed rows, then the keys in order.
 import contextlib
 import functools
 import inspect
+import os
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from types import SimpleNamespace
@@ -55,6 +56,19 @@ def register(model: Any = None, /, *, fields: Iterable[str] | None = None, delay
     _install()
     _files.delays.update({known[name]: check_delay(delay) for name in names})
     return model
+
+
+def enqueue(model: Any, field: str, names: Iterable[str], *, using: str | None = None) -> None:
+    """Queues files of a registered field that the ORM did not drop, such as old orphans. Those in use are kept."""
+    alias, found = using or router.db_for_write(model), model._meta.get_field(field)
+    if found not in _files.delays:
+        raise ValueError(f"{model.__name__}.{field} is not registered")
+    if not _files.has_outbox(alias):
+        raise ValueError(f"the database {alias} can have no outbox: use PostgreSQL, MySQL or MariaDB")
+    if isinstance(names, str):
+        raise TypeError("names must be a list of names, not one string")
+    with _changing(alias) as changes:
+        changes.dropped[found].update(map(os.fspath, names))
 
 
 @functools.cache

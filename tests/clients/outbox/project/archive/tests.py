@@ -14,12 +14,12 @@ from django.core.files.storage import default_storage
 from django.core.management import CommandError, call_command
 from django.db import connection, connections, transaction
 from django.db.models import F
-from django.test import TestCase, TransactionTestCase
+from django.test import TestCase, TransactionTestCase, override_settings
 from django.test.utils import CaptureQueriesContext
 
 import leasehold.testing
 from archive.models import Contract, Document, Draft, Folder, Link, Note, Scan
-from leasehold.django import deleter
+from leasehold.django import deleter, enqueue
 
 IS_SERVER = connection.vendor != "sqlite"
 TABLE = "leasehold_outbox" if connection.vendor == "mysql" else "lease_outbox.item"
@@ -214,6 +214,29 @@ class InTestCase(Stage, TestCase):
             leasehold.Outbox("files").enqueue(connection, "archive.renamed.file:a")
         self.assertEqual(self.work(), {"deleted": 1, "failed": 2})
         self.assertEqual(self.kit.state("files", "default:../outside"), "dead")
+
+    @override_settings(LEASEHOLD_FILES_KEEP=["shared/*"])
+    def test_a_placeholder_outlives_its_last_row(self):
+        Document.objects.create(file=upload("a"))
+        Document.objects.update(file=default_storage.save("shared/가림.png", upload("x")))
+        Document.objects.all().delete()
+        self.assertEqual(self.work(), {"deleted": 1, "kept": 1})
+        self.assertEqual(stored(), ["shared/가림.png"])
+
+    def test_old_orphans_are_queued_by_name(self):
+        names = [default_storage.save(name, upload("x")) for name in ("옛날%20사진.png", "옛날 사진.png", "used")]
+        Document.objects.create(file="used")
+        enqueue(Document, "file", iter([names[0], "used"]))
+        self.assert_left("옛날 사진.png", "used")
+        self.assertRaisesRegex(ValueError, "Note.kept is not registered", enqueue, Note, "kept", names)
+        self.assertRaisesRegex(TypeError, "not one string", enqueue, Document, "file", "used")
+
+    def test_a_key_with_a_bare_percent_sign_deletes_no_other_file(self):
+        names = [default_storage.save(name, upload("x")) for name in ("a b", "a%20b")]
+        with transaction.atomic():
+            leasehold.Outbox("files").enqueue(connection, "default:a%20b")
+        self.assert_left(*names)
+        self.assertEqual(self.kit.state("files", "default:a%20b"), "dead")
 
     def test_system_checks(self):
         found = [(one.id, str(one.obj)) for one in checks.run_checks() if one.id.startswith("leasehold")]
