@@ -54,7 +54,7 @@ const struct cli_command command_jobs = {
         "`refused`: its scheduled start could not be granted. `unfinished`: an attempt may have committed and did\n"
         "not finish. `blocked`: the job refuses to begin the period. `owed`: the period is late. `late_change`: it\n"
         "has finished, and its watched rows have changed since. A job has a row for each such period, and one of its\n"
-        "own until it is retired. That is `blocked` or `owed` if a period is, and `unprotected` if the job reads a\n"
+        "own until it is retired. That is `blocked` or `owed` if a period is, and `unprotected` if the job uses a\n"
         "table that nothing protects.\n"
         "\n"
         "With JOB or KIND/JOB, it lists that job's last periods, with their durations, row counts and totals. With\n"

@@ -107,7 +107,7 @@ const struct cli_command command_stuck = {
         "  failed                a run that has failed since its last success, unless it was dismissed\n"
         "  owed                  a job's period that is late, with what it waits for\n"
         "  late_change           a finished period whose watched rows have changed since, until it is dismissed or redone\n"
-        "  unprotected           a job whose chunks read a table that is neither guarded nor watched\n"
+        "  unprotected           a job whose chunks use a table that nothing protects\n"
         "  waiting               a start that has been queued for 5 min\n"
         "  parked_edit           an edit that has waited for a day, or expires within 15 min unless the blocking lease "
         "ends\n"

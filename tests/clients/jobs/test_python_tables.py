@@ -18,6 +18,7 @@ from test_python_plan import JUNE, MAY, Planned, since
 
 Outcome, slow = leasehold.Outcome, pytest.mark.slow
 MARIADB_OPTIONS = ("--performance_schema=ON", "--performance_schema_instrument=wait/lock/metadata/sql/mdl=ON")
+CREDIT = "UPDATE wallet SET balance = balance + 1"
 TABLES = [
     "CREATE TABLE exchange (factor int)",
     "CREATE VIEW factors AS SELECT factor FROM exchange",
@@ -150,6 +151,35 @@ def test_table_that_the_discard_leaves__is_reported_for_a_job_without_declared_o
     job.shop.query("UPDATE contract SET rate = 60")
     assert job(work, discard=lambda chunk: execute(chunk, "DELETE FROM settled"), **options) is Outcome.FINISHED
     assert reported(job) == ["its chunks have written wallet"]
+
+
+@pytest.mark.parametrize("framework", ["django", "sqlalchemy"])
+@pytest.mark.parametrize(
+    ("own", "apart", "options", "is_reported"),
+    [
+        ("SELECT 1", CREDIT, {}, True),
+        ("SELECT 1", "/* a */ " + CREDIT.lower(), {}, True),
+        ("SELECT 1", "upsert", {}, True),
+        ("SELECT 1", CREDIT, {"exempt": "wallet"}, False),
+        ("SELECT 1", "INSERT INTO audit VALUES ('update')", {}, False),
+        (CREDIT, "INSERT INTO audit VALUES ('x')", {}, False),
+    ],
+)
+def test_update_in_another_transaction(job, framework, own, apart, options, is_reported):
+    def work(chunk):
+        with other.transaction():
+            other.execute(apart)
+        return doing(job, own)(chunk)
+
+    if apart == "upsert":
+        conflict = "DUPLICATE KEY UPDATE" if job.shop.dialect == "mysql" else "CONFLICT (id) DO UPDATE SET"
+        apart = f"INSERT INTO seller(id) VALUES (1) ON {conflict} id = 1"
+    with stack_of(job.shop, framework) as other:
+        assert job(work, **options) is Outcome.FINISHED
+    table = "seller" if "seller" in apart else "wallet"
+    assert [advice.partition(", so")[0] for advice in reported(job)] == [
+        f"its chunks update {table} in another transaction"
+    ] * is_reported
 
 
 def test_questions__stop_when_their_time_is_spent(job, monkeypatch):

@@ -12,6 +12,7 @@ import org.springframework.batch.core.launch.support.TaskExecutorJobLauncher;
 import org.springframework.batch.core.repository.JobRepository;
 import org.springframework.batch.core.step.builder.SimpleStepBuilder;
 import org.springframework.batch.core.step.builder.StepBuilder;
+import org.springframework.batch.item.ItemReader;
 import org.springframework.batch.item.ItemWriter;
 import org.springframework.batch.item.support.ListItemReader;
 import org.springframework.batch.repeat.RepeatStatus;
@@ -27,9 +28,12 @@ record Batches(BeanFactory beans) {
 
     /** In chunks of ten. */
     SimpleStepBuilder<Integer, Integer> step(String name, List<Integer> ids, ItemWriter<Integer> writer) {
+        return step(name, new ListItemReader<>(ids), writer);
+    }
+
+    <T> SimpleStepBuilder<T, T> step(String name, ItemReader<T> reader, ItemWriter<T> writer) {
         return new StepBuilder(name, beans.getBean(JobRepository.class))
-                .<Integer, Integer>chunk(10, beans.getBean(PlatformTransactionManager.class))
-                .reader(new ListItemReader<>(ids)).writer(writer);
+                .<T, T>chunk(10, beans.getBean(PlatformTransactionManager.class)).reader(reader).writer(writer);
     }
 
     Step tasklet(String name, JobPeriod.Action work) {

@@ -34,6 +34,14 @@ class Distributor {
         int rate;
     }
 
+    /** Its table is that of Earnings. */
+    @Entity(name = "Wallet")
+    @Table(name = "wallet")
+    public static class Wallet {
+        @Id int id;
+        int balance;
+    }
+
     public static class Key implements Serializable {
         String job;
         int contractId;

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import jakarta.persistence.EntityManagerFactory;
 import java.util.List;
 import java.util.stream.IntStream;
 import leasehold.BasisChangedException;
@@ -17,8 +18,10 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
+import org.springframework.batch.item.database.builder.JpaPagingItemReaderBuilder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
 
 /** The tables that chunks read and write, as the server shows them. */
 @ExtendWith(OutputCaptureExtension.class)
@@ -127,6 +130,57 @@ class TablesTest extends Earnings {
         failAt(21);
         assertThrows(NotCommittedException.class, () -> june().execute(code));
         assertSays("have written wallet,", assertThrows(BasisChangedException.class, () -> june().execute(code)));
+    }
+
+    private Handler<JobPeriod, RuntimeException> payAndApart(String statement) {
+        return job -> job.inChunks(0, after -> {
+            royalties.apart(() -> jdbc.update(statement));
+            return earn(job.period(), after, "1 = 1");
+        });
+    }
+
+    @Test
+    void anUpdateInAnotherTransactionIsReported(CapturedOutput log) throws Exception {
+        assertEquals(FINISHED, june().execute(payAndApart("INSERT INTO wallet VALUES (1, 0) ON "
+                + (IS_MYSQL ? "DUPLICATE KEY UPDATE" : "CONFLICT (id) DO UPDATE SET") + " balance = 1")));
+        assertReported("update wallet in another transaction", log);
+    }
+
+    @Test
+    void anAuditRowOrAnExemptTableIsNot(CapturedOutput log) throws Exception {
+        assertEquals(FINISHED, monthly().execute(payAndApart("INSERT INTO audit VALUES ('update')")));
+        setDay("2024-08-01");
+        assertEquals(FINISHED, monthly().exempt("wallet").execute(payAndApart(CREDIT)));
+        assertFalse(log.toString().contains("its chunks") || stuck().contains("unprotected"), log + stuck());
+    }
+
+    /** The reader saves its page's changed entities in a transaction of its own, when it reads the next page. */
+    private void creditInAJpaReader(boolean merges) throws Exception {
+        EntityManagerFactory factory = beans.getBean(EntityManagerFactory.class);
+        var reader = new JpaPagingItemReaderBuilder<Distributor.Wallet>().name("wallets")
+                .entityManagerFactory(factory).queryString("select w from Wallet w order by w.id").pageSize(10).build();
+        var batches = new Batches(beans);
+        assertEquals(FINISHED, june().execute(job -> batches.launch(batches.job().start(batches.step("pay", reader,
+                chunk -> chunk.forEach(wallet -> {
+                    wallet.balance++;
+                    earn(JUNE, wallet.id);
+                    if (merges) {
+                        SharedEntityManagerCreator.createSharedEntityManager(factory).merge(wallet);
+                    }
+                })).build()).build(), job)));
+        assertEquals(40, OTHER.queryForObject("SELECT sum(balance) FROM wallet", int.class));
+    }
+
+    @Test
+    void anEntityThatOnlyAJpaReaderSavesIsReported(CapturedOutput log) throws Exception {
+        creditInAJpaReader(false);
+        assertReported("update wallet in another transaction", log);
+    }
+
+    @Test
+    void anEntityThatTheWriterMergesIsNot(CapturedOutput log) throws Exception {
+        creditInAJpaReader(true);
+        assertFalse(log.toString().contains("its chunks") || stuck().contains("unprotected"), log + stuck());
     }
 
     @Test

@@ -67,6 +67,8 @@ class Attempt:
         self.given_up: Callable[[], Exception] = lambda: NotCommitted(
             f"{self} was given up after once(), so it rolls back"
         )
+        self.updated_apart: set[str] = set()
+        """The tables that the code of a job's chunks has updated in other transactions."""
         self._announcing = threading.Lock()
         self._watched_in = Phase.STARTING
         self._is_over = False

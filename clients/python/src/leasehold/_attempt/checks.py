@@ -67,6 +67,8 @@ class ChunkScope:
     is_deferred: bool = True
     """Whether commits leave the comparison to a later one. It stays true for other transactions than the job's."""
     other_commits: int = 0
+    updated_apart: set[str] = field(default_factory=set)
+    """The tables that other transactions than the job's have updated."""
     others: dict[object, Callable[[], object]] = field(default_factory=dict)
     """The other sessions and connections that it has used, and whether each has writes that are not committed."""
 

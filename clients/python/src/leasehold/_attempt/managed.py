@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import _async, _backend
 from .._db import sql
-from .._db.statements import Kind, Statement, may_commit
+from .._db.statements import Kind, Statement, may_commit, tables_updated_by
 from .._errors import LeaseError
 from .attempt import Attempt, Phase
 from .checks import Hold, Moment, Route, chunk_scope
@@ -106,6 +106,8 @@ def executing(route: Route, statement: Statement, is_autocommit: bool) -> Iterat
                     attempt.basis.check_names(route)
         if statement.moves:
             _moved.add(route.handle)
+        if statement.kind is Kind.WRITE and (scope := chunk_scope.get()) and route.handle is not scope.handle:
+            scope.updated_apart.update(tables_updated_by(statement))
         is_open = sql.status(route.driver) in (sql.OPEN, sql.ABORTED)
         enclosure: contextlib.AbstractContextManager[None]
         if statement.kind is Kind.COMMIT and (is_open or not is_autocommit):

@@ -60,6 +60,11 @@ _MYSQL_TOKEN = re.compile(
 _COMMENT_MARK = re.compile(r"/\*|\*/")
 _PLACEHOLDERS = re.compile(r"%s(?:, %s)+")
 _PLAIN_WRITE = re.compile(r"\s*(insert|update|delete)\s[^;]*", re.IGNORECASE)
+_UPDATE = re.compile(
+    r"(?:\s|/\*(?:(?!\*/).)*\*/|--[^\n]*\n)*(?:update|merge|insert(?=.*\b(?:key|do)\s+update\b))"
+    r"\s+(?:(?:low_priority|ignore|only|into)\s+)*([^\s(,]+)",
+    re.IGNORECASE | re.DOTALL,
+)
 
 # These patterns see tokens in lower case, each followed by a space, with 0 for a text and _ for a quoted name.
 _FIRST_WORDS = {
@@ -111,7 +116,7 @@ def _kind(code: str, dialect: str | None) -> Kind:
 
 def classify(text: str, dialect: str | None) -> Statement:
     if _PLAIN_WRITE.fullmatch(text):
-        return Statement(Kind.WRITE)
+        return Statement(Kind.WRITE, text=text)
     masks: dict[str | None, str] = {"text": "0", "name": "_"}
     whole = "".join(f"{masks.get(token.lastgroup, token[0].lower())} " for token in _tokens(text, dialect))
     codes = re.sub(r"\bbegin atomic .*\bend ", "", whole).split("; ")  # a function's body does not run now
@@ -133,6 +138,11 @@ def of(statement: Any, driver: Any) -> Statement:
         return Statement(Kind.OTHER)
     statement = _PLACEHOLDERS.sub("%s", statement)  # an ORM's IN list then costs no tokens
     return (_cached if len(statement) <= CACHED_CHARACTERS else classify)(statement, sql.dialect(driver))
+
+
+def tables_updated_by(statement: Statement) -> list[str]:
+    """That of an UPDATE, MERGE or upsert."""
+    return [update[1]] if (update := _UPDATE.match(statement.text)) else []
 
 
 def may_commit(statement: Statement, driver: Any) -> bool:

@@ -251,6 +251,7 @@ class _Loop:
         finally:
             own = managed.joined(opened.handle).get(self._attempt)
             self._has_written |= bool(own and own.has_written) if is_seen else chunk._has_lent
+            self._attempt.updated_apart.update(scope.updated_apart)
             self._is_torn = not self._has_written and scope.other_commits > AUDIT_COMMITS
         was_loose = row.state is PartState.WROTE_ELSEWHERE
         is_loose = not self._has_written and (scope.other_commits > 0 or not is_seen or was_loose)

@@ -41,6 +41,17 @@ def find_unprotected(
     )
 
 
+def find_updated_apart(job: Job, parts: Iterable[Row], updated: Iterable[str]) -> str | None:
+    """Describes what the chunks' code has updated only in other transactions, if the server shows the chunks' own."""
+    own = Note.highest(row.note for row in parts).touched.writes
+    if not (own and (left := sorted(filter(tables.is_users, tables.bare(updated) - own - _declared(job))))):
+        return None
+    return (
+        f"its chunks update {', '.join(left)} in another transaction, so a crash can repeat or lose that change. "
+        "Check those rows, and update them in the chunk's transaction, or list the table in the job's exempt"
+    )
+
+
 def find_undiscarded(job: Job, parts: Iterable[Row], driver: Any) -> str | None:
     """In the discard's transaction, once that has run: describes what the chunks have written and it has not."""
     left = Note.highest(row.note for row in parts).touched.writes - _declared(job)

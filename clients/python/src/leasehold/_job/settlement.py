@@ -280,8 +280,10 @@ class Settlement(chunks.Progress):
     def _report_tables(self) -> None:
         rows, basis = self._rows.values(), self._attempt.basis
         try:
-            if read := coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions):
-                self._warn(". Also, ".join([*self._undiscarded, read]))
+            apart = coverage.find_updated_apart(self._job, rows, self._attempt.updated_apart)
+            read = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
+            if apart or read:
+                self._warn(". Also, ".join(filter(None, [*self._undiscarded, apart, read])))
         except Exception as error:  # a report must not keep a period from finishing
             log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
 

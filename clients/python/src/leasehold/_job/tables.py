@@ -59,6 +59,10 @@ def bare(names: Iterable[str]) -> frozenset[str]:
     return frozenset(name.rpartition(".")[2].strip('"`').lower() for name in names)
 
 
+def is_users(table: str) -> bool:
+    return not _FRAMEWORKS_OWN.fullmatch(table)
+
+
 def find_touched(driver: Any, job: str) -> Touched | None:
     """In a transaction that has used a table. None if the server cannot tell, which is logged once for each job."""
     if _backend.current.may_share_transaction:
@@ -78,7 +82,7 @@ def find_touched(driver: Any, job: str) -> Touched | None:
             (log.warning if remedy else log.info)(message, job, f": {remedy}" if remedy else "")
         return None
     locks = [(sql.text_of(name).lower(), is_write) for name, is_write, *schema in found if not _is_servers(schema)]
-    locks = [lock for lock in locks if not _FRAMEWORKS_OWN.fullmatch(lock[0])]
+    locks = [lock for lock in locks if is_users(lock[0])]
     return Touched(*(frozenset(name for name, is_write in locks if is_write == wanted) for wanted in (False, True)))
 
 

@@ -63,6 +63,9 @@ public class Attempt {
 
         /** Comes before a DELETE or TRUNCATE of the work. */
         void beforeDelete();
+
+        /** Comes before each write of the work. The supplier names the table whose rows it updates, or gives null. */
+        void beforeWrite(Connection connection, Supplier<String> updated);
     }
 
     private static final int CAUSES = 20; // a chain of causes can be a circle

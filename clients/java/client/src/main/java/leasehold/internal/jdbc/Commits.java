@@ -7,6 +7,7 @@ import java.sql.Statement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import leasehold.CheckedConnection.Call;
 import leasehold.LeaseException;
@@ -59,14 +60,14 @@ final class Commits {
         return writes;
     }
 
-    Object execute(Statement statement, StatementType type, boolean deletes, Call<Object, SQLException> call)
-            throws SQLException {
+    Object execute(Statement statement, StatementType type, Consumer<Attempt.Pacing> announce,
+            Call<Object, SQLException> call) throws SQLException {
         boolean isAlone = connection.getAutoCommit();
         if (type == StatementType.READ && (isAlone || progress.compareTo(Progress.READ) >= 0)) {
             return call.run();
         }
         if (type == StatementType.WRITE && !isAlone && progress == Progress.WROTE) {
-            noteWrite(writer, deletes);
+            noteWrite(writer, announce);
             return writeAgain(call);
         }
         List<Attempt> current = attempts.get();
@@ -75,7 +76,7 @@ final class Commits {
             return call.run();
         }
         if (type.compareTo(StatementType.WRITE) >= 0) {
-            noteWrite(current.get(0), deletes);
+            noteWrite(current.get(0), announce);
         }
         Call<Object, SQLException> own = type == StatementType.READ ? call : () -> {
             current.get(0).beforeWrite.handle(connection);
@@ -111,10 +112,10 @@ final class Commits {
         return call.run();
     }
 
-    private void noteWrite(Attempt attempt, boolean deletes) {
+    private void noteWrite(Attempt attempt, Consumer<Attempt.Pacing> announce) {
         writes++;
-        if (deletes && attempt.pacing != null) {
-            attempt.pacing.beforeDelete();
+        if (attempt.pacing != null) {
+            announce.accept(attempt.pacing);
         }
     }
 

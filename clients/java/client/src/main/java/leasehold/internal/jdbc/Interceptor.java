@@ -11,6 +11,7 @@ import java.sql.Statement;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.CheckedConnection.Call;
@@ -20,8 +21,11 @@ import leasehold.internal.attempt.Attempt;
 public final class Interceptor implements InvocationHandler {
     /** Whether the thread is running the client's own statements, or is below a checked connection. */
     private static final ThreadLocal<Boolean> IS_EXEMPT = ThreadLocal.withInitial(() -> false);
-    private static final Pattern DELETE =
-            Pattern.compile("(?is)(?:\\s|(?>/\\*.*?\\*/)|--[^\\n]*+)*+(?:delete|truncate)\\b");
+    private static final String START = "(?is)(?:\\s|(?>/\\*.*?\\*/)|--[^\\n]*+)*+";
+    private static final Pattern DELETE = Pattern.compile(START + "(?:delete|truncate)\\b");
+    private static final Pattern UPDATE = Pattern.compile(START
+            + "(?:update|merge|insert(?=.*\\b(?:key|do)\\s+update\\b))"
+            + "\\s+(?:(?:low_priority|ignore|only|into)\\s+)*([^\\s(,]+)");
     private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
         @Override
         protected Class<?>[] computeValue(Class<?> type) {
@@ -70,8 +74,23 @@ public final class Interceptor implements InvocationHandler {
         return commitsOf(connection).map(Commits::countWrites).orElse(0L);
     }
 
-    private static boolean isDelete(Object[] arguments) {
-        return arguments != null && arguments[0] instanceof String sql && DELETE.matcher(sql).lookingAt();
+    public static boolean isIntercepted(Connection connection) {
+        return commitsOf(connection).isPresent();
+    }
+
+    /** Null unless the first argument is a statement. */
+    private static String textIn(Object[] arguments) {
+        return arguments != null && arguments[0] instanceof String sql ? sql : null;
+    }
+
+    private static boolean isDelete(String sql) {
+        return sql != null && DELETE.matcher(sql).lookingAt();
+    }
+
+    /** The table of an UPDATE, MERGE or upsert, or null. */
+    private static String tableUpdatedBy(String sql) {
+        Matcher update = UPDATE.matcher(sql == null ? "" : sql);
+        return update.lookingAt() ? update.group(1) : null;
     }
 
     private static Optional<Commits> commitsOf(Connection connection) {
@@ -94,7 +113,7 @@ public final class Interceptor implements InvocationHandler {
         if (result instanceof Statement statement) {
             boolean isPrepared = name.startsWith("prepare");
             StatementType type = !isPrepared ? null : IS_EXEMPT.get() ? StatementType.OTHER : typeOf(arguments[0]);
-            return proxy(statement, new CheckedStatement(statement, type, isDelete(arguments)));
+            return proxy(statement, new CheckedStatement(statement, type, textIn(arguments)));
         }
         return result;
     }
@@ -108,11 +127,14 @@ public final class Interceptor implements InvocationHandler {
         /** Of the prepared text, or the strongest of a batch's. Null before either. */
         private StatementType type;
         private boolean deletes;
+        /** The prepared text, or a batch's last update. Null before either. */
+        private String text;
 
-        CheckedStatement(Statement statement, StatementType type, boolean deletes) {
+        CheckedStatement(Statement statement, StatementType type, String text) {
             this.statement = statement;
             this.type = type;
-            this.deletes = deletes;
+            this.text = text;
+            deletes = isDelete(text);
         }
 
         @Override
@@ -125,14 +147,23 @@ public final class Interceptor implements InvocationHandler {
             if (name.equals("addBatch") && arguments != null) {
                 StatementType added = typeOf(arguments[0]);
                 type = type == null || added.compareTo(type) > 0 ? added : type;
-                deletes |= isDelete(arguments);
+                deletes |= isDelete(textIn(arguments));
+                text = tableUpdatedBy(textIn(arguments)) != null ? textIn(arguments) : text;
             }
             if (!name.startsWith("execute") || IS_EXEMPT.get()) {
                 return call.run();
             }
-            StatementType executed = arguments != null && arguments[0] instanceof String sql ? typeOf(sql) : type;
+            String given = textIn(arguments);
+            StatementType executed = given != null ? typeOf(given) : type;
             return executed == null ? call.run()
-                    : exempt(() -> commits.execute(statement, executed, deletes || isDelete(arguments), call));
+                    : exempt(() -> commits.execute(statement, executed, pacing -> announce(pacing, given), call));
+        }
+
+        private void announce(Attempt.Pacing pacing, String given) {
+            if (deletes || isDelete(given)) {
+                pacing.beforeDelete();
+            }
+            pacing.beforeWrite(proxy, () -> tableUpdatedBy(given != null ? given : text));
         }
     }
 

@@ -55,6 +55,18 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
                 + "job's exempt";
     }
 
+    /**
+     * Describes what the chunks' code has updated only in other transactions, or null. A JPA reader also saves an
+     * entity that the chunk has merged, which is harmless. So this needs the server to show the chunks' writes.
+     */
+    String findUpdatedApart(Set<String> tables, Declared declared, Touched touched) {
+        Set<String> left = undeclared(tables, declared);
+        left.removeAll(touched.writes());
+        return left.isEmpty() || touched.writes().isEmpty() ? null : "its chunks update " + String.join(", ", left)
+                + " in another transaction, so a crash can repeat or lose that change. Check those rows, and update "
+                + "them in the chunk's transaction, or list the table in the job's exempt";
+    }
+
     /** In the discard's transaction, once that has run: describes what only the chunks have written, or null. */
     String findUndiscarded(Connection connection, String job, Declared declared, Touched touched) throws SQLException {
         Set<String> left = undeclared(touched.writes(), declared);

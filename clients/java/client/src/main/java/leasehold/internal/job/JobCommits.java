@@ -2,13 +2,20 @@ package leasehold.internal.job;
 
 import java.sql.Connection;
 import java.util.Collection;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Interceptor;
 
 /** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
-record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside, Runnable onDeleteOutside)
-        implements Attempt.Pacing {
+record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside, Runnable onDeleteOutside,
+        BiConsumer<Connection, Supplier<String>> onWrite) implements Attempt.Pacing {
+    @Override
+    public void beforeWrite(Connection connection, Supplier<String> updated) {
+        onWrite.accept(connection, updated);
+    }
+
     @Override
     public void beforeDelete() {
         if (Chunks.scope() == null) {

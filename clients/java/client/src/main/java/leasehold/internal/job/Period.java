@@ -13,7 +13,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import leasehold.Handler;
 import leasehold.JobPeriod;
 import leasehold.Lease;
@@ -22,6 +24,7 @@ import leasehold.LeaseScope;
 import leasehold.NotCommittedException;
 import leasehold.Run;
 import leasehold.internal.attempt.RunAttempt;
+import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.job.Steps.Step;
@@ -61,6 +64,8 @@ public final class Period implements Chunks.Owner {
     private final Stopping stopping;
     private final Reporter reporter;
     private final Thread ownThread = Thread.currentThread();
+    /** The tables that the code of this attempt's chunks has updated in other transactions. */
+    private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
     private Map<String, Long> firstCounts = Map.of();
     private volatile JobPeriod.Action discard;
     private volatile long reportAt;
@@ -79,7 +84,7 @@ public final class Period implements Chunks.Owner {
         findings = new Findings(record, declared);
         steps = new Steps(record.plan(), record.parts);
         counts = new Counts(history, declared.output(), loss -> halt(Halt.Kind.LOSS, loss, true));
-        attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete);
+        attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite);
         attempt.pace.isSparing = true;
     }
 
@@ -204,8 +209,10 @@ public final class Period implements Chunks.Owner {
         Touched touched = batch.steps.values().stream().map(BatchStep::touched)
                 .reduce(record.sumNotes().touched(), Touched::merge);
         try {
-            String read = declared.coverage().findUnprotected(history, declared, touched);
-            warn(read == null || undiscarded == null ? read : undiscarded + ". Also, " + read);
+            String found = Stream.of(declared.coverage().findUpdatedApart(updatedApart, declared, touched),
+                    declared.coverage().findUnprotected(history, declared, touched)).filter(Objects::nonNull)
+                    .reduce((one, other) -> one + ". Also, " + other).orElse(null);
+            warn(found == null || undiscarded == null ? found : undiscarded + ". Also, " + found);
         } catch (LeaseException error) {
             Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", run, error.getMessage());
         }
@@ -359,6 +366,16 @@ public final class Period implements Chunks.Owner {
         firstCounts = Map.of();
         counts.latest = firstCounts;
         history.backend().beforeFirstChunk(history.run(), history.transactions());
+    }
+
+    private void noteWrite(Connection connection, Supplier<String> updated) {
+        Chunks.Scope scope = Chunks.scope();
+        BatchStep.Chunk ofBatch = batch.open.get();
+        Connection own = scope != null && scope.span != null ? scope.connection
+                : ofBatch != null ? ofBatch.connection : connection;
+        if (own != connection && Interceptor.isIntercepted(own)) {
+            Stream.ofNullable(updated.get()).map(Touched::bare).filter(Touched::isUsers).forEach(updatedApart::add);
+        }
     }
 
     private void noteWriteOutside(Collection<Connection> used) {

@@ -29,7 +29,7 @@ public final class RemotePart implements Chunks.Owner {
     }
 
     public <P> void run(Attempt attempt, String part, P start, JobPeriod.Chunk<P> work) {
-        attempt.pacing = new JobCommits(false, used -> { }, () -> { });
+        attempt.pacing = new JobCommits(false, used -> { }, () -> { }, (connection, updated) -> { });
         Row first = rows.get(part);
         if (first == null || first.fence() != lease.fence()) {
             throw history.lost(lease.fence());

@@ -62,11 +62,15 @@ record Touched(Set<String> reads, Set<String> writes) {
         var touched = new Touched(new TreeSet<>(), new TreeSet<>());
         for (List<String> lock : locks) {
             String table = bare(lock.get(0));
-            if (!(lock.size() > 2 && SERVERS_OWN.contains(lock.get(2))) && !FRAMEWORKS_OWN.matcher(table).matches()) {
+            if (!(lock.size() > 2 && SERVERS_OWN.contains(lock.get(2))) && isUsers(table)) {
                 (Set.of("t", "true", "1").contains(lock.get(1)) ? touched.writes : touched.reads).add(table);
             }
         }
         return touched;
+    }
+
+    static boolean isUsers(String table) {
+        return !FRAMEWORKS_OWN.matcher(table).matches();
     }
 
     static String bare(String table) {
