@@ -99,13 +99,13 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                                       CASE WHEN c.after IS NULL THEN '; or, to redo it, add --discard and --app-database URL to this command'
                                            ELSE '. Whatever it has sent still has the old amounts' END)
            WHEN 'foreign' THEN concat(coalesce(r.cause, 'its output has rows that the job did not write'), '. If they have paid the period in full,',
-                                      ' add --paid-elsewhere to this command. Otherwise delete them, and call the job again')
+                                      ' add --paid-elsewhere and --app-database URL to this command. Otherwise delete them, and call the job again')
            WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
            WHEN 'unprotected' THEN coalesce(r.cause, 'its chunks use a table that is not protected: see its log')
            WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(r.cause, 'it was not ready'), ': it is settled by the first call after that has changed.',
-                                      ' If it never will, add --paid-elsewhere or --abandoned to this command')
+                                      ' If it never will, add --app-database URL, and --paid-elsewhere or --abandoned, to this command')
            ELSE concat('it was not ready', ' (' || r.cause || ')', ', and a later period has finished. Call the job for this period by',
-                       ' hand, or add --paid-elsewhere or --abandoned to this command') END,
+                       ' hand, or add --app-database URL, and --paid-elsewhere or --abandoned, to this command') END,
          format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN c.after IS NULL THEN 'start-over' ELSE 'dismiss' END
                                                 || ' %s --actor NAME --reason TEXT'
                             WHEN 'blocked' THEN 'leasectl timeline %s'

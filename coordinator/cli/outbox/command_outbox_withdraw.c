@@ -160,8 +160,10 @@ static enum cli_exit withdraw(struct outbox_action *action) {
         cli_note(cli, "%zu would be withdrawn, and %zu more may have begun; nothing was changed", count, begun);
         return CLI_YES;
     }
-    cli_note(cli, "%zu are withdrawn, and their files can be taken back into use. %zu more may have begun", count,
-             begun);
+    cli_note(cli,
+             "%zu are withdrawn, and their files can be taken back into use. %zu more may have begun. Deletions that "
+             "have finished are not counted",
+             count, begun);
     cli_note(cli,
              "%s is paused. When the mistake is mended, add --requeue for the rows that are left, and run "
              "'leasectl resume %s --actor NAME --reason TEXT'",

@@ -53,7 +53,7 @@ SELECT q.problem,
     UNION ALL
     (SELECT 3.4, 'paused', k.kind, t.at,
             concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason'),
-                   (SELECT format('. To save the files of a mistake, see ''leasectl outbox withdraw %s --dry-run''', s.kind)
+                   (SELECT format('. To save the files of a mistake, see ''leasectl outbox withdraw %s --dry-run --app-database URL''', s.kind)
                       FROM lease.outbox_sources AS s WHERE s.kind = k.kind LIMIT 1),
                    '. To grant them again, add --actor and --reason to this command'),
             format('leasectl resume %s', k.kind), 'SELECT kind FROM lease.kinds WHERE is_paused'
@@ -65,9 +65,13 @@ SELECT q.problem,
             'SELECT * FROM lease.outbox_sources', 'SELECT * FROM lease.outbox_sources'
        FROM lease.outbox_sources WHERE problem <> 'waiting' AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY first_at LIMIT 6)
     UNION ALL
-    (SELECT 3.45, 'braked', kind, braked_at, format('%s grants in a row have failed, so only one lease at a time is tried until one finishes', failures),
+    (SELECT 3.45, 'braked', kind, braked_at,
+            concat(failures, ' grants in a row have failed, so only one lease at a time is tried until one finishes',
+                   (SELECT '; last error: ' || left(e.error, 300) FROM lease.errors AS e
+                     WHERE e.kind = b.kind AND e.number > (SELECT number - 100000 FROM lease.timeline ORDER BY number DESC LIMIT 1)
+                     ORDER BY e.number DESC LIMIT 1)),
             format('leasectl ls --state ready --kind %s', kind), 'SELECT * FROM lease.brakes'
-       FROM lease.brakes WHERE is_braked ORDER BY braked_at LIMIT 6)
+       FROM lease.brakes AS b WHERE is_braked ORDER BY braked_at LIMIT 6)
     UNION ALL
     (SELECT 3.5, problem, subject, since, 'items are ready, but no worker claims them: start one, or check its log',
             format('leasectl ls --state ready --kind %s', subject), 'leasectl ls --state ready'

@@ -1,13 +1,16 @@
 # ctest: LABEL cli TIMEOUT 600 TAKES 20
 """Every command that stuck, show, the console or an error suggests is pasted into a shell or a session."""
 
+import contextlib
 import html
+import json
 import pathlib
 import re
 import subprocess
 
 import pytest
 
+import rules
 from console import Console
 from leasectl import TEMPORARY, YES, Leasectl
 from processes import free_port
@@ -96,6 +99,21 @@ def test_advice__is_safe_when_pasted_alone(trouble, tmp_path):
     for name in ("crashed", "nightly"):
         again = trouble.ask("settlement", "start", f"{name}/{HOSTILE}", {"holder": "a", "recurring": True})
         assert (again["outcome"], again.get("generation"), again["earlier_commits"]) == ("granted", None, True)
+
+
+@pytest.mark.parametrize("bundle", [1, 10])
+def test_stuck__gives_the_error_that_braked_a_kind(small_place, bundle):
+    small_place.ctl("kind", "add", "files", "--mode", "pool", "--brake-after", "1", "--bundle", str(bundle))
+    with contextlib.closing(rules.Lane(small_place.database.conninfo)) as lane:
+        lane.decide(rules.command("files", "request", "bulk", names=["a", "b"], payloads=[None, None]))
+        number = lane.last_number()
+        lane.decide(rules.claim("worker", 1, kind="files", bundles=True))
+        (grant,) = lane.grants_after(number)
+        each = json.dumps({"failed": [{"items": [0, 1], "reason": "the store is down", "retry": True}]})
+        lane.decide(grant.says("finish", payload=each) if bundle > 1 else grant.says("fail", why="the store is down"))
+        lane.commit()
+    (braked,) = [row for row in small_place.ctl_json("stuck") if row["problem"] == "braked"]
+    assert braked["detail"].endswith("; last error: the store is down")
 
 
 def test_run__says_what_its_start_waits_for(small_place):

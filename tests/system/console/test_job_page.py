@@ -143,7 +143,7 @@ def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console
 
 def test_jobs__name_the_command_that_their_advice_adds_to(stage):
     (blocked,) = [row for row in stage.place.ctl_json("jobs") if row["lease"] == "fees/2026-05"]
-    assert "add --paid-elsewhere to this command" in blocked["last_error"]
+    assert "add --paid-elsewhere and --app-database URL to this command" in blocked["last_error"]
     assert blocked["last_error"].endswith("Command: leasectl close settlement/fees/2026-05 --actor NAME --reason TEXT")
 
 

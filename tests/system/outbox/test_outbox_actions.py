@@ -164,7 +164,7 @@ def test_withdraw__saves_all_that_has_not_begun(place, app, client, has_bundles)
     assert app.keys("serial IS NULL AND due_at > '5000-01-01'") == saved
     assert stuck(place, app)["outbox_withdrawn"]["detail"].startswith(f"{len(saved)} rows")
     assert (
-        f"outbox withdraw {kind}"
+        f"outbox withdraw {kind} --dry-run --app-database URL"
         in next(row for row in place.ctl_json("stuck") if (row["problem"], row["subject"]) == ("paused", kind))[
             "detail"
         ]
