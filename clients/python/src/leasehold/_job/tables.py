@@ -37,7 +37,8 @@ SEEMINGLY_READ_MYSQL = """
 _SERVERS_OWN = ("mysql", "performance_schema", "information_schema", "sys", "lease_guard", "lease_gate")
 _FRAMEWORKS_OWN = re.compile(r"(leasehold|django)_.*|batch_(job|step)_.*|.*_seq|hibernate_sequences?")
 _REMEDIES = {
-    LOCKS_MYSQL: "keep performance_schema on, and grant its login SELECT on performance_schema.metadata_locks",
+    LOCKS_MYSQL: "keep performance_schema on, and grant its login SELECT on performance_schema.metadata_locks, "
+    "as leasectl guard grant does",
     LOCKS_MARIADB: "start the server with performance_schema=ON and "
     "performance_schema_instrument=wait/lock/metadata/sql/mdl=ON, and grant its login SELECT on "
     "performance_schema.metadata_locks and performance_schema.threads",

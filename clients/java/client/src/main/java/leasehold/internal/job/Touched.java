@@ -41,7 +41,8 @@ record Touched(Set<String> reads, Set<String> writes) {
     /** MySQL's other errors leave the transaction as it was. */
     private static final Set<Integer> ROLLED_BACK = Set.of(1020, 1213);
     private static final Map<String, String> REMEDIES = Map.of(
-            MYSQL, "keep performance_schema on, and grant its login SELECT on performance_schema.metadata_locks",
+            MYSQL, "keep performance_schema on, and grant its login SELECT on performance_schema.metadata_locks, "
+                    + "as leasectl guard grant does",
             MARIADB, "start the server with performance_schema=ON and performance_schema_instrument=wait/lock/metadata/"
                     + "sql/mdl=ON, and grant its login SELECT on performance_schema.metadata_locks and "
                     + "performance_schema.threads");
