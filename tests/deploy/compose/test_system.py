@@ -127,6 +127,20 @@ def test_the_demo_runs_against_it(stack, project):
     tell("the demo ran")
 
 
+def test_up_applies_a_changed_view_beside_running_coordinators(stack):
+    """As if the image had brought a file that the database does not know yet.
+
+    It comes before the kills: after one of PostgreSQL, an idle lane may reconnect during this test, and rightly refuse the false checksum."""
+    sql(stack, "lease", "UPDATE lease.flyway_schema_history SET checksum = checksum + 1 WHERE script = 'views/R__views.sql'")
+    started = [stack.inspect(service)["State"]["StartedAt"] for service in basics.COORDINATORS]
+    stack.up()
+    assert stack.inspect("init")["State"]["ExitCode"] == 0
+    stack.compose("run", "--rm", "--no-deps", "init", "leasectl", "migrate", "validate")
+    assert started == [stack.inspect(service)["State"]["StartedAt"] for service in basics.COORDINATORS]
+    wait_for_all(stack)
+    tell("it is migrated")
+
+
 @pytest.mark.parametrize("service", ("coordinator-1", "coordinator-2", "delivery-worker", "file-worker", "inbox", "kafka", "postgres"))
 def test_it_heals_when_one_is_killed(stack, service):
     before = stack.inspect(service)["RestartCount"]
@@ -137,18 +151,6 @@ def test_it_heals_when_one_is_killed(stack, service):
     assert (code, result["outcome"]) == (0, "granted")
     wait_for_more_deliveries(stack)
     tell(f"{service} was killed, and it heals")
-
-
-def test_up_applies_a_changed_view_beside_running_coordinators(stack):
-    """As if the image had brought a file that the database does not know yet."""
-    sql(stack, "lease", "UPDATE lease.flyway_schema_history SET checksum = checksum + 1 WHERE script = 'views/R__views.sql'")
-    started = [stack.inspect(service)["State"]["StartedAt"] for service in basics.COORDINATORS]
-    stack.up()
-    assert stack.inspect("init")["State"]["ExitCode"] == 0
-    stack.compose("run", "--rm", "--no-deps", "init", "leasectl", "migrate", "validate")
-    assert started == [stack.inspect(service)["State"]["StartedAt"] for service in basics.COORDINATORS]
-    wait_for_all(stack)
-    tell("it is migrated")
 
 
 def test_an_upgrade_with_work_in_flight_loses_nothing(stack):
