@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import logging
 import os
 import sys
 import time
@@ -201,4 +202,5 @@ def serve(lines):
 
 
 if __name__ == "__main__":
+    logging.basicConfig(level=logging.INFO)
     serve(sys.stdin)

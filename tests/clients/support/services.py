@@ -16,7 +16,9 @@ SHORT = 4000
 
 @cache
 def java_probe():
-    return [*JAVA, *JVM_QUICK, "-cp", classpath(PROBES / "ClientProbe.java"), "ClientProbe"]
+    logging = ["-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-Dorg.slf4j.simpleLogger.log.leasehold=info"]
+    path = f"{classpath(PROBES / 'ClientProbe.java')}:/usr/share/java/slf4j-simple.jar"
+    return [*JAVA, *JVM_QUICK, *logging, "-cp", path, "ClientProbe"]
 
 
 class Services(Probes):

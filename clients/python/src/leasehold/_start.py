@@ -127,8 +127,10 @@ def _obtain(
             queue = {"wait_ms": millis(3 * interval)} if left > 0 else {}
             starts.append(link.ask(kind, "start", name, data | queue))
             result = link.result(starts[-1], is_queued)
+            if granted():  # also an earlier start, whose grant this result names as the obstacle
+                continue
             if left > 0 and result["outcome"] in ("waiting", "held", "busy"):
-                if not granted() and gives_up(result):
+                if gives_up(result):
                     raise refusal(result | {"outcome": "held"})
                 if said != (said := _obstacle(result)):
                     is_routine = said.startswith(f"{kind}/{name} of")
@@ -136,7 +138,7 @@ def _obtain(
                 link.lock.wait_for(granted, min(interval, left))
             elif result["outcome"] == "busy" and result.get("reason") not in ("paused", "max_held") and left > -BUSY_S:
                 link.lock.wait_for(granted, RETRY_S)
-            elif not granted():
+            else:
                 raise refusal(result)
         link.wait(winner, lambda: winner.grant, is_queued)
         link.lock.wait_for(lambda: winner.outcome == "granted", interval)  # only the result has `unguarded`

@@ -53,8 +53,11 @@ public record Start(Link link, String kind, String name, ObjectNode data, long t
             Command start = link.ask(kind, "start", name, data.put("wait_ms", left > 0 ? 3 * interval : 0));
             starts.add(start);
             link.require(start, () -> start.result != null, () -> isQueued(starts));
+            if (granted(starts) != null) { // also an earlier start, whose grant this result names as the obstacle
+                break;
+            }
             if (left > 0 && (start.is("waiting") || start.is("held") || start.is("busy"))) {
-                if (granted(starts) == null && givesUp.test(start.result)) {
+                if (givesUp.test(start.result)) {
                     throw RefusedException.of(start.result.<ObjectNode>deepCopy().put("outcome", "held"));
                 }
                 if (!said.equals(obstacleOf(start))) {
@@ -64,7 +67,7 @@ public record Start(Link link, String kind, String name, ObjectNode data, long t
                 link.await(() -> granted(starts) != null, Math.min(interval, left));
             } else if (start.is("busy") && !isLimit(start) && left > -BUSY_MS) {
                 link.await(() -> false, Link.RETRY_MS);
-            } else if (granted(starts) == null) {
+            } else {
                 throw RefusedException.of(start.result);
             }
         }
