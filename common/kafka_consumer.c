@@ -444,7 +444,10 @@ enum kafka_polled kafka_consumer_poll(struct kafka_consumer *consumer, int timeo
     }
     if (record) /* an event that came with it waits for a poll without a record */
         return consumer_give(consumer, record, ret_message, error);
-    return kafka_client_take_event(&consumer->client, error) ? KAFKA_POLL_ERROR : KAFKA_POLL_NOTHING;
+    if (!kafka_client_take_event(&consumer->client, error))
+        return KAFKA_POLL_NOTHING;
+    /* librdkafka reports a denied group as a record, never as an event. */
+    return strcmp(error->code, "kafka_not_authorized") == 0 ? KAFKA_POLL_TOPIC_DENIED : KAFKA_POLL_ERROR;
 }
 
 void kafka_consumer_wake(struct kafka_consumer *consumer) {

@@ -80,6 +80,7 @@ enum kafka_polled {
     KAFKA_POLL_END,             /* ret_message names topic, partition and the offset of the end, as far as transactions are decided; once per end reached */
     KAFKA_POLL_PARTITION_ERROR, /* ret_message names topic and partition only; *error says why: kind RETRY or FATAL.
                                    code kafka_offset_out_of_range, kafka_unknown_topic, kafka_not_authorized, … */
+    KAFKA_POLL_TOPIC_DENIED,    /* the metadata says that an ACL denies some topic; only the text of *error names it */
     KAFKA_POLL_ERROR,           /* of the client as a whole; kind RETRY passes by itself (brokers away), FATAL does not;
                                    code kafka_max_poll: polled too late, the partitions will come back as KAFKA_LOST */
 };

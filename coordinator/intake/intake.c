@@ -250,6 +250,9 @@ static bool read_some(struct intake *intake, int timeout_ms, struct error *error
         case KAFKA_POLL_PARTITION_ERROR:
             on_partition_error(intake, &message, error);
             break;
+        case KAFKA_POLL_TOPIC_DENIED:
+            take_all_anew(intake); /* that halts the denied partitions, and only those */
+            return true;
         case KAFKA_POLL_ERROR:
             if (strcmp(error->code, "kafka_unknown_topic") == 0)
                 take_all_anew(intake);

@@ -235,6 +235,23 @@ def test_each_missing_permission_is_named_at_the_start(kafka_place, secured, bro
     assert all(secured.password not in one.log_text() for one in place.coordinators)
 
 
+def test_a_topic_denied_in_the_metadata_stops_only_its_own_kind(kafka_place, secured, broker):
+    """With a refresh every few milliseconds, the metadata reports the denial before a fetch does."""
+    place = kafka_place
+    permit(broker, [(WHOLE, operation, kind, place.prefix + name) for operation, kind, name in NEEDS])
+    stage = Stage(place, **sasl(secured, broker, kafka_sasl_username=WHOLE, kafka_topic_metadata_refresh_interval_ms=20))
+    assert stage.ask("settlement", "start", "run-1", {"holder": "a"})["outcome"] == "granted"
+    read = (WHOLE, "Read", "Topic", place.prefix + "settlement.events")
+    permit(broker, [("-" + WHOLE, *read[1:])])
+    eventually(lambda: not stage.coordinator.is_ready(), 60, "it notices the denial")
+    waiting = stage.events.place_of("settlement", "start", "run-2", {"holder": "a"})
+    assert stage.ask("cleanup", "request", "file-1", {})["outcome"] == "requested"
+    permit(broker, [read])
+    stage.coordinator.wait_ready()
+    assert stage.answer_to(waiting)["outcome"] == "granted"
+    assert stage.coordinator.stop()
+
+
 def test_a_clients_acls_let_it_work_on_its_own_kind_and_no_other(kafka_place, secured, broker):
     place, client = kafka_place, sasl(secured, broker, kafka_sasl_username=CLIENT)
     permit(broker, [(CLIENT, operation, what, place.prefix + name) for operation, what, name in (
