@@ -243,7 +243,7 @@ def test_a_topic_denied_in_the_metadata_stops_only_its_own_kind(kafka_place, sec
     assert stage.ask("settlement", "start", "run-1", {"holder": "a"})["outcome"] == "granted"
     read = (WHOLE, "Read", "Topic", place.prefix + "settlement.events")
     permit(broker, [("-" + WHOLE, *read[1:])])
-    eventually(lambda: "partition count changed" in stage.coordinator.log_text(), 60, "it notices the denial")
+    eventually(lambda: stage.coordinator.metric("lease_topics_missing") == 1, 60, "it reports the denial")
     waiting = stage.events.place_of("settlement", "start", "run-2", {"holder": "a"})
     assert stage.ask("cleanup", "request", "file-1", {})["outcome"] == "requested"
     permit(broker, [read])
