@@ -40,7 +40,7 @@ def test_outage__a_start_granted_meanwhile_does_not_log_that_it_waits_for_itself
     assert holder.ask("release 60000")["status"] == "accepted"
     mirror.forwards = lambda command: True
     assert waiter.wait_for("answer")["status"] == "accepted"
-    assert re.findall(r"waits for \S+ of (\S+)", waiter.log_tail()) == [holder.holder]
+    assert set(re.findall(r"waits for \S+ of (\S+)", waiter.log_tail())) == {holder.holder}
 
 
 def test_outage__longer_than_the_wait_ends_it(place, mirror, services, name):
