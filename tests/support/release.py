@@ -23,8 +23,9 @@ COMMIT = "ea3b62276e1be43343d3094ed7dac3b120d252da"  # 0.1.0
 SECOND = "38dafd19750b8f24be6420ee6f1dd891b421d7ec"  # 0.2.0
 THIRD = "dfea9a8fb7bd55ac5c6b162de8c1690d4b0b71b1"  # 0.3.0
 FOURTH = "94b0d43fb8c6b61a6b7cac58bceb7166d46d9f02"  # 0.4.0
-LATEST = FOURTH
-VERSIONS = {"0.1.0": COMMIT, "0.2.0": SECOND, "0.3.0": THIRD, "0.4.0": FOURTH}
+FIFTH = "bb5b8d79d60e84319eeabc4be7d5ef7603a1784c"  # 0.5.0
+LATEST = FIFTH
+VERSIONS = {"0.1.0": COMMIT, "0.2.0": SECOND, "0.3.0": THIRD, "0.4.0": FOURTH, "0.5.0": FIFTH}
 ROOT = Path(__file__).resolve().parents[2]
 TARGETS = ("lease-coordinator", "leasectl", "lease-worker", "lease-royalty", "worker_probe")
 

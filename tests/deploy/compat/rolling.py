@@ -14,7 +14,7 @@ class Rolling:
     def __init__(self, place: Place, commit: str) -> None:
         self.new, self.old = place, release.view_of(place, commit)
         self.database = place.database
-        self.released = release.source(commit)
+        self.commit, self.released = commit, release.source(commit)
         self.old.prepare()
         self.load_gate(self.released)
         self.coordinators = [self.old.coordinator(session_timeout_ms=None).start(wait=False) for _ in range(2)]

@@ -167,7 +167,8 @@ def test_generations_go_on(site, language):
 
 
 def test_bundles_in_every_state_go_on(site):
-    brake_after = 10 if site.released == release.source(release.FOURTH) else 0  # as that release added the kind
+    has_brakes = site.commit not in (release.SECOND, release.THIRD)
+    brake_after = 10 if has_brakes else 0  # as that release added the kind
     assert site.database.value("SELECT brake_after FROM lease.kinds WHERE kind = 'sweep'") == brake_after
     assert send(site, "sweep.request", "finished-3") == "final"
     assert send(site, "sweep.request", "waiting-3") == "requested"
