@@ -36,6 +36,7 @@ struct cli_command {
     const char *usage;    /* what stands behind the name */
     const char *summary;  /* one line, for the list of commands */
     const char *help;     /* paragraphs */
+    void (*append_help)(struct buf *help); /* what follows them, if that comes from a table */
     const char *examples; /* "$ command" lines, each followed by what it does */
     const struct argument_option *options;
     size_t words_least, words_most;

@@ -39,9 +39,12 @@ static void print_overview(FILE *file) {
 }
 
 static void print_help(const struct cli_command *command, FILE *file) {
-    fprintf(file, "leasectl %s – %s\n\nUsage: leasectl %s%s%s\n\n%s\n", command->name, command->summary, command->name,
+    fprintf(file, "leasectl %s – %s\n\nUsage: leasectl %s%s%s\n\n%s", command->name, command->summary, command->name,
             command->usage[0] ? " " : "", command->usage, command->help);
     struct buf text = BUF_INIT;
+    if (command->append_help != NULL)
+        command->append_help(&text);
+    buf_append_byte(&text, '\n');
     if (command->options != NULL && command->options[0].name != NULL) {
         buf_append_text(&text, "Options:\n");
         arguments_format_options(command->options, &text);

@@ -45,7 +45,11 @@ static void write_command(struct buf *page, const struct cli_command *command) {
     manual_section(page, "SYNOPSIS");
     manual_line(page, buf_text(&line));
     manual_section(page, "DESCRIPTION");
-    manual_text(page, command->help);
+    buf_reset(&line);
+    buf_append_text(&line, command->help);
+    if (command->append_help != NULL)
+        command->append_help(&line);
+    manual_text(page, buf_text(&line));
     manual_section(page, "OPTIONS");
     add_options(page, command->options);
     add_options(page, cli_common_options);

@@ -1,4 +1,4 @@
-/* JSON for leasectl and the console: values of records read, data of commands built. The only file of theirs that includes jansson.h.
+/* JSON for leasectl and the console: values of records read, data of commands built.
  *
  * A document owns its memory; texts handed out are borrowed from it. Paths are member names joined by dots
  * ("held_by.holder"). */

@@ -138,6 +138,9 @@ static const char *type_of(enum output_kind kind) {
     case OUTPUT_DURATION:
     case OUTPUT_REMAINING: return "{\"type\":\"integer\"}";
     case OUTPUT_VALUE: return "{}";
+    case OUTPUT_CHOICES:
+        return "{\"type\":\"array\",\"items\":{\"type\":\"object\",\"required\":[\"condition\",\"command\"],\"properties\":"
+               "{\"condition\":{\"type\":\"string\"},\"command\":{\"type\":\"string\"},\"destroys\":{\"type\":\"string\"}}}}";
     case OUTPUT_TIME: return "{\"type\":\"string\",\"format\":\"date-time\"}";
     case OUTPUT_TEXT: break;
     }

@@ -127,8 +127,8 @@ static void append_table(const struct report_rows *periods, const size_t *rows, 
 
 /* Running periods, and then the oldest with advice, which hold up the others. */
 static void append_open(const struct report_rows *periods, struct buf *page) {
-    static const char *const names[] = {"period",   "state",  "duration_ms", "holder",
-                                        "progress", "advice", "command",     NULL};
+    static const char *const names[] = {"period",   "state", "duration_ms", "holder",
+                                        "progress", "cause", "choices",     NULL};
     const char *values[OUTPUT_COLUMNS_MAX];
     size_t rows[OPEN_PERIODS], count = 0;
     for (int pass = 0; pass < 2; pass++)

@@ -3,6 +3,7 @@
 
 #include "common/rfc3339.h"
 #include "coordinator/console/html.h"
+#include "coordinator/report/choices.h"
 #include "coordinator/report/text.h"
 
 #include <assert.h>
@@ -52,10 +53,23 @@ static void append_time(struct buf *page, const char *value) {
                 value, value + 11);
 }
 
+static void append_choice(struct buf *page, const struct choice *choice) {
+    buf_append_text(page, "<li>");
+    html_append_unbroken(page, choice->condition);
+    if (choice->destroys != NULL) {
+        buf_append_text(page, "; <strong class=\"destroys\">this destroys ");
+        html_append_unbroken(page, choice->destroys);
+        buf_append_text(page, "</strong>");
+    }
+    buf_append_text(page, ":<span class=\"command\"><code>");
+    html_append_unbroken(page, choice->command);
+    buf_append_text(page, "</code><button class=\"copy\" hidden>Copy</button></span></li>");
+}
+
 void rows_append_cell(struct buf *page, const struct output_column *column, const char *value) {
     static const char *const leases[] = {"id", "subject", "held_by", "behind", "in_the_way", NULL};
     static const char *const words[] = {"condition", "state", "event", "what", "problem", "health", "outcome", NULL};
-    static const char *const unbroken[] = {"holder",   "worker",      "detail",        "advice", "last_error",
+    static const char *const unbroken[] = {"holder",   "worker",      "cause",         "advice", "last_error",
                                            "calendar", "row_summary", "total_summary", NULL};
     int64_t ms;
     if (column->kind == OUTPUT_REMAINING && text_parse_number(value, &ms)) {
@@ -74,10 +88,10 @@ void rows_append_cell(struct buf *page, const struct output_column *column, cons
         buf_append_text(page, "\">");
         html_append(page, value);
         buf_append_text(page, "</span>");
-    } else if (strcmp(column->title, "WHAT TO DO") == 0) {
-        buf_append_text(page, "<span class=\"command\"><code>");
-        html_append_unbroken(page, value);
-        buf_append_text(page, "</code><button class=\"copy\" hidden>Copy</button></span>");
+    } else if (column->kind == OUTPUT_CHOICES) {
+        buf_append_text(page, "<ul class=\"choices\">");
+        choices_append_each(page, value, append_choice);
+        buf_append_text(page, "</ul>");
     } else if (is_among(column->name, unbroken)) {
         buf_append_text(page, "<span>");
         html_append_unbroken(page, value);

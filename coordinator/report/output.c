@@ -1,6 +1,7 @@
 /* Rows on stdout; see output.h. */
 #include "coordinator/report/output.h"
 
+#include "coordinator/report/choices.h"
 #include "coordinator/report/text.h"
 
 #include <assert.h>
@@ -127,7 +128,7 @@ static void print_cell(const struct output *output, size_t column, const char *t
 }
 
 static bool is_printed(const struct output *output, size_t column) {
-    return is_shown(output, column) && output->filled[column];
+    return is_shown(output, column) && output->filled[column] && output->columns[column].kind != OUTPUT_CHOICES;
 }
 
 static size_t last_printed(const struct output *output) {
@@ -173,6 +174,8 @@ static void print_kept(struct output *output) {
                 continue;
             if (is_printed(output, i))
                 print_cell(output, i, cell, i == last);
+            else if (output->columns[i].kind == OUTPUT_CHOICES)
+                fputs(cell, output->file);
             cell += strlen(cell) + 1;
         }
     fflush(output->file);
@@ -188,6 +191,8 @@ static void append_cell(struct buf *buf, enum output_kind kind, const char *valu
         text_format_remaining_ms(ms, buf);
     else if (kind == OUTPUT_DURATION && text_parse_number(value, &ms))
         text_format_duration_ms(ms, buf);
+    else if (kind == OUTPUT_CHOICES)
+        choices_append_lines(buf, value);
     else
         text_append_escaped(buf, value, strlen(value));
 }
@@ -248,8 +253,9 @@ static void print_upright(const struct output *output, const char *const *values
             continue;
         buf_reset(&cell);
         append_cell(&cell, output->columns[i].kind, values[i]);
-        fprintf(output->file, "%s%-*s%s  %s\n", output->colored ? bold : "", (int)widest, output->columns[i].title,
-                output->colored ? plain : "", buf_text(&cell));
+        bool has_lines = output->columns[i].kind == OUTPUT_CHOICES;
+        fprintf(output->file, has_lines ? "%s%-*s%s\n%s" : "%s%-*s%s  %s\n", output->colored ? bold : "", has_lines ? 0 : (int)widest,
+                output->columns[i].title, output->colored ? plain : "", buf_text(&cell));
     }
     buf_release(&cell);
 }

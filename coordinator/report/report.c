@@ -103,6 +103,21 @@ static void append_names(struct buf *sql, const struct report *report, const cha
         buf_appendf(sql, "%s%sc%zu", i > 0 ? ", " : "", before, i);
 }
 
+static void append_query(struct buf *sql, const struct report *report) {
+    if (report->append_query != NULL)
+        report->append_query(sql);
+    else
+        buf_append_text(sql, embedded_query(report->name));
+}
+
+static void append_answer(struct buf *sql, const struct report *report) {
+    buf_append_text(sql, " FROM (\n");
+    append_query(sql, report);
+    buf_append_text(sql, "\n) AS answer (");
+    append_names(sql, report, "");
+    buf_append_byte(sql, ')');
+}
+
 static void append_short(struct buf *sql, const struct report *report) {
     buf_append_text(sql, "SELECT ");
     for (size_t i = 0; i < report->column_count; i++) {
@@ -110,12 +125,12 @@ static void append_short(struct buf *sql, const struct report *report) {
         const char *comma = i > 0 ? ", " : "";
         if (column->place == OUTPUT_ONLY_JSON && column->kind == OUTPUT_VALUE)
             buf_appendf(sql, "%sNULL", comma);
+        else if (column->kind == OUTPUT_CHOICES) /* a command that is cut would be another one */
+            buf_appendf(sql, "%sc%zu::text", comma, i);
         else
             buf_appendf(sql, "%sleft(c%zu::text, %d) || CASE WHEN length(c%zu::text) > %d THEN '…' ELSE '' END", comma, i, REPORT_TEXT_SHOWN, i, REPORT_TEXT_SHOWN);
     }
-    buf_appendf(sql, " FROM (\n%s\n) AS answer (", embedded_query(report->name));
-    append_names(sql, report, "");
-    buf_append_byte(sql, ')');
+    append_answer(sql, report);
 }
 
 /* Counts from the end that is shown first. The row that goes beyond the bound is still there. */
@@ -125,14 +140,14 @@ static void append_bounded(struct buf *sql, const struct report *report) {
     append_names(sql, report, "");
     buf_append_text(sql, " FROM (SELECT answer.*, coalesce(sum(octet_length(concat(");
     append_names(sql, report, "answer.");
-    buf_appendf(sql, "))) OVER (ROWS BETWEEN %s), 0) AS bytes_before FROM (\n%s\n) AS answer (", those_before, embedded_query(report->name));
-    append_names(sql, report, "");
-    buf_appendf(sql, ")) AS measured WHERE bytes_before <= %d", REPORT_BYTES_MAX);
+    buf_appendf(sql, "))) OVER (ROWS BETWEEN %s), 0) AS bytes_before", those_before);
+    append_answer(sql, report);
+    buf_appendf(sql, ") AS measured WHERE bytes_before <= %d", REPORT_BYTES_MAX);
 }
 
 static void append_statement(struct buf *sql, const struct report *report, enum report_extent extent) {
     switch (extent) {
-    case REPORT_WHOLE: buf_append_text(sql, embedded_query(report->name)); break;
+    case REPORT_WHOLE: append_query(sql, report); break;
     case REPORT_BOUNDED: append_bounded(sql, report); break;
     case REPORT_SHORT: append_short(sql, report); break;
     }

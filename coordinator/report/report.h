@@ -46,6 +46,7 @@ struct report {
     size_t column_count;
     struct report_parameter parameters[REPORT_PARAMETERS_MAX]; /* the query's, in order, from the front; behind them comes the limit */
     bool (*check)(const char *const *parameters, struct error *error); /* what holds of them together; NULL: nothing does */
+    void (*append_query)(struct buf *sql); /* NULL: the file is the whole query */
     bool is_tail;        /* the query gives the last rows, oldest first: what is too much is in front */
     bool is_made;        /* no query alone tells it: not for report_ask; lag.h */
     bool is_personal;    /* the answer hangs on the session's login: not for a connection that asks for others */
@@ -58,9 +59,13 @@ extern const struct report report_who, report_can_edit, report_stuck, report_lag
     report_jobs, report_workers;
 extern const struct report report_periods, report_attempts;
 extern const struct report *const reports[]; /* all of them; ends with NULL */
+enum {
+    STUCK_PROBLEM, STUCK_SUBJECT, STUCK_SINCE, STUCK_AGE, STUCK_DETAIL, STUCK_COMMAND, STUCK_SEVERITY, STUCK_TITLE, STUCK_COUNT,
+    STUCK_CAUSE, STUCK_CHOICES, STUCK_COLUMNS
+};
 /* The columns of report_lease that leasectl show fills in, counted from its end. */
-enum { LEASE_PAYLOAD_COLUMN = -10 };
-enum { LEASE_EDIT_SUMMARY_COLUMN = -4, LEASE_EDITS_COLUMN, LEASE_RECORD_SUMMARY_COLUMN, LEASE_RECORD_COLUMN };
+enum { LEASE_PAYLOAD_COLUMN = -12 };
+enum { LEASE_EDIT_SUMMARY_COLUMN = -5, LEASE_EDITS_COLUMN, LEASE_RECORD_SUMMARY_COLUMN, LEASE_RECORD_COLUMN };
 /* Payload and result of report_lease, which its own query leaves empty. Only for operators, and so not in `reports`. */
 extern const struct report report_payload;
 /* What a command over a filter acts on. Not in `reports` either. */

@@ -1,6 +1,7 @@
 /* The reports: what people and programs may ask of the state of things, one row for each column; see report.h. The queries are in queries/. */
 #include "coordinator/report/report.h"
 
+#include "coordinator/report/problems.h"
 #include "coordinator/report/text.h"
 
 #define COLUMNS(table) .columns = (table), .column_count = sizeof (table) / sizeof (table)[0]
@@ -66,11 +67,13 @@ static const struct output_column lease_columns[] = {
     {"job", "job", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"progress", "progress", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"code", "code", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"advice", "problem", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"advice", "problem", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"cause", "problem", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"edit_summary", "late edits", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"late_edits", "late edits", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"record_summary", "record", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"record", "record", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"choices", "what to do", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_lease = {
@@ -289,14 +292,28 @@ static const struct output_column stuck_columns[] = {
     {"subject", "SUBJECT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"since", "SINCE", OUTPUT_TIME, OUTPUT_ONLY_JSON},
     {"age_ms", "FOR", OUTPUT_DURATION, OUTPUT_EVERYWHERE},
-    {"detail", "WHAT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"command", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"detail", "DETAIL", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"command", "COMMAND", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"severity", "SEVERITY", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"title", "TITLE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"count", "COUNT", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"cause", "WHAT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"choices", "WHAT TO DO", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
 };
+_Static_assert(sizeof stuck_columns / sizeof *stuck_columns == STUCK_COLUMNS, "report.h names each column");
+
+static bool check_problem(const char *const *parameters, struct error *error) {
+    return parameters[0] == NULL || problem_type_find(parameters[0]) != NULL ||
+           error_set(error, ERROR_REJECT, "problem", "unknown problem '%s'; 'leasectl stuck --types' lists them", parameters[0]);
+}
 
 const struct report report_stuck = {
     .name = "stuck",
     .summary = "problems that block work, worst first",
     COLUMNS(stuck_columns),
+    .parameters = {{.name = "problem"}},
+    .check = check_problem,
+    .append_query = problems_append_query,
 };
 
 static const struct output_column lag_columns[] = {
@@ -381,12 +398,14 @@ static const struct output_column jobs_columns[] = {
     {"due_at", "DUE", OUTPUT_TIME, OUTPUT_EVERYWHERE},
     {"failures", "FAILURES", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"failed_at", "FAILED", OUTPUT_TIME, OUTPUT_ONLY_JSON},
-    {"last_error", "LAST ERROR", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"last_error", "LAST ERROR", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"cause", "LAST ERROR", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"job", "JOB", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"progress", "PROGRESS", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"code", "CODE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"refusal", "REFUSED", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"unfinished_since", "UNFINISHED", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"choices", "WHAT TO DO", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_jobs = {
@@ -416,8 +435,10 @@ static const struct output_column periods_columns[] = {
     {"totals", "TOTALS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
     {"holder", "HOLDER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"progress", "PROGRESS", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"advice", "PROBLEM", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
-    {"command", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"advice", "PROBLEM", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"command", "COMMAND", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"cause", "PROBLEM", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
+    {"choices", "WHAT TO DO", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_periods = {

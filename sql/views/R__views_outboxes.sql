@@ -1,18 +1,23 @@
 SET LOCAL ROLE lease_owner;
 
 CREATE OR REPLACE VIEW lease.outbox_sources AS
-  SELECT s.kind, s.name, s.place, s.origin, s.server, s.mark, s.is_allowed, s.problem, a.advice, s.first_at, s.seen_at
+  SELECT s.kind, s.name, s.place, s.origin, s.server, s.mark, s.is_allowed, s.problem, a.cause || a.commands AS advice, s.first_at,
+         s.seen_at, a.cause
     FROM lease.outbox_source s
-    LEFT JOIN LATERAL (
+    LEFT JOIN LATERAL (   -- `advice` is for a forwarder's log, which takes 511 bytes; `leasectl stuck` has the choices
          SELECT CASE s.problem
            WHEN 'waiting' THEN 'it is on another server now, and is forwarded once the former one has been silent for 30 s'
-           WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since. If it was restored, run '
-                              || '''leasectl outbox restored ' || s.kind || '''; if it is a copy, stop its forwarder and its workers'
-           WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind, '
-                                || 'or if both share their files, run ''leasectl outbox allow ' || s.kind || ''''
-           ELSE 'it is a copy of an outbox, and would have the original''s files deleted. Stop its forwarder and its workers, or give it its own Leasehold. '
-                || 'After a restore, run ''leasectl outbox restored ' || s.kind || '''; after a move, ''leasectl outbox allow ' || s.kind || ' --move'''
-           END COLLATE "default") a (advice) ON s.problem IS NOT NULL;
+           WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since. If it is a copy, stop its '
+                              || 'forwarder and its workers'
+           WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind'
+           ELSE 'it is a copy of an outbox, and would have the original''s files deleted. Stop its forwarder and its workers, or give it '
+                || 'its own Leasehold' END,
+                CASE s.problem
+           WHEN 'waiting' THEN ''
+           WHEN 'behind' THEN '. If it was restored, run ''leasectl outbox restored ' || s.kind || ''''
+           WHEN 'stranger' THEN ', or if both share their files, run ''leasectl outbox allow ' || s.kind || ''''
+           ELSE '. After a restore, run ''leasectl outbox restored ' || s.kind || '''; after a move, ''leasectl outbox allow ' || s.kind
+                || ' --move''' END COLLATE "default") a (cause, commands) ON s.problem IS NOT NULL;
 COMMENT ON VIEW lease.outbox_sources IS 'The outboxes that feed each kind, and those that are held.';
 
 CREATE OR REPLACE VIEW lease.outbox_items AS

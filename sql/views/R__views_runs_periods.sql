@@ -18,12 +18,14 @@ CREATE OR REPLACE VIEW lease.periods AS
          CASE WHEN h.state = 'held' THEN coalesce(h.worked, '0') + (statement_timestamp() - l.since) ELSE h.worked END AS duration,
          (h.result ->> 'version')::bigint AS version, h.result -> 'rows' AS rows, h.result -> 'totals' AS totals,
          CASE WHEN h.state = 'held' THEN l.holder END AS holder, l.progress, o.due_at,
-         coalesce(p.advice, (SELECT r.cause FROM lease.period_report r WHERE r.lease = k.lease AND r.kind = k.kind)) AS advice, p.command
+         coalesce(p.advice, r.cause) AS advice, p.command,
+         coalesce(p.cause, r.cause) AS cause, CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN p.choices END AS choices
     FROM (SELECT kind, lease, job FROM lease.period_history UNION SELECT kind, lease, job FROM owed
           UNION SELECT kind, lease, job FROM lease.period_report WHERE code <> 'unprotected'
           UNION SELECT kind, lease, job FROM lease.refused_start WHERE job IS NOT NULL) k
     LEFT JOIN lease.period_history h ON h.lease = k.lease AND h.kind = k.kind
     LEFT JOIN owed o ON o.lease = k.lease AND o.kind = k.kind
+    LEFT JOIN lease.period_report r ON r.lease = k.lease AND r.kind = k.kind
     LEFT JOIN problem p ON p.lease = k.lease AND p.kind = k.kind
     LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
                         WHERE h.state <> 'finished' AND x.lease = k.lease AND x.kind = k.kind LIMIT 1) l ON true;

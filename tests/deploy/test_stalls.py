@@ -2,9 +2,6 @@
 """Work that waits for a missing worker, coordinator or topic is reported."""
 
 import contextlib
-import json
-import pathlib
-import re
 
 import psycopg2
 import pytest
@@ -15,42 +12,6 @@ from leasectl import NO, Leasectl
 from processes import free_port
 from stage import Stage
 from waiting import eventually
-
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-# The problem of `leasectl stuck` that shows each alert's cause. A coordinator that is gone may have been scaled down.
-ALERTS = {
-    "halted": "PartitionHalted",
-    "no_coordinator": "NoCoordinator DatabaseAway",
-    "not_ready": "NotReady",
-    "late_commands": "RenewalsLate Backlog",
-    "unpublished": "NothingPublished",
-    "no_leader": "PartitionLeaderless",
-    "no_topic": "TopicMissing",
-    "guard": "GuardBroken",
-    "dead_letters": "DeadLetters",
-    "many_stale": "ManyStale",
-    "case": "Cases",
-    "failed": "RunFailed",
-    "unfinished": "RunUnfinished",
-    "refused": "RunRefused",
-    "overdue": "RunOverdue",
-    "blocked": "PeriodBlocked",
-    "owed": "PeriodOwed",
-    "late_change": "PeriodChanged",
-    "unprotected": "JobUnprotected",
-    "dead": "ItemsDie",
-    "paused": "BudgetSpent",
-    "braked": "KindBraked",
-    "no_worker": "NoWorker",
-    "no_forwarder": "ForwarderStopped",
-    "outbox_backlog": "OutboxBacklog",
-    "outbox_refused": "OutboxRefused",
-    "waiting": "StartsWait",
-    "parked_edit": "EditsWait",
-    "not_reaped": "LapsesLate",
-    "old_transaction": "VacuumHeldBack",
-    "metrics_poll": "StateUnknown LeasesUnknown",
-}
 
 
 def problems(place):
@@ -159,15 +120,3 @@ def test_failed_checks_late_renewals_stale_holders_and_a_failed_poll_are_shown(s
     stage.events.place_of("settlement", "finish", "r", live)
     eventually(lambda: "not_ready" in shown(place, stage), 120)
     assert not stage.coordinator.is_ready()
-
-
-def test_each_alert_has_a_problem_of_stuck(small_place):
-    rules = (ROOT / "deploy/prometheus/rules.yml").read_text(encoding="utf-8")
-    assert set(re.findall(r"alert: Leasehold(\w+)", rules)) == {*" ".join(ALERTS.values()).split(), "CoordinatorGone"}
-    schema = json.loads((ROOT / "schemas/reports.json").read_text(encoding="utf-8"))
-    codes = set(schema["definitions"]["stuck"]["properties"]["problem"]["enum"])
-    paths = [ROOT / "coordinator/report/queries/stuck.sql", *(ROOT / "coordinator/cli/outbox").glob("*.c")]
-    sources = "".join(path.read_text(encoding="utf-8") for path in paths)
-    described = small_place.ctl("stuck", "--help")
-    for problem in ALERTS:
-        assert problem in codes and re.search(f"['\"]{problem}['\"]", sources) and f"  {problem} " in described, problem

@@ -47,6 +47,8 @@ static void print_rows(const struct top *top, FILE *file, const struct report_ro
     begin(top, file, rows->report, &output);
     for (size_t i = 0; i < rows->count; i++) {
         report_read(rows, i, values);
+        if (rows->report == &report_stuck)
+            values[STUCK_CHOICES] = NULL; /* a line for each row, or the rest would be pushed off the screen */
         output_row(&output, values);
     }
     output_end(&output);

@@ -165,9 +165,10 @@ static enum cli_exit withdraw(struct outbox_action *action) {
              "have finished are not counted",
              count, begun);
     cli_note(cli,
-             "%s is paused. When the mistake is mended, add --requeue for the rows that are left, and run "
+             "%s is paused. When the mistake is mended, 'leasectl outbox withdraw %s --requeue --app-database URL "
+             "--actor NAME --reason TEXT' lets the files that are left be deleted. Then run "
              "'leasectl resume %s --actor NAME --reason TEXT'",
-             source->kind, source->kind);
+             source->kind, source->kind, source->kind);
     return left == 0 ? CLI_YES
                      : cli_fail(cli, CLI_TEMPORARY, "stop what enqueues or locks them, and run this again",
                                 "%lld more are not withdrawn yet, and would run after a resume", (long long)left);

@@ -84,28 +84,44 @@ struct search {
     const char *kind;
 };
 
+static void report_one(const struct search *search, const char *problem, const char *subject, const char *cause,
+                       const char *condition, const char *command) {
+    search->report(search->context, &(struct app_problem){problem, subject, cause, .choices = {{condition, command}}});
+}
+
 static void report_refused(const struct search *search, const char *const *row) {
-    struct buf detail = BUF_INIT, command = BUF_INIT;
-    buf_appendf(&detail, "%s refused, such as %s. Decide with %sresolve(KIND, KEY, 'resend' or 'discard')",
-                row[OUTBOX_REFUSED], row[OUTBOX_EXAMPLE], search->is_mysql ? "leasehold_outbox_" : "lease_outbox.");
-    buf_appendf(&command, "SELECT kind, %s, payload, refusal FROM %s WHERE kind = '%s' AND %s AND refusal IS NOT NULL",
+    const char *resolve = search->is_mysql ? "CALL leasehold_outbox_resolve" : "SELECT lease_outbox.resolve";
+    struct buf cause = BUF_INIT, list = BUF_INIT, resend = BUF_INIT, discard = BUF_INIT;
+    buf_appendf(&cause, "%s refused, such as %s", row[OUTBOX_REFUSED], row[OUTBOX_EXAMPLE]);
+    buf_appendf(&list, "SELECT kind, %s, payload, refusal FROM %s WHERE kind = '%s' AND %s AND refusal IS NOT NULL",
                 search->is_mysql ? "CONVERT(name USING utf8mb4)" : "name",
                 search->is_mysql ? "leasehold_outbox" : "lease_outbox.item", row[OUTBOX_KIND],
                 search->is_mysql ? "is_sent = 1" : "serial IS NOT NULL");
-    search->report(search->context, "outbox_refused", row[OUTBOX_KIND], buf_text(&detail), buf_text(&command));
-    buf_release(&detail);
-    buf_release(&command);
+    buf_appendf(&resend, "%s('%s', 'KEY', 'resend')", resolve, row[OUTBOX_KIND]);
+    buf_appendf(&discard, "%s('%s', 'KEY', 'discard')", resolve, row[OUTBOX_KIND]);
+    search->report(
+        search->context,
+        &(struct app_problem){
+            "outbox_refused", row[OUTBOX_KIND], buf_text(&cause),
+            .choices = {{"to list their keys", buf_text(&list)},
+                        {"if the file with the key KEY should be deleted", buf_text(&resend), "that file"},
+                        {"if it should stay", buf_text(&discard), "its row, so nothing will delete the file"}}});
+    buf_release(&cause);
+    buf_release(&list);
+    buf_release(&resend);
+    buf_release(&discard);
 }
 
 static void report_backlog(const struct search *search, const char *const *row, long long late_ms) {
-    struct buf detail = BUF_INIT, command = BUF_INIT;
-    buf_appendf(&detail,
-                "a row has been due for %lld min, and %s of at most %d are in progress or dead. Unless this lists many "
-                "items that wait for workers, or many are dead, start another forwarder",
+    struct buf cause = BUF_INIT, command = BUF_INIT;
+    buf_appendf(&cause,
+                "a row has been due for %lld min, and %s of at most %d are in progress or dead. Unless many items "
+                "wait for workers, or many are dead, start another forwarder",
                 late_ms / 60000, row[OUTBOX_SENT], OUTBOX_WINDOW);
     buf_appendf(&command, "leasectl ls --kind %s --state ready", row[OUTBOX_KIND]);
-    search->report(search->context, "outbox_backlog", row[OUTBOX_KIND], buf_text(&detail), buf_text(&command));
-    buf_release(&detail);
+    report_one(search, "outbox_backlog", row[OUTBOX_KIND], buf_text(&cause), "to list the items that wait",
+               buf_text(&command));
+    buf_release(&cause);
     buf_release(&command);
 }
 
@@ -113,22 +129,35 @@ static void report_setting(void *context, const struct app_row *row) {
     const struct search *search = context;
     struct buf command = BUF_INIT;
     buf_appendf(&command, search->is_mysql ? "SELECT @@global.%s" : "SELECT current_setting('%s')", row->values[0]);
-    search->report(search->context, "outbox_setting", row->values[0], row->values[1], buf_text(&command));
+    report_one(search, "outbox_setting", row->values[0], row->values[1], "to check the setting", buf_text(&command));
     buf_release(&command);
 }
 
 static void report_withdrawn(void *context, const struct app_row *row) {
+    static const char rest[] = "--app-database URL --actor NAME --reason TEXT";
     const struct search *search = context;
-    struct buf detail = BUF_INIT, command = BUF_INIT;
-    buf_appendf(&detail,
-                "%s rows were withdrawn or cancelled, so their files stay for good. Once the wanted ones are in use "
-                "again, replace --dry-run with --actor and --reason; or use --discard to keep all files",
-                row->values[0]);
-    buf_appendf(&command, "leasectl outbox withdraw %s --requeue --dry-run", search->kind);
-    if (strcmp(row->values[0], "0") != 0)
-        search->report(search->context, "outbox_withdrawn", search->kind, buf_text(&detail), buf_text(&command));
-    buf_release(&detail);
-    buf_release(&command);
+    if (strcmp(row->values[0], "0") == 0)
+        return;
+    struct buf cause = BUF_INIT, safe = BUF_INIT, list = BUF_INIT, requeue = BUF_INIT, discard = BUF_INIT;
+    buf_appendf(&cause, "%s rows were withdrawn or cancelled, so their files stay for good", row->values[0]);
+    buf_appendf(&safe, "leasectl outbox withdraw %s --requeue --dry-run", search->kind);
+    buf_appendf(&list, "%s --app-database URL", buf_text(&safe));
+    buf_appendf(&requeue, "leasectl outbox withdraw %s --requeue %s", search->kind, rest);
+    buf_appendf(&discard, "leasectl outbox withdraw %s --discard %s", search->kind, rest);
+    search->report(search->context,
+                   &(struct app_problem){
+                       "outbox_withdrawn",
+                       search->kind,
+                       buf_text(&cause),
+                       buf_text(&safe),
+                       {{"to list their keys", buf_text(&list), NULL},
+                        {"once the wanted files are in use again", buf_text(&requeue), "the other files"},
+                        {"to keep all files", buf_text(&discard), "the rows, so nothing will delete their files"}}});
+    buf_release(&cause);
+    buf_release(&safe);
+    buf_release(&list);
+    buf_release(&requeue);
+    buf_release(&discard);
 }
 
 bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *what, bool is_aside,
@@ -148,14 +177,15 @@ static void judge_status(void *context, const struct app_row *status) {
     const char *const *row = status->values;
     long long late_ms = strtoll(row[OUTBOX_LATE_MS], NULL, 10);
     if (*row[OUTBOX_KIND] == '\0' && late_ms > SILENT_MS)
-        search->report(search->context, "no_forwarder", "outbox",
-                       "no forwarder has worked for a minute, so no row is sent: start one, or check its log",
-                       "leasectl outbox forward --help");
+        report_one(search, "no_forwarder", "outbox",
+                   "no forwarder has worked for a minute, so no row is sent: start one, or check its log",
+                   "to see how to start one", "leasectl outbox forward --help");
     if (!lease_kind_is_well_formed(row[OUTBOX_KIND], strlen(row[OUTBOX_KIND])))
         return;
     buf_append(&search->kinds, row[OUTBOX_KIND], strlen(row[OUTBOX_KIND]) + 1);
     if (row[OUTBOX_REFUSAL] != NULL)
-        search->report(search->context, "outbox_refused", row[OUTBOX_KIND], row[OUTBOX_REFUSAL], "leasectl kind ls");
+        report_one(search, "outbox_refused", row[OUTBOX_KIND], row[OUTBOX_REFUSAL], "to list the kinds",
+                   "leasectl kind ls");
     else if (late_ms > BACKLOG_MS)
         report_backlog(search, row, late_ms);
     if (row[OUTBOX_EXAMPLE] != NULL)

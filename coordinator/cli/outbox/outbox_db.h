@@ -4,6 +4,7 @@
 #define LEASE_CLI_OUTBOX_DB_H
 
 #include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/report/choices.h"
 
 /* The columns of `take` and of `status`. */
 enum { OUTBOX_NAME, OUTBOX_SERIAL, OUTBOX_PAYLOAD, OUTBOX_WAS_REFUSED };
@@ -36,8 +37,12 @@ bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *err
  * be sent at all. */
 bool outbox_db_check_settings(struct app_db *db, const struct app_reader *reader, struct error *error) MUST_USE;
 
-typedef void outbox_problem_fn(void *context, const char *problem, const char *subject, const char *detail,
-                               const char *command);
+/* As a query of coordinator/report/problems.h returns it. */
+struct app_problem {
+    const char *problem, *subject, *cause, *command;
+    struct choice choices[4]; /* ends with a command of NULL */
+};
+typedef void outbox_problem_fn(void *context, const struct app_problem *problem);
 
 /* Reports what `leasectl stuck` lists. A database without an outbox has no problem. */
 bool outbox_db_find_problems(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) MUST_USE;

@@ -1,7 +1,7 @@
 -- $1 kind, $2 job, $3 limit. One row if anything is known of the job. The last column: whether a lease has the same name.
 SELECT 'every ' || c.every || ' from ' || c.first || ', ' || c.zone, c.after, j.expect_every_ms,
        to_char(coalesce(k.succeeded_at, j.succeeded_at) AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
-       (SELECT string_agg(p.problem || ': ' || p.advice, '; ') FROM lease.run_problems AS p WHERE p.kind = n.kind AND p.lease = n.job),
+       (SELECT string_agg(p.problem || ': ' || p.cause, '; ') FROM lease.run_problems AS p WHERE p.kind = n.kind AND p.lease = n.job),
        EXISTS (SELECT FROM lease.leases AS l WHERE l.kind = n.kind AND l.lease = n.job)::text
   FROM (SELECT $1::text COLLATE "C", $2::text COLLATE "C") AS n (kind, job)
   LEFT JOIN lease.calendars AS c ON c.kind = n.kind AND c.job = n.job

@@ -32,15 +32,23 @@ SELECT l.kind || '/' || $2::text,
        w.job,
        w.progress,
        w.code,
-       (SELECT string_agg(concat(p.advice, '. Next: ' || nullif(p.command, 'leasectl show ' || lease.shell_word(l.kind || '/' || l.lease))), '; ')
-          FROM lease.run_problems AS p WHERE p.kind = l.kind AND p.lease = l.lease),
+       problem.advice,
+       problem.cause,
        array_to_string(edits.list, '; '),
        to_json(edits.list),
        NULL,   -- a job's record: leasectl show reads it in the application's database
-       NULL
+       NULL,
+       problem.choices
   FROM lease.leases AS l
   JOIN lease.kinds AS k ON k.kind = l.kind
   LEFT JOIN lease.run_work AS w ON w.kind = l.kind AND w.lease = l.lease
+ CROSS JOIN LATERAL (
+       SELECT string_agg(concat(p.advice, CASE WHEN p.advice = p.cause THEN '. Next: ' || nullif(p.command, show) END), '; ') AS advice,
+              string_agg(p.cause, '; ') AS cause,
+              nullif(jsonb_path_query_array(jsonb_agg(p.choices), 'strict $[*][*] ? (@.command != $show)',
+                                            jsonb_build_object('show', min(show))), '[]') AS choices
+         FROM lease.run_problems AS p, lease.shell_word(l.kind || '/' || l.lease) AS name, concat('leasectl show ', name) AS show
+        WHERE p.kind = l.kind AND p.lease = l.lease) AS problem
  CROSS JOIN LATERAL (
        SELECT array_agg(e.edit) AS list
          FROM (SELECT format('%s/%s was edited by %s at %s', a.type, a.id, a.by, to_char(a.at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')) AS edit

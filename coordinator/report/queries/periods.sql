@@ -4,7 +4,7 @@ SELECT kind || '/' || lease, kind, lease, job, period, state, attempts, nullif(s
        to_char(began_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        to_char(ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        floor(extract(epoch FROM duration) * 1000)::bigint, version,
-       lease.figures_text(rows), rows, lease.figures_text(totals), totals, holder, progress, advice, command
+       lease.figures_text(rows), rows, lease.figures_text(totals), totals, holder, progress, advice, command, cause, choices
   FROM (SELECT * FROM lease.periods
          WHERE ($1::text IS NULL OR kind = $1) AND (job = $2::text OR $2 IS NULL AND $3::text IS NOT NULL)
            AND ($3 IS NULL OR lease = $3) AND ($4::text IS NULL OR period < $4)

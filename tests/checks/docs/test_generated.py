@@ -2,6 +2,8 @@
 """The tables of docs/ are what the programs, the database and the broker say. `LEASE_TEST_WRITE=1` writes them anew.
 
 (Commands and results are compared in tests/checks/messages/, where the encoder is.)"""
+import json
+import os
 import re
 import subprocess
 
@@ -86,3 +88,36 @@ def test_alerts__are_those_of_the_rules():
     rows = [(f"`{rule['alert']}`", rule["labels"]["severity"], cell(rule["annotations"]["description"].split("{{")[0]))
             for group in groups for rule in group["rules"] if "alert" in rule]
     compare("monitoring.md", "alerts", table("| Alert | Severity | Meaning |", rows))
+
+
+@pytest.fixture(name="problem_types")
+def fixture_problem_types(bare_place):
+    return bare_place.ctl_json("stuck", "--types")
+
+
+def test_problems__are_those_of_the_catalogue(problem_types, bare_place):
+    rows = [(f"`{one['problem']}`", one["severity"], cell(one["help"][0].upper() + one["help"][1:]) + f". Needs `{one.get('needs')}`" * ("needs" in one),
+             ", ".join(f"`{alert}`" for alert in one.get("alerts", "").split())) for one in problem_types]
+    compare("troubleshooting.md", "problems", table("| Problem | Severity | Meaning | Alerts |", rows))
+    codes = [one["problem"] for one in problem_types]
+    assert re.findall(r"^  ([a-z_]+) +\S", bare_place.ctl("stuck", "--help").split("Options:")[0], re.M) == codes
+    path = ROOT / "schemas" / "reports.json"
+    schema = json.loads(path.read_text(encoding="utf-8"))
+    field = schema["definitions"]["stuck"]["properties"]["problem"]
+    if os.environ.get("LEASE_TEST_WRITE"):
+        field["enum"] = codes
+        path.write_text(json.dumps(schema, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
+    assert field["enum"] == codes, "run with LEASE_TEST_WRITE=1 to write it anew"
+
+
+def test_problems__are_worst_first_and_each_has_its_query(problem_types):
+    severities = [one["severity"] for one in problem_types]
+    assert severities == sorted(severities, key=["critical", "warning", "notice"].index)
+    queries = sorted(path.stem for path in (ROOT / "coordinator/report/queries/problems").iterdir())
+    assert queries == sorted(one["problem"] for one in problem_types if "needs" not in one)
+
+
+def test_alerts__each_have_a_problem_that_shows_their_cause(problem_types):
+    """Only Prometheus knows of a coordinator that is gone, which may have been scaled down."""
+    alerts = set(re.findall(r"- alert: (\w+)", (ROOT / "deploy" / "prometheus" / "rules.yml").read_text(encoding="utf-8")))
+    assert {alert for one in problem_types for alert in one.get("alerts", "").split()} == alerts - {"LeaseholdCoordinatorGone"}

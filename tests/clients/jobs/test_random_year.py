@@ -128,21 +128,27 @@ class Year(Site):
         return [one for one in self.ctl("stuck", "-o", "json").json if f"/{self.job}" in one["subject"]]
 
     def follow(self, problem):
-        detail, subject = problem["detail"], problem["subject"]
-        words = shlex.split(problem["command"])[1:]
-        if "If they have paid the period" in detail or "close this one too" in detail:
+        """Takes the choice whose condition holds. The other problems need only patience."""
+        cause, subject = problem["cause"], problem["subject"]
+        is_sender = "-transfers/" in subject
+        offered = {word: one["command"] for one in problem["choices"] for word in one["command"].split()}
+        if "have paid the period" in problem["detail"] or "close this one too" in cause:
             assert subject.endswith(self.months[0]), problem
-            words.append("--paid-elsewhere")
-        elif "add --discard instead" in detail and "-transfers/" not in subject:
-            words.append("--discard")
-        elif "then add --output-discarded" in detail and "-transfers/" in subject:
+            taken = "--paid-elsewhere"
+        elif problem["problem"] == "late_change" and is_sender:
+            taken = "dismiss"
+        elif "--discard" in offered:
+            assert not is_sender, problem
+            taken = "--discard"
+        elif "--output-discarded" in offered and is_sender:
             self.shop.query(f"DELETE FROM transfer WHERE period = '{subject[-7:]}'")
-            words.append("--output-discarded")
-        elif problem["problem"] == "late_change" and "-transfers/" in subject:
-            words[0] = "dismiss"
-        elif not detail.startswith("it was cancelled"):
-            assert words[0] in ("show", "jobs", "close", "cases"), problem  # the others need only patience
+            taken = "--output-discarded"
+        elif cause.startswith("it was cancelled"):
+            taken = "retry"
+        else:
+            assert problem["command"].split()[1] in ("show", "jobs", "close", "cases"), problem
             return
+        words = [self.shop.url if word == "URL" else word for word in shlex.split(offered[taken])[1:]]
         done = self.ctl(*words)
         if despite := re.search(r"add (--despite \S+),", done.err):
             done = self.ctl(*words, *despite[1].split())

@@ -333,18 +333,19 @@ def test_stuck_tells_a_silent_run_after_a_minute(troubled, troubled_reader):
 
 
 def test_stuck_finds_what_holds_back_vacuum(troubled):
-    """By the same query without its patience; and only who may see all is told nothing of what he may not."""
-    query = (ROOT / "coordinator/report/queries/stuck.sql").read_text().replace("interval '5 minutes'", "interval '0'").replace("$1", "100").replace("%", "%%")
+    """Only who may see all is told nothing of what he may not. The transaction is found by its query without the patience."""
+    query = (ROOT / "coordinator/report/queries/problems/old_transaction.sql").read_text().replace("interval '5 minutes'", "interval '0'")
     slot = f"looks_{os.getpid()}"
     other = troubled.database.connect()
     other.autocommit = False
     other.cursor().execute("SELECT txid_current()")
     troubled.database.query("SELECT pg_create_physical_replication_slot(%s)", (slot,))
     try:
-        found = {(row[0], row[1]): row for row in troubled.database.query(query, ())}
         pid = other.get_backend_pid()
-        assert found["old_transaction", f"pid {pid}"][5] == f"SELECT pg_terminate_backend({pid})"
-        assert found["replication_slot", slot][5] == f"SELECT * FROM pg_replication_slots WHERE slot_name = '{slot}'"
+        [[choice]] = [row[4] for row in troubled.database.query(query.replace("%", "%%"), ()) if row[0] == f"pid {pid}"]
+        assert choice["command"] == f"SELECT pg_terminate_backend({pid})" and "not committed" in choice["destroys"]
+        found = {(row["problem"], row["subject"]): row for row in troubled.ctl_json("stuck")}
+        assert found["replication_slot", slot]["command"] == f"SELECT * FROM pg_replication_slots WHERE slot_name = '{slot}'"
         assert "not_visible" not in {problem for problem, _ in found}
     finally:
         troubled.database.query("SELECT pg_drop_replication_slot(%s)", (slot,))
@@ -388,7 +389,8 @@ def columns_of_reports():
 def test_the_schema_has_the_columns_of_every_report():
     columns = columns_of_reports()
     assert set(columns) == set(REPORTS) and len(columns) > 10
-    types = {"TEXT": {"string"}, "TIME": {"string"}, "NUMBER": {"integer", "number"}, "REMAINING": {"integer"}, "DURATION": {"integer"}, "VALUE": {"object", "array", "boolean"}}
+    types = {"TEXT": {"string"}, "TIME": {"string"}, "NUMBER": {"integer", "number"}, "REMAINING": {"integer"}, "DURATION": {"integer"}, "VALUE": {"object", "array", "boolean"},
+             "CHOICES": {"array"}}
     for report, members in columns.items():
         properties = REPORTS[report]["properties"]
         assert [name for name, _ in members] == list(properties), report

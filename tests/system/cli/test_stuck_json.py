@@ -4,12 +4,15 @@
 import contextlib
 import json
 import re
+import shlex
 
+import jsonschema
 import pytest
 
 import rules
 from console import Console
-from leasectl import YES, Leasectl
+from leasectl import USAGE, YES, Leasectl
+from pages import ROOT
 from processes import free_port
 
 WHO = " --actor NAME --reason TEXT"
@@ -149,3 +152,44 @@ def test_route__keeps_its_released_rows_in_their_order(small_place):
     fail_runs(small_place)
     rows = [row for row in json.loads(Console(coordinator).ask("/api/v1/stuck").text) if row["problem"] in OF_RUNS]
     assert released_part(rows) == [row for row in RELEASED if row[0] in ("refused", "unfinished", "failed")]
+
+
+def test_choices__are_whole_commands_and_say_what_they_destroy(reader):
+    rows = reader("stuck", "-o", "json").check(YES).json
+    rows += reader("stuck", "--problem", "failed", "-o", "json").check(YES).json
+    schema = json.loads((ROOT / "schemas/reports.json").read_text())["definitions"]["stuck"]
+    for row in rows:
+        jsonschema.validate(row, schema | {"additionalProperties": False})
+        assert not re.search("this command|add --", row["detail"]) and row["detail"].startswith(row["cause"])
+        assert all(
+            one["command"] in row["detail"] + row["command"] or row["subject"] == "..." for one in row["choices"]
+        )
+    choices = {one["command"]: one for row in rows for one in row["choices"]}
+    assert {"--discard", "--output-discarded", "--paid-elsewhere", "--abandoned"} <= set(" ".join(choices).split())
+    for command, choice in choices.items():
+        assert choice["condition"].split()[0] in ("if", "once", "to"), choice
+        assert "destroys" in choice or not re.search("start-over|outbox allow|pg_drop|pg_terminate", command), choice
+        if command.startswith("leasectl "):  # a missing option is found before the server is
+            nowhere = "postgresql://nobody@127.0.0.1:1/shop"
+            words = [nowhere if word == "URL" else word for word in shlex.split(command)[1:]]
+            done = reader(*words, LEASE_BROKERS=None, LEASE_DATABASE=nowhere)
+            assert done.code != USAGE, done
+
+
+def test_stuck__prints_each_choice_under_its_problem(reader):
+    lines = reader("stuck", "--problem", "late_change").check(YES).lines
+    assert lines[1].startswith("late_change  settlement/fees/4") and lines[1].endswith("it has finished, but a cause")
+    assert [line.strip() for line in lines[2:]] == [
+        "once you have settled the difference in a later period:",
+        "leasectl dismiss settlement/fees/4" + WHO,
+        "to redo it; this DESTROYS the period's output, at the job's next call:",
+        "leasectl start-over settlement/fees/4 --discard --app-database URL" + WHO,
+    ]
+
+
+def test_stuck__lists_all_of_one_problem(reader):
+    rows = reader("stuck", "--problem", "failed", "-o", "json").check(YES).json
+    assert [(row["problem"], row["count"]) for row in rows] == [("failed", 6)] * 6
+    assert rows[-1]["subject"] == "settlement/pay/outside_chunks"
+    assert "--types" in reader("stuck", "--problem", "faild").check(USAGE).err
+    assert "--app-database" in reader("stuck", "--problem", "no_forwarder").check(USAGE).err

@@ -141,10 +141,10 @@ def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console
     assert console.ask("/job?kind=settlement&job=nobody").status == 404
 
 
-def test_jobs__name_the_command_that_their_advice_adds_to(stage):
+def test_jobs__give_the_whole_command_of_each_choice(stage):
     (blocked,) = [row for row in stage.place.ctl_json("jobs") if row["lease"] == "fees/2026-05"]
-    assert "add --paid-elsewhere and --app-database URL to this command" in blocked["last_error"]
-    assert blocked["last_error"].endswith("Command: leasectl close settlement/fees/2026-05 --actor NAME --reason TEXT")
+    close = "leasectl close settlement/fees/2026-05 --paid-elsewhere --app-database URL --actor NAME --reason TEXT"
+    assert blocked["choices"][0]["command"] == close and close in blocked["last_error"]
 
 
 @pytest.mark.parametrize("lease", [f"royalties/{NAMES[0]}", "fees/2026-05", "never/2026-05"])

@@ -235,12 +235,13 @@ def test_stuck__prints_the_command_that_lets_a_refused_attempt_run(stage, ctl):
     ctl(*words, "false").check(1)
     query("UPDATE public.mixed SET rate = 10")
     ctl(*words, "true").check(DATA)
-    (line,) = [line for line in ctl("stuck").out.splitlines() if subject in line]
-    assert "discard its output" in line
-    remedy = line[line.rindex("leasectl ") :].replace("leasectl", str(ctl.program), 1)
-    for confirmation, status in (("", USAGE), (" --output-discarded", YES)):
+    (row,) = [row for row in ctl("stuck", "-o", "json").json if row["subject"] == subject]
+    (printed,) = [line for line in ctl("stuck").lines if "start-over" in line and "$HOME" in line]
+    assert "discarded its output" in row["choices"][0]["condition"]
+    for remedy, status in ((row["command"], USAGE), (printed, YES)):
         ctl(*words, "true").check(DATA)
-        pasted = subprocess.run(["sh", "-c", remedy + confirmation], env=ctl.environment, timeout=60, check=False)
+        shell = ["sh", "-c", remedy.replace("leasectl", str(ctl.program), 1)]
+        pasted = subprocess.run(shell, env=ctl.environment, timeout=60, check=False)
         assert pasted.returncode == status
     ctl(*words, "true").check(YES)
     assert subject not in ctl("stuck").out
@@ -249,9 +250,9 @@ def test_stuck__prints_the_command_that_lets_a_refused_attempt_run(stage, ctl):
 def test_stuck__says_how_a_failed_recurring_run_keeps_its_effect_keys(ctl):
     def advice(name, *options):
         ctl("run", f"settlement/{name}", *options, "--", "false").check(1)
-        return next(line for line in ctl("stuck").out.splitlines() if f"settlement/{name}" in line)
+        return next(row["detail"] for row in ctl("stuck", "-o", "json").json if row["subject"] == f"settlement/{name}")
 
-    assert "'leasectl retry' it first" in advice("each-night")
+    assert "skip the effects that it has committed: leasectl retry settlement/each-night " in advice("each-night")
     assert "retry" not in advice("only-june", "--once")
 
 

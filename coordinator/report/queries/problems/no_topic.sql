@@ -1,0 +1,5 @@
+SELECT subject, since, 'the topic is missing or an ACL denies reading it, so no command of its kind is decided' AS cause,
+       NULL AS command,
+       lease.choice('if it is missing', 'leasectl topics apply')
+       || lease.choice('if it exists, to find the ACL that is lacking', 'leasectl doctor') AS choices
+  FROM lease.stalls WHERE problem = 'no_topic' ORDER BY since, subject
