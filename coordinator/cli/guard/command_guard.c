@@ -205,6 +205,8 @@ static enum cli_exit run_add(struct cli *cli) {
     const struct arguments *arguments = &cli->arguments;
     if (!arguments_has(arguments, "type"))
         return cli_fail(cli, CLI_USAGE, "see 'leasectl guard add --help'", "--type is required");
+    if (arguments_has(arguments, "strict") && !arguments_has(arguments, "query"))
+        return cli_fail(cli, CLI_USAGE, NULL, "--strict needs --query");
     struct buf type = BUF_INIT;
     buf_append(&type, arguments_text(arguments, "type"), strlen(arguments_text(arguments, "type")) + 1);
     bool is_for_items = cli->options.app_database != NULL && warn_of_items(cli, &type);
@@ -364,6 +366,7 @@ static const struct argument_option add_options[] = {
     {"type", 0, "TYPE", "the resource type: a row is covered as TYPE/ID"},
     {"columns", 0, "A,B", "guard only these columns; on MySQL also TABLE.COLUMN of related tables"},
     {"query", 0, "FILE", "guard the columns and tables that these SELECT statements read; repeatable"},
+    {"strict", 0, NULL, "with --query: exit with status 1 if a table that it reads stays unguarded"},
     {"child", 0, "TABLE", "also guard a table with a foreign key to it or to another child; repeatable"},
     {"reference", 0, "TABLE", "also guard a table that one of these refers to; repeatable"},
     {"version-column", 0, "COLUMN", "the optimistic-lock column, which parked edits raise"},
@@ -404,13 +407,14 @@ const struct cli_command command_guard_add = {
             "first installs or upgrades the guard and the gate there. In SQL: lease.add_guard.\n"
             "\n"
             "Without --columns and --query, it guards all columns, also those that are added later. With --query,\n"
-            "it guards what it can, and exits with status 1 if it leaves a table open that the query reads.\n"
+            "it guards what it can, and warns if it leaves a table open that the query reads. An edit of that table\n"
+            "can change a run's result halfway, so add --strict, which then exits with status 1.\n"
             "\n"
             "Without a foreign key, name the columns: --child 'share(contract_id)', --child\n"
             "'line(bill_id)=bill(id)' or --reference 'album(id)=contract(album_id)'.\n",
     .examples = "$ leasectl guard add album_contract --type album-contract --child share_ratio\n"
                 "  guards contracts and their share ratios\n"
-                "$ leasectl guard add album_contract --type album-contract --query settlement.sql\n"
+                "$ leasectl guard add album_contract --type album-contract --query settlement.sql --strict\n"
                 "  guards what the settlement reads\n",
     .options = add_options,
     .words_least = 1,

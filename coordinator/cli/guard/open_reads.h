@@ -12,7 +12,7 @@ struct open_reads {
 /* Takes any row of the protection's list, and names its table on standard error if the row is about an open read. */
 void open_reads_note(struct open_reads *open, const char *table, const char *detail);
 
-/* CLI_YES if there was none. Otherwise it prints the loss and the remedy. */
+/* If there was any, it prints the loss and the remedy, and with --strict returns CLI_NO. */
 enum cli_exit open_reads_conclude(const struct open_reads *open);
 
 #endif

@@ -3,7 +3,7 @@
 
 import pytest
 
-from leasectl import DATA, NO, YES
+from leasectl import DATA, NO, USAGE, YES
 from mysql_guard import leasectl_for
 
 # Each column named after a table, with or without a digit, is a foreign key to it.
@@ -116,7 +116,7 @@ def test_plan__of_a_query(database, leasectl, tmp_path, query):
     file.write_text(query)
     is_unlinked = "note" in query
     added = leasectl("guard", "add", "sale", "--type", "sale", "--query", str(file), "-o", "json")
-    lines = added.check(NO if is_unlinked else YES).json
+    lines = added.check(YES).json
     assert added.err.count("note is left open") == is_unlinked, added.err
     paths = paths_of(database)
     findings = [leasectl("guard", "check", *more, "-o", "json").json for more in ([], ["--query", str(file)])]
@@ -130,6 +130,10 @@ def test_plan__of_a_query(database, leasectl, tmp_path, query):
     assert any("no guard includes it" in one for one in details) == is_unlinked
     links = [sorted(one["finding"] for one in both if one["code"] == "related_not_guarded") for both in findings]
     assert [len(one) for one in links] == [OPEN_LINKS.get(query, 0)] * 2, links
+
+
+def test_strict__needs_a_query(leasectl):
+    assert "--strict needs --query" in leasectl("guard", "add", "sale", "--type", "sale", "--strict").check(USAGE).err
 
 
 def test_type__that_items_cover_is_not_shown_as_protected(leasectl):
@@ -147,7 +151,9 @@ def test_query__leaves_no_table_open_that_another_guard_has(database, leasectl, 
     for columns, code in ((("--columns", "price"), NO), ((), YES)):
         leasectl("guard", "add", "rate", "--type", "rate", *columns).check(YES)
         for more in (["--dry-run"], [], []):
-            assert ("rate is left open: the query reads fee" in leasectl(*add, *more).check(code).err) == (code == NO)
+            for done in (leasectl(*add, *more, "--strict").check(code), leasectl(*add, *more).check(YES)):
+                assert ("rate is left open: the query reads fee" in done.err) == (code == NO)
+                assert ("could read values that change" in done.err and "--child" in done.err) == (code == NO)
         for type in ("sale", "rate"):
             leasectl("guard", "remove", type).check(YES)
     database.query("DROP TABLE rate")
