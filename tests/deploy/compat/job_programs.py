@@ -1,43 +1,86 @@
-"""The jobs of programs/, compiled against release 0.4.0, and run with the clients of any source tree."""
+"""The programs of programs/VERSION, compiled against that release, and run with the clients of any source tree."""
 
+import json
 import re
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import release
+from applications import python_environment
 from java_client import JAVA
 from kafka import JVM_QUICK
+from processes import Child
 from settlers import Settler
+from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 
 PROGRAMS = Path(__file__).with_name("programs")
 CRASHED = "crashed"
 
 
-def command_of(client, tree):
-    if client == "python":
-        return [sys.executable, "-B", PROGRAMS / "job.py"]
-    jars = [jar for jar in libraries(3) if not OPTIONAL.search(jar.name) and not re.search("batch|jpa|hib", jar.name)]
-    released = starter(release.source(release.FOURTH) / "clients/java")
-    classes = compile_java("released-jobs", sorted(PROGRAMS.glob("*.java")), released + jars)
-    classpath = join([classes, *starter(tree / "clients/java"), *jars])
-    return [*JAVA, *JVM_QUICK, "-cp", classpath, {"java": "PlainJob", "spring": "shop.SpringJob"}[client]]
+def java_command(version, folder, main, tree, left_out):
+    jars = [jar for jar in libraries(3) if not OPTIONAL.search(jar.name) and not re.search(left_out, jar.name)]
+    released = starter(release.source(release.VERSIONS[version]) / "clients/java")
+    classes = compile_java("released-programs", sorted((PROGRAMS / version / folder).glob("*.java")), released + jars)
+    return [*JAVA, *JVM_QUICK, "-cp", join([classes, *starter(tree / "clients/java"), *jars]), main]
 
 
 class Jobs(Settler):
     def call(self, client, period, crash_at=-1):
-        """Returns the job's outcome, or CRASHED."""
+        """Calls the job of 0.4.0. Returns its outcome, or CRASHED."""
+        return self._run("0.4.0", client, period, str(crash_at))
+
+    def catch_up(self, client, first, crash_in="-"):
+        """Calls the two jobs of 0.5.0. Returns their outcomes, or CRASHED."""
+        return self._run("0.5.0", client, first, crash_in)
+
+    def payouts(self, client, period, table="payout"):
+        """The contract, rate and fence of each."""
+        rows = f"SELECT contract_id, rate, fence FROM {table} WHERE job = %s AND period = %s ORDER BY 1"
+        return self.database.query(rows, (client, period))
+
+    def _run(self, version, client, *words):
         environment = self.ctl.environment | {"PYTHONPATH": f"{self.tree}/clients/python/src"}
         environment["DATABASE"] = self._jdbc_url()
-        command = [*command_of(client, self.tree), period, str(crash_at)]
+        if client == "python":
+            command = [sys.executable, "-B", PROGRAMS / version / "job.py"]
+        else:
+            main = {"java": "PlainJob", "spring": "shop.SpringJob"}[client]
+            command = java_command(version, "", main, self.tree, "batch|jpa|hib")
+        command += words
         done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=300, check=False)
         if done.returncode == 137:
             return CRASHED
         assert done.returncode == 0, done.stdout + done.stderr
-        return re.search(r"^outcome (\w+)$", done.stdout, re.MULTILINE)[1]
+        return " ".join(re.findall(r"^outcome (\w+)$", done.stdout, re.MULTILINE))
 
-    def payouts(self, client, period):
-        """The contract, rate and fence of each."""
-        rows = "SELECT contract_id, rate, fence FROM payout WHERE job = %s AND period = %s ORDER BY 1"
-        return self.database.query(rows, (client, period))
+
+class Archive:
+    """The application of 0.5.0 whose rows have files, in a database of its own."""
+
+    def __init__(self, framework, app, place):
+        self.framework, self.app, self.place, self.kind = framework, app, place, f"{framework}-files"
+        self.store = Path(tempfile.mkdtemp(prefix=framework, dir=place.folder))
+
+    def start(self, tree, *calls):
+        shop = (mysql_shop if self.app.is_mysql else postgresql_shop)(self.app.database)
+        environment = self.place.environment() | {"STORE": str(self.store), "DATABASE": shop.jdbc_url}
+        if self.framework == "django":
+            settings = {key.upper(): value for key, value in shop.login.items()}
+            settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
+            environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": f"{tree}/clients/python/src"}
+            command = [python_environment() / "bin/python", "-B", PROGRAMS / "0.5.0/documents.py"]
+        else:
+            command = java_command("0.5.0", "spring-archive", "archive.Documents", tree, "batch")
+        child = Child(self.framework, [*command, *calls], f"{self.store}-{calls[0]}.log", environment).start()
+        self.app.ending.callback(child.kill)
+        return child
+
+    def call(self, tree, *calls):
+        child = self.start(tree, *calls)
+        assert child.wait(300) == 0, child.log_tail()
+
+    def files(self):
+        return sorted(file.name for file in self.store.iterdir())

@@ -8,6 +8,8 @@ from types import ModuleType
 
 import leasehold
 
+CONSTRUCTED = ("Client", "Outbox", "Deleter", "Kit", "Calendar", "InstallGuard", "InstallOutbox")  # by users
+
 
 def parameters(member: object) -> list[tuple[str, str, str | None]]:
     if not inspect.isfunction(member):
@@ -22,7 +24,7 @@ def describe(module: ModuleType) -> dict[str, object]:
     api: dict[str, object] = {}
     for name in module.__all__:
         value = getattr(module, name)
-        api[name] = parameters(value.__init__ if name in ("Client", "Outbox", "Deleter", "Kit") else value)
+        api[name] = parameters(value.__init__ if name in CONSTRUCTED else value)
         if not inspect.isclass(value):
             continue
         api |= {f"{name} is a {base.__name__}": [] for base in value.__mro__ if base.__name__ in leasehold.__all__}
@@ -33,4 +35,8 @@ def describe(module: ModuleType) -> dict[str, object]:
 
 
 modules = [leasehold, *[import_module(name) for name in ["leasehold.testing"] if find_spec(name)]]
-print(json.dumps({name: found for module in modules for name, found in describe(module).items()}))
+api = {name: found for module in modules for name, found in describe(module).items()}
+if find_spec("leasehold.django"):
+    import_module("django.conf").settings.configure()
+    api |= {f"django.{name}": found for name, found in describe(import_module("leasehold.django")).items()}
+print(json.dumps(api))

@@ -2,12 +2,12 @@
 """The current clients and C headers offer everything that the released ones did."""
 
 import json
-import sys
 from pathlib import Path
 
 import pytest
 
 import release
+from applications import python_environment
 from c_api import declarations
 from client_probes import java_library, java_probe
 from processes import run
@@ -19,7 +19,9 @@ each_release = pytest.mark.parametrize("released", release.since("0.2.0"))
 
 def python_api(tree):
     script = Path(__file__).with_name("python_api.py")
-    return json.loads(run([sys.executable, "-B", script], env={"PYTHONPATH": f"{tree}/clients/python/src"}))
+    return json.loads(
+        run([python_environment() / "bin/python", "-B", script], env={"PYTHONPATH": f"{tree}/clients/python/src"})
+    )
 
 
 def reachable(members):

@@ -1,4 +1,4 @@
-# ctest: LABEL compat TIMEOUT 3600 TAKES 400 BUSY
+# ctest: LABEL compat TIMEOUT 3600 TAKES 600 BUSY
 """What a release left in an application's database, and its clients, through the upgrade of coordinator and guard.
 
 The tests of one release and server share a deployment, and go through its steps in order.
@@ -31,7 +31,8 @@ GUARD = ("guard", "add", "contract", "--type", "contract", "--columns", "rate", 
 CRASHES = {f"{client}-watched": (client, client, True) for client in CLIENTS}
 CRASHES |= {"java-to-leasectl": ("java", "leasectl", False), "java-to-python": ("java", "python", False)}
 CRASHES |= {"python-to-java": ("python", "java", False)} | {f"{one}-edited": (one, one, True) for one in CLIENTS}
-SITES = [f"{version}-{server}" for version in ("0.3.0", "0.4.0") for server in ("postgresql", "mariadb", "mysql")]
+SERVERS = ("postgresql", "mariadb", "mysql")
+SITES = [f"{version}-{server}" for version in ("0.3.0", "0.4.0", "0.5.0") for server in SERVERS]
 
 
 def basis_of(name):

@@ -1,0 +1,58 @@
+# ctest: LABEL compat TIMEOUT 1800 TAKES 700 BUSY
+"""The calendars, the outbox and the files that release 0.5.0 stored, and its programs, through the upgrade."""
+
+import pytest
+
+import release
+from job_site import EARLIER, HALF, LATER, SERVERS, assert_paid_once, problems, upgraded_site
+from test_released_jobs import (  # noqa: F401
+    test_stored_outbox__runs_each_row_once_with_either_forwarder,
+    test_stored_periods__are_recognized_and_continued,
+)
+from waiting import eventually
+
+
+@pytest.fixture(scope="module", params=SERVERS)
+def site(request, postgres, kafka, build):
+    with upgraded_site(release.FIFTH, request, postgres, kafka, build) as site:
+        yield site
+
+
+@pytest.mark.parametrize("client", ["python", "spring"])
+def test_stored_calendar__is_continued_with_the_job_after_it(site, client):
+    assert site.new.catch_up(client, EARLIER) == "FINISHED FINISHED"
+    for table, period, count in ("payout", EARLIER, 40), ("payout", LATER, HALF), ("transfer", EARLIER, HALF):
+        assert site.new.payouts(client, period, table)[:count] == site.stored[table, client, period], "it started over"
+    for period in (EARLIER, LATER):
+        assert_paid_once(site, client, period)
+        assert_paid_once(site, client, period, table="transfer")
+    assert problems(site, f"{client}-") == []
+
+
+@pytest.mark.parametrize("client", ["python", "spring"])
+def test_calendar_of_both_clients__reports_only_a_real_late_change(site, client):
+    def is_reported():
+        assert site.new.catch_up(client, EARLIER) == "ALREADY_FINISHED ALREADY_FINISHED"
+        return problems(site, f"{client}-")
+
+    site.new.catch_up(client, EARLIER)
+    assert site.old.catch_up(client, EARLIER) == "ALREADY_FINISHED ALREADY_FINISHED"
+    assert not is_reported()
+    site.app.query("INSERT INTO sale VALUES (%s, %s, 5)", client, EARLIER)
+    found = eventually(is_reported, 300, "a call compares again")
+    assert found == [("late_change", f"settlement/{client}-pay/{EARLIER}")]
+
+
+@pytest.mark.parametrize("client", ["django", "spring"])
+def test_stored_files__are_deleted_unless_a_row_has_them_again(site, client):
+    """The outbox stays as the release has installed it, because Django does not repeat a migration."""
+    archive = site.archives[client]
+    archive.call(release.ROOT, "1=", "4=used again")
+    table = "archive_document" if client == "django" else "document"
+    archive.app.query(f"INSERT INTO {table} (id, file) VALUES (3, 'restored')")
+    assert len(archive.app.keys()) == 3
+    archive.app.make_due()
+    archive.app.forwarder(site.rolling.new)
+    archive.start(release.ROOT, "work")
+    eventually(lambda: not archive.app.keys(), 300, "the outbox is empty", every=0.2)
+    assert archive.files() == ["kept", "restored", "used again"]
