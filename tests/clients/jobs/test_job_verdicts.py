@@ -15,7 +15,7 @@ from proxy import Proxy
 from royalties import CONTRACTS, TABLES, Royalties, execute, fill, java_sources, royalty_shop
 from shops import mysql_shop
 from spring_builds import kit, libraries, run_junit, starter
-from test_python_job import ALL_AT_60, ALL_AT_70, WATCH, client  # noqa: F401
+from test_python_job import ALL_AT_60, ALL_AT_70, WATCH, client, stuck  # noqa: F401
 from waiting import eventually
 
 WAITING = {
@@ -73,8 +73,28 @@ def test_rates_that_arrive_by_replication__never_finish_at_two(client, name, rep
     assert (job(discard=job.discard), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_60)
 
 
+def test_edit_after_the_last_chunk__does_not_block_a_job_that_cannot_discard(place, job, monkeypatch):
+    with monkeypatch.context() as patched, pytest.raises(ZeroDivisionError):
+        patched.setattr(leasehold._job.settlement.Settlement, "_complete", lambda *_: 1 / 0)
+        job()
+    job.shop.query("UPDATE contract SET rate = 60")
+    assert (job(), job.paid()) == (leasehold.Outcome.FINISHED, ALL_AT_70)
+    assert ("could not compare" in stuck(place, job)) == (job.shop.dialect == "mysql")
+
+
+def test_rates_that_arrive_by_replication__block_a_job_that_cannot_discard(client, name, replicated):  # noqa: F811
+    shop, set_rates, _ = replicated
+    set_rates(70)
+    job = Royalties(client, shop, shop.connect, name)
+    job.hooks[10] = lambda _: set_rates(60)
+    for _ in range(2):
+        with pytest.raises(leasehold.BasisChanged):
+            job()
+
+
+@pytest.mark.parametrize("can_discard", [True, False])
 @pytest.mark.parametrize("flavor", [MARIADB, MYSQL])
-def test_table_swapped_in_the_last_chunk__never_finishes_at_two_rates(client, place, name, flavor):  # noqa: F811
+def test_table_swapped_in_the_last_chunk__never_finishes_at_two_rates(client, place, name, flavor, can_discard):  # noqa: F811
     def pay(chunk):
         execute(chunk, "SELECT 1 FROM audit")  # takes the snapshot
         if chunk.position == 3 and not shop.query("SHOW TABLES LIKE 'old'"):
@@ -90,7 +110,7 @@ def test_table_swapped_in_the_last_chunk__never_finishes_at_two_rates(client, pl
         shop.query("CREATE TABLE next LIKE share")
         shop.query("INSERT INTO next SELECT id, id, '60' FROM contract")
         with pytest.raises(leasehold.BasisChanged):
-            job(pay, discard=job.discard)
+            job(pay, discard=job.discard if can_discard else None)
         guard = ["guard", "add", "contract", "--type", "contract", "--columns", "rate", "--child", "share(contract_id)"]
         place.ctl(*guard, "--app-database", shop.url)
         assert (job(pay, discard=job.discard), job.paid()) == (leasehold.Outcome.FINISHED, (4, 4, {60}))
@@ -116,6 +136,7 @@ def test_migration_of_a_watched_table__goes_first(job):
 
 
 def run_java(place, **databases):
+    databases["LEASECTL"] = str(place.program("leasectl"))
     return run_junit(
         java_sources(4), starter() + kit() + libraries(4), ["VerdictTest"], place.environment() | databases
     )
@@ -123,12 +144,12 @@ def run_java(place, **databases):
 
 def test_spring__on_a_replica(place, replicated):
     shop, _, source = replicated
-    assert run_java(place, DATABASE=shop.jdbc_url, SOURCE=source.jdbc_url) == 3
+    assert run_java(place, DATABASE=shop.jdbc_url, SOURCE=source.jdbc_url) == 4
 
 
 def test_spring__on_postgresql(place, request):
     with royalty_shop("postgresql", request, place) as shop:
-        assert run_java(place, DATABASE=shop.jdbc_url) == 1
+        assert run_java(place, DATABASE=shop.jdbc_url) == 2
 
 
 def test_spring__behind_an_address_that_moves(place):

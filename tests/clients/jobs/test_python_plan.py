@@ -304,6 +304,55 @@ def test_position_that_cycles__is_found_beyond_the_remembered_ones(job, monkeypa
         job(lambda chunk: chunk.position + 1 if chunk.position < 9 else 5)
 
 
+def pay_two_tables(job):
+    """Albums and then tracks, whose ids overlap. It finds its place in the output, as 0.4.0 allowed."""
+
+    def pay(chunk):
+        done = count(chunk)
+        job.hooks.pop(done, lambda _: None)(chunk)
+        if done == 6:
+            return leasehold.DONE
+        execute(chunk, f"INSERT INTO settled VALUES ('{chunk.period}', {done}, 70, {chunk.fence})")
+        return done % 3 + 1
+
+    return pay
+
+
+def warnings(job):
+    query = "SELECT advice FROM lease.run_problems WHERE problem = 'unprotected' AND lease = %s"
+    return " ".join(advice for (advice,) in job.place.database.query(query, [job.name]))
+
+
+def test_position_that_recurs__is_only_reported_without_declarations(job):
+    seen = []
+    job.hooks[4] = lambda _: seen.append(warnings(job))  # a loop that never ends is reported too
+    assert (job(pay_two_tables(job), JUNE, output=None), job.paid()) == (Outcome.FINISHED, (6, 6, {70}))
+    assert "returned to the position 1" in seen[0] and warnings(job) == seen[0]
+    job.place.ctl("dismiss", f"settlement/{job.name}", *WHO)
+    assert (job(period=JUNE, output=None), warnings(job)) == (Outcome.ALREADY_FINISHED, "")
+
+
+@pytest.mark.parametrize("is_elsewhere", [False, True])
+def test_position_that_recurs__stays_reported_after_a_crash(job, is_elsewhere):
+    def dispatch(parts):
+        leasehold.Part(**dataclasses.asdict(parts[0])).run(pay, job.database)
+
+    pay, options = pay_two_tables(job), {"period": JUNE, "output": None, "dispatch": dispatch if is_elsewhere else None}
+    job.fail_at(5, pay, **options)
+    seen, job.hooks[5] = [], lambda _: seen.append(warnings(job))
+    assert (job(pay, **options), job.paid()) == (Outcome.FINISHED, (6, 6, {70}))
+    assert "returned to the position 1" in seen[0] and warnings(job) == seen[0]
+
+
+@pytest.mark.parametrize(
+    "declared", [{"version": 1}, {"check": bool}, {"ready": bool}, {"exempt": "audit"}, {"period": since(1)}], ids=min
+)
+def test_position_that_recurs__is_refused_with_any_declaration(job, declared):
+    with pytest.raises(leasehold.CheckFailed, match="earlier position 1"):
+        job(pay_two_tables(job), **{"period": JUNE, "output": None} | declared)
+    assert job.paid()[0] == 3
+
+
 # ---- check, readiness and version ----
 
 

@@ -193,10 +193,54 @@ class BatchPlanTest extends Earnings {
             return id;
         }).build());
         interrupt(25, () -> settleOrDiscard(job));
-        assertSays("would repeat", assertThrows(BasisChangedException.class, () -> settle(undeclared(), job)));
+        assertSays("would repeat",
+                assertThrows(BasisChangedException.class, () -> settle(undeclared().exempt("audit"), job)));
         assertEquals(1400, sum("balance wallet"));
         assertEquals(FINISHED, settleOrDiscard(job));
         assertEquals(2800, sum("balance wallet"));
+    }
+
+    @Test
+    void aJobThatCannotDiscardUndoesWhatAProcessorWritesAgain() throws Exception {
+        Supplier<Job> job = () -> only(batches.step("pay", IDS, wrap(this::payAll)).processor(id -> {
+            jdbc.update("UPDATE wallet SET balance = balance + 70 WHERE id = ?", id);
+            return id;
+        }).build());
+        interrupt(25, () -> settle(undeclared(), job));
+        assertEquals(FINISHED, settle(undeclared(), job));
+        assertEquals(2800, sum("balance wallet"));
+        assertEarned(70, JUNE);
+        assertListed(JUNE, "was rolled back", "dismiss");
+    }
+
+    @Test
+    void aJobThatCannotDiscardReportsAStepListenerThatWrites() throws Exception {
+        Supplier<Job> job = () -> {
+            var step = batches.step("pay", IDS, wrap(this::payAll));
+            step.listener(new StepExecutionListener() {
+                @Override
+                public void beforeStep(StepExecution execution) {
+                    jdbc.update("INSERT INTO audit VALUES (?)", name);
+                }
+            });
+            return only(step.build());
+        };
+        interrupt(25, () -> settle(undeclared(), job));
+        assertEquals(FINISHED, settle(undeclared(), job));
+        assertEarned(70, JUNE);
+        assertListed(JUNE, "a step wrote outside its chunks", "dismiss");
+    }
+
+    @Test
+    void aJobThatCannotDiscardReportsAListenerThatClearsAnotherTable() throws Exception {
+        Supplier<Job> job = () -> after(() -> {
+            jdbc.update("INSERT INTO receipt VALUES (?, 0)", JUNE);
+            jdbc.update("DELETE FROM receipt WHERE amount = 0");
+        }, pay(true));
+        interrupt(25, () -> settle(undeclared(), job));
+        assertEquals(FINISHED, settle(undeclared(), job));
+        assertEarned(70, JUNE);
+        assertListed(JUNE, "it wrote outside its steps", "dismiss");
     }
 
     @Test
@@ -292,6 +336,36 @@ class BatchPlanTest extends Earnings {
         call.run();
         assertEquals(List.of("alert"), calls);
         assertEarned(70, JUNE);
+    }
+
+    @Test
+    void aFailedStepThatWritesNothingIsOnlyReportedWithoutDeclarations() throws Exception {
+        Supplier<Job> job = () -> {
+            Step pay = pay(false);
+            return batches.job().start(pay).on("*").to(batches.tasklet("mail", () -> hook(-1))).on("*").end().end()
+                    .build();
+        };
+        interrupt(1, () -> settleOrDiscard(job));
+        interrupt(25, () -> settleOrDiscard(job));
+        failAt(-1);
+        assertEquals(FINISHED, settleOrDiscard(job));
+        assertEarned(70, JUNE);
+        assertListed(JUNE, "it has finished, but the step 'mail' failed", "allowFailedSteps");
+        interrupt(-1, () -> settle(client.job(name, JULY).reads("contract/*").version(1), job));
+    }
+
+    @Test
+    void aWriterThatMayBeRepeatedGetsPastAnItemThatAlwaysFails() throws Exception {
+        Supplier<Job> job = () -> only(batches.step("pay", IDS, wrap(chunk -> chunk.forEach(
+                id -> jdbc.update("UPDATE wallet SET balance = ? WHERE id = ?", 70 + 0 / (id - 25), id))))
+                .faultTolerant().skip(ArithmeticException.class).skipLimit(9).build());
+        try {
+            settle(undeclared(), job);
+        } catch (NotCommittedException refusal) { // Spring Batch 6 goes on without a rollback
+            assertEquals(FINISHED, settle(undeclared(), job));
+            assertTrue(stuck().contains("items may be written twice"), stuck());
+        }
+        assertEquals(39 * 70, sum("balance wallet"));
     }
 
     @Test

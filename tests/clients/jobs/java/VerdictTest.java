@@ -20,6 +20,10 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 class VerdictTest extends Books {
     private void pay(JobPeriod job) {
         job.onStartOver(this::discard);
+        payForGood(job);
+    }
+
+    private void payForGood(JobPeriod job) {
         job.inChunks(0, after -> {
             List<Distributor.Contract> page = royalties.page(after, size);
             page.forEach(one -> royalties.pay(name, one, job.fence()));
@@ -63,6 +67,18 @@ class VerdictTest extends Books {
         }));
         assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::pay));
         assertAllPaidAt(62);
+    }
+
+    @Test
+    void anEditAfterTheLastChunkDoesNotBlockAJobThatCannotDiscard() throws Exception {
+        assertThrows(ArithmeticException.class, () -> royalties.settle(name, job -> {
+            payForGood(job);
+            throw new ArithmeticException();
+        }));
+        setRate(60);
+        assertEquals(JobOutcome.FINISHED, royalties.settle(name, this::payForGood));
+        assertAllPaidAt(70);
+        assertEquals(!System.getenv("DATABASE").contains("postgresql"), stuck().contains("could not compare"));
     }
 
     @Test

@@ -97,6 +97,8 @@ class Basis:
     has_pin = has_watches = False
     compares_at_close = False
     """Whether only its verdict sees a change that fired no trigger, as on MySQL. Elsewhere each commit does."""
+    has_changed_watch = False
+    """Whether it has refused a commit because of a watched query."""
 
     def check_snapshot(self, route: Route) -> None:
         """For a transaction that began before the run: raises if it would read values from before the grant."""

@@ -129,6 +129,7 @@ class RunBasis(Basis):
             found = found._replace(sees_commits=True)
         for watcher in self._watchers if Check.WATCH in checks else ():
             if not watcher.allows_commit(route, found, hold is Hold.HERE or is_postgresql):
+                self.has_changed_watch = True
                 raise BasisChanged.of(self._attempt, f"the result of a watched query has changed: {watcher}")
         pin, compare = self._pin, Check.COMPARE in checks
         with contextlib.ExitStack() as held:

@@ -136,15 +136,17 @@ class Call:
                 settlement.disown("has finished")
             log.warning("%s had ended, but its SQLite file is new, so it begins again", self._label)
         settlement.settle(is_table_new and not is_trial)
+        if settlement.doubt:
+            self._warn(settlement.doubt, "changed")
         return self._logged(Outcome.FINISHED)
 
     def _report(self, code: str | None, reason: str | None) -> Json:
         return self._host.report(self._period.name, fields(code=code, reason=reason and reason_of(reason)))
 
-    def _warn(self, reason: str) -> None:
+    def _warn(self, reason: str, code: str = "unprotected") -> None:
         log.warning("%s: %s", self._label, reason)
         try:
-            self._report("unprotected", reason)
+            self._report(code, reason)
         except LeaseError as error:
             log.warning("cannot report that on %s, so leasectl stuck will miss it: %s", self._label, error)
 

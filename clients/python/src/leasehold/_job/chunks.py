@@ -22,7 +22,7 @@ from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommi
 from .._link.kafka import log
 from .._wire import Json, encode
 from .calendar import Period, zone_of
-from .notes import Sampler
+from .notes import Note, Sampler
 from .output import Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .transactions import Open, Transactions, stand_in
@@ -30,6 +30,10 @@ from .transactions import Open, Transactions, stand_in
 POSITION_BYTES = 10000
 POSITIONS_KEPT = 100_000  # of a part; after that, one for each doubling still finds any circle
 AUDIT_COMMITS = 1  # a chunk that commits more often elsewhere, and writes nothing itself, has its output there
+_REPEAT_ADVICE = (
+    ", so rows may be paid twice. Cancel the period if it goes round in circles. If the loop only reads several "
+    "tables with the same ids, dismiss this report, and give each table its own step to end such reports"
+)
 
 
 class Done(enum.Enum):
@@ -225,7 +229,7 @@ class _Loop:
                 datetime.fromisoformat(plan[key]).astimezone(zone_of(plan["zone"])) for key in ("start", "end")
             )
             self._period = Period(part.period, (start, end))
-        self._positions = {hash(part.start)}
+        self._positions, self._is_strict = {hash(part.start)}, "strict" in plan
         self._has_written = self._is_torn = self._is_spoiled = False
 
     def commit(self, work: Work, row: Row, progress: Progress) -> Row:
@@ -260,8 +264,10 @@ class _Loop:
                 "%s: a chunk wrote only in other transactions, so a crash will make it start over", self._attempt
             )
         state = progress.last_state if result is DONE else PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
-        after = before if result is DONE else self._move(before, position_text(result), row.commits)
-        note, loss = self._sampler.after_work(opened.driver, row.note, result is DONE)
+        after, note = before if result is DONE else position_text(result), row.note
+        if result is not DONE and self._has_passed(before, after, row.commits):
+            note = self._note_return(note, after)
+        note, loss = self._sampler.after_work(opened.driver, note, result is DONE)
         if loss:
             self._is_spoiled = True
             raise BasisChanged.of(self._attempt, loss)
@@ -269,19 +275,26 @@ class _Loop:
         scope.is_deferred = progress.defers(result is DONE)
         return advanced
 
-    def _move(self, before: str, after: str, commits: int) -> str:
+    def _has_passed(self, before: str, after: str, commits: int) -> bool:
         if after == before:
             raise ValueError(f"a chunk returned the position {after} that it began at; return DONE to end")
         if len(self._positions) < POSITIONS_KEPT or commits & (commits - 1) == 0:
             self._positions.add(hash(before))
-        if hash(after) in self._positions:
+        return hash(after) in self._positions
+
+    def _note_return(self, note: Note, after: str) -> Note:
+        if self._is_strict:
             self._is_spoiled = True
             raise CheckFailed(
                 f"{self._part.kind}/{self._part.name}",
                 f"a chunk returned the earlier position {after[:100]}, so rows are paid again; a position must be "
                 "unique, and the rows must be read in its order",
             )
-        return after
+        if note.repeat:
+            return note
+        reason = f"its part '{self._part._key}' returned to the position {after[:100]}{_REPEAT_ADVICE}"
+        log.warning("%s: %s", self._attempt, reason)
+        return note._replace(repeat=reason)
 
     def _record_damage(self, row: Row) -> None:
         if self._is_torn:

@@ -55,6 +55,12 @@ class Job:
     def can_discard(self) -> bool:
         return self.discard is not None or self.deletes_output
 
+    @property
+    def is_strict(self) -> bool:
+        """Whether it declares more than a job of release 0.4.0 could. Others get a report where this one is refused."""
+        planned = self.calendar or self.output or self.version or self.after or self.ready
+        return bool(planned or self.checks or self.totals or self.exempt or self.allow_empty)
+
     def run_of(self, period: str, job: str | None = None) -> str:
         return f"{self.kind}/{job or self.name}/{period}"
 
@@ -64,6 +70,8 @@ class Job:
         plan = fields(
             version=self.version, steps=steps, sealed=True, output=list(self.output) or None, after=self.after
         )
+        if self.is_strict:
+            plan["strict"] = True
         if self.calendar:
             plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": self.calendar.zone}
         return plan

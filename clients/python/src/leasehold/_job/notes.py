@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from .._db import sql
 from .._link.link import clock
-from .._wire import parse_object
+from .._wire import fields, parse_object
 from . import tables
 from .output import Counts, Output, label_of
 from .tables import Touched
@@ -25,26 +25,28 @@ class Note(NamedTuple):
     rows: Counts
     """Of the declared output, when it last counted them."""
     touched: Touched = Touched()
+    repeat: str | None = None
+    """Why it may have written rows twice."""
 
     @classmethod
     def of(cls, text: str | None, commits: int) -> "Note":
         """A part that committed without declared output may have written."""
         stored = parse_object(text)
         touched = Touched(frozenset(stored.get("reads", ())), frozenset(stored.get("writes", ())))
-        return cls(stored.get("wrote", commits > 0), stored.get("rows", {}), touched)
+        return cls(stored.get("wrote", commits > 0), stored.get("rows", {}), touched, stored.get("repeat"))
 
     @classmethod
     def highest(cls, notes: Iterable["Note"]) -> "Note":
-        wrote, rows, touched = False, Counts(), Touched()
+        wrote, rows, touched, repeat = False, Counts(), Touched(), None
         for note in notes:
-            wrote, touched = wrote or note.wrote, touched.merge(note.touched)
+            wrote, touched, repeat = wrote or note.wrote, touched.merge(note.touched), repeat or note.repeat
             rows |= {entry: max(count, rows.get(entry, 0)) for entry, count in note.rows.items()}
-        return cls(wrote, rows, touched)
+        return cls(wrote, rows, touched, repeat)
 
     @property
     def text(self) -> str:
         names = {key: sorted(value) for key, value in self.touched._asdict().items() if value}
-        return json.dumps({"wrote": self.wrote, "rows": self.rows} | names, ensure_ascii=False)
+        return json.dumps(fields(wrote=self.wrote, rows=self.rows, repeat=self.repeat) | names, ensure_ascii=False)
 
 
 def find_loss(expected: Mapping[str, int], counts: Counts) -> str | None:

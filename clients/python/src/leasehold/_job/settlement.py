@@ -19,7 +19,7 @@ from . import chunks, coverage, decision, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
 from .decision import Action, Cause, Fact
-from .findings import Findings, hash_of
+from .findings import Findings, digests_in, hash_of
 from .job import Job
 from .notes import Note
 from .output import Output, label_of
@@ -33,6 +33,10 @@ PROGRESS_CHARACTERS = 200
 _ADVICE = (
     ". The next call starts over if the job can then discard all that it wrote. Otherwise undo all of that yourself, "
     "and use leasectl start-over"
+)
+_UNCOMPARED = (
+    "its guarded rows changed before it had finished, and it could not compare all of them after its last chunk. Its "
+    "amounts are right unless that change fired no trigger, as by replication, and came while chunks ran"
 )
 
 
@@ -50,17 +54,20 @@ class Settlement(chunks.Progress):
     def __init__(
         self, run: Run, job: Job, period: Period, transactions: Transactions, stop: Stop, warn: Callable[[str], object]
     ) -> None:
-        """`warn` tells operators of a table that nothing protects."""
+        """`warn` tells operators why the total may be wrong. Each call replaces the text of the last."""
         self._run, self._attempt, self._job, self._period = run, run._attempt, job, period
         self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period.name)
         self._record = Record(job.run_of(period.name), run.fence)
         self._rows: dict[str, Row] = {}
         self._plan: Json = {}  # once the period is complete
         self._earlier: str | None = None
-        self._warn, self._undiscarded = warn, list[str]()
+        self._warn, self._warnings = warn, dict[str, str]()
+        self.doubt: str | None = None
+        """What operators must check once the period has finished."""
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_blocked = False
-        self.last_state = PartState.ENDED if self._attempt.basis.compares_at_close else PartState.COMPARED
+        must_compare = self._attempt.basis.compares_at_close and (job.is_strict or job.can_discard)
+        self.last_state = PartState.ENDED if must_compare else PartState.COMPARED
         grant = run.kind, run.name, period.name, run.fence, run.claim_id, run._has_pin
         self._parts = [
             Part(*grant, step, number, job.counts[step], job.start)
@@ -106,6 +113,7 @@ class Settlement(chunks.Progress):
 
     def note(self, part: Part, row: Row) -> None:
         self._rows[part._key] = row
+        self._warn_of(repeat=row.note.repeat)
         if clock() >= self._report_at:
             self._report_at = clock() + REPORT_S
             self._run._report(f"at least {self._describe()}"[:PROGRESS_CHARACTERS])
@@ -136,9 +144,11 @@ class Settlement(chunks.Progress):
             self._run._abort(error.reason, code="check_failed", retry=False, progress=self._describe())
             return
         is_changed = isinstance(error, BasisChanged)
-        if is_changed and self._attempt.pace.has_deferred:
+        basis = self._attempt.basis
+        is_kept = self._is_all_done and (not basis.compares_at_close or basis.has_changed_watch)
+        if is_changed and not is_kept and (self._attempt.pace.has_deferred or self._is_all_done):
             self._spoil()
-        is_doomed = self._is_mixed or (self._has_output and not self._is_all_done)
+        is_doomed = self._is_mixed or (self._has_output and not is_kept)
         is_blocked = self._is_blocked or (is_changed and not self._job.can_discard and is_doomed)
         cause = str(error.args[1]).partition(_ADVICE)[0] if is_changed else error  # reports give their own advice
         self._run._abort(cause, code="basis_changed" if is_blocked else None, progress=self._describe())
@@ -170,6 +180,8 @@ class Settlement(chunks.Progress):
         findings.add_readiness(self._transactions)
         self._earlier = findings.earlier
         findings.add_basis(sources := self._sources())
+        if self.last_state is PartState.ENDED:  # a comparison that was enough for earlier code
+            findings.pop(Fact.ALL, None)
         if self._run._is_reopened:
             findings[Fact.REOPENED] = ""
         if job.output:
@@ -183,8 +195,11 @@ class Settlement(chunks.Progress):
             self._rows = {}
         elif action is Action.CONTINUE:
             log.info("%s continues after %s", self._run, self._describe())
+            if self._attempt.basis.compares_at_close and sources[0][1] not in digests_in(period.basis):
+                self.doubt = _UNCOMPARED
+            self._warn_of(repeat=Note.highest(row.note for row in rows.values()).repeat)
             fences = f"{period.fences},{self._run.fence}"
-            kept = {key: value for key, value in period.plan.items() if key not in ("output", "after")}
+            kept = {key: value for key, value in period.plan.items() if key not in ("output", "after", "strict")}
             plan = kept | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
             with self._transactions.begin() as (_, driver, _):
                 self._record.update_period(driver, plan=plan, fences=fences)
@@ -272,20 +287,25 @@ class Settlement(chunks.Progress):
             if left := coverage.find_undiscarded(self._job, self._rows.values(), opened.driver):
                 if self._job.output:
                     self._refuse(Action.BLOCK, Cause.MIXED, left)
-                self._undiscarded = [left]
-                self._warn(left)
+                self._warn_of(undiscarded=left)
             scope.is_deferred = False
         self._rows, self._is_mixed = {}, False
 
     def _report_tables(self) -> None:
         rows, basis = self._rows.values(), self._attempt.basis
+        self._warn_of(repeat=Note.highest(row.note for row in rows).repeat)
         try:
             apart = coverage.find_updated_apart(self._job, rows, self._attempt.updated_apart)
             read = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
-            if apart or read:
-                self._warn(". Also, ".join(filter(None, [*self._undiscarded, apart, read])))
+            self._warn_of(apart=apart, read=read)
         except Exception as error:  # a report must not keep a period from finishing
             log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
+
+    def _warn_of(self, **reasons: str | None) -> None:
+        """Reports the first reason of each kind, together with the attempt's earlier ones."""
+        if new := {kind: reason for kind, reason in reasons.items() if reason and kind not in self._warnings}:
+            self._warnings = self._warnings | new
+            self._warn(". Also, ".join(self._warnings.values()))
 
     def _count_again(self) -> None:
         """Chunks count only now and then. With an exact count, the next attempt misses even a single row."""
@@ -347,8 +367,7 @@ class Settlement(chunks.Progress):
     def _spoil(self) -> None:
         """Chunks may have committed since the change, so undoing it must not let the work continue."""
         try:
-            if not self._is_all_done:
-                self._set_mixed()
+            self._set_mixed()
         except Exception as error:
             log.warning("could not record that %s must start over: %s", self._run, error)
 

@@ -165,7 +165,8 @@ final class Jobs {
         add(execution, lease, () -> {
             Period period = Period.of(lease);
             if (period != null) {
-                period.batch.end(execution.jobName(), execution.failure(), execution.failedSteps(), execution.skips());
+                period.batch.end(execution.jobName(), execution.failure(), execution.failedSteps(),
+                        execution.hasFailedPartition(), execution.skips());
             }
             failOnError(execution,
                     () -> work.end(execution.status() == BatchStatus.COMPLETED ? Outcome.COMMITTED : Outcome.FAILED));

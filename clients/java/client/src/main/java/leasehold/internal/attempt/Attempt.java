@@ -61,8 +61,8 @@ public class Attempt {
         /** Whether this one leaves the comparisons to a later one, given what the pace says. */
         boolean defers(Collection<Connection> used, boolean isSpent);
 
-        /** Comes before a DELETE or TRUNCATE of the work. */
-        void beforeDelete();
+        /** Comes before a DELETE or TRUNCATE of the work. The table is empty if the text does not show just one. */
+        void beforeDelete(String table);
 
         /** Comes before each write of the work. The supplier names the table whose rows it updates, or gives null. */
         void beforeWrite(Connection connection, Supplier<String> updated);

@@ -28,6 +28,11 @@ public interface Checks {
         return false;
     }
 
+    /** Whether that was the change of a watched query. */
+    default boolean haveChangedWatch() {
+        return false;
+    }
+
     /** Whether it has a pin or a watched query. */
     default boolean exist() {
         return false;

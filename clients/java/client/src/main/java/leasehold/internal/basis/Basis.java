@@ -26,6 +26,7 @@ public final class Basis implements Checks {
     /** The least time for which a locked row or a lagging replica is waited for. */
     static final long PATIENCE_MS = 5000;
     private static final Set<String> DISOWNED = Set.of("lost", "revoked", "superseded");
+    private static final String ROWS_CHANGED = "its guarded rows changed";
 
     /** What a job compares instead of guarded rows, if no database has any. */
     public volatile String standIn = "";
@@ -82,6 +83,11 @@ public final class Basis implements Checks {
     @Override
     public boolean haveChanged() {
         return change != null;
+    }
+
+    @Override
+    public boolean haveChangedWatch() {
+        return change != null && !change.equals(ROWS_CHANGED);
     }
 
     @Override
@@ -249,7 +255,7 @@ public final class Basis implements Checks {
         }
         attempt.ledger.noteRefusal();
         if (cause.equals("changed")) {
-            change = "its guarded rows changed";
+            change = ROWS_CHANGED;
             throw new BasisChangedException(attempt + " cannot commit: " + change, null);
         }
         attempt.disown("the database says " + cause);

@@ -9,6 +9,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
@@ -22,7 +23,8 @@ public final class Interceptor implements InvocationHandler {
     /** Whether the thread is running the client's own statements, or is below a checked connection. */
     private static final ThreadLocal<Boolean> IS_EXEMPT = ThreadLocal.withInitial(() -> false);
     private static final String START = "(?is)(?:\\s|(?>/\\*.*?\\*/)|--[^\\n]*+)*+";
-    private static final Pattern DELETE = Pattern.compile(START + "(?:delete|truncate)\\b");
+    private static final Pattern DELETE = Pattern.compile(START + "(?:delete|truncate)\\b"
+            + "(?:\\s+(?:(?:from|table|only)\\s+)*+([^\\s(,;]++)(?=\\s*+$|\\s+(?:\\w+\\s+)?where\\b))?");
     private static final Pattern UPDATE = Pattern.compile(START
             + "(?:update|merge|insert(?=.*\\b(?:key|do)\\s+update\\b))"
             + "\\s+(?:(?:low_priority|ignore|only|into)\\s+)*([^\\s(,]+)");
@@ -83,8 +85,10 @@ public final class Interceptor implements InvocationHandler {
         return arguments != null && arguments[0] instanceof String sql ? sql : null;
     }
 
-    private static boolean isDelete(String sql) {
-        return sql != null && DELETE.matcher(sql).lookingAt();
+    /** The table of a DELETE or TRUNCATE, which is empty unless the text plainly names one. Otherwise null. */
+    private static String tableDeletedBy(String sql) {
+        Matcher delete = DELETE.matcher(sql == null ? "" : sql);
+        return delete.lookingAt() ? Objects.toString(delete.group(1), "") : null;
     }
 
     /** The table of an UPDATE, MERGE or upsert, or null. */
@@ -126,7 +130,8 @@ public final class Interceptor implements InvocationHandler {
         private final Statement statement;
         /** Of the prepared text, or the strongest of a batch's. Null before either. */
         private StatementType type;
-        private boolean deletes;
+        /** As {@link #tableDeletedBy} gives it. Empty if a batch has such a statement. */
+        private String deleted;
         /** The prepared text, or a batch's last update. Null before either. */
         private String text;
 
@@ -134,7 +139,7 @@ public final class Interceptor implements InvocationHandler {
             this.statement = statement;
             this.type = type;
             this.text = text;
-            deletes = isDelete(text);
+            deleted = tableDeletedBy(text);
         }
 
         @Override
@@ -147,7 +152,7 @@ public final class Interceptor implements InvocationHandler {
             if (name.equals("addBatch") && arguments != null) {
                 StatementType added = typeOf(arguments[0]);
                 type = type == null || added.compareTo(type) > 0 ? added : type;
-                deletes |= isDelete(textIn(arguments));
+                deleted = tableDeletedBy(textIn(arguments)) != null ? "" : deleted;
                 text = tableUpdatedBy(textIn(arguments)) != null ? textIn(arguments) : text;
             }
             if (!name.startsWith("execute") || IS_EXEMPT.get()) {
@@ -160,8 +165,9 @@ public final class Interceptor implements InvocationHandler {
         }
 
         private void announce(Attempt.Pacing pacing, String given) {
-            if (deletes || isDelete(given)) {
-                pacing.beforeDelete();
+            String table = deleted != null ? deleted : tableDeletedBy(given);
+            if (table != null) {
+                pacing.beforeDelete(table);
             }
             pacing.beforeWrite(proxy, () -> tableUpdatedBy(given != null ? given : text));
         }

@@ -2,6 +2,7 @@ package leasehold.internal.job;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Savepoint;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import leasehold.JobPeriod;
@@ -30,6 +31,9 @@ public final class BatchStep {
     /** What the step's last row without a position says. Null if it has none. */
     private volatile Note loose;
     private volatile boolean isUncounted;
+    /** Whether this attempt has committed an item. */
+    private volatile boolean hasAdvanced;
+    private volatile boolean acceptsFailedWriter;
 
     BatchStep(Period period, String name) {
         this.period = period;
@@ -70,6 +74,10 @@ public final class BatchStep {
         return items == null || items.hasCaughtUp();
     }
 
+    boolean isWriter() {
+        return hasWritten || items != null || loose != null;
+    }
+
     boolean hasReplayed() {
         return hasEarlierItems && items != null;
     }
@@ -79,9 +87,7 @@ public final class BatchStep {
             period.admit(Steps.Step.ofKey(name), List.of(name), connection);
             items = new Items(period, name, period.record.parts.get(name));
             period.named.add(name);
-            if (period.batch.findReplayFault() != null) {
-                period.misfit(period.batch.findReplayFault());
-            }
+            period.batch.checkReplay();
         }
         return items;
     }
@@ -93,11 +99,16 @@ public final class BatchStep {
         final boolean isReplay = hasEarlierItems && (items == null || !items.hasCaughtUp());
         int otherCommits;
         private final Counts.Part.Probe probe;
+        /** Null unless the chunk must undo writes that it repeats. */
+        private final Savepoint beginning;
         private Items.Chunk own;
         /** What the connection's count of writes would be if only the wrapped writer had written. */
         private long expectedWrites;
         private boolean hasOtherWrites;
         private boolean hasFailedWriter;
+        /** Of one call of the writer, and of all that have returned. */
+        private int mostItems;
+        private int writtenItems;
         private boolean hasEndedWork;
         private String looseKey;
         private Row looseRow;
@@ -105,6 +116,7 @@ public final class BatchStep {
         private Chunk(Connection connection) throws SQLException {
             this.connection = connection;
             probe = counts.open(connection);
+            beginning = isReplay && period.mustGoOn() ? connection.setSavepoint() : null;
             expectedWrites = Interceptor.countWrites(connection);
         }
 
@@ -115,7 +127,9 @@ public final class BatchStep {
         }
 
         /** Calls the wrapped writer. The framework's buffered writes are sent, where it matters whose they are. */
-        public void write(JobPeriod.Action writer, Runnable flush, BooleanSupplier hasBuffered) throws Exception {
+        public void write(int count, JobPeriod.Action writer, Runnable flush, BooleanSupplier hasBuffered)
+                throws Exception {
+            mostItems = Math.max(mostItems, count);
             if (isReplay) {
                 flush.run();
             }
@@ -123,6 +137,7 @@ public final class BatchStep {
             boolean hadBuffered = hasBuffered.getAsBoolean();
             try {
                 writer.run();
+                writtenItems += count;
                 if (isReplay) {
                     flush.run();
                 }
@@ -146,6 +161,13 @@ public final class BatchStep {
                 noteWrites();
                 probe.noteWrites(Interceptor.mayHaveWritten(connection));
                 probe.noteTables(false);
+                if (beginning != null && hasOtherWrites && own != null && !own.hasAdded()) {
+                    connection.rollback(beginning);
+                    hasOtherWrites = false;
+                    period.batch.doubt("the step '" + name + "' read the items of an earlier attempt again, and what a "
+                            + "processor or listener wrote in those chunks was rolled back. That can lose such writes "
+                            + "only if the chunk size has changed");
+                }
             }
         }
 
@@ -155,9 +177,7 @@ public final class BatchStep {
                 period.misfit("the step '" + name + "' writes outside a LeasedWriter, which continuing would repeat");
             }
             if (hasFailedWriter) {
-                throw new NotCommittedException(period.run + ": the writer of the step '" + name + "' failed after it "
-                        + "had written, and Batch went on in the same transaction, so items may be written twice",
-                        null);
+                judgeFailedWriter();
             }
             boolean isApart = !hasWritten && otherCommits > 0;
             if (isApart) {
@@ -178,6 +198,7 @@ public final class BatchStep {
             if (hasCommitted) {
                 probe.committed();
                 isUncounted = true;
+                hasAdvanced |= own != null && own.hasAdded();
             } else {
                 noteWrites();
                 period.batch.isTorn |= repeatsWrite() || !hasWritten && otherCommits > Chunks.AUDIT_COMMITS;
@@ -194,6 +215,18 @@ public final class BatchStep {
             } else if (hasCommitted && loose != null && own == null) {
                 period.afterChunk();
             }
+        }
+
+        /** The next attempt gets past a passing error. An item that it skips again would stop the job for good. */
+        private void judgeFailedWriter() {
+            String reason = "the writer of the step '" + name + "' failed after it had written, and Batch went on in "
+                    + "the same transaction, so items may be written twice";
+            boolean isAgain = acceptsFailedWriter || period.run.attempt() > 1 && !hasAdvanced;
+            if (period.isStrict() || !isAgain || writtenItems >= mostItems) {
+                throw new NotCommittedException(period.run + ": " + reason, null);
+            }
+            acceptsFailedWriter = true;
+            probe.noteRepeat(reason);
         }
 
         private void noteWrites() {

@@ -1,12 +1,16 @@
 package leasehold.internal.job;
 
 import java.sql.Connection;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -35,7 +39,10 @@ public final class BatchWork {
     /** The writes that a replay repeats, or makes from less than all items. */
     private volatile boolean hasWritesInSteps;
     private volatile boolean hasWritesAroundSteps;
-    private volatile boolean hasDeleted;
+    /** The tables of deletions outside the chunks. An unknown one is empty. */
+    private final Set<String> deleted = ConcurrentHashMap.newKeySet();
+    /** What a strict job would have been refused for. */
+    private final Set<String> doubts = new ConcurrentSkipListSet<>();
 
     BatchWork(Period period) {
         this.period = period;
@@ -70,11 +77,19 @@ public final class BatchWork {
      *
      * @param failure null if the job completed
      * @param failedSteps the error of each, in order
+     * @param hasFailedPartition whether one of them has failed with a partition, which has another name
      */
-    public void end(String job, Throwable failure, Map<String, Throwable> failedSteps, Map<String, Long> skips) {
+    public void end(String job, Throwable failure, Map<String, Throwable> failedSteps, boolean hasFailedPartition,
+            Map<String, Long> skips) {
         skips.forEach((step, count) -> skipped.merge(step, count, Long::sum));
         Map<String, Throwable> refused = new LinkedHashMap<>(failedSteps);
         refused.keySet().removeAll(failure == null ? mayFail : Set.of());
+        if (failure == null && !hasFailedPartition && !period.isStrict() && period.record.hasOutput()
+                && refused.keySet().stream().noneMatch(this::hasWritten)) {
+            refused.forEach((step, error) -> doubt("the step '" + step + "' failed: " + rootOf(error) + ". If the "
+                    + "period is right without that step, name it in allowFailedSteps"));
+            refused.clear();
+        }
         String step = refused.keySet().stream().findFirst().orElse(null);
         if (step == null && failure == null) {
             failures.remove(job);
@@ -92,11 +107,19 @@ public final class BatchWork {
         return failures.values().stream().findFirst().orElse(null);
     }
 
-    /** Null if no item was skipped. */
-    String describeSkips() {
-        return skipped.isEmpty() ? null : "Spring Batch skipped items: "
-                + skipped.entrySet().stream().map(one -> one.getValue() + " in the step '" + one.getKey() + "'")
-                        .collect(Collectors.joining(", "));
+    /** What operators must check once the period has finished. */
+    List<String> describeDoubts() {
+        List<String> all = new ArrayList<>(doubts);
+        if (!skipped.isEmpty()) {
+            all.add(0, "Spring Batch skipped items: " + skipped.entrySet().stream()
+                    .map(one -> one.getValue() + " in the step '" + one.getKey() + "'")
+                    .collect(Collectors.joining(", ")));
+        }
+        return all;
+    }
+
+    void doubt(String reason) {
+        doubts.add(reason);
     }
 
     /** A write outside the job's own transactions is about to commit on these connections. */
@@ -122,24 +145,42 @@ public final class BatchWork {
         return !steps.keySet().containsAll(writers);
     }
 
-    void noteDelete() {
-        hasDeleted |= open.get() == null;
+    void noteDelete(String table) {
+        if (open.get() == null) {
+            deleted.add(Touched.bare(table));
+        }
     }
 
     /**
-     * Why leaving out the items of earlier attempts may give a wrong result, or null. A job that cannot discard gets
-     * the benefit of the doubt for a listener that only keeps a history.
+     * Throws if leaving out the items of earlier attempts may give a wrong result. A job that cannot discard gets the
+     * benefit of the doubt for a listener that only keeps a history.
      */
-    String findReplayFault() {
+    void checkReplay() {
         if (steps.values().stream().noneMatch(BatchStep::hasReplayed)) {
-            return null;
+            return;
         }
-        if (hasWritesInSteps) {
-            return "a step wrote outside its chunks, and continuing would repeat that or leave items out of it";
-        }
-        boolean mayHaveUndone = hasDeleted && !period.declared.output().isDeclared();
-        return hasWritesAroundSteps && (mayHaveUndone || period.canDiscard())
+        boolean mayHaveUndone = !deleted.isEmpty() && !period.declared.output().isDeclared();
+        String fault = hasWritesInSteps
+                ? "a step wrote outside its chunks, which a continued attempt repeats, or makes from too few items"
+                : hasWritesAroundSteps && (mayHaveUndone || period.canDiscard())
                 ? "it wrote outside its steps, which may undo or miss the items of an earlier attempt" : null;
+        if (fault != null && period.mustGoOn() && !mayHaveDeletedOutput()) {
+            doubt(fault);
+        } else if (fault != null) {
+            period.misfit(fault);
+        }
+    }
+
+    private boolean mayHaveDeletedOutput() {
+        Set<String> output = period.record.sumNotes().touched().writes();
+        return !deleted.isEmpty()
+                && (output.isEmpty() || deleted.contains("") || !Collections.disjoint(deleted, output));
+    }
+
+    /** In this attempt or an earlier one, also if that was rolled back. */
+    private boolean hasWritten(String step) {
+        return writers.contains(step) || period.record.parts.containsKey(step)
+                || steps.containsKey(step) && steps.get(step).isWriter();
     }
 
     /** Batch wraps an error in its own, which say nothing about it. */

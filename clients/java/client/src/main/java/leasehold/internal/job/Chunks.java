@@ -29,6 +29,9 @@ public final class Chunks<P> {
 
         void committed(String part, Row row);
 
+        /** Whether a position that recurs is refused. Otherwise it is reported. */
+        boolean isStrict();
+
         /** Returns the error to throw. */
         LeaseException refuteCycle(String reason);
     }
@@ -168,7 +171,7 @@ public final class Chunks<P> {
         }
         String after = result == null ? before : textOf(result);
         if (result != null) {
-            requireNew(before, after);
+            checkPosition(before, after);
         }
         boolean wasLoose = row.is(State.Part.WROTE_APART);
         boolean isLoose = !hasWritten && (scope.otherCommits > 0 || !open.seesOthers() || wasLoose);
@@ -191,15 +194,21 @@ public final class Chunks<P> {
         return next;
     }
 
-    private void requireNew(String before, String after) {
+    private void checkPosition(String before, String after) {
         if (after.equals(before)) {
             throw new IllegalStateException("a chunk returned the position " + after + " that it began at; return null "
                     + "to end");
         }
         positions.add(before);
         if (positions.contains(after)) {
-            throw owner.refuteCycle("its part '" + part + "' returned to the position " + Wire.reason(after, 100)
-                    + ", so it has written rows twice; sort by the position, which must be unique");
+            String fact = "its part '" + part + "' returned to the position " + Wire.reason(after, 100);
+            if (owner.isStrict()) {
+                throw owner.refuteCycle(fact + ", so it has written rows twice; sort by the position, which must be "
+                        + "unique");
+            }
+            probe.noteRepeat(fact + ", so rows may be paid twice. Cancel the period if it goes round in circles. If "
+                    + "the loop only reads several tables with the same ids, dismiss this report, and give each table "
+                    + "its own step to end such reports");
         }
     }
 

@@ -81,6 +81,7 @@ final class Counts {
             private boolean wrote = before.wrote();
             private Map<String, Long> counted;
             private Touched touched = Touched.NONE;
+            private String repeat;
 
             private Probe(Connection connection) throws SQLException {
                 this.connection = connection;
@@ -117,6 +118,14 @@ final class Counts {
                 wrote = true;
             }
 
+            /** Only the part's first reason is kept. */
+            void noteRepeat(String reason) {
+                if (note.repeat() == null) {
+                    Link.LOG.warn("{}: {}", job, reason);
+                    repeat = reason;
+                }
+            }
+
             /** What to store with the position. */
             Note measure(boolean mustCount) throws SQLException {
                 if (mustCount || spentNanos.get() / 1_000_000 < Math.max(LEAST_MS, (Link.now() - since) / SHARE)) {
@@ -141,7 +150,8 @@ final class Counts {
             private Note toNote() {
                 Note last = note;
                 return new Note(wrote || last.wrote(), counted != null ? counted : last.rows(),
-                        last.touched().merge(touched), Math.max(step, last.step()));
+                        last.touched().merge(touched), Math.max(step, last.step()),
+                        last.repeat() != null ? last.repeat() : repeat);
             }
 
             /** A part that has only ever lowered a count is one that deletes. */

@@ -22,6 +22,11 @@ public record Declared(String kind, Span period, Output output, boolean allowsEm
         return !hasCalendar() && !output.isDeclared() && version == 0 && after == null && ready == null;
     }
 
+    /** Whether it says more than a job of release 0.4.0 could. Others get a report where this one is refused. */
+    boolean isStrict() {
+        return !isEmpty() || allowsEmpty || !coverage.exempt().isEmpty();
+    }
+
     String afterRun() {
         return kind + "/" + after + "/" + period.name();
     }

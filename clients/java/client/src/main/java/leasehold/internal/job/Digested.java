@@ -46,6 +46,11 @@ final class Digested {
         return names.isEmpty() ? null : names + " changed";
     }
 
+    /** Whether the guarded rows are those of the stored basis. */
+    boolean hasSameRows(String stored) {
+        return digestsIn(stored).contains(sources.get(0).digest());
+    }
+
     boolean followsSamePeriod(String stored) {
         return declared.after() == null || digestsIn(stored).contains(afterDigest);
     }

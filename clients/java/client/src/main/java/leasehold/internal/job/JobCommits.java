@@ -9,17 +9,17 @@ import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Interceptor;
 
 /** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
-record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside, Runnable onDeleteOutside,
-        BiConsumer<Connection, Supplier<String>> onWrite) implements Attempt.Pacing {
+record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside,
+        Consumer<String> onDeleteOutside, BiConsumer<Connection, Supplier<String>> onWrite) implements Attempt.Pacing {
     @Override
     public void beforeWrite(Connection connection, Supplier<String> updated) {
         onWrite.accept(connection, updated);
     }
 
     @Override
-    public void beforeDelete() {
+    public void beforeDelete(String table) {
         if (Chunks.scope() == null) {
-            onDeleteOutside.run();
+            onDeleteOutside.accept(table);
         }
     }
 

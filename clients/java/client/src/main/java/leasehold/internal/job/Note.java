@@ -15,10 +15,11 @@ import leasehold.internal.link.Wire;
  * @param wrote whether its chunks have changed any row
  * @param rows the period's rows in each table, when the part last counted them
  * @param step how many steps the code had named before the part's
+ * @param repeat why it may have written rows twice, or null
  */
-record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step) {
+record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step, String repeat) {
     Note(boolean wrote, Map<String, Long> rows) {
-        this(wrote, rows, Touched.NONE, 0);
+        this(wrote, rows, Touched.NONE, 0, null);
     }
 
     /** A part that committed without a note, as an earlier release's does, may have written. */
@@ -27,7 +28,7 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step) {
         return new Note(stored.path("wrote").asBoolean(part != null && part.commits() > 0),
                 countsIn(stored.path("rows")),
                 new Touched(namesIn(stored.path("reads")), namesIn(stored.path("writes"))),
-                stored.path("step").asInt());
+                stored.path("step").asInt(), stored.path("repeat").textValue());
     }
 
     /** Empty unless the text is a JSON object. */
@@ -53,7 +54,8 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step) {
     Note merge(Note other) {
         Map<String, Long> highest = new HashMap<>(rows);
         other.rows.forEach((entry, count) -> highest.merge(entry, count, Math::max));
-        return new Note(wrote || other.wrote, highest, touched.merge(other.touched), Math.max(step, other.step));
+        return new Note(wrote || other.wrote, highest, touched.merge(other.touched), Math.max(step, other.step),
+                repeat != null ? repeat : other.repeat);
     }
 
     String text() {
@@ -61,7 +63,7 @@ record Note(boolean wrote, Map<String, Long> rows, Touched touched, int step) {
                 .set("rows", Wire.JSON.valueToTree(rows));
         touched.reads().forEach(table -> note.withArray("reads").add(table));
         touched.writes().forEach(table -> note.withArray("writes").add(table));
-        return note.toString();
+        return (repeat == null ? note : note.put("repeat", repeat)).toString();
     }
 
     private static Set<String> namesIn(JsonNode array) {

@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -69,8 +70,8 @@ public final class Period implements Chunks.Owner {
     private Map<String, Long> firstCounts = Map.of();
     private volatile JobPeriod.Action discard;
     private volatile long reportAt;
-    /** What this attempt's discard has left, or null. */
-    private String undiscarded;
+    /** By their kind. Each report replaces the last one, so it has them all. */
+    private final Map<String, String> warnings = new LinkedHashMap<>();
 
     Period(Call call, Run run, RunAttempt attempt, PeriodRecord record, String afterDigest) {
         this.run = run;
@@ -104,6 +105,7 @@ public final class Period implements Chunks.Owner {
         }
         discard = Objects.requireNonNull(action);
         findings.noteFunction();
+        distrustLastChunks();
         obey(true);
     }
 
@@ -123,7 +125,7 @@ public final class Period implements Chunks.Owner {
 
     public <P> void inChunks(String part, P start, JobPeriod.Chunk<P> work) {
         Row first = enter(part);
-        State.Part last = attempt.checks.compareAtClose() ? State.Part.ENDED : State.Part.DONE;
+        State.Part last = mustCompareAtClose() ? State.Part.ENDED : State.Part.DONE;
         new Chunks<>(history, run, this, part, start, work).run(first, counts.new Part(part, first), last);
     }
 
@@ -158,6 +160,7 @@ public final class Period implements Chunks.Owner {
     public void committed(String part, Row row) {
         record.parts.put(part, row);
         lastPart = part;
+        warn("repeat", Note.of(row).repeat());
         afterChunk();
     }
 
@@ -167,6 +170,16 @@ public final class Period implements Chunks.Owner {
             attempt.reportProgress(Wire.reason("at least " + record.describe(), PeriodRecord.PROGRESS_CHARACTERS));
         }
         history.backend().afterChunk(history.run());
+    }
+
+    @Override
+    public boolean isStrict() {
+        return declared.isStrict() || !checks.isEmpty() || !totals.isEmpty() || !batch.mayFail.isEmpty();
+    }
+
+    /** Whether a doubt about committed output is only reported, since a start-over would wait for an operator. */
+    boolean mustGoOn() {
+        return !isStrict() && !canDiscard();
     }
 
     @Override
@@ -186,6 +199,13 @@ public final class Period implements Chunks.Owner {
 
     boolean canDiscard() {
         return discard != null || declared.output().isDeclared() && declared.after() == null;
+    }
+
+    /** Earlier code may have been content with the comparison of its last chunks. */
+    void distrustLastChunks() {
+        if (mustCompareAtClose()) {
+            findings.noteMoreWork();
+        }
     }
 
     boolean hasWorked() {
@@ -208,14 +228,18 @@ public final class Period implements Chunks.Owner {
     synchronized void reportUnprotected() {
         Touched touched = batch.steps.values().stream().map(BatchStep::touched)
                 .reduce(record.sumNotes().touched(), Touched::merge);
+        reportRepeat();
         try {
-            String found = Stream.of(declared.coverage().findUpdatedApart(updatedApart, declared, touched),
-                    declared.coverage().findUnprotected(history, declared, touched)).filter(Objects::nonNull)
-                    .reduce((one, other) -> one + ". Also, " + other).orElse(null);
-            warn(found == null || undiscarded == null ? found : undiscarded + ". Also, " + found);
+            warn("apart", declared.coverage().findUpdatedApart(updatedApart, declared, touched));
+            warn("read", declared.coverage().findUnprotected(history, declared, touched));
         } catch (LeaseException error) {
             Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", run, error.getMessage());
         }
+    }
+
+    /** That of an earlier attempt, or of another process. */
+    void reportRepeat() {
+        warn("repeat", record.sumNotes().repeat());
     }
 
     /** The first halt stands, unless a later one finds fault with the output. Returns the error to throw. */
@@ -291,6 +315,10 @@ public final class Period implements Chunks.Owner {
         record.parts.putAll(rows);
     }
 
+    private boolean mustCompareAtClose() {
+        return attempt.checks.compareAtClose() && !mustGoOn();
+    }
+
     private synchronized Row enter(String part) {
         if (named.contains(part)) {
             if (record.parts.containsKey(part) && record.parts.get(part).hasEnded()) {
@@ -329,6 +357,7 @@ public final class Period implements Chunks.Owner {
 
     private void discard() {
         Row[] reset = {null};
+        String[] undiscarded = {null};
         Chunks.transact(history, run, (open, scope) -> {
             if (discard != null) {
                 discard.run();
@@ -336,10 +365,10 @@ public final class Period implements Chunks.Owner {
                 declared.output().delete(open.connection());
             }
             open.flush();
-            undiscarded = declared.coverage().findUndiscarded(open.connection(), history.job(), declared,
+            undiscarded[0] = declared.coverage().findUndiscarded(open.connection(), history.job(), declared,
                     record.sumNotes().touched());
-            if (undiscarded != null && declared.output().isDeclared()) {
-                throw halt(Halt.Kind.BLOCK, "it must start over, but " + undiscarded, true);
+            if (undiscarded[0] != null && declared.output().isDeclared()) {
+                throw halt(Halt.Kind.BLOCK, "it must start over, but " + undiscarded[0], true);
             }
             String left = Findings.describeRows(declared.output().count(open.connection()));
             if (left != null) {
@@ -349,13 +378,17 @@ public final class Period implements Chunks.Owner {
             scope.mustCompare = true;
         });
         forget(reset[0]);
-        warn(undiscarded);
+        warn("undiscarded", undiscarded[0]);
     }
 
-    private void warn(String reason) {
-        if (reason != null) {
-            Link.LOG.warn("{}: {}", run, reason);
-            reporter.tryToReport(span().name(), Reporter.Code.UNPROTECTED, reason);
+    /** Reports the first reason of each kind. The reason may be null. */
+    private void warn(String kind, String reason) {
+        synchronized (warnings) {
+            if (reason != null && warnings.putIfAbsent(kind, reason) == null) {
+                Link.LOG.warn("{}: {}", run, reason);
+                reporter.tryToReport(span().name(), Reporter.Code.UNPROTECTED,
+                        String.join(". Also, ", warnings.values()));
+            }
         }
     }
 

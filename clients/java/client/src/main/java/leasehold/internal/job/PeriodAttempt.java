@@ -1,7 +1,9 @@
 package leasehold.internal.job;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.util.ArrayList;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -23,6 +25,10 @@ import leasehold.internal.link.Wire;
 final class PeriodAttempt {
     private static final String NO_CHUNK = "it committed writes but no chunk, so a later call could repeat them. Write "
             + "the output in inChunks or step, and write nothing before an early return. Then see leasectl stuck";
+
+    private static final String UNCOMPARED = "its guarded rows changed before it had finished, and it could not "
+            + "compare all of them after its last chunk. Its amounts are right unless that change fired no trigger, as "
+            + "by replication, and came while chunks ran";
 
     private final Call call;
     private final Run run;
@@ -123,6 +129,7 @@ final class PeriodAttempt {
             String fences = record.period.fences() + "," + run.fence();
             record.update(record.period.next(State.Whole.WORKING, record.plan().declaring(call.declared(), fences)
                     .text()).over(period.basis.text(), fences));
+            period.reportRepeat();
         }
         return null;
     }
@@ -133,6 +140,7 @@ final class PeriodAttempt {
         if (!period.basis.followsSamePeriod(record.period.basis())) {
             findings.noteMoreWork(); // no chunk compares that, so a loop may have ended for lack of its input
         }
+        period.distrustLastChunks();
         if (attempt.grant.path("reopened").asBoolean()) {
             findings.facts.add(Fact.REOPENED);
             if (findings.facts.contains(Fact.CHANGED) && !findings.facts.contains(Fact.FINISHED)
@@ -194,10 +202,14 @@ final class PeriodAttempt {
 
     private JobOutcome finishWork() {
         finish();
-        String skips = period.batch.describeSkips();
-        if (skips != null) { // like a late sale, it is listed until someone has made up for it
-            Link.LOG.warn("{} has finished, but {}", run, skips);
-            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, skips);
+        List<String> doubts = new ArrayList<>(period.batch.describeDoubts());
+        if (attempt.checks.compareAtClose() && !period.basis.hasSameRows(record.period.basis())) {
+            doubts.add(UNCOMPARED);
+        }
+        if (!doubts.isEmpty()) { // like a late sale, they are listed until someone has made up for them
+            String reason = String.join(". Also, ", doubts);
+            Link.LOG.warn("{} has finished, but {}", run, reason);
+            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, reason);
         }
         return JobOutcome.FINISHED;
     }
@@ -256,9 +268,7 @@ final class PeriodAttempt {
                         + "' had ended", null);
             }
         }
-        if (period.batch.findReplayFault() != null) {
-            period.misfit(period.batch.findReplayFault());
-        }
+        period.batch.checkReplay();
         record.parts.forEach((part, row) -> {
             BatchStep step = period.batch.steps.get(part);
             boolean isMissed = !period.named.contains(part) || step != null && !step.hasCaughtUp();
@@ -272,15 +282,16 @@ final class PeriodAttempt {
     private Halt.Kind fail(Throwable error) {
         Halt halt = period == null ? null : period.halt.get();
         Halt.Kind kind = halt == null ? null : halt.kind();
+        boolean isAllDone = period != null && !period.named.isEmpty() && record.areAllDone();
         boolean hasChanged = period != null && attempt.checks.haveChanged()
-                && !(!period.named.isEmpty() && record.areAllDone());
+                && !(isAllDone && (!attempt.checks.compareAtClose() || attempt.checks.haveChangedWatch()));
         try {
             if (period != null && halt == null && (hasOutputElsewhere()
                     || !period.hasWorked() && period.commitsOutside.get() > Chunks.AUDIT_COMMITS)) {
                 failForGood(NO_CHUNK, "outside_chunks");
                 return null;
             }
-            if (halt != null && halt.spoils() || hasChanged && attempt.pace.hasDeferred
+            if (halt != null && halt.spoils() || hasChanged && (attempt.pace.hasDeferred || isAllDone)
                     || period != null && period.batch.isTorn) {
                 record.spoil();
             } else if (period != null && period.lastPart != null && call.declared().output().isDeclared()) {

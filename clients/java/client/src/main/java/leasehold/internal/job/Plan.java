@@ -34,6 +34,11 @@ record Plan(ObjectNode json) {
         return json.path("sealed").asBoolean();
     }
 
+    /** See {@link Declared#isStrict}. */
+    boolean isStrict() {
+        return json.path("strict").asBoolean();
+    }
+
     /** Each with its number of parts. */
     Map<String, Integer> steps() {
         Map<String, Integer> steps = new LinkedHashMap<>();
@@ -69,7 +74,7 @@ record Plan(ObjectNode json) {
     }
 
     Plan declaring(Declared declared, String fences) {
-        ObjectNode next = json.deepCopy().remove(List.of("output", "after"));
+        ObjectNode next = json.deepCopy().remove(List.of("output", "after", "strict"));
         next.put("since", Long.parseLong(fences.split(",")[0])).put("version", declared.version());
         if (declared.output().isDeclared()) {
             declared.output().entries().forEach(next.putArray("output")::add);
@@ -77,6 +82,7 @@ record Plan(ObjectNode json) {
         if (declared.after() != null) {
             next.put("after", declared.after());
         }
+        Wire.flag(next, "strict", declared.isStrict());
         if (declared.hasCalendar()) {
             Span period = declared.period();
             next.put("start", TIME.format(period.start())).put("end", TIME.format(period.end()));

@@ -29,7 +29,7 @@ public final class RemotePart implements Chunks.Owner {
     }
 
     public <P> void run(Attempt attempt, String part, P start, JobPeriod.Chunk<P> work) {
-        attempt.pacing = new JobCommits(false, used -> { }, () -> { }, (connection, updated) -> { });
+        attempt.pacing = new JobCommits(false, used -> { }, table -> { }, (connection, updated) -> { });
         Row first = rows.get(part);
         if (first == null || first.fence() != lease.fence()) {
             throw history.lost(lease.fence());
@@ -64,6 +64,11 @@ public final class RemotePart implements Chunks.Owner {
 
     @Override
     public void committed(String part, Row row) {}
+
+    @Override
+    public boolean isStrict() {
+        return plan.isStrict();
+    }
 
     @Override
     public LeaseException refuteCycle(String reason) {

@@ -23,6 +23,10 @@ public final class Totals {
         }
     }
 
+    synchronized boolean isEmpty() {
+        return sums.isEmpty();
+    }
+
     /** As decimal text. */
     synchronized Map<String, String> compute() throws Exception {
         Map<String, String> totals = new LinkedHashMap<>();
