@@ -187,6 +187,13 @@ groups:
           summary: '{{ $labels.run }} uses an unprotected table'
           description: A job's total can be wrong. The job reads a table that is neither guarded nor watched, or it writes a table that its discard does not clean up.
           runbook: '"leasectl stuck" names the table and the remedy.'
+      - alert: LeaseholdZoneUnknown
+        expr: (label_replace(max by (run) (lease_run_problem{problem="unknown_zone"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} has a time zone that PostgreSQL lacks'
+          description: The coordinator's PostgreSQL no longer has a job's time zone. The job's calls are refused, and its late periods are not reported.
+          runbook: '"leasectl stuck" names the zone. Install it on that server, or give the job the same zone under its current name.'
       - alert: LeaseholdItemsDie
         expr: max by (kind) (lease_items_dead) > 0
         labels: {severity: warning}

@@ -13,7 +13,7 @@ $$;
 -- A problem and its remedy as one text, for readers that show only a text and p_command. A lone choice that is p_command
 -- is left out. coordinator/report/choices.c writes the same for the problems of an application's database.
 CREATE OR REPLACE FUNCTION lease.advice_text(p_cause text, p_command text, p_choices jsonb) RETURNS text
-LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql IMMUTABLE STRICT SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF jsonb_array_length(p_choices) = 1 AND p_choices -> 0 ->> 'command' = p_command THEN
     RETURN p_cause;

@@ -1,9 +1,9 @@
 SET LOCAL ROLE lease_owner;
 
 CREATE OR REPLACE VIEW lease.periods AS
-  WITH owed AS MATERIALIZED (SELECT * FROM lease.owed_periods),
-  problem AS MATERIALIZED (
-    SELECT DISTINCT ON (kind, lease) * FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC)
+  WITH problem AS MATERIALIZED (
+    SELECT DISTINCT ON (kind, lease) kind, lease, problem, cause, command, remedy, waits_for
+      FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC)
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
               WHEN p.problem IN ('blocked', 'late_change', 'refused') THEN p.problem
@@ -11,22 +11,28 @@ CREATE OR REPLACE VIEW lease.periods AS
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
               WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.state
               WHEN p.problem IS NOT NULL THEN p.problem
-              WHEN o.lease IS NOT NULL THEN 'due'
+              WHEN k.is_late THEN 'owed'
+              WHEN NOT k.is_late THEN 'due'
               ELSE 'open' END AS state,
          coalesce(h.attempts, 0) AS attempts, coalesce(h.start_overs, 0) AS start_overs, h.began_at,
          CASE WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.changed_at END AS ended_at,
          CASE WHEN h.state = 'held' THEN coalesce(h.worked, '0') + (statement_timestamp() - l.since) ELSE h.worked END AS duration,
          (h.result ->> 'version')::bigint AS version, h.result -> 'rows' AS rows, h.result -> 'totals' AS totals,
-         CASE WHEN h.state = 'held' THEN l.holder END AS holder, l.progress, o.due_at,
-         coalesce(p.advice, r.cause) AS advice, p.command,
-         coalesce(p.cause, r.cause) AS cause, CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN p.choices END AS choices
-    FROM (SELECT kind, lease, job FROM lease.period_history UNION SELECT kind, lease, job FROM owed
-          UNION SELECT kind, lease, job FROM lease.period_report WHERE code <> 'unprotected'
-          UNION SELECT kind, lease, job FROM lease.refused_start WHERE job IS NOT NULL) k
+         CASE WHEN h.state = 'held' THEN l.holder END AS holder, l.progress, k.due_at,
+         coalesce(lease.advice_text(p.cause, p.command, a.choices), a.cause) COLLATE "default" AS advice,
+         coalesce(p.command, CASE WHEN k.is_late THEN 'leasectl jobs --kind ' || k.kind END) AS command, a.cause COLLATE "default",
+         CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN a.choices END AS choices
+    FROM (SELECT kind, lease, job, min(due_at) AS due_at, bool_or(is_late) AS is_late, min(waits_for) AS waits_for
+            FROM (SELECT kind, lease, job, due_at, is_late, waits_for FROM lease.owed_periods   -- read only for the job that is asked for
+                  UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_history
+                  UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_report WHERE code <> 'unprotected'
+                  UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.refused_start WHERE job IS NOT NULL) known
+           GROUP BY kind, lease, job) k
     LEFT JOIN lease.period_history h ON h.lease = k.lease AND h.kind = k.kind
-    LEFT JOIN owed o ON o.lease = k.lease AND o.kind = k.kind
     LEFT JOIN lease.period_report r ON r.lease = k.lease AND r.kind = k.kind
     LEFT JOIN problem p ON p.lease = k.lease AND p.kind = k.kind
+   CROSS JOIN LATERAL (SELECT coalesce(p.cause, r.cause, CASE WHEN k.is_late THEN 'it waits for ' || k.waits_for END),
+                              CASE WHEN p.remedy IS NOT NULL THEN lease.run_choices(p.remedy, k.kind, k.lease, k.job, p.command) END) a (cause, choices)
     LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
                         WHERE h.state <> 'finished' AND x.lease = k.lease AND x.kind = k.kind LIMIT 1) l ON true;
 COMMENT ON VIEW lease.periods IS 'The periods of jobs that have begun or are due, also after their leases were purged.';

@@ -16,9 +16,12 @@ CREATE OR REPLACE VIEW lease.watched_state AS
       FROM (SELECT kind, ended_at FROM lease.lease WHERE state = 'dead' AND dismissed_at IS NULL ORDER BY ended_at DESC LIMIT 100000) d GROUP BY kind
   ), jobs AS MATERIALIZED (
     SELECT kind, count(failed_at) AS failed, count(*) FILTER (WHERE is_overdue) AS overdue FROM lease.jobs GROUP BY kind
-  ), named AS MATERIALIZED (   -- the oldest 100 of each problem, which bounds the series
-    SELECT * FROM (SELECT kind || '/' || lease AS run, problem, progress, row_number() OVER (PARTITION BY problem ORDER BY since) AS no
-                     FROM lease.run_problems) p WHERE no <= 100
+  ), named AS MATERIALIZED (   -- 100 of each problem, and 500 in all (METRIC_SERIES_MAX). Each job's oldest comes first, so none hides another.
+    SELECT * FROM (SELECT kind || '/' || lease AS run, problem, progress, row_number() OVER (PARTITION BY problem ORDER BY of_job, since) AS no
+                     FROM (SELECT kind, lease, problem, progress, since,
+                                  row_number() OVER (PARTITION BY problem, kind, coalesce(job, lease) ORDER BY since) AS of_job
+                             FROM lease.run_problems) r) p
+     WHERE no <= 100 ORDER BY no LIMIT 500
   )
   SELECT 'lease_journal_unpublished_rows' AS metric, NULL::text AS first_label, NULL::text AS second_label,
          (SELECT count(*) FROM (SELECT FROM lease.journal j WHERE j.number > p.published ORDER BY j.number LIMIT 100000) AS first) AS value FROM progress p

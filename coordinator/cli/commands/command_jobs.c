@@ -55,7 +55,8 @@ const struct cli_command command_jobs = {
         "not finish. `blocked`: the job refuses to begin the period. `owed`: the period is late. `late_change`: it\n"
         "has finished, and its watched rows have changed since. A job has a row for each such period, and one of its\n"
         "own until it is retired. That is `blocked` or `owed` if a period is, and `unprotected` if the job uses a\n"
-        "table that nothing protects.\n"
+        "table that nothing protects. It is `unknown_zone` if the coordinator's PostgreSQL lacks the job's time zone.\n"
+        "Of a job's late periods that have not begun, the oldest 31 are listed.\n"
         "\n"
         "With JOB or KIND/JOB, it lists that job's last periods, with their durations, row counts and totals. With\n"
         "PERIOD too, it lists that period's attempts, and why one started over. This history is never purged by age.\n",

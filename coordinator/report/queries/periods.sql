@@ -6,7 +6,7 @@ SELECT kind || '/' || lease, kind, lease, job, period, state, attempts, nullif(s
        floor(extract(epoch FROM duration) * 1000)::bigint, version,
        lease.figures_text(rows), rows, lease.figures_text(totals), totals, holder, progress, advice, command, cause, choices
   FROM (SELECT * FROM lease.periods
-         WHERE ($1::text IS NULL OR kind = $1) AND (job = $2::text OR $2 IS NULL AND $3::text IS NOT NULL)
+         WHERE ($1::text IS NULL OR kind = $1) AND job = coalesce($2::text, split_part($3::text, '/', 1))
            AND ($3 IS NULL OR lease = $3) AND ($4::text IS NULL OR period < $4)
          ORDER BY period DESC, kind DESC LIMIT $5::bigint) AS last
  ORDER BY period, kind

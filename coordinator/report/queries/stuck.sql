@@ -1,6 +1,6 @@
 -- $1 one problem or NULL, $2 limit. The frame around the queries in problems/, which problems.c puts at the mark; see problems.h.
 -- Of all problems, it gives the first five of each, and a row that says where the others are listed.
-WITH run_problem AS MATERIALIZED (SELECT * FROM lease.run_problems),
+WITH run_problem AS MATERIALIZED (SELECT problem, kind, lease, job, since, cause, command, remedy, waits_for FROM lease.run_problems),
 old_case AS MATERIALIZED (   -- a run that has just expired may be continued
   SELECT * FROM lease.open_cases
    WHERE what IN ('unfenced', 'extended') OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'

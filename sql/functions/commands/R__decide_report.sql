@@ -19,6 +19,13 @@ BEGIN
     r.outcome := 'malformed';
     r.reason := 'out_of_range';
     r.state := NULL;
+    r.basis := jsonb_build_object('detail', CASE
+      WHEN r.field = 'subject' THEN 'must be JOB/PERIOD'
+      WHEN r.field = 'first' THEN format('must name a %s of the years 2000 to 2999, such as %s', v_calendar.every,
+                                         CASE v_calendar.every WHEN 'month' THEN '2026-06' ELSE '2026-06-01' END)
+      WHEN r.field = 'next' THEN 'must be a period of the calendar, spelled like the first'
+      WHEN strpos(v_calendar.zone, '/') = 0 THEN 'must be UTC, or an area and a place such as Asia/Seoul'
+      ELSE lease.lacking_zone_text(v_calendar.zone) END);
     RETURN r;
   END IF;
   IF v_calendar.every IS NOT NULL THEN

@@ -30,29 +30,44 @@ EXCEPTION WHEN datetime_field_overflow THEN
 END
 $$;
 
+-- A stored zone can stop being one, after an upgrade of the server or of its time zone data.
 CREATE OR REPLACE FUNCTION lease.is_zone(p_zone text) RETURNS boolean
-LANGUAGE plpgsql STABLE AS $$
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   RETURN (p_zone = 'UTC' OR p_zone ~ '^[A-Za-z]+/') AND now() AT TIME ZONE p_zone IS NOT NULL;
-EXCEPTION WHEN invalid_parameter_value THEN
+EXCEPTION WHEN data_exception THEN
   RETURN false;
 END
 $$;
 
--- The calendar's periods from `next` on that are due at p_at.
+CREATE OR REPLACE FUNCTION lease.lacking_zone_text(p_zone text) RETURNS text
+LANGUAGE sql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
+  SELECT 'the coordinator''s PostgreSQL lacks the time zone ' || left(p_zone, 100) || '. Update tzdata on that server (on Debian and '
+         || 'Ubuntu, old names are in tzdata-legacy), or give the job the same zone under its current name, such as America/New_York '
+         || 'for US/Eastern. A different zone would shift its periods, and pay some hours twice or not at all'
+$$;
+
+-- When the period that begins on that day is due.
+CREATE OR REPLACE FUNCTION lease.due_time(c lease.calendar, p_day timestamp) RETURNS timestamptz
+LANGUAGE sql STABLE AS $$
+  SELECT (p_day + ('1 ' || c.every)::interval) AT TIME ZONE c.zone + c.delay_ms * interval '1 ms'
+$$;
+
+-- The calendar's periods from `next` on that are due at p_at. None if that is NULL.
 CREATE OR REPLACE FUNCTION lease.due_periods(c lease.calendar, p_at timestamptz) RETURNS TABLE (period text, due_at timestamptz)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp ROWS 2 AS $$
 DECLARE
-  v_step constant interval := ('1 ' || c.every)::interval;
   v_spelling constant text := lease.spelling_of(c.every, c.first);
 BEGIN
   RETURN QUERY
     SELECT to_char(d, v_spelling), p.due
-      FROM generate_series(lease.first_day(c, c.next)::timestamp, p_at AT TIME ZONE c.zone, v_step) d,
-           LATERAL (SELECT (d + v_step) AT TIME ZONE c.zone + c.delay_ms * interval '1 ms') p (due)
+      FROM generate_series(lease.first_day(c, c.next)::timestamp, (p_at - c.delay_ms * interval '1 ms') AT TIME ZONE c.zone,
+                           ('1 ' || c.every)::interval) d,
+           LATERAL (SELECT lease.due_time(c, d)) p (due)
      WHERE p.due <= p_at;
 END
 $$;
 
-GRANT EXECUTE ON FUNCTION lease.due_periods TO lease_coordinator, lease_reader;
+REVOKE EXECUTE ON FUNCTION lease.due_periods FROM lease_coordinator, lease_reader;   -- which earlier views called
+GRANT EXECUTE ON FUNCTION lease.is_zone, lease.lacking_zone_text TO lease_coordinator, lease_reader;
 RESET ROLE;

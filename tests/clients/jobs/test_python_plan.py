@@ -5,9 +5,12 @@ import contextlib
 import dataclasses
 import datetime
 import functools
+import pathlib
+import shutil
 import signal
 import sqlite3
 import subprocess
+import zoneinfo
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -86,6 +89,16 @@ def is_whole(chunk):
 
 
 # ---- the calendar ----
+
+
+def test_calendar__says_who_lacks_its_zone(job, tmp_path, request):
+    (tmp_path / "US").mkdir()
+    shutil.copy(pathlib.Path(zoneinfo.TZPATH[0], "America/New_York"), tmp_path / "US/Legacy")
+    zoneinfo.reset_tzpath([tmp_path])
+    request.addfinalizer(zoneinfo.reset_tzpath)
+    with pytest.raises(leasehold.Refused, match="coordinator's PostgreSQL lacks the time zone US/Legacy.*tzdata"):
+        job(period=since(1, zone="US/Legacy"))
+    assert job.paid() == NOTHING
 
 
 def test_calendar__settles_what_is_owed_oldest_first(job):

@@ -67,6 +67,7 @@ ALERTS = {
     "LeaseholdPeriodOwed": (problem("owed"), problem("failed")),
     "LeaseholdPeriodChanged": (problem("late_change"), problem("owed")),
     "LeaseholdJobUnprotected": (problem("unprotected"), problem("owed")),
+    "LeaseholdZoneUnknown": (problem("unknown_zone"), problem("owed")),
     "LeaseholdItemsDie": ({'lease_items_dead{kind="cleanup"}': steady(1), 'lease_items_died{kind="cleanup"}': steady(0)},
                           {'lease_items_dead{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)}),
     "LeaseholdBudgetSpent": ({'lease_kind_over_budget{kind="files"}': steady(1)}, {'lease_kind_over_budget{kind="files"}': steady(0)}),

@@ -6,7 +6,7 @@ SELECT c.kind || '/' || c.lease AS subject,
        CASE what WHEN 'lapsed' THEN format('%s stopped renewing, and the run was not restarted%s', holder,
                                            coalesce('; ' || r.cause, ': start it again or resolve it'))
                  ELSE format('claimed by %s before fencing: an operator must resolve it', holder) END AS cause, r.command,
-       coalesce(r.choices,
+       coalesce(lease.run_choices(r.remedy, c.kind, c.lease, r.job, r.command),
                 lease.choice('to see the evidence, and how to resolve it', 'leasectl cases ' || name)
                 || CASE what WHEN 'lapsed' THEN lease.choice('to skip the effects that a recurring run has committed, before you start it',
                                                              format('leasectl retry %s --actor NAME --reason TEXT', name))

@@ -13,8 +13,15 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.time.LocalDate;
+import java.time.ZoneId;
+import java.time.zone.ZoneRules;
+import java.time.zone.ZoneRulesProvider;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import leasehold.BasisChangedException;
@@ -119,6 +126,32 @@ class CalendarTest extends Earnings {
         assertListed(JUNE, "blocked", "set it after that period");
         client.job(name, JobCalendar.of(Every.MONTH, JULY, "Asia/Seoul")).reads("contract/*").execute(this::pay);
         assertEarned(70, JULY, "2024-6");
+    }
+
+    @Test
+    void itSaysWhoLacksItsZone() throws Exception {
+        ZoneRules rules = ZoneId.of("America/New_York").getRules();
+        ZoneRulesProvider.registerProvider(new ZoneRulesProvider() {
+            @Override
+            protected Set<String> provideZoneIds() {
+                return Set.of("US/Legacy");
+            }
+
+            @Override
+            protected ZoneRules provideRules(String zone, boolean forCaching) {
+                return rules;
+            }
+
+            @Override
+            protected NavigableMap<String, ZoneRules> provideVersions(String zone) {
+                return new TreeMap<>(Map.of("1", rules));
+            }
+        });
+        setDay("2024-07-02");
+        JobCall job = client.job(name, JobCalendar.of(Every.MONTH, JUNE, "US/Legacy")).reads("contract/*");
+        assertSays("the coordinator's PostgreSQL lacks the time zone US/Legacy",
+                assertThrows(LeaseException.class, () -> job.execute(this::pay)));
+        assertEarned(70);
     }
 
     @Test

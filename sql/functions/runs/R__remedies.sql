@@ -1,0 +1,49 @@
+SET LOCAL ROLE lease_owner;
+
+-- The choices of a row of lease.run_problems, whose `remedy` names them in order. Reports call it only for the rows that
+-- they show. In a command, %1$s is the run, %2$s its job, %3$s the row's safe command, and %4$s the operator and the reason.
+CREATE OR REPLACE FUNCTION lease.run_choices(p_remedy text[], p_kind text, p_lease text, p_job text, p_command text) RETURNS jsonb
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  output constant text := 'the period''s output, at the job''s next call';
+  progress constant text := 'the record of what it has done, so whatever you left is done twice';
+  undone constant text := 'once you have discarded its output and undone its other writes';
+  v_run constant text := lease.shell_word(p_kind || '/' || p_lease);
+  v_job constant text := lease.shell_word(p_kind || '/' || coalesce(p_job, p_lease));
+BEGIN
+  RETURN (
+    SELECT jsonb_agg(lease.choice(c.condition, format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT'), c.destroys) -> 0
+                     ORDER BY array_position(p_remedy, c.name))
+      FROM (VALUES
+        ('see_progress', 'to see how far it came', '%3$s', NULL),
+        ('see_history', 'to see what it has done so far', '%3$s', NULL),
+        ('see_blocker', 'to see what was in its way', '%3$s', NULL),
+        ('see_jobs', 'to see how the jobs of its kind stand', '%3$s', NULL),
+        ('see_zones', 'to find the zone''s current name', '%3$s', NULL),
+        ('follow', 'if the job will settle it, to follow that', 'leasectl jobs %2$s', NULL),
+        ('delete_rows', 'if they have paid nothing, delete them and call the job again; then check it', 'leasectl jobs %2$s', NULL),
+        ('go_on', 'to let it go on', 'leasectl retry %1$s %4$s', NULL),
+        ('keep_effects', 'to let its next run skip the effects that it has committed', 'leasectl retry %1$s %4$s', NULL),
+        ('recheck', 'once you have corrected the cause', 'leasectl retry %1$s %4$s', 'the period''s output, if it starts over'),
+        ('leave', 'to leave it as it is', 'leasectl dismiss %1$s %4$s', NULL),
+        ('settled_later', 'once you have settled the difference in a later period', 'leasectl dismiss %1$s %4$s', NULL),
+        ('hide', 'to hide this until the job''s next attempt', 'leasectl dismiss %1$s %4$s', NULL),
+        ('retire', 'if it is no longer meant to run at all', 'leasectl retire %2$s %4$s', NULL),
+        ('rows_have_paid', 'if those rows have paid the period in full',
+         'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
+        ('paid_elsewhere', 'if it was paid in full by other means, so that the job must skip it for good',
+         'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
+        ('abandon', 'if it must never be paid', 'leasectl close %1$s --abandoned --app-database URL %4$s', NULL),
+        ('redo', 'to redo it', 'leasectl start-over %1$s --discard --app-database URL %4$s', output),
+        ('discard', 'if the job can discard its output itself', 'leasectl start-over %1$s --discard --app-database URL %4$s', output),
+        ('undone', undone, 'leasectl start-over %1$s --output-discarded %4$s', progress),
+        ('undone_in_application', undone, 'leasectl start-over %1$s --output-discarded --app-database URL %4$s', progress),
+        ('nothing_sent', 'if it has sent nothing that you cannot take back, once you have undone all of its writes',
+         'leasectl start-over %1$s --output-discarded --app-database URL %4$s', progress)
+      ) c (name, condition, command, destroys)
+     WHERE c.name = ANY (p_remedy));
+END
+$$;
+
+GRANT EXECUTE ON FUNCTION lease.run_choices TO lease_coordinator, lease_reader;
+RESET ROLE;
