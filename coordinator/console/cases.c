@@ -14,18 +14,23 @@ static void append_attribute(struct buf *page, const char *name, const char *val
 }
 
 /* Nobody has what has lapsed: it cannot be extended. */
-static void append_command(struct buf *page, const char *id, const char *fence, bool is_lapsed) {
-    buf_append_text(page, "<details><summary>Command line</summary><code>leasectl resolve ");
-    struct buf word = BUF_INIT;
-    text_append_shell_word(&word, id);
-    html_append_value(page, buf_text(&word));
-    buf_release(&word);
-    if (fence != NULL)
-        buf_appendf(page, " --fence %s", fence);
-    else
-        buf_append_text(page, " --unfenced");
-    buf_append_text(page, " --actor NAME --reason TEXT</code><p class=\"quiet\">Add --done or --not-done");
-    buf_append_text(page, is_lapsed ? "</p></details>" : ", or --extend 30m</p></details>");
+static void append_commands(struct buf *page, const char *id, const char *fence, bool is_lapsed) {
+    static const struct choice verdicts[] = {
+        {"if the work was done, to finish it for good", "--done", NULL},
+        {"if it was not done and its holder has stopped, to let it run again", "--not-done", NULL},
+        {"if its holder is still at work", "--extend 30m", NULL}};
+    struct buf command = BUF_INIT;
+    buf_append_text(page, "<details><summary>Command line</summary><ul class=\"choices\">");
+    for (size_t i = 0; i < sizeof verdicts / sizeof *verdicts - is_lapsed; i++) {
+        buf_reset(&command);
+        buf_append_text(&command, "leasectl resolve ");
+        text_append_shell_word(&command, id);
+        buf_appendf(&command, " %s%s %s --actor NAME --reason TEXT", fence != NULL ? "--fence " : "--unfenced", fence != NULL ? fence : "",
+                    verdicts[i].command);
+        rows_append_choice(page, &(struct choice){verdicts[i].condition, buf_text(&command), NULL});
+    }
+    buf_append_text(page, "</ul></details>");
+    buf_release(&command);
 }
 
 void cases_draw(const struct console *console, const struct report_rows *rows, struct buf *page) {
@@ -45,7 +50,7 @@ void cases_draw(const struct console *console, const struct report_rows *rows, s
             append_attribute(page, "what", values[what]);
             buf_append_text(page, ">Resolve…</button>");
         }
-        append_command(page, values[id], values[fence], strcmp(values[what], "lapsed") == 0);
+        append_commands(page, values[id], values[fence], strcmp(values[what], "lapsed") == 0);
         buf_append_text(page, "</article>");
     }
 }

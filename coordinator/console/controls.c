@@ -82,13 +82,17 @@ static void append_lease_buttons(struct buf *page, const struct report *report, 
     buf_append_text(page, "</p>");
 }
 
-void controls_draw_lease(const struct console *console, const struct report_rows *rows, struct buf *page) {
-    const char *values[OUTPUT_COLUMNS_MAX];
+static void draw_lease(const struct console *console, const struct report_rows *rows, const char *const *left_out,
+                       struct buf *page) {
+    const char *values[OUTPUT_COLUMNS_MAX], *shown[OUTPUT_COLUMNS_MAX];
     size_t column = rows_column(rows->report, "error_summary");
     report_read(rows, 0, values);
-    const char *errors = values[column];
-    values[column] = NULL;
-    rows_append_pairs(page, rows->report, values);
+    report_read(rows, 0, shown);
+    for (; *left_out != NULL; left_out++)
+        shown[rows_column(rows->report, *left_out)] = NULL;
+    const char *errors = shown[column];
+    shown[column] = NULL;
+    rows_append_pairs(page, rows->report, shown);
     if (console->options.token != NULL)
         append_lease_buttons(page, rows->report, values);
     if (errors == NULL)
@@ -96,6 +100,17 @@ void controls_draw_lease(const struct console *console, const struct report_rows
     buf_append_text(page, "<h2>Errors</h2><code id=\"errors\">");
     html_append(page, errors);
     buf_append_text(page, "</code>");
+}
+
+void controls_draw_lease(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    draw_lease(console, rows, (const char *const[]){NULL}, page);
+}
+
+/* A lease is `free` while its period is blocked, and counts attempts anew in each generation. */
+void controls_draw_lease_of_period(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    static const char *const told[] = {"id",       "state", "condition", "attempt",       "ended_at", "job",
+                                       "progress", "cause", "choices",   "error_summary", NULL};
+    draw_lease(console, rows, told, page);
 }
 
 static void append_job_button(struct buf *page, const char *action, const char *label, const struct report *report,

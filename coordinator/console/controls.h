@@ -5,9 +5,10 @@
 #include "common/lease.h"
 #include "coordinator/console/rows.h"
 
-rows_draw_fn controls_draw_kinds; /* counts that link to their lists; pause or resume */
-rows_draw_fn controls_draw_lease; /* one lease and its errors; retry, cancel or dismiss; its payload */
-rows_draw_fn controls_draw_jobs;  /* dismiss or retire */
+rows_draw_fn controls_draw_kinds;           /* counts that link to their lists; pause or resume */
+rows_draw_fn controls_draw_lease;           /* one lease and its errors; retry, cancel or dismiss; its payload */
+rows_draw_fn controls_draw_lease_of_period; /* without what the period itself tells */
+rows_draw_fn controls_draw_jobs;            /* dismiss or retire */
 
 /* Whether the command is offered for all leases in that state. */
 bool controls_applies_to(enum lease_command command, const char *state);

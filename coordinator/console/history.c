@@ -141,11 +141,13 @@ static void draw_lanes(const struct history *history, const struct moment *momen
     }
 }
 
-static void draw_table(const struct history *history, struct buf *page) {
+static void draw_table(const struct history *history, bool is_of_period, struct buf *page) {
     const struct report *report = history->rows->report;
     bool filled[OUTPUT_COLUMNS_MAX];
     const char *values[OUTPUT_COLUMNS_MAX];
     rows_find_filled(history->rows, filled);
+    if (is_of_period)
+        filled[rows_column(report, "state")] = filled[rows_column(report, "attempt")] = false;
     buf_append_text(page, "<table class=\"history\"><thead><tr>");
     for (int lane = 0; lane < history->holder_count; lane++)
         buf_appendf(page, "<th scope=\"col\" class=\"lane\">%c</th>", 'A' + lane);
@@ -161,14 +163,23 @@ static void draw_table(const struct history *history, struct buf *page) {
     buf_append_text(page, "</tbody></table>");
 }
 
-void history_draw(const struct console *console, const struct report_rows *rows, struct buf *page) {
+static void draw(const struct report_rows *rows, bool is_of_period, struct buf *page) {
     struct history history = {.rows = rows, .at = rows_column(rows->report, "at"), .event = rows_column(rows->report, "event"),
                               .holder = rows_column(rows->report, "holder")};
-    (void)console;
     history.moments = memory_alloc_array(rows->count, sizeof *history.moments);
     work_out(&history);
     draw_holders(&history, page);
     draw_strip(&history, page);
-    draw_table(&history, page);
+    draw_table(&history, is_of_period, page);
     free(history.moments);
+}
+
+void history_draw(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    (void)console;
+    draw(rows, false, page);
+}
+
+void history_draw_of_period(const struct console *console, const struct report_rows *rows, struct buf *page) {
+    (void)console;
+    draw(rows, true, page);
 }

@@ -6,14 +6,15 @@
 #include "coordinator/console/history.h"
 #include "coordinator/console/html.h"
 #include "coordinator/console/job.h"
+#include "coordinator/console/overview.h"
+#include "coordinator/console/problem_list.h"
 #include "coordinator/console/rows.h"
 
 #include "common/clock.h"
-#include "coordinator/report/text.h"
 
 #include <string.h>
 
-enum { SECTIONS_MAX = 4, SOME = 10, MANY = 100, OLD_MS = 5000 /* older than the page is said to be */ };
+enum { SECTIONS_MAX = 4, MANY = 100, JOB_ROWS = 1000 };
 
 struct section {
     const struct report *report;
@@ -21,13 +22,12 @@ struct section {
     const char *nothing; /* said when there is no row; NULL: the section is left out then */
     rows_draw_fn *draw;
     int limit;
-    const char *more; /* the page that shows all of them */
 };
 
 enum {
     PAGE_IN_MENU = 1,
     PAGE_FILTERED = 2, /* by the parameters of its first report, in the address */
-    PAGE_PROGRESS = 4, /* ends with the plots */
+    PAGE_OVERVIEW = 4, /* overview.h draws it */
     PAGE_RESOLVES = 8, /* has the dialog */
     PAGE_LIVE = 16,    /* renewed by each decision, not by the clock */
     PAGE_OF_ONE = 32,  /* 404 when none of its reports has anything */
@@ -44,47 +44,48 @@ struct page {
 };
 
 static const struct page pages[] = {
-    {"/", "Overview", PAGE_IN_MENU | PAGE_PROGRESS | PAGE_ACTS, NULL,
-     {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, "/stuck"},
-      {&report_kinds, "Leases", "No leases.", controls_draw_kinds, MANY, "/leases"},
-      {&report_dead_letters, "Dead letters", "No dead letters.", rows_draw_table, SOME, "/dead-letters"},
-      {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, SOME, "/waiting"}}},
+    {"/", "Overview", PAGE_IN_MENU | PAGE_OVERVIEW | PAGE_ACTS, NULL, {{0}}},
     {"/leases", "Leases", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ACTS,
      "<a href=\"/leases\">All</a> <a href=\"/leases?condition=held\">Held</a> <a href=\"/leases?expiring_ms=60000\">Expiring within a minute</a> "
      "<a href=\"/leases?condition=lapsed\">Lapsed</a> <a href=\"/leases?state=ready\">Ready</a> <a href=\"/leases?state=dead\">Dead</a> "
      "<a href=\"/leases?state=failed\">Failed</a> <a href=\"/leases?state=cancelled\">Cancelled</a>",
-     {{&report_leases, NULL, "No matching leases.", rows_draw_table, MANY, NULL}}},
+     {{&report_leases, NULL, "No matching leases.", rows_draw_table, MANY}}},
     {"/lease",
      "Lease",
      PAGE_OF_ONE | PAGE_ACTS,
      NULL,
-     {{&report_periods, NULL, NULL, rows_draw_period, 1, NULL},
-      {&report_attempts, "Attempts", NULL, rows_draw_table, MANY, NULL},
-      {&report_lease, NULL, "There is no such lease. It was never started, or has been purged.", controls_draw_lease, 1,
-       NULL},
-      {&report_timeline, "Timeline", "No journal entries.", history_draw, MANY, NULL}}},
+     {{&report_periods, NULL, NULL, rows_draw_period, 1},
+      {&report_attempts, "Attempts", NULL, rows_draw_table, MANY},
+      {&report_lease, NULL, "There is no such lease. It was never started, or has been purged.", controls_draw_lease, 1},
+      {&report_timeline, "Timeline", "No journal entries.", history_draw, MANY}}},
     {"/stuck", "Stuck", PAGE_IN_MENU | PAGE_RESOLVES, NULL,
-     {{&report_stuck, "Problems", "Nothing is stuck.", rows_draw_table, MANY, NULL},
-      {&report_cases, "Cases", "No open cases.", cases_draw, MANY, NULL}}},
+     {{&report_stuck, "Problems", "Nothing is stuck.", problem_list_draw, PROBLEM_LIST_ROWS},
+      {&report_cases, "Cases", "No open cases.", cases_draw, MANY}}},
     {"/jobs", "Jobs", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ACTS, NULL,
-     {{&report_jobs, NULL, "No run has failed or is expected.", controls_draw_jobs, MANY, NULL}}},
+     {{&report_jobs, NULL, "No run has failed or is expected.", controls_draw_jobs, JOB_ROWS}}},
     {"/job", "Job", PAGE_OF_ONE | PAGE_OF_JOB, NULL, {{.report = &report_periods}}},
     {"/workers",
      "Workers",
      PAGE_IN_MENU | PAGE_FILTERED,
      NULL,
-     {{&report_workers, NULL, "No worker was seen within the last hour.", rows_draw_table, CONSOLE_ROWS_MAX, NULL}}},
+     {{&report_workers, NULL, "No worker was seen within the last hour.", rows_draw_table, CONSOLE_ROWS_MAX}}},
     {"/resource", "Resource", PAGE_IN_MENU | PAGE_FILTERED | PAGE_ASKS, NULL,
-     {{&report_who, "Holder", "No lease has covered it.", rows_draw_upright, 1, NULL},
-      {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, MANY, NULL}}},
+     {{&report_who, "Holder", "No lease has covered it.", rows_draw_upright, 1},
+      {&report_line, "Wait queue", "No starts are queued.", rows_draw_table, MANY}}},
     {"/waiting", "Waiting", PAGE_IN_MENU, NULL,
-     {{&report_line, "Queued starts", "No starts are queued.", rows_draw_table, MANY, NULL},
-      {&report_edits, "Parked edits", "No parked edits.", rows_draw_table, MANY, NULL}}},
+     {{&report_line, "Queued starts", "No starts are queued.", rows_draw_table, MANY},
+      {&report_edits, "Parked edits", "No parked edits.", rows_draw_table, MANY}}},
     {"/dead-letters", "Dead letters", PAGE_IN_MENU | PAGE_FILTERED, NULL,
-     {{&report_dead_letters, NULL, "No dead letters.", rows_draw_table, MANY, NULL}}},
+     {{&report_dead_letters, NULL, "No dead letters.", rows_draw_table, MANY}}},
     {"/live", "Live", PAGE_IN_MENU | PAGE_LIVE, NULL,
-     {{&console_latest, NULL, "No decisions yet.", rows_draw_table, MANY, NULL}}},
+     {{&console_latest, NULL, "No decisions yet.", rows_draw_table, MANY}}},
 };
+/* The sections of a lease that is a period, which tells its own state and attempts. Its history outlives its lease. */
+static const struct section of_period[SECTIONS_MAX] = {
+    {&report_periods, NULL, NULL, rows_draw_period, 1},
+    {&report_attempts, "Attempts", NULL, rows_draw_table, MANY},
+    {&report_lease, "Lease", NULL, controls_draw_lease_of_period, 1},
+    {&report_timeline, "Timeline", "No journal entries.", history_draw_of_period, MANY}};
 enum { PAGES = sizeof pages / sizeof pages[0] };
 
 /* ---- around the contents ---- */
@@ -192,15 +193,6 @@ static bool can_go_on(const struct report *report, const char *const *parameters
 
 /* ---- sections ---- */
 
-static void append_age(const struct console *console, struct buf *page) {
-    int64_t age_ms = (clock_monotonic_us() - console->kept.asked_us) / 1000;
-    if (age_ms < OLD_MS)
-        return;
-    buf_append_text(page, "<p class=\"quiet\">Counted ");
-    text_format_remaining_ms(-age_ms, page);
-    buf_append_text(page, "; large counts are cached.</p>");
-}
-
 static void append_rows(const struct console *console, const struct page *here, const struct section *section, const struct report_rows *rows,
                         const char *const *parameters, struct buf *page) {
     if (rows->count == 0) {
@@ -210,12 +202,8 @@ static void append_rows(const struct console *console, const struct page *here, 
     if (section->report == &report_leases && console->options.token != NULL)
         controls_append_bulk(rows, parameters, page);
     section->draw(console, rows, page);
-    if (section->report->looks_at_everything)
-        append_age(console, page);
     if (rows->is_cut && can_go_on(section->report, parameters))
         append_next(here, rows, parameters, page);
-    else if (rows->is_cut && section->more != NULL)
-        buf_appendf(page, "<p><a href=\"%s\">Show all</a></p>", section->more);
     else if (rows->is_cut)
         buf_appendf(page, "<p class=\"quiet\">Only the %s %zu are shown.</p>", section->report->is_tail ? "last" : "first", rows->count);
 }
@@ -229,8 +217,7 @@ void pages_append_fault(const struct error *error, struct http_reply *reply) {
 }
 
 /* One that cannot be answered leaves the others as they are. False if it was answered, and has no row. */
-static bool append_section(struct console *console, const struct page *here, const struct section *section,
-                           bool follows_rows, struct http_reply *reply) {
+static bool append_section(struct console *console, const struct page *here, const struct section *section, struct http_reply *reply) {
     struct buf *page = &reply->body;
     struct report_rows rows;
     struct error error;
@@ -238,8 +225,7 @@ static bool append_section(struct console *console, const struct page *here, con
     console_read_parameters(reply->request, section->report, parameters);
     bool is_answered = console_ask(console, section->report, REPORT_SHORT, parameters, section->limit, &rows, &error);
     bool is_empty = is_answered && rows.count == 0;
-    bool is_period_alone = follows_rows && section->report == &report_lease; /* its history outlives its lease */
-    if (!is_empty || (section->nothing != NULL && !is_period_alone)) {
+    if (!is_empty || section->nothing != NULL) {
         buf_append_text(page, "<section>");
         if (section->heading != NULL)
             buf_appendf(page, "<h2>%s</h2>", section->heading);
@@ -257,6 +243,11 @@ static bool is_asked(const struct page *here, const struct http_request *request
     const char *parameters[REPORT_PARAMETERS_MAX];
     console_read_parameters(request, here->sections[0].report, parameters);
     return !(here->is & PAGE_ASKS) || parameters[0] != NULL;
+}
+
+static bool is_wanted(const struct section *section, const struct http_request *request) {
+    const char *problem = http_request_argument(request, "problem");
+    return section->report != &report_cases || problem == NULL || problem[0] == '\0' || strcmp(problem, "case") == 0;
 }
 
 /* A misspelled filter must not show everything. Returns its name; NULL: there is none. */
@@ -279,14 +270,22 @@ static void append_sections(struct console *console, const struct page *here, st
         buf_append_text(&reply->body, ".</p>");
         return;
     }
+    if (here->is & PAGE_OVERVIEW) {
+        overview_append_page(console, reply);
+        return;
+    }
     if (here->is & PAGE_OF_JOB) {
         job_append_page(console, http_request_argument(reply->request, "kind"), name_in(here, reply->request),
                         http_request_argument(reply->request, "before"), reply);
         return;
     }
     bool has_any = false;
-    for (size_t i = 0; i < SECTIONS_MAX && here->sections[i].report != NULL && is_asked(here, reply->request); i++)
-        has_any |= append_section(console, here, &here->sections[i], has_any, reply);
+    const struct section *sections = here->sections;
+    for (size_t i = 0; i < SECTIONS_MAX && sections[i].report != NULL && is_asked(here, reply->request); i++) {
+        has_any |= is_wanted(&sections[i], reply->request) && append_section(console, here, &sections[i], reply);
+        if (has_any && sections[i].report == &report_periods)
+            sections = of_period;
+    }
     if (!has_any && (here->is & PAGE_OF_ONE))
         reply->status = 404;
 }
@@ -311,8 +310,6 @@ static void answer_page(struct console *console, const void *about, struct http_
     if (here->is & PAGE_FILTERED)
         append_filters(here, reply->request, &reply->body);
     append_sections(console, here, reply);
-    if (here->is & PAGE_PROGRESS)
-        progress_draw(&console->progress, &reply->body);
     end_page(console, here, &reply->body);
 }
 

@@ -95,6 +95,10 @@ void progress_draw(const struct progress *progress, struct buf *page) {
     for (size_t i = 0; i < sizeof curves / sizeof curves[0]; i++)
         draw_curve(progress, count, &curves[i], page);
     int64_t unpublished = point_at(progress, count - 1)->unpublished;
+    if (unpublished == 0) {
+        buf_append_text(page, "</div><p class=\"quiet\">All decisions are published.</p>");
+        return;
+    }
     buf_appendf(page, "</div><p class=\"quiet\">%lld decisions%s are not published yet.</p>", (long long)unpublished,
                 unpublished >= PROGRESS_UNPUBLISHED_MAX ? " or more" : "");
 }

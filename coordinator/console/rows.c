@@ -3,7 +3,6 @@
 
 #include "common/rfc3339.h"
 #include "coordinator/console/html.h"
-#include "coordinator/report/choices.h"
 #include "coordinator/report/text.h"
 
 #include <assert.h>
@@ -53,7 +52,7 @@ static void append_time(struct buf *page, const char *value) {
                 value, value + 11);
 }
 
-static void append_choice(struct buf *page, const struct choice *choice) {
+void rows_append_choice(struct buf *page, const struct choice *choice) {
     buf_append_text(page, "<li>");
     html_append_unbroken(page, choice->condition);
     if (choice->destroys != NULL) {
@@ -66,8 +65,14 @@ static void append_choice(struct buf *page, const struct choice *choice) {
     buf_append_text(page, "</code><button class=\"copy\" hidden>Copy</button></span></li>");
 }
 
+void rows_append_folded_choices(struct buf *page, const char *json) {
+    buf_append_text(page, "<details><summary>What to do</summary><ul class=\"choices\">");
+    choices_append_each(page, json, rows_append_choice);
+    buf_append_text(page, "</ul></details>");
+}
+
 void rows_append_cell(struct buf *page, const struct output_column *column, const char *value) {
-    static const char *const leases[] = {"id", "subject", "held_by", "behind", "in_the_way", NULL};
+    static const char *const leases[] = {"id", "held_by", "behind", "in_the_way", NULL};
     static const char *const words[] = {"condition", "state", "event", "what", "problem", "health", "outcome", NULL};
     static const char *const unbroken[] = {"holder",   "worker",      "cause",         "advice", "last_error",
                                            "calendar", "row_summary", "total_summary", NULL};
@@ -90,7 +95,7 @@ void rows_append_cell(struct buf *page, const struct output_column *column, cons
         buf_append_text(page, "</span>");
     } else if (column->kind == OUTPUT_CHOICES) {
         buf_append_text(page, "<ul class=\"choices\">");
-        choices_append_each(page, value, append_choice);
+        choices_append_each(page, value, rows_append_choice);
         buf_append_text(page, "</ul>");
     } else if (is_among(column->name, unbroken)) {
         buf_append_text(page, "<span>");
@@ -119,11 +124,6 @@ void rows_append_heads(struct buf *page, const struct report *report, const bool
             buf_appendf(page, "<th scope=\"col\"%s>%s</th>", report->columns[i].kind == OUTPUT_NUMBER ? " class=\"number\"" : "", report->columns[i].title);
 }
 
-/* What a problem is about is a lease, most often; a parked edit's is a row that some lease covers. */
-static bool is_resource(const struct report *report, const struct output_column *column, const char *const *values) {
-    return strcmp(column->name, "subject") == 0 && strcmp(values[rows_column(report, "problem")], "parked_edit") == 0;
-}
-
 static void append_value(struct buf *page, const struct report *report, size_t column, const char *const *values) {
     const char *name = report->columns[column].name;
     bool is_job = strcmp(name, "job") == 0 || (report == &report_jobs && strcmp(name, "id") == 0 &&
@@ -138,8 +138,6 @@ static void append_value(struct buf *page, const struct report *report, size_t c
         buf_append_text(page, "\">");
         html_append(page, values[column]);
         buf_append_text(page, "</a>");
-    } else if (is_resource(report, &report->columns[column], values)) {
-        html_append_resource(page, values[column]);
     } else {
         rows_append_cell(page, &report->columns[column], values[column]);
     }
@@ -152,7 +150,9 @@ void rows_append_cells(struct buf *page, const struct report *report, const bool
             continue;
         buf_appendf(page, "<td data-name=\"%s\"%s>", column->title,
                     column->kind == OUTPUT_NUMBER ? " class=\"number\"" : "");
-        if (values[i] != NULL)
+        if (values[i] != NULL && column->kind == OUTPUT_CHOICES)
+            rows_append_folded_choices(page, values[i]);
+        else if (values[i] != NULL)
             append_value(page, report, i, values);
         buf_append_text(page, "</td>");
     }

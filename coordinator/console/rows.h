@@ -4,6 +4,7 @@
 #define LEASE_CONSOLE_ROWS_H
 
 #include "common/buf.h"
+#include "coordinator/report/choices.h"
 #include "coordinator/report/report.h"
 
 struct console;
@@ -19,6 +20,9 @@ rows_draw_fn rows_draw_period;  /* the same for one row of report_periods, with 
 size_t rows_column(const struct report *report, const char *name);
 /* A value as its column wants it: an expiry with a bar, a time, a link. */
 void rows_append_cell(struct buf *page, const struct output_column *column, const char *value);
+/* An item of <ul class="choices">; and the JSON of choices.h as such a list, which opens on demand. */
+void rows_append_choice(struct buf *page, const struct choice *choice);
+void rows_append_folded_choices(struct buf *page, const char *json);
 /* For tables that have more than the report: which columns are not empty, their heads, and the cells of a row. */
 void rows_find_filled(const struct report_rows *rows, bool ret_filled[static OUTPUT_COLUMNS_MAX]);
 void rows_append_heads(struct buf *page, const struct report *report, const bool *filled);

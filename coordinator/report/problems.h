@@ -34,6 +34,7 @@ struct problem_type {
     const char *help;       /* one line */
     const char *alerts;     /* of deploy/prometheus/rules.yml, separated by spaces; NULL: none */
     const char *list;       /* lists them all; NULL: `leasectl stuck --problem` */
+    int counted_max;        /* from this count on, there may be more; 0: PROBLEMS_COUNTED_MAX */
     bool is_in_application; /* it has no query, because only --app-database finds it */
 };
 

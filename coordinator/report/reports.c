@@ -303,8 +303,12 @@ static const struct output_column stuck_columns[] = {
 _Static_assert(sizeof stuck_columns / sizeof *stuck_columns == STUCK_COLUMNS, "report.h names each column");
 
 static bool check_problem(const char *const *parameters, struct error *error) {
-    return parameters[0] == NULL || problem_type_find(parameters[0]) != NULL ||
-           error_set(error, ERROR_REJECT, "problem", "unknown problem '%s'; 'leasectl stuck --types' lists them", parameters[0]);
+    if (parameters[0] == NULL)
+        return true;
+    const struct problem_type *type = problem_type_find(parameters[0]);
+    if (type == NULL)
+        return error_set(error, ERROR_REJECT, "problem", "unknown problem '%s'; 'leasectl stuck --types' lists them", parameters[0]);
+    return !type->is_in_application || error_set(error, ERROR_REJECT, "problem", "only 'leasectl stuck --app-database URL' finds %s", type->code);
 }
 
 const struct report report_stuck = {

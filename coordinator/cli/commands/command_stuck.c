@@ -112,12 +112,13 @@ static enum cli_exit run(struct cli *cli) {
         return list_types(cli);
     struct app_problems problems = {.only = arguments_text(&cli->arguments, "problem")};
     const struct problem_type *only = problems.only != NULL ? problem_type_find(problems.only) : NULL;
-    if (only != NULL && only->is_in_application && cli->options.app_database == NULL)
-        return cli_fail(cli, CLI_USAGE, NULL, "only --app-database finds the problem %s", only->code);
+    struct report report = report_stuck;
+    if (only != NULL && cli->options.app_database != NULL)
+        report.check = NULL; /* which refuses what only that database can tell */
     const char *nothing = cli->options.app_database != NULL
                               ? "nothing is stuck"
                               : "nothing is stuck in the coordinator; to check an outbox too, add --app-database";
-    const struct listing listing = {&report_stuck, only != NULL ? "nothing has this problem" : nothing, NULL};
+    const struct listing listing = {&report, only != NULL ? "nothing has this problem" : nothing, NULL};
     if (cli->options.app_database != NULL)
         ask_application(cli, &problems);
     enum cli_exit code =

@@ -1,11 +1,12 @@
 # ctest: LABEL cli TIMEOUT 600 TAKES 20
-"""Every command that stuck, show, the console or an error suggests is pasted into a shell or a session."""
+"""Every command that stuck calls safe, or that an error suggests, is pasted into a shell or a session."""
 
 import contextlib
 import html
 import json
 import pathlib
 import re
+import shlex
 import subprocess
 
 import pytest
@@ -79,15 +80,19 @@ def test_advice__is_safe_when_pasted_alone(trouble, tmp_path):
         (("overdue", "settlement"), "jobs"),
     }
     assert "&lt;b&gt;1 chunk" in console.ask("/jobs").text
-    on_page = [html.unescape(text) for text in re.findall(r"<code>(leasectl .*?)</code>", console.ask("/stuck").text)]
-    assert any(command.startswith("leasectl resolve ") for command in on_page)
+    page = html.unescape(re.sub("<[^>]*>", "", console.ask("/stuck").text))
+    choices = [one["command"] for row in rows if HOSTILE in row["subject"] for one in row["choices"]]
+    for command in choices:  # these may act, so a shell only splits them
+        words = subprocess.check_output(["sh", "-c", f"printf '%s\\n' {command}"], cwd=tmp_path, text=True, timeout=60)
+        assert words.splitlines() == shlex.split(command) and command in page
+    assert len(choices) > 10 and "leasectl resolve " in page
     in_errors = commands_in_errors()
     assert {"leasectl start-over", "leasectl cancel", "leasectl jump"} <= in_errors
     # The server is shared, so the sessions that stuck offers to end may be those of other tests.
     listed = [row["command"] for row in rows + console.rows("stuck") if row["problem"] != "old_transaction"]
     environment = ctl.environment | {"PATH": f"{pathlib.Path(ctl.program).parent}:/usr/bin:/bin"}
     before = database.query(FACTS)
-    for command in dict.fromkeys(on_page + listed + sorted(in_errors)):
+    for command in dict.fromkeys(listed + sorted(in_errors)):
         if command.startswith("leasectl "):
             pasted = ["sh", "-c", command]
             subprocess.run(

@@ -282,7 +282,10 @@ def test_a_kind_is_paused_and_resumed(browser, console, stage):
     browser.open(console.url("/"))
     act(browser, "pause", "Result: paused.")
     assert stage.place.database.query(paused) == [("cleanup",)]
-    browser.wait_text("main", "paused by ann")
+    browser.wait_text("#queues", "Paused kinds")
+    browser.press_enter_on("#paused > summary")
+    browser.wait_text("#paused", "paused by ann")
+    browser.open(console.url("/"))
     act(browser, "resume", "Result: resumed.")
     assert stage.place.database.query(paused) == []
 
@@ -290,6 +293,7 @@ def test_a_kind_is_paused_and_resumed(browser, console, stage):
 def test_a_failed_and_overdue_job_is_dismissed_and_retired(browser, console):
     browser.look()
     browser.open(console.url("/"))
+    browser.press_enter_on("#failed > summary")
     browser.wait_text("main", "it failed once (the bank answered <503>)")
     browser.open(console.url("/jobs"))
     act(browser, "dismiss", "Result: dismissed.")

@@ -258,7 +258,8 @@ def test_without_a_token_the_console_only_shows(showing, console):
     answer = showing.resolve("f1")
     assert answer.status == 403 and answer.json["error"] == "read_only"
     page = showing.ask("/stuck").text
-    assert "leasectl resolve cleanup/f1 --fence" in page and page.count("<button") == page.count('<button class="copy"') and "<dialog" not in page
+    assert re.search(r"leasectl resolve cleanup/f1 --fence \d+ --done", re.sub("<[^>]*>", "", page))
+    assert page.count("<button") == page.count('<button class="copy"') and "<dialog" not in page
     assert "<dialog" in console.ask("/stuck").text
 
 

@@ -184,9 +184,10 @@ def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     ]
     progress(stage, "63 chunks, at 63000")
     browser.wait_text("#now", "63 chunks")
+    browser.press_enter_on("#now tr:nth-child(2) summary")
     browser.press_enter_on("#now tr:nth-child(2) .copy")
     browser.driver.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardReadWrite"]})
-    command = f"leasectl start-over settlement/royalties/{NAMES[CHANGED]} --actor NAME --reason TEXT"
+    command = f"leasectl dismiss settlement/royalties/{NAMES[CHANGED]} --actor NAME --reason TEXT"
     eventually(lambda: browser.run("return navigator.clipboard.readText()") == command)
     browser.run("arguments[0].focus()", browser.all(".days a")[REDONE[0]])
     browser.driver.switch_to.active_element.click()
@@ -199,7 +200,7 @@ def test_every_kind_of_link__leads_to_a_page(browser, console):
     links = """return [...document.querySelectorAll('a[href]:not(.skip)')].map(link => [
         link.getAttribute('href'),
         link.closest('header') ? 'menu' : [location.pathname, link.closest('td')?.dataset.name,
-          link.getAttribute('class'),
+          link.getAttribute('class'), link.closest('.group, .card')?.id,
           link.closest('tr')?.querySelector('.word.problem, .word.state, .word.health, .word.event')?.className,
           decodeURIComponent(link.getAttribute('href')).includes('<')].join()])"""
     browser.look(NARROW)
