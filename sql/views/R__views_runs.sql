@@ -92,7 +92,12 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                      WHEN 'blocked' THEN '{see_history}'
                      WHEN 'unprotected' THEN '{hide}'
                      ELSE '{follow,paid_elsewhere,abandon}' END
-    FROM lease.period_report r LEFT JOIN owed o USING (kind, lease)
+    FROM (SELECT DISTINCT kind, job, code FROM lease.period_report) g
+   CROSS JOIN LATERAL (   -- no more than a job can have periods, whatever names it has reported on
+         SELECT * FROM lease.period_report x
+          WHERE x.lease >= g.job || CASE g.code WHEN 'unprotected' THEN '' ELSE '/' END AND x.lease < g.job || '0'
+            AND (x.kind, x.job, x.code) = (g.kind, g.job, g.code) ORDER BY x.lease LIMIT 10000) r
+    LEFT JOIN owed o ON o.kind = r.kind AND o.lease = r.lease
     LEFT JOIN lease.calendar c ON c.kind = r.kind AND c.job = r.job
    WHERE r.code <> 'waiting' OR coalesce(o.is_late, r.since < statement_timestamp() - interval '12 hours')),
   late AS (

@@ -120,6 +120,22 @@ def test_many_reports__leave_each_job_and_each_problem_a_series(lane):
     assert {("settlement/yy/1", "blocked"), (f"settlement/zz/{day(3)}", "owed")} <= set(series)
 
 
+def test_more_reports_than_a_job_has_periods__are_cut(lane):
+    lane.query(
+        "INSERT INTO lease.period_report (kind, lease, job, code, since)"
+        " SELECT 'settlement', 'a/' || i, 'a', 'changed', now() FROM generate_series(1, 12000) i"
+    )
+    for name, code in (("a/z", "blocked"), ("a/z", "unprotected"), ("a-b/1", "changed")):
+        lane.decide(command("settlement", "report", name, holder="h", code=code))
+    counts = lane.query("SELECT job, problem, count(*) FROM lease.run_problems GROUP BY 1, 2 ORDER BY 1, 2")
+    assert counts == [
+        ("a", "blocked", 1),
+        ("a", "late_change", 10000),
+        ("a", "unprotected", 1),
+        ("a-b", "late_change", 1),
+    ]
+
+
 def test_many_problems__get_their_choices_only_when_they_are_shown(lane):
     lane.decide(*[command("settlement", "report", f"a/{no}", holder="h", code="changed") for no in range(500)])
     for no in range(200):
