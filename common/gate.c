@@ -2,7 +2,7 @@
 #include "common/gate.h"
 
 #include "common/json_text.h"
-#include "common/stamp.h"
+#include "common/state_read.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -29,11 +29,6 @@ struct resource {
     char name[];
 };
 
-struct partition {
-    int64_t end, position;
-    int64_t number; /* the highest in it */
-};
-
 /* Lower fences are stale for every resource, except the live ones. */
 struct fence_floor {
     int64_t number, floor;
@@ -44,10 +39,7 @@ struct gate {
     struct fence_floor fence_floor;
     struct gate_options options;
     struct resource *resources; /* uthash */
-    struct partition *partitions;
-    int32_t partition_count;
-    int32_t partitions_behind; /* not read up to their end */
-    bool has_begun;
+    struct state_read read;
     int64_t base;         /* nothing below was forgotten that could be admitted: refuse what is not remembered */
     int64_t base_unknown; /* the same, of what was forgotten and was admitted, or stood in no record yet */
     struct buf name;      /* of the record in hand */
@@ -88,7 +80,7 @@ void gate_free(struct gate *gate) {
         HASH_DEL(gate->resources, resource); /* NOLINT(clang-analyzer-unix.Malloc): what is freed was taken out of the table before */
         free(resource);
     }
-    free(gate->partitions);
+    state_read_release(&gate->read);
     buf_release(&gate->name);
     buf_release(&gate->fence_floor.live);
     free(gate);
@@ -162,32 +154,28 @@ static struct resource *add_resource(struct gate *gate, const char *name, size_t
 
 /* ---- lease.state ---- */
 
-static struct partition *find_partition(const struct gate *gate, int32_t partition) {
-    return partition >= 0 && partition < gate->partition_count ? &gate->partitions[partition] : NULL;
+void gate_begin(struct gate *gate, const int64_t *ends, int32_t count) {
+    state_read_begin(&gate->read, ends, count, false);
 }
 
-void gate_begin(struct gate *gate, const int64_t *ends, int32_t count) {
-    free(gate->partitions);
-    gate->partitions = memory_alloc_array((size_t)count + 1, sizeof *gate->partitions);
-    gate->partition_count = count;
-    gate->partitions_behind = 0;
-    gate->has_begun = true;
-    for (int32_t i = 0; i < count; i++) {
-        gate->partitions[i].end = ends[i];
-        gate->partitions_behind += ends[i] > 0;
-    }
+void gate_begin_topic(struct gate *gate, const int64_t *ends, int32_t count) {
+    state_read_begin(&gate->read, ends, count, true);
 }
 
 void gate_reached(struct gate *gate, int32_t number, int64_t offset) {
-    struct partition *partition = find_partition(gate, number);
-    if (partition == NULL || offset <= partition->position)
-        return;
-    gate->partitions_behind -= partition->position < partition->end && offset >= partition->end;
-    partition->position = offset;
+    state_read_reach(&gate->read, number, offset);
+}
+
+void gate_suspend(struct gate *gate) {
+    gate->read.has_begun = false;
+}
+
+bool gate_must_begin(const struct gate *gate) {
+    return !gate->read.has_begun || gate->read.must_begin;
 }
 
 bool gate_is_ready(const struct gate *gate) {
-    return gate->has_begun && gate->partitions_behind == 0;
+    return state_read_is_complete(&gate->read);
 }
 
 static bool unreadable(const struct message *record, const char *what, struct error *error) {
@@ -321,7 +309,8 @@ bool gate_feed(struct gate *gate, const struct message *record, struct error *er
     struct stamp stamp;
     struct state_record state;
     stamp_read(record, &stamp);
-    struct partition *partition = find_partition(gate, record->partition);
+    state_read_take(&gate->read, record, &stamp);
+    struct state_partition *partition = state_read_find(&gate->read, record->partition);
     if (stamp.is_mark) {
         gate->counts.marks++;
     } else if (record->has_lost_headers) {

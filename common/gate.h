@@ -4,7 +4,8 @@
  *
  * The rule, per resource. A verdict is the first of these that applies:
  *
- *   not ready   lease.state was not read yet, up to where it ended when the gate began. Nothing is admitted before.
+ *   not ready   the gate has not read a complete lease.state: it has not come to where the topic ended when it began, or the topic is
+ *               new and the coordinators are still rebuilding it. That can also happen to a gate that was ready. Wait, and ask again.
  *   stale       the fence is below a published floor, below the highest fence seen, or equal to that one with another claim id.
  *               Seen is what lease.state says was granted, and what was admitted here. It is final: leave the effect out.
  *   duplicate   not stale, and the effect's number is not above the last one that gate_done was told of under this fence.
@@ -59,8 +60,12 @@ void gate_free(struct gate *gate);                         /* NULL allowed */
 /* ---- what lease.state says (gate_reader.h reads it) ---- */
 
 /* From now the gate is not ready until each of `count` partitions was read up to its end: the offset behind its last record, 0 if it is
- * empty. What is remembered stays. A gate that was never told is not ready. */
+ * empty. Feed each from its beginning. What is remembered stays. A gate that was never told is not ready. */
 void gate_begin(struct gate *gate, const int64_t *ends, int32_t count);
+
+/* The same, but an empty partition is not read until it has a record. Use this for a real topic: coordinators write to every partition,
+ * so an empty one is new, and a gate that took it as read would admit stale fences. */
+void gate_begin_topic(struct gate *gate, const int64_t *ends, int32_t count);
 
 /* Takes in a record of lease.state. Marks, null values and records that no relay wrote count as read and change nothing. False with
  * ERROR_FATAL and code gate_unreadable for a relay's record that cannot be understood: it may be a floor, so go no further. */
@@ -68,6 +73,12 @@ bool gate_feed(struct gate *gate, const struct message *record, struct error *er
 
 /* The partition was read up to this offset, records or not. */
 void gate_reached(struct gate *gate, int32_t partition, int64_t offset);
+
+/* The topic is missing, or no longer has the offset that was to be read: the gate is not ready until it begins again. */
+void gate_suspend(struct gate *gate);
+
+/* Whether to call gate_begin_topic: the gate is suspended, or the topic was rebuilt and reading on may miss a part of it. */
+bool gate_must_begin(const struct gate *gate);
 
 bool gate_is_ready(const struct gate *gate);
 

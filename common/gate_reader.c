@@ -1,20 +1,26 @@
 /* gate_reader; see gate_reader.h. Runs in the gate's thread. */
 #include "common/gate_reader.h"
 
+#include "common/clock.h"
 #include "common/kafka_reader.h"
 #include "common/topics.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { GATE_READER_TIMEOUT_MS = 10000 };
+enum {
+    GATE_READER_TIMEOUT_MS = 10000,
+    BEGIN_AGAIN_MS = 500, /* between two tries to find the topic */
+};
 
 struct gate_reader {
     struct kafka_reader *reader;
     struct gate *gate; /* borrowed */
     char *topic;
     int32_t partition_count;
-    struct kafka_partition *partitions; /* offset: the next to read */
+    struct kafka_partition *partitions;
+    int timeout_ms;
+    int64_t begun_us; /* the last try */
 };
 
 static bool ask_ends(struct gate_reader *reader, int timeout_ms, struct error *error) {
@@ -22,6 +28,7 @@ static bool ask_ends(struct gate_reader *reader, int timeout_ms, struct error *e
         return false;
     size_t count = (size_t)reader->partition_count;
     int64_t *ends = memory_alloc_array(count + 1, sizeof *ends);
+    free(reader->partitions);
     reader->partitions = memory_alloc_array(count + 1, sizeof *reader->partitions);
     bool done = true;
     for (int32_t i = 0; done && i < reader->partition_count; i++) {
@@ -31,13 +38,19 @@ static bool ask_ends(struct gate_reader *reader, int timeout_ms, struct error *e
         reader->partitions[i] = (struct kafka_partition){reader->topic, i, KAFKA_OFFSET_BEGINNING};
     }
     if (done)
-        gate_begin(reader->gate, ends, reader->partition_count);
+        gate_begin_topic(reader->gate, ends, reader->partition_count);
     free(ends);
     return done;
 }
 
-static bool assign(struct gate_reader *reader, struct error *error) {
-    return kafka_reader_assign(reader->reader, reader->partitions, (size_t)reader->partition_count, error);
+/* Reads all of the topic, as it is now, from its beginning. */
+static bool begin(struct gate_reader *reader, struct error *error) {
+    bool done = ask_ends(reader, reader->timeout_ms, error) &&
+                kafka_reader_assign(reader->reader, reader->partitions, (size_t)reader->partition_count, error);
+    if (!done)
+        gate_suspend(reader->gate);
+    reader->begun_us = clock_monotonic_us();
+    return done;
 }
 
 bool gate_reader_new(const struct gate_reader_options *options, struct gate *gate, struct gate_reader **ret_reader,
@@ -48,8 +61,8 @@ bool gate_reader_new(const struct gate_reader_options *options, struct gate *gat
     reader->topic = buf_take(&topic, NULL);
     reader->gate = gate;
     const struct kafka_reader_options kafka = {.settings = options->settings, .group = options->group};
-    int timeout_ms = options->timeout_ms > 0 ? options->timeout_ms : GATE_READER_TIMEOUT_MS;
-    if (!kafka_reader_new(&kafka, &reader->reader, error) || !ask_ends(reader, timeout_ms, error) || !assign(reader, error)) {
+    reader->timeout_ms = options->timeout_ms > 0 ? options->timeout_ms : GATE_READER_TIMEOUT_MS;
+    if (!kafka_reader_new(&kafka, &reader->reader, error) || !begin(reader, error)) {
         gate_reader_free(reader);
         return false;
     }
@@ -66,24 +79,32 @@ void gate_reader_free(struct gate_reader *reader) {
     free(reader);
 }
 
-/* The log begins behind where we stand, or ends before it (it was made anew): read what there is. All it says only raises. */
-static bool read_anew(struct gate_reader *reader, int32_t partition, struct error *error) {
-    if (strcmp(error->code, "kafka_offset_out_of_range") != 0 || partition < 0 || partition >= reader->partition_count ||
-        reader->partitions[partition].offset == KAFKA_OFFSET_BEGINNING)
-        return false;
-    reader->partitions[partition].offset = KAFKA_OFFSET_BEGINNING;
-    return assign(reader, error);
+/* The topic is missing, or its log begins after where we stand or ends before it. */
+static bool is_of_lost_topic(const struct error *error) {
+    return strcmp(error->code, "kafka_offset_out_of_range") == 0 || strcmp(error->code, "kafka_unknown_topic") == 0;
 }
 
-static void moved(struct gate_reader *reader, int32_t partition, int64_t offset) {
-    if (partition >= 0 && partition < reader->partition_count)
-        reader->partitions[partition].offset = offset;
+static bool begin_again(struct gate_reader *reader, int timeout_ms, struct error *error) {
+    struct message ignored;
+    gate_suspend(reader->gate);
+    if (!kafka_reader_assign(reader->reader, NULL, 0, error))
+        return false;
+    int64_t wait_ms = BEGIN_AGAIN_MS - (clock_monotonic_us() - reader->begun_us) / 1000;
+    if (wait_ms > 0) {
+        kafka_reader_poll(reader->reader, wait_ms < timeout_ms ? (int)wait_ms : timeout_ms, &ignored, error);
+        return true;
+    }
+    if (begin(reader, error))
+        return true;
+    if (is_of_lost_topic(error))
+        error->kind = ERROR_RETRY;
+    return false;
 }
 
 bool gate_reader_poll(struct gate_reader *reader, int timeout_ms, size_t *ret_count, struct error *error) {
     size_t count = 0;
-    bool done = true, is_over = false;
-    while (done && !is_over && count < GATE_READER_AT_ONCE) {
+    bool done = !gate_must_begin(reader->gate) || begin_again(reader, timeout_ms, error), is_over = false;
+    while (done && !is_over && !gate_must_begin(reader->gate) && count < GATE_READER_AT_ONCE) {
         struct message message;
         switch (kafka_reader_poll(reader->reader, count == 0 ? timeout_ms : 0, &message, error)) {
         case KAFKA_READ_NOTHING:
@@ -91,17 +112,16 @@ bool gate_reader_poll(struct gate_reader *reader, int timeout_ms, size_t *ret_co
             break;
         case KAFKA_READ_MESSAGE:
             done = gate_feed(reader->gate, &message, error);
-            moved(reader, message.partition, message.offset + 1);
             count++;
             break;
         case KAFKA_READ_END:
             gate_reached(reader->gate, message.partition, message.offset);
             break;
         case KAFKA_READ_PARTITION_ERROR:
-            done = read_anew(reader, message.partition, error);
-            break;
         case KAFKA_READ_ERROR:
-            done = false;
+            done = is_of_lost_topic(error);
+            if (done)
+                gate_suspend(reader->gate);
             break;
         }
     }

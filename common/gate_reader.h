@@ -7,7 +7,8 @@
  *       … gate_admit(gate, …)                       // not-ready at first: wait, do not skip
  *   }
  *
- * While the brokers are away the gate goes on with what it knows: floors come late, and it is safe without them.
+ * While the brokers are away the gate goes on with what it knows: floors come late, and it is safe without them. Once they show that
+ * lease.state is missing or was replaced, the gate is not ready until the reader has read the rebuilt topic.
  * The gate's own thread. */
 #ifndef LEASE_GATE_READER_H
 #define LEASE_GATE_READER_H
@@ -34,7 +35,7 @@ bool gate_reader_new(const struct gate_reader_options *options, struct gate *gat
 void gate_reader_free(struct gate_reader *reader); /* NULL allowed */
 
 /* Takes in what is there, waiting timeout_ms at most for the first record; *ret_count (NULL allowed): how many. False with RETRY:
- * something passing, call again; with FATAL: the gate is kept up no longer (no rights; gate_unreadable), do not go on. */
+ * something passing, such as a topic that has disappeared, call again; with FATAL: the gate is kept up no longer (no rights; gate_unreadable), do not go on. */
 bool gate_reader_poll(struct gate_reader *reader, int timeout_ms, size_t *ret_count, struct error *error) MUST_USE;
 
 #endif

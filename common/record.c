@@ -508,16 +508,11 @@ void record_witness_key(struct buf *buf, const char *topic_name, int32_t partiti
     buf_append_number(buf, partition);
 }
 
-void record_encode_mark(struct record *record, enum topic_id topic, const struct mark *mark, const char *topic_name,
-                        int32_t partition) {
-    begin_record(record, topic, FIXED_HEADER_BYTES + (topic == TOPIC_STATE ? strlen(topic_name) : 0));
+/* The record has its key. */
+static void end_mark(struct record *record, const struct mark *mark) {
     header_constant(record, HEADER_MARK, "1");
     header_number(record, HEADER_NUMBER, mark->number);
     header_number(record, HEADER_EPOCH, mark->epoch);
-    if (topic == TOPIC_STATE)
-        record_witness_key(&record->key_text, topic_name, partition);
-    else
-        buf_append_text(&record->key_text, MARK_KEY);
 
     /* A CloudEvent like every other record: stock deserializers throw on anything else. */
     char position[48];
@@ -538,4 +533,26 @@ void record_encode_mark(struct record *record, enum topic_id topic, const struct
     member_number(json, "timeline", mark->timeline);
     close_object(json);
     end_record(record);
+}
+
+void record_encode_mark(struct record *record, enum topic_id topic, const struct mark *mark, const char *topic_name,
+                        int32_t partition) {
+    begin_record(record, topic, FIXED_HEADER_BYTES + (topic == TOPIC_STATE ? strlen(topic_name) : 0));
+    if (topic == TOPIC_STATE)
+        record_witness_key(&record->key_text, topic_name, partition);
+    else
+        buf_append_text(&record->key_text, MARK_KEY);
+    end_mark(record, mark);
+}
+
+void record_encode_rebuild_edge(struct record *record, const struct mark *mark, int64_t rebuild, bool is_first, int32_t partition) {
+    begin_record(record, TOPIC_STATE, FIXED_HEADER_BYTES);
+    buf_appendf(&record->key_text, MARK_KEY "/~rebuild/%" PRId64 "/%s/%" PRId32, rebuild, is_first ? "first" : "last", partition);
+    header_constant(record, is_first ? HEADER_REBUILD_FIRST : HEADER_REBUILD_LAST, "1");
+    end_mark(record, mark);
+}
+
+void record_stamp_rebuild(struct record *record, int64_t rebuild) {
+    header_number(record, HEADER_REBUILD, rebuild);
+    record->headers = record->slots;
 }

@@ -119,12 +119,21 @@ void record_encode_mark(struct record *record, enum topic_id topic, const struct
 /* "~mark/<topic>/<partition>": the key in lease.state of the latest mark of that partition. */
 void record_witness_key(struct buf *buf, const char *topic_name, int32_t partition);
 
+/* The mark that is the first or the last record of a rebuild in one partition of lease.state. No other record has its key,
+ * "~mark/~rebuild/<rebuild>/first/<partition>" or ".../last/...", so compaction keeps it. */
+void record_encode_rebuild_edge(struct record *record, const struct mark *mark, int64_t rebuild, bool is_first, int32_t partition);
+/* Adds the latest rebuild to a record of lease.state that was just encoded. */
+void record_stamp_rebuild(struct record *record, int64_t rebuild);
+
 /* Names of the headers that readers look for. */
 #define HEADER_MARK "lease_mark"
 #define HEADER_EPOCH "lease_epoch"
 #define HEADER_NUMBER "lease_number"
 #define HEADER_OUTCOME "lease_outcome"
 #define HEADER_FENCE "lease_fence"
+#define HEADER_REBUILD "lease_rebuild"
+#define HEADER_REBUILD_FIRST "lease_rebuild_first"
+#define HEADER_REBUILD_LAST "lease_rebuild_last"
 
 /* Room that a dead letter needs beyond its record: our headers, at most (checked in a test against topics.c). */
 enum { RECORD_DEAD_LETTER_EXTRA = 4096 };

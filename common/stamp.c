@@ -49,6 +49,12 @@ void stamp_read(const struct message *message, struct stamp *ret_stamp) {
             stamp.epoch = header_number(header);
         else if (strcmp(header->name, HEADER_FENCE) == 0)
             stamp.fence = header_number(header);
+        else if (strcmp(header->name, HEADER_REBUILD) == 0)
+            stamp.rebuild = header_number(header);
+        else if (strcmp(header->name, HEADER_REBUILD_FIRST) == 0)
+            stamp.edge = REBUILD_FIRST;
+        else if (strcmp(header->name, HEADER_REBUILD_LAST) == 0)
+            stamp.edge = REBUILD_LAST;
         else if (strcmp(header->name, HEADER_MARK) == 0)
             stamp.is_mark = true;
         else if (strcmp(header->name, "lease_dlq_at") == 0)
@@ -56,7 +62,7 @@ void stamp_read(const struct message *message, struct stamp *ret_stamp) {
     }
     if (is_dead_letter) {
         stamp.is_mark = false;
-        stamp.fence = 0;
+        stamp.fence = stamp.rebuild = 0;
     }
     if (stamp.is_mark)
         stamp.fence = mark_fence(message);

@@ -11,11 +11,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+enum rebuild_edge { REBUILD_INSIDE, REBUILD_FIRST, REBUILD_LAST };
+
 struct stamp {
     bool is_mark;
     int64_t number; /* 0 = none */
     int64_t epoch;  /* 0 = none */
     int64_t fence;  /* 0 = none */
+    int64_t rebuild; /* on lease.state: the latest rebuild of the topic; 0 = none */
+    enum rebuild_edge edge;
 };
 
 void stamp_read(const struct message *message, struct stamp *ret_stamp);
