@@ -101,10 +101,17 @@ struct partition_lag partition_measure(struct partition *partition, int64_t know
     return (struct partition_lag){.records = partition->end - done, .age_ms = now_ms > since_ms ? now_ms - since_ms : 0};
 }
 
-bool partition_can_skip(const struct partition *partition, int64_t now_ms) {
+static int64_t handed_of(const struct partition *partition) {
+    return partition->handed != PARTITION_NEVER ? partition->handed : 0;
+}
+
+bool partition_is_drained(const struct partition *partition) {
     int64_t committed = atomic_load(&partition->committed);
-    bool is_done = partition->handed == (committed != PARTITION_NEVER ? committed : partition->begun);
-    return partition->state == PARTITION_RUNNING && is_done && partition->reached > partition->handed && now_ms - partition->arrived_ms > PARTITION_QUIET_MS;
+    return partition->state == PARTITION_RUNNING && handed_of(partition) == (committed != PARTITION_NEVER ? committed : partition->begun);
+}
+
+bool partition_can_skip(const struct partition *partition, int64_t now_ms) {
+    return partition_is_drained(partition) && partition->reached > handed_of(partition) && now_ms - partition->arrived_ms > PARTITION_QUIET_MS;
 }
 
 void partition_skip(struct partition *partition) {
@@ -120,22 +127,19 @@ bool partition_judge_place(const struct partition_evidence *evidence, int64_t *r
                          " when it was first consumed: keys may have moved",
                          evidence->partitions_now, evidence->partitions_known);
     *ret_compare = false;
-    if (evidence->next_offset == PARTITION_NEVER) {
-        *ret_start = evidence->low;
-        return true;
-    }
-    if (evidence->next_offset < evidence->low)
+    int64_t next_offset = evidence->next_offset == PARTITION_NEVER ? 0 : evidence->next_offset;
+    if (next_offset < evidence->low)
         return error_set(error, ERROR_FATAL, "offset_before_log",
                          "the next offset is %" PRId64 ", but the log begins at %" PRId64 ": records were deleted before they were consumed",
-                         evidence->next_offset, evidence->low);
-    if (evidence->next_offset > evidence->high)
+                         next_offset, evidence->low);
+    if (next_offset > evidence->high)
         return error_set(error, ERROR_FATAL, "offset_beyond_log",
                          "the next offset is %" PRId64 ", but the log ends at %" PRId64
                          ": it was truncated or the topic recreated",
-                         evidence->next_offset, evidence->high);
-    *ret_start = evidence->next_offset;
+                         next_offset, evidence->high);
+    *ret_start = next_offset;
     /* At the very beginning of what is left, the record before is gone with time and nothing can be compared. */
-    *ret_compare = evidence->last_offset >= evidence->low;
+    *ret_compare = next_offset > 0 && evidence->last_offset >= evidence->low;
     return true;
 }
 

@@ -112,6 +112,9 @@ struct partition_lag partition_measure(struct partition *partition, int64_t know
 
 enum { PARTITION_QUIET_MS = 5000, PARTITION_TAKING_MS = 5000 };
 
+/* Whether it is read, and all that was handed to its lane is committed. */
+bool partition_is_drained(const struct partition *partition);
+
 /* Whether the log has something behind the last record that will never be handed over, as a transaction's marker: all before it is committed, and nothing has
  * come for PARTITION_QUIET_MS (of a partition that is busy, the next batch moves the offset). */
 bool partition_can_skip(const struct partition *partition, int64_t now_ms);
@@ -123,7 +126,7 @@ struct partition_evidence {
     int32_t partitions_now;   /* of the topic */
     int32_t partitions_known; /* as the database first saw it; ≤ 0: never */
     int64_t low, high;        /* watermarks */
-    int64_t next_offset;      /* PARTITION_NEVER: never consumed */
+    int64_t next_offset;      /* PARTITION_NEVER: never consumed, so offset 0 is due */
     int64_t last_offset, last_timestamp, last_checksum; /* last_offset < 0: none */
     /* The first record at or after last_offset, if it was asked for. */
     bool has_record;

@@ -167,6 +167,28 @@ def test_records_gone_by_retention_after_they_were_read_are_missed_by_nobody(pla
     eventually(lambda: len(site.answered()) == BEFORE + 3, 60, "what is left is answered")
 
 
+@pytest.mark.parametrize("was_taken", [True, False], ids=["after_it_was_taken", "before_any_coordinator_ran"])
+def test_first_records_that_are_gone_unread_halt_their_partition(place, was_taken):
+    topic, coordinator = place.prefix + TOPIC, place.coordinator()
+    if was_taken:
+        coordinator.start()
+        eventually(lambda: place.database.query("SELECT 1 FROM lease.partitions WHERE topic = %s AND partition = 0", (topic,)))
+        assert coordinator.stop()
+    events = place.events()
+    for name in ("gone", "gone-too", "left"):
+        events.send_raw(TOPIC, name, *structured("settlement", "start", name, {"holder": "a"}, name), partition=0)
+    events.flush()
+    assert delete_records(place.kafka.brokers, topic, 0, 2) == 2
+    coordinator.start(wait=False)
+    eventually(lambda: "offset_before_log" in coordinator.get("/readyz")[1], 60)
+    assert "offset_before_log" in place.ctl("lag")
+    assert place.database.query("SELECT lease FROM lease.leases") == []
+    place.ctl("accept", topic, "--actor", "kim", "--reason", "they are sent again")
+    eventually(lambda: place.database.query("SELECT lease FROM lease.leases") == [("left",)], 60)
+    coordinator.wait_ready()
+    check_books(place)
+
+
 def test_a_marker_gone_by_retention_is_missed_by_nobody(place):
     """A transaction's marker stands behind the last record, and is none: it goes unread, and an idle topic has nothing left then."""
     site = Site(place)

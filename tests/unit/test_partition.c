@@ -22,8 +22,8 @@ struct place_row {
 static void test_partition__place_decides_whether_and_where_reading_goes_on(void **state) {
     (void)state;
     static const struct place_row rows[] = {
-        {"never consumed begins at the log's begin",
-         {SAME, .low = 7, .high = 9, .next_offset = PARTITION_NEVER, .last_offset = -1}, NULL, 7, false},
+        {"retention took the first records unread",
+         {SAME, .low = 7, .high = 9, .next_offset = PARTITION_NEVER, .last_offset = -1}, "offset_before_log", 0, false},
         {"first sight of the topic", {.partitions_now = 12, .low = 0, .high = 5, .next_offset = PARTITION_NEVER, .last_offset = -1}, NULL, 0, false},
         {"in the middle", {SAME, .low = 0, .high = 9, .next_offset = 5, .last_offset = 4}, NULL, 5, true},
         {"all was read", {SAME, .low = 0, .high = 5, .next_offset = 5, .last_offset = 4}, NULL, 5, true},
@@ -204,7 +204,8 @@ static void test_partition__only_what_is_no_record_behind_all_that_was_committed
         {"the end was not reached yet", 5, 8, 8, PARTITION_NEVER, LATER, false},
         {"a record is with the lane", 5, 7, 8, 9, LATER, false},
         {"the first record is with the lane", 5, PARTITION_NEVER, 6, 7, LATER, false},
-        {"nothing was ever consumed", 0, PARTITION_NEVER, PARTITION_NEVER, 1, LATER, false},
+        {"only an aborted transaction was ever written", 0, PARTITION_NEVER, PARTITION_NEVER, 2, LATER, true},
+        {"nothing was ever written", 0, PARTITION_NEVER, PARTITION_NEVER, 0, LATER, false},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct partition *partition = partition_new("t", 0, NULL);
