@@ -22,11 +22,14 @@ enum { PARTITION, PARTITIONS, NEXT_OFFSET, LAST_OFFSET, LAST_TIMESTAMP, LAST_CHE
 
 static const struct argument_option options[] = {
     WORD_WHO("the reason; recorded in the journal with the actor"),
+    {"all", 0, NULL, "every input topic that is halted, as after a move to a new Kafka cluster"},
     {"plan", 0, NULL, "show the offsets and where reading would resume; change nothing"},
     {0},
 };
 
+/* The first is only for --all. */
 static const struct output_column columns[] = {
+    {"topic", "TOPIC", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"partition", "PARTITION", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"next_offset", "NEXT", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"low_offset", "LOG FROM", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
@@ -53,6 +56,9 @@ struct accept {
     int32_t partitions_now, partitions_known;
     struct place *places;
     size_t count;
+    bool is_of_all;
+    const char *actor, *reason; /* NULL: it only looks */
+    struct output output;
 };
 
 static void accept_release(struct accept *accept) {
@@ -71,6 +77,7 @@ static bool read_places(struct accept *accept, struct error *error) {
     bool is_ok = db_query(accept->db, NULL, embedded_query("partitions"), &params, &rows, error);
     db_params_release(&params);
     accept->count = is_ok ? db_rows(rows) : 0;
+    free(accept->places);
     accept->places = memory_alloc_array(accept->count + 1, sizeof *accept->places);
     accept->partitions_known = accept->count > 0 ? INT32_MAX : accept->partitions_now;
     for (size_t row = 0; row < accept->count; row++) {
@@ -155,12 +162,15 @@ static bool look_at_records(struct accept *accept, struct error *error) {
     return is_ok;
 }
 
-static bool look(struct accept *accept, struct error *error) {
+static bool open_servers(struct accept *accept, struct error *error) {
     struct kafka_settings settings;
     const struct kafka_reader_options reader_options = {.settings = &settings, .group = cli_group(accept->cli)};
-    if (!cli_get_kafka(accept->cli, &settings, error) || !kafka_reader_new(&reader_options, &accept->reader, error) ||
-        !kafka_reader_partition_count(accept->reader, accept->topic, REQUEST_MS, &accept->partitions_now, error) ||
-        !cli_connect(accept->cli, 0, CLI_QUERY_MS, &accept->db, error) || !read_places(accept, error))
+    return cli_get_kafka(accept->cli, &settings, error) && kafka_reader_new(&reader_options, &accept->reader, error) &&
+           cli_connect(accept->cli, 0, CLI_QUERY_MS, &accept->db, error);
+}
+
+static bool look(struct accept *accept, struct error *error) {
+    if (!kafka_reader_partition_count(accept->reader, accept->topic, REQUEST_MS, &accept->partitions_now, error) || !read_places(accept, error))
         return false;
     for (size_t i = 0; i < accept->count; i++)
         if (!look_at_offsets(accept, &accept->places[i], error))
@@ -176,7 +186,7 @@ static bool look(struct accept *accept, struct error *error) {
 /* ---- what becomes of it ---- */
 
 static bool has_other_log(const struct place *place) {
-    return place->evidence.next_offset != PARTITION_NEVER && (place->is_gone || place->halt.code[0] != '\0');
+    return place->is_gone ? place->evidence.next_offset != PARTITION_NEVER : place->halt.code[0] != '\0';
 }
 
 static const char *number(char text[static 24], int64_t value, bool is_known) {
@@ -184,25 +194,43 @@ static const char *number(char text[static 24], int64_t value, bool is_known) {
     return is_known ? text : NULL;
 }
 
-static void show(const struct accept *accept) {
-    struct output output;
-    const char *for_all = accept->partitions_known != accept->partitions_now ? "partition_count_changed" : NULL;
-    output_begin(&output, accept->cli->out, accept->cli->format, accept->cli->colored, columns, sizeof columns / sizeof columns[0]);
+/* Why a coordinator would not read it on; NULL if it would. */
+static const char *halt_of(const struct accept *accept, const struct place *place) {
+    if (place->halt.code[0] != '\0')
+        return place->halt.code;
+    return accept->partitions_known != accept->partitions_now ? "partition_count_changed" : NULL;
+}
+
+static bool is_halted(const struct accept *accept) {
+    for (size_t i = 0; i < accept->count; i++)
+        if (halt_of(accept, &accept->places[i]) != NULL)
+            return true;
+    return false;
+}
+
+static void begin_output(struct accept *accept) {
+    size_t first = accept->is_of_all ? 0 : 1;
+    output_begin(&accept->output, accept->cli->out, accept->cli->format, accept->cli->colored, columns + first,
+                 sizeof columns / sizeof columns[0] - first);
+}
+
+static void show(struct accept *accept) {
     for (size_t i = 0; i < accept->count; i++) {
         const struct place *place = &accept->places[i];
         char texts[5][24];
-        output_row(&output, (const char *const[]){number(texts[0], place->number, true),
-                                                  number(texts[1], place->evidence.next_offset, place->evidence.next_offset != PARTITION_NEVER),
-                                                  number(texts[2], place->evidence.low, !place->is_gone), number(texts[3], place->evidence.high, !place->is_gone),
-                                                  place->halt.code[0] != '\0' ? place->halt.code : for_all, number(texts[4], place->start, !place->is_gone)});
+        const char *const values[] = {accept->topic, number(texts[0], place->number, true),
+                                      number(texts[1], place->evidence.next_offset, place->evidence.next_offset != PARTITION_NEVER),
+                                      number(texts[2], place->evidence.low, !place->is_gone), number(texts[3], place->evidence.high, !place->is_gone),
+                                      halt_of(accept, place), number(texts[4], place->start, !place->is_gone)};
+        if (!accept->is_of_all || halt_of(accept, place) != NULL)
+            output_row(&accept->output, accept->is_of_all ? values : values + 1);
     }
-    output_end(&output);
-    if (for_all != NULL)
+    if (accept->partitions_known != accept->partitions_now)
         cli_note(accept->cli, "%s has %d partitions, and had %d", accept->topic, accept->partitions_now, accept->partitions_known);
 }
 
 /* *ret_done: false if somebody else was faster. */
-static bool say(struct accept *accept, const char *actor, const char *reason, bool *ret_done, struct error *error) {
+static bool say(struct accept *accept, bool *ret_done, struct error *error) {
     struct db_params params;
     struct db_result *result = NULL;
     db_params_init(&params);
@@ -214,9 +242,12 @@ static bool say(struct accept *accept, const char *actor, const char *reason, bo
             db_item_int4(&params, accept->places[i].number);
     db_array_end(&params);
     db_array_begin(&params, DB_INT8);
-    for (size_t i = 0; i < accept->count; i++)
-        if (has_other_log(&accept->places[i]))
+    for (size_t i = 0; i < accept->count; i++) {
+        if (has_other_log(&accept->places[i]) && accept->places[i].evidence.next_offset == PARTITION_NEVER)
+            db_item_null(&params);
+        else if (has_other_log(&accept->places[i]))
             db_item_int8(&params, accept->places[i].evidence.next_offset);
+    }
     db_array_end(&params);
     db_array_begin(&params, DB_INT8);
     for (size_t i = 0; i < accept->count; i++) {
@@ -226,8 +257,8 @@ static bool say(struct accept *accept, const char *actor, const char *reason, bo
             db_item_int8(&params, accept->places[i].start);
     }
     db_array_end(&params);
-    db_param_text(&params, actor);
-    db_param_text(&params, reason);
+    db_param_text(&params, accept->actor);
+    db_param_text(&params, accept->reason);
     bool is_ok = db_query(accept->db, NULL, embedded_query("accept_topic"), &params, &result, error);
     *ret_done = is_ok && db_bool(result, 0, 0);
     db_params_release(&params);
@@ -235,39 +266,101 @@ static bool say(struct accept *accept, const char *actor, const char *reason, bo
     return is_ok;
 }
 
-static enum cli_exit run(struct cli *cli) {
-    struct accept accept = {.cli = cli, .topic = cli->arguments.words[0]};
+static enum cli_exit accept_one(struct accept *accept) {
+    struct cli *cli = accept->cli;
     struct error error;
-    const char *actor = NULL, *reason = NULL;
-    bool only_looks = arguments_has(&cli->arguments, "plan"), is_done = false;
-    if (!only_looks && !word_read_who(&cli->arguments, &actor, &reason, &error))
-        return cli_fail_usage(cli, &error);
-    bool is_ok = look(&accept, &error);
-    if (is_ok)
-        show(&accept);
-    if (is_ok && !only_looks && accept.count > 0)
-        is_ok = say(&accept, actor, reason, &is_done, &error);
+    bool is_done = false;
+    if (!look(accept, &error))
+        return cli_fail_with(cli, &error);
+    begin_output(accept);
+    show(accept);
+    output_end(&accept->output);
+    if (accept->count == 0)
+        return cli_fail(cli, CLI_NO, "'leasectl lag' lists them", "no coordinator has read topic %s", accept->topic);
+    if (accept->actor == NULL)
+        return CLI_YES;
+    if (!say(accept, &is_done, &error))
+        return cli_fail_with(cli, &error);
+    if (!is_done)
+        return cli_fail(cli, CLI_NO, "check again with --plan", "nothing was changed: the stored offsets have moved");
+    cli_note(cli, "accepted; coordinators resume within ten seconds");
+    return CLI_YES;
+}
+
+/* *halted counts it, if it is halted and nothing went wrong. */
+static enum cli_exit accept_if_halted(struct accept *accept, size_t *halted) {
+    struct error error;
+    bool is_done = true;
+    if (!look(accept, &error))
+        return cli_fail_with(accept->cli, &error);
+    if (!is_halted(accept))
+        return CLI_YES;
+    show(accept);
+    if (accept->actor != NULL && !say(accept, &is_done, &error))
+        return cli_fail_with(accept->cli, &error);
+    if (!is_done)
+        return cli_fail(accept->cli, CLI_NO, "check again with --plan", "%s was not changed: its stored offsets have moved", accept->topic);
+    ++*halted;
+    return CLI_YES;
+}
+
+/* A topic that is missing or forbidden keeps no other from being accepted. */
+static enum cli_exit accept_all(struct accept *accept) {
+    struct db_params params;
+    struct db_result *topics = NULL;
+    struct error error;
+    db_params_init(&params);
+    db_param_text(&params, cli_topic_prefix(accept->cli));
+    bool is_listed = db_query(accept->db, NULL, embedded_query("read_topics"), &params, &topics, &error);
+    db_params_release(&params);
+    if (!is_listed)
+        return cli_fail_with(accept->cli, &error);
     enum cli_exit code = CLI_YES;
-    if (!is_ok)
-        code = cli_fail_with(cli, &error);
-    else if (accept.count == 0)
-        code = cli_fail(cli, CLI_NO, "'leasectl lag' lists them", "no coordinator has read topic %s", accept.topic);
-    else if (is_done)
-        cli_note(cli, "accepted; coordinators resume within ten seconds");
-    else if (!only_looks)
-        code = cli_fail(cli, CLI_NO, "check again with --plan", "nothing was changed: the stored offsets have moved");
+    size_t halted = 0;
+    begin_output(accept);
+    for (size_t row = 0; row < db_rows(topics); row++) {
+        accept->topic = db_text(topics, row, 0, NULL);
+        enum cli_exit one = accept_if_halted(accept, &halted);
+        code = code == CLI_YES ? one : code;
+    }
+    output_end(&accept->output);
+    if (halted > 0 && accept->actor != NULL)
+        cli_note(accept->cli, "accepted %zu %s; coordinators resume within ten seconds", halted, halted == 1 ? "topic" : "topics");
+    else if (halted == 0 && code == CLI_YES)
+        cli_note(accept->cli, "no input topic is halted");
+    db_result_free(topics);
+    return code;
+}
+
+static bool read_arguments(struct accept *accept, struct error *error) {
+    const struct arguments *arguments = &accept->cli->arguments;
+    accept->is_of_all = arguments_has(arguments, "all");
+    if (accept->is_of_all == (arguments->word_count > 0))
+        return error_set(error, ERROR_REJECT, "usage", "%s: leasectl accept TOPIC, or leasectl accept --all",
+                         accept->is_of_all ? "--all takes no topic" : "missing argument");
+    accept->topic = accept->is_of_all ? NULL : arguments->words[0];
+    return arguments_has(arguments, "plan") || word_read_who(arguments, &accept->actor, &accept->reason, error);
+}
+
+static enum cli_exit run(struct cli *cli) {
+    struct accept accept = {.cli = cli};
+    struct error error;
+    if (!read_arguments(&accept, &error))
+        return cli_fail_usage(cli, &error);
+    enum cli_exit code = !open_servers(&accept, &error) ? cli_fail_with(cli, &error) : accept.is_of_all ? accept_all(&accept) : accept_one(&accept);
     accept_release(&accept);
     return code;
 }
 
 const struct cli_command command_accept = {
     .name = "accept",
-    .usage = "TOPIC --actor NAME --reason TEXT | TOPIC --plan",
+    .usage = "TOPIC|--all --actor NAME --reason TEXT | TOPIC|--all --plan",
     .summary = "resume reading a halted input topic",
     .help =
         "Coordinators halt an input topic that was recreated or truncated, lost unread records, or changed\n"
         "its partition count. Run this to continue with the topic as it is now, or after restoring the old\n"
-        "one. TOPIC is the full name shown by 'leasectl lag'.\n"
+        "one. TOPIC is the full name shown by 'leasectl lag'. --all shows and accepts only what is halted, and\n"
+        "adds the column TOPIC.\n"
         "\n"
         "HALTED gives the cause: `topic_recreated` or `offset_beyond_log` (a different log),\n"
         "`offset_before_log` (unread records were deleted), or `partition_count_changed`. READ FROM is where\n"
@@ -281,9 +374,10 @@ const struct cli_command command_accept = {
         "$ leasectl accept settlement.events --plan\n"
         "  previews the change\n"
         "$ leasectl accept settlement.events --actor kim --reason 'deleted by mistake, its producers send again'\n"
-        "  coordinators read it from its beginning\n",
+        "  coordinators read it from its beginning\n"
+        "$ leasectl accept --all --actor kim --reason 'moved to a new Kafka cluster'\n"
+        "  accepts every halted topic\n",
     .options = options,
-    .words_least = 1,
     .words_most = 1,
     .run = run,
 };
