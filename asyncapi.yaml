@@ -189,7 +189,8 @@ channels:
     address: lease.state
     title: Current lease states
     description: >-
-      Keyed by <kind>/<lease>, compacted. Keys that begin with ~mark are the latest checkpoints of each output partition.
+      Keyed by <kind>/<lease>, compacted. Keys that begin with ~mark are the latest checkpoints of each output partition, and
+      the first and last records of each rebuild.
     messages:
       state: {$ref: '#/components/messages/state'}
       mark: {$ref: '#/components/messages/mark'}
@@ -363,6 +364,7 @@ components:
         ce_traceparent: {type: string, description: "the command's own; for an expiry, that of the lease's last event"}
         lease_number: {type: string, pattern: '^[0-9]+$', description: the journal number}
         lease_epoch: {type: string, pattern: '^[0-9]+$', description: which relay wrote it}
+        lease_rebuild: {type: string, pattern: '^[0-9]+$', description: "on lease.state: the topic's latest rebuild"}
     resultHeaders:
       allOf:
         - {$ref: '#/components/schemas/headers'}
@@ -384,6 +386,9 @@ components:
         lease_mark: {const: '1'}
         lease_number: {type: string, pattern: '^[0-9]+$'}
         lease_epoch: {type: string, pattern: '^[0-9]+$'}
+        lease_rebuild: {type: string, pattern: '^[0-9]+$', description: "on lease.state: the topic's latest rebuild"}
+        lease_rebuild_first: {const: '1', description: that rebuild's first record in this partition}
+        lease_rebuild_last: {const: '1', description: "its last one; every lease has a record before it"}
     deadLetterHeaders:
       type: object
       description: The original's headers, followed by these.

@@ -228,6 +228,7 @@ bool coordinator_start_parts(struct coordinator *coordinator, struct error *erro
     if (!status_serve(coordinator->status, coordinator->options->http, error) || !start_console(coordinator, error))
         return false;
     status_meet(coordinator->status, STATUS_TOPICS);
+    status_meet(coordinator->status, STATUS_INPUTS);
     start_relay(coordinator, error, &is_good);
     if (!is_good)
         return false;

@@ -21,6 +21,15 @@ CREATE TABLE lease.attempt (
   CONSTRAINT attempt_pkey PRIMARY KEY (topic, partition, offset_)
 );
 
+-- The input partitions that each coordinator last said it reads or has halted.
+CREATE TABLE lease.attendance (
+  instance text COLLATE "C" NOT NULL,
+  at timestamp with time zone NOT NULL,
+  topics text[] NOT NULL,
+  partitions integer[] NOT NULL,
+  CONSTRAINT attendance_pkey PRIMARY KEY (instance)
+);
+
 -- The grants over guarded rows in generations that can still finish.
 CREATE TABLE lease.basis_grant (
   fence bigint NOT NULL,
@@ -690,6 +699,7 @@ CREATE TABLE lease.purged_name (
   kind text COLLATE "C" NOT NULL,
   lease text COLLATE "C" NOT NULL,
   fence bigint NOT NULL,
+  is_finished boolean,   -- the holder of this fence finished the lease, so gates still admit it
   CONSTRAINT purged_name_pkey PRIMARY KEY (lease, kind)
 );
 CREATE INDEX purged_name_by_fence ON lease.purged_name USING btree (fence);
@@ -784,6 +794,7 @@ CREATE TABLE lease.setting (
   fence_keep interval NOT NULL DEFAULT '30 days'::interval,
   expire_state boolean NOT NULL DEFAULT true,
   oldest_program integer NOT NULL DEFAULT 24,   -- The lowest schema version whose coordinators can work here.
+  stall_after interval NOT NULL DEFAULT '00:01:00'::interval,   -- an input partition without an owner or progress for so long is a problem
   CONSTRAINT setting_dedup_slot_check CHECK (dedup_slot >= 0 AND dedup_slot <= 2),
   CONSTRAINT setting_pkey PRIMARY KEY (singleton),
   CONSTRAINT setting_singleton_check CHECK (singleton)
@@ -813,6 +824,22 @@ CREATE TABLE lease.stamping_secret (
   secret uuid NOT NULL DEFAULT gen_random_uuid(),
   CONSTRAINT stamping_secret_is_only_check CHECK (is_only),
   CONSTRAINT stamping_secret_pkey PRIMARY KEY (is_only)
+);
+
+-- Each time that the relay wrote all leases to lease.state, and how far it came.
+CREATE TABLE lease.state_rebuild (
+  rebuild bigint NOT NULL,   -- the epoch of the relay that began it
+  begun_at timestamp with time zone NOT NULL,
+  is_loss boolean NOT NULL,
+  after_number bigint NOT NULL,
+  offsets bigint[],   -- of its first record in each partition; NULL until they are acknowledged
+  phase integer NOT NULL DEFAULT 0,
+  after_kind text COLLATE "C" NOT NULL DEFAULT ''::text,
+  after_lease text COLLATE "C" NOT NULL DEFAULT ''::text,
+  restated bigint NOT NULL DEFAULT 0,
+  last_number bigint,   -- its end follows this journal row; NULL while leases are left
+  completed_at timestamp with time zone,
+  CONSTRAINT state_rebuild_pkey PRIMARY KEY (rebuild)
 );
 
 -- Allowed steps of a kind: step may be taken when after is the last one taken (NULL: none yet).
@@ -886,6 +913,18 @@ CREATE TABLE lease.waiting_for (
   CONSTRAINT waiting_for_ticket_fkey FOREIGN KEY (ticket) REFERENCES lease.waiter(ticket) ON DELETE CASCADE
 );
 CREATE INDEX waiting_for_by_ticket ON lease.waiting_for USING btree (ticket);
+
+-- Input partitions that had no owner, or unread commands, at the last look.
+CREATE TABLE lease.waiting_input (
+  topic text COLLATE "C" NOT NULL,
+  partition integer NOT NULL,
+  problem text NOT NULL,
+  next_offset bigint,
+  since timestamp with time zone NOT NULL,
+  seen_at timestamp with time zone NOT NULL,
+  CONSTRAINT waiting_input_pkey PRIMARY KEY (topic, partition),
+  CONSTRAINT waiting_input_problem_check CHECK (problem = ANY (ARRAY['no_owner'::text, 'no_progress'::text]))
+);
 
 CREATE TYPE lease.batch AS (
   at timestamp with time zone,

@@ -25,6 +25,7 @@ enum {
 enum survey_row {
     UNPUBLISHED,
     UNPUBLISHED_AGE,
+    STATE_INCOMPLETE,
     STARTS_WAITING,
     STARTS_WAITING_AGE,
     EDITS_PARKED,
@@ -52,6 +53,8 @@ static const struct metric_row rows[ROWS] = {
     [UNPUBLISHED_AGE] = {.name = "lease_journal_unpublished_seconds", .type = METRIC_GAUGE, .per_unit = MS, .help = "Age of the oldest "
                                                                                                                     "unpublished "
                                                                                                                     "decision"},
+    [STATE_INCOMPLETE] = {.name = "lease_state_incomplete_seconds", .type = METRIC_GAUGE, .per_unit = MS,
+                          .help = "How long lease.state has been incomplete, while it is rebuilt"},
     [STARTS_WAITING] = {.name = "lease_starts_waiting", .type = METRIC_GAUGE, .labels = {"kind"}, .help = "Starts in the wait queue"},
     [STARTS_WAITING_AGE] = {.name = "lease_starts_waiting_seconds", .type = METRIC_GAUGE, .per_unit = MS,
                             .help = "Age of the oldest queued start"},

@@ -33,6 +33,8 @@ enum {
 /* Tickets of marks that belong to no row carry the partition's number. */
 #define TICKET_TAKE_OVER ((uint64_t)1 << 62)
 #define TICKET_WITNESS   ((uint64_t)1 << 61)
+#define TICKET_REBUILD   ((uint64_t)1 << 60)
+#define TICKET_MARKS     (TICKET_TAKE_OVER | TICKET_WITNESS | TICKET_REBUILD)
 
 /* ---- creation ---- */
 
@@ -66,16 +68,16 @@ static void note_taken(struct publisher *publisher, int32_t index) {
 
 static void on_delivery(void *context, uint64_t ticket, int32_t partition, int64_t offset, const struct error *error) {
     struct publisher *publisher = context;
-    (void)partition;
     if (error) { /* the producer has stopped: producer_is_good sees it. Those behind the refused one are purged, maybe before it is told */
-        if (is_too_large(error) && publisher->failed_number == 0 && !(ticket & (TICKET_TAKE_OVER | TICKET_WITNESS)))
+        if (is_too_large(error) && publisher->failed_number == 0 && !(ticket & TICKET_MARKS))
             publisher->failed_number = window_number(&publisher->window, ticket);
         return;
     }
     atomic_fetch_add(&publisher->options.counts->records, 1);
-    const uint64_t marks = TICKET_TAKE_OVER | TICKET_WITNESS;
-    int32_t index = ticket & marks ? (int32_t)(ticket & ~marks) : window_acknowledge(&publisher->window, ticket, offset);
+    int32_t index = ticket & TICKET_MARKS ? (int32_t)(ticket & ~TICKET_MARKS) : window_acknowledge(&publisher->window, ticket, offset);
     note_taken(publisher, index);
+    if (index - partition == outputs_topic(publisher->options.outputs, TOPIC_STATE)->first)
+        rebuild_acknowledged(&publisher->rebuild, partition, offset, (ticket & TICKET_REBUILD) != 0);
     if (ticket & TICKET_TAKE_OVER) {
         publisher->mark[index] = offset;
         publisher->marks_missing--;
@@ -129,6 +131,7 @@ void publisher_release(struct publisher *publisher) {
     kafka_producer_free(publisher->producer);
     db_result_free(publisher->rows);
     readback_release(&publisher->readback);
+    rebuild_release(&publisher->rebuild);
     window_release(&publisher->window);
     record_release(&publisher->record);
     relay_progress_release(&publisher->noted);
@@ -176,7 +179,9 @@ static bool send_failed(struct publisher *publisher, int64_t number, struct erro
 
 static bool publisher_send(struct publisher *publisher, int32_t index, uint64_t ticket, int wait_ms,
                            struct error *error) {
-    const struct record *record = &publisher->record;
+    struct record *record = &publisher->record;
+    if (record->topic == TOPIC_STATE)
+        record_stamp_rebuild(record, publisher->rebuild.id);
     struct kafka_partition place = outputs_partition(publisher->options.outputs, index, 0);
     struct kafka_record send = {
         .topic = place.topic,
@@ -233,10 +238,14 @@ static bool send_own_mark(struct publisher *publisher, enum marks why, const str
     return publisher_send(publisher, index, mark_ticket(publisher, why, true, index), MARK_WAIT_MS, error);
 }
 
-static bool send_marks(struct publisher *publisher, enum marks why, int64_t number, struct error *error) {
+static struct mark mark_at(const struct publisher *publisher, int64_t number) {
     const struct relay_store *store = publisher->options.store;
+    return (struct mark){store->epoch, number, publisher->fence, store->system_identifier, store->timeline};
+}
+
+static bool send_marks(struct publisher *publisher, enum marks why, int64_t number, struct error *error) {
     const struct outputs *outputs = publisher->options.outputs;
-    const struct mark mark = {store->epoch, number, publisher->fence, store->system_identifier, store->timeline};
+    const struct mark mark = mark_at(publisher, number);
     for (size_t t = 0; t < OUTPUT_TOPICS; t++) {
         const struct output_topic *topic = &outputs->topics[t];
         if (why == MARKS_STATE && topic->id != TOPIC_STATE)
@@ -250,6 +259,45 @@ static bool send_marks(struct publisher *publisher, enum marks why, int64_t numb
     if (why != MARKS_STATE)
         publisher->marked_at_us = publisher->state_marked_at_us;
     return true;
+}
+
+/* ---- rebuilding lease.state ---- */
+
+static bool send_rebuild_edges(struct publisher *publisher, bool is_first, struct error *error) {
+    const struct output_topic *state = outputs_topic(publisher->options.outputs, TOPIC_STATE);
+    const struct mark mark = mark_at(publisher, publisher->window.published);
+    for (int32_t i = 0; i < state->count; i++) {
+        record_encode_rebuild_edge(&publisher->record, &mark, publisher->rebuild.id, is_first, i);
+        if (!publisher_send(publisher, state->first + i, TICKET_REBUILD | (uint64_t)(state->first + i), MARK_WAIT_MS, error))
+            return send_failed(publisher, 0, error);
+    }
+    return true;
+}
+
+/* Before anything else is sent: a rebuild's first record precedes all others that bear its stamp. */
+static bool open_rebuild(struct publisher *publisher, struct error *error) {
+    const struct publisher_options *options = &publisher->options;
+    int64_t check_ms = mark_interval_us(publisher) / 1000;
+    const struct rebuild_options rebuild = {
+        .store = options->store,
+        .reader = options->reader,
+        .topic = outputs_topic(options->outputs, TOPIC_STATE),
+        .log = options->relay->log,
+        .batch = batch_rows(publisher),
+        .check_ms = check_ms > STATE_MARK_MS ? check_ms : STATE_MARK_MS,
+    };
+    if (!rebuild_open(&publisher->rebuild, &rebuild, &publisher->noted, options->rebuild, error))
+        return publisher_lost(error);
+    return publisher->rebuild.phase != REBUILD_NEW || send_rebuild_edges(publisher, true, error);
+}
+
+static bool advance_rebuild(struct publisher *publisher, struct error *error) {
+    bool must_end;
+    if (!rebuild_step(&publisher->rebuild, publisher->window.published, &must_end, error))
+        return false;
+    if (publisher->rebuild.last_number > publisher->read_upto && !publisher->rows)
+        atomic_store(publisher->options.is_signaled, true);
+    return !must_end || send_rebuild_edges(publisher, false, error);
 }
 
 /* ---- taking over ---- */
@@ -299,6 +347,8 @@ static bool restate_keys(struct publisher *publisher, struct error *error) {
 
 bool publisher_take_over(struct publisher *publisher, struct error *error) {
     const struct publisher_options *options = &publisher->options;
+    if (!open_rebuild(publisher, error) || !check_role_if_stale(publisher, error))
+        return false;
     int64_t deadline_us = clock_monotonic_us() + TAKE_OVER_MS * 1000LL;
     publisher->marks_missing = options->outputs->total;
     if (!send_marks(publisher, MARKS_TAKE_OVER, publisher->noted.published, error) ||
@@ -587,7 +637,7 @@ static int wait_ms_at_most(const struct publisher *publisher) {
 static bool publisher_wait(struct publisher *publisher, struct error *error) {
     uint64_t count;
     struct db_notification notification;
-    bool has_work = is_read_due(publisher, clock_monotonic_us());
+    bool has_work = is_read_due(publisher, clock_monotonic_us()) || rebuild_has_work(&publisher->rebuild, publisher->window.published);
     int timeout_ms = has_work ? 0 : wait_ms_at_most(publisher);
     for (;;) {
         enum db_wait what =
@@ -607,9 +657,9 @@ static bool publisher_wait(struct publisher *publisher, struct error *error) {
 /* ---- the loop ---- */
 
 static bool publisher_turn(struct publisher *publisher, struct error *error) {
-    return serve_producer(publisher, error) && send_rows(publisher, error) && read_rows(publisher, error) &&
-           send_rows(publisher, error) && repair_state(publisher, error) && note_progress_if_due(publisher, error) &&
-           write_marks_if_due(publisher, error);
+    return serve_producer(publisher, error) && advance_rebuild(publisher, error) && send_rows(publisher, error) &&
+           read_rows(publisher, error) && send_rows(publisher, error) && repair_state(publisher, error) &&
+           note_progress_if_due(publisher, error) && write_marks_if_due(publisher, error);
 }
 
 /* Told to stop: done when the journal was read to its end after that, and all of it is published. */

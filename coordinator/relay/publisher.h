@@ -7,6 +7,7 @@
 #include "common/record.h"
 #include "coordinator/relay/outputs.h"
 #include "coordinator/relay/readback.h"
+#include "coordinator/relay/rebuild.h"
 #include "coordinator/relay/relay.h"
 #include "coordinator/relay/relay_store.h"
 #include "coordinator/startup/size_limits.h"
@@ -33,7 +34,7 @@ struct publisher_options {
     const atomic_bool *is_stopping;
     const _Atomic int64_t *stop_by_us;     /* monotonic; when is_stopping */
     int wake_fd;
-    int64_t fence; /* the highest that the topics show */
+    int64_t fence, rebuild; /* the highest that the topics show */
 };
 
 /* Records in flight: about 8 MB with what librdkafka keeps of each. What a paused relay sends when it wakes up is no more. */
@@ -52,6 +53,7 @@ struct publisher {
     struct relay_progress noted; /* as it was found, then as we noted it */
     int64_t *start;              /* positions as they were found */
     struct readback readback;
+    struct rebuild rebuild;
     struct window window;
     struct record record;
     struct publisher_queue *queues; /* per output partition */

@@ -43,6 +43,9 @@ void readback_init(struct readback *readback, struct kafka_reader *reader, const
         if (read_back[i] < position[i])
             readback->position[i] = read_back[i];
     }
+    for (int32_t i = 0; i < count; i++)
+        if (readback->position[i] > mark[i]) /* the log is another one */
+            readback->position[i] = readback->check_from[i] = -1;
 }
 
 void readback_release(struct readback *readback) {

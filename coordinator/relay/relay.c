@@ -169,6 +169,7 @@ static bool relay_publish(struct relay *relay, struct relay_progress *progress, 
         .stop_by_us = &relay->stop_by_us,
         .wake_fd = relay->wake_fd,
         .fence = seen.fence,
+        .rebuild = seen.rebuild,
     };
     struct publisher publisher;
     if (!publisher_init(&publisher, &options, progress, error))

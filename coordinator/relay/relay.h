@@ -7,7 +7,7 @@
  * exactly once.
  *
  * It also repairs lease.state, where compaction could keep a record of a paused predecessor, and rewrites the marks that
- * are the witness of the fences (witness.h). */
+ * are the witness of the fences (witness.h). If that topic has lost records, it rebuilds it (rebuild.h). */
 #ifndef LEASE_RELAY_H
 #define LEASE_RELAY_H
 

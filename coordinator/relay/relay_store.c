@@ -347,14 +347,61 @@ static void param_halves(struct db_params *params, char *const *keys, size_t cou
     db_array_end(params);
 }
 
-bool relay_store_restate(struct relay_store *store, char *const *keys, size_t count, struct error *error) {
+static void params_of_epoch(struct relay_store *store) {
     db_params_reset(&store->params);
     db_param_int8(&store->params, store->epoch);
+}
+
+/* One call in a transaction that has surely committed. Free *ret_rows in either case. */
+static bool store_write(struct relay_store *store, const char *name, const char *sql, struct db_result **ret_rows, struct error *error) {
+    return db_begin(store->db, error) && store_call(store, name, sql, ret_rows, error) && store_commit_surely(store, error);
+}
+
+bool relay_store_restate(struct relay_store *store, char *const *keys, size_t count, struct error *error) {
+    params_of_epoch(store);
     param_halves(&store->params, keys, count, true);
     param_halves(&store->params, keys, count, false);
-    return db_begin(store->db, error) &&
-           store_call(store, "relay_restate", "SELECT lease.restate($1, $2, $3)", NULL, error) &&
-           store_commit_surely(store, error);
+    return store_write(store, "relay_restate", "SELECT lease.restate($1, $2, $3)", NULL, error);
+}
+
+bool relay_store_begin_rebuild(struct relay_store *store, bool is_loss, struct error *error) {
+    params_of_epoch(store);
+    db_param_bool(&store->params, is_loss);
+    return store_write(store, NULL, "SELECT lease.begin_rebuild($1, $2)", NULL, error);
+}
+
+bool relay_store_anchor_rebuild(struct relay_store *store, const int64_t *offsets, int32_t count, struct error *error) {
+    params_of_epoch(store);
+    db_array_begin(&store->params, DB_INT8);
+    for (int32_t i = 0; i < count; i++)
+        db_item_int8(&store->params, offsets[i]);
+    db_array_end(&store->params);
+    return store_write(store, NULL, "SELECT lease.anchor_rebuild($1, $2)", NULL, error);
+}
+
+bool relay_store_continue_rebuild(struct relay_store *store, int limit, int64_t *ret_last_number, bool *ret_is_last,
+                                  struct error *error) {
+    struct db_result *rows = NULL;
+    params_of_epoch(store);
+    db_param_int4(&store->params, limit);
+    bool done = store_write(store, NULL, "SELECT last_number, is_last FROM lease.continue_rebuild($1, $2)", &rows, error);
+    if (done) {
+        *ret_last_number = db_int8(rows, 0, 0);
+        *ret_is_last = db_bool(rows, 0, 1);
+    }
+    db_result_free(rows);
+    return done;
+}
+
+bool relay_store_complete_rebuild(struct relay_store *store, int64_t rebuild, bool *ret_is_news, struct error *error) {
+    struct db_result *rows = NULL;
+    params_of_epoch(store);
+    db_param_int8(&store->params, rebuild);
+    bool done = store_write(store, NULL, "SELECT lease.complete_rebuild($1, $2)", &rows, error);
+    if (done)
+        *ret_is_news = db_bool(rows, 0, 0);
+    db_result_free(rows);
+    return done;
 }
 
 bool relay_store_check(struct relay_store *store, struct error *error) {

@@ -56,6 +56,13 @@ bool relay_store_advance(struct relay_store *store, const struct relay_progress 
 /* Keys of lease.state, "<kind>/<lease>", no one twice. */
 bool relay_store_restate(struct relay_store *store, char *const *keys, size_t count, struct error *error) MUST_USE;
 
+/* The steps of a rebuild of lease.state; see sql/functions/R__rebuild.sql. */
+bool relay_store_begin_rebuild(struct relay_store *store, bool is_loss, struct error *error) MUST_USE;
+bool relay_store_anchor_rebuild(struct relay_store *store, const int64_t *offsets, int32_t count, struct error *error) MUST_USE;
+bool relay_store_continue_rebuild(struct relay_store *store, int limit, int64_t *ret_last_number, bool *ret_is_last,
+                                  struct error *error) MUST_USE;
+bool relay_store_complete_rebuild(struct relay_store *store, int64_t rebuild, bool *ret_is_news, struct error *error) MUST_USE;
+
 /* Is the session still the relay's? Asks the server. */
 bool relay_store_check(struct relay_store *store, struct error *error) MUST_USE;
 

@@ -80,10 +80,20 @@ static int64_t stored_offset(const struct db_result *start, const struct kafka_p
     return 0;
 }
 
-/* Reads from the partition's offset to its end. *ret_first_ms: the time of the first record, or of now. */
-static bool scan_read(struct scan *scan, const struct kafka_partition *partition, int64_t *ret_first_ms,
+static bool is_known_here(const struct scan *scan, const struct message *message) {
+    struct stamp stamp;
+    stamp_read(message, &stamp);
+    return stamp.number <= db_int8(scan->start, 0, 0);
+}
+
+/* Reads from the partition's offset to its end. *ret_first_ms: the time of the first record, or of now. The record
+ * before that offset is one that this database has decided. If not, the topic was replaced since, and all of it is
+ * read, from `low`. */
+static bool scan_read(struct scan *scan, const struct kafka_partition *partition, int64_t low, int64_t *ret_first_ms,
                       struct error *error) {
-    if (!kafka_reader_assign(scan->reader, partition, 1, error))
+    bool must_verify = partition->offset > low;
+    struct kafka_partition from = {partition->topic, partition->partition, partition->offset - must_verify};
+    if (!kafka_reader_assign(scan->reader, &from, 1, error))
         return false;
     for (int64_t heard_us = clock_monotonic_us(); clock_monotonic_us() - heard_us < (int64_t)BROKER_MS * 1000;) {
         struct message message;
@@ -94,6 +104,13 @@ static bool scan_read(struct scan *scan, const struct kafka_partition *partition
             return false;
         if (what != KAFKA_READ_MESSAGE)
             continue;
+        if (must_verify) {
+            must_verify = false;
+            from.offset = low;
+            if (!is_known_here(scan, &message) && !kafka_reader_assign(scan->reader, &from, 1, error))
+                return false;
+            continue;
+        }
         if (*ret_first_ms == 0)
             *ret_first_ms = message.timestamp_ms;
         if (!scan_add(scan, &message, error))
@@ -113,7 +130,7 @@ static bool scan_partition(struct scan *scan, enum topic_id id, int32_t index, s
     if (from < 0 || from > high) /* never read, or the topic was recreated */
         from = 0;
     partition.offset = from > low ? from : low;
-    if (partition.offset < high && !scan_read(scan, &partition, &first_ms, error))
+    if (low < high && !scan_read(scan, &partition, low, &first_ms, error))
         return false;
     if (id == TOPIC_RESULTS && low > from) {
         scan->recovery->results_deleted += low - from;

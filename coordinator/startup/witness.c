@@ -47,6 +47,7 @@ static void look_note(struct look *look, const struct message *message) {
     raise_to(&look->found.number, stamp.number);
     raise_to(&look->found.fence, stamp.fence);
     raise_to(&look->found.epoch, stamp.epoch);
+    raise_to(&look->found.rebuild, stamp.rebuild);
     int32_t index = outputs_index(&look->outputs, message->topic, message->partition);
     if (index < 0)
         return;

@@ -16,6 +16,7 @@
 
 struct witness {
     int64_t number, fence, epoch; /* the highest seen; 0 = none */
+    int64_t rebuild;              /* of lease.state, likewise */
     bool is_empty;                /* no output partition has ever had a record */
 };
 

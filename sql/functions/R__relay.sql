@@ -108,34 +108,50 @@ BEGIN
 END
 $$;
 
+-- Journals the present state of these leases again, and returns the last journal number. Locks: the journal. A change that
+-- is not visible then gets a higher number.
+CREATE OR REPLACE FUNCTION lease.journal_states(p_kind text[], p_subject text[], p_reason text) RETURNS bigint
+LANGUAGE plpgsql SET enable_hashjoin = off SET enable_mergejoin = off SET jit = off AS $$
+#variable_conflict use_column
+DECLARE
+  v_base bigint; v_count int;
+BEGIN
+  PERFORM pg_advisory_xact_lock(1279611205, 1);
+  v_base := lease.next_numbers(cardinality(p_kind), NULL);
+  INSERT INTO lease.journal (number, at, event, reason, kind, subject, holder, claim_id, fence, since, min_fence, state, attempt, step, generation, payload, changes_lease, is_grant)
+  SELECT v_base + row_number() OVER (ORDER BY u.no), clock_timestamp(), 'restated', p_reason, u.kind, u.subject, l.holder, l.claim_id, l.fence, l.since,
+         CASE WHEN u.is_floor THEN NULL
+              WHEN l.state IN ('held', 'finished') AND l.fence IS NOT NULL THEN l.fence
+              WHEN n.is_finished THEN n.fence
+              ELSE coalesce(l.fence, n.fence, f.last) + 1 END,
+         coalesce(l.state, 'absent'), l.attempt, l.step, l.generation, CASE WHEN u.is_floor THEN lease.floor_members() END, true, false
+    FROM (SELECT lease.last_fence() AS last) f,
+         (SELECT kind, subject, min(no) AS no, (kind, subject) = ('leasehold', '~fence-floor') AS is_floor
+            FROM unnest(p_kind, p_subject) WITH ORDINALITY q (kind, subject, no) GROUP BY 1, 2) u
+    LEFT JOIN lease.lease l ON l.kind = u.kind AND l.lease = u.subject
+    LEFT JOIN lease.purged_name n ON l.state IS NULL AND n.kind = u.kind AND n.lease = u.subject;
+  GET DIAGNOSTICS v_count = ROW_COUNT;
+  PERFORM pg_notify('lease_journal', (v_base + v_count) || ' ');
+  RETURN v_base + v_count;
+END
+$$;
+
 -- Journals the present state of leases again, so that lease.state gets a record with a new number: compaction could otherwise
 -- keep a record that a paused relay left behind it, or one of a history that a failover left behind. Returns the last journal number.
 CREATE OR REPLACE FUNCTION lease.restate(p_epoch bigint, p_kind text[], p_subject text[]) RETURNS bigint
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 #variable_conflict use_column
-DECLARE
-  v_base bigint; v_count int;
 BEGIN
   PERFORM lease.assert_relay(p_epoch);
   PERFORM 1 FROM lease.lease l JOIN unnest(p_kind, p_subject) u (kind, subject) ON l.kind = u.kind AND l.lease = u.subject
     ORDER BY l.kind, l.lease FOR NO KEY UPDATE OF l;
-  INSERT INTO lease.purged_name (kind, lease, fence)
-  SELECT u.kind, u.subject, lease.last_fence() FROM unnest(p_kind, p_subject) u (kind, subject)
-   WHERE u.subject <> '~fence-floor' AND (SELECT s.expire_state FROM lease.setting s)
-     AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.kind = u.kind AND l.lease = u.subject) ON CONFLICT DO NOTHING;
-  PERFORM pg_advisory_xact_lock(1279611205, 1);
-  v_base := lease.next_numbers(cardinality(p_kind), NULL);
   -- A lease that is gone (purged, or granted in another history only) is restated as absent, so that the straggler does not stay
   -- the last word. Its floor is above every fence drawn so far.
-  INSERT INTO lease.journal (number, at, event, kind, subject, holder, claim_id, fence, since, min_fence, state, attempt, step, generation, payload, changes_lease, is_grant)
-  SELECT v_base + row_number() OVER (ORDER BY u.kind, u.subject), clock_timestamp(), 'restated', u.kind, u.subject, l.holder, l.claim_id, l.fence, l.since,
-         CASE WHEN u.is_floor THEN NULL WHEN l.state IN ('held', 'finished') THEN l.fence ELSE coalesce(l.fence, f.last) + 1 END, coalesce(l.state, 'absent'), l.attempt, l.step,
-         l.generation, CASE WHEN u.is_floor THEN lease.floor_members() END, true, false
-    FROM (SELECT lease.last_fence() AS last) f, (SELECT DISTINCT kind, subject, (kind, subject) = ('leasehold', '~fence-floor') AS is_floor FROM unnest(p_kind, p_subject) q (kind, subject)) u
-    LEFT JOIN lease.lease l ON l.kind = u.kind AND l.lease = u.subject;
-  GET DIAGNOSTICS v_count = ROW_COUNT;
-  PERFORM pg_notify('lease_journal', (v_base + v_count) || ' ');
-  RETURN v_base + v_count;
+  INSERT INTO lease.purged_name (kind, lease, fence)
+  SELECT DISTINCT u.kind, u.subject, (SELECT lease.last_fence()) FROM unnest(p_kind, p_subject) u (kind, subject)
+   WHERE u.subject <> '~fence-floor' AND NOT EXISTS (SELECT FROM lease.lease l WHERE l.kind = u.kind AND l.lease = u.subject)
+  ON CONFLICT (lease, kind) DO UPDATE SET fence = EXCLUDED.fence, is_finished = NULL;
+  RETURN lease.journal_states(p_kind, p_subject, NULL);
 END
 $$;
 

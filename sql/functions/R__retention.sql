@@ -39,7 +39,7 @@ BEGIN
                     ORDER BY x.freed_at LIMIT p_limit FOR UPDATE SKIP LOCKED) q),
          gone AS (
            DELETE FROM lease.lease l WHERE l.kind = k.kind AND l.lease = ANY (ARRAY(SELECT d.lease FROM due d WHERE d.before < p_limit))
-           RETURNING l.lease, l.fence, l.generation, l.items, CASE WHEN l.items IS NOT NULL THEN l.payload END AS payload),
+           RETURNING l.lease, l.state, l.fence, l.generation, l.items, CASE WHEN l.items IS NOT NULL THEN l.payload END AS payload),
          members AS (
            DELETE FROM lease.bundled_item b
             USING (SELECT coalesce(i.name, g.lease) AS name, CASE WHEN g.items IS NOT NULL THEN g.lease END AS bundle
@@ -49,9 +49,9 @@ BEGIN
            DELETE FROM lease.item_serial s
             USING (SELECT g.lease FROM gone g UNION ALL SELECT m.lease FROM members m) n WHERE s.lease = n.lease AND s.kind = k.kind),
          names AS (
-           INSERT INTO lease.purged_name (kind, lease, fence)
-           SELECT k.kind, g.lease, coalesce(g.fence, lease.last_fence()) FROM gone g WHERE (SELECT s.expire_state FROM lease.setting s)
-           ON CONFLICT (lease, kind) DO UPDATE SET fence = EXCLUDED.fence),
+           INSERT INTO lease.purged_name (kind, lease, fence, is_finished)
+           SELECT k.kind, g.lease, coalesce(g.fence, lease.last_fence()), g.state = 'finished' AND g.fence IS NOT NULL FROM gone g
+           ON CONFLICT (lease, kind) DO UPDATE SET fence = EXCLUDED.fence, is_finished = EXCLUDED.is_finished),
          recovered AS (
            DELETE FROM lease.recovered r USING gone g WHERE r.lease = g.lease AND r.kind = k.kind RETURNING r.open_generation),
          generations AS (
@@ -146,7 +146,8 @@ BEGIN
 END
 $$;
 
--- Journals a tombstone for purged names, once a floor that refuses their holders is published. True if more may be due.
+-- Forgets purged names once a floor that refuses their holders is published; until then a rebuild of lease.state needs
+-- them. With expire_state, it journals a tombstone for each. True if more may be due.
 -- Locks: the journal, so that a name which is used again gets its record after the tombstone.
 CREATE OR REPLACE FUNCTION lease.expire_state_records(p_limit int, p_at timestamptz) RETURNS boolean
 LANGUAGE plpgsql AS $$
@@ -156,16 +157,15 @@ DECLARE
   v_last bigint;
 BEGIN
   SELECT * INTO r FROM lease.retention x
-   WHERE x.number <= (SELECT p.published FROM lease.relay_progress p ORDER BY p.no DESC LIMIT 1)
-     AND (SELECT s.expire_state FROM lease.setting s);
+   WHERE x.number <= (SELECT p.published FROM lease.relay_progress p ORDER BY p.no DESC LIMIT 1);
   WITH due AS (
     DELETE FROM lease.purged_name n WHERE n.ctid = ANY (ARRAY(
       SELECT x.ctid FROM lease.purged_name x WHERE x.fence < r.fence_floor AND x.fence <> ALL (r.live_fences)
        ORDER BY x.fence LIMIT p_limit))
     RETURNING n)
   SELECT array_agg(due.n) INTO v_names FROM due;
-  IF v_names IS NULL THEN
-    RETURN false;
+  IF v_names IS NULL OR NOT (SELECT s.expire_state FROM lease.setting s) THEN
+    RETURN coalesce(cardinality(v_names) = p_limit, false);
   END IF;
   PERFORM pg_advisory_xact_lock(1279611205, 1);
   v_last := lease.next_numbers(cardinality(v_names), p_at);

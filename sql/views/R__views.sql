@@ -111,7 +111,8 @@ CREATE OR REPLACE VIEW lease.cases AS
          (SELECT x.payload ->> 'path' FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease) AS path,
          (SELECT coalesce(x.payload ->> 'file', x.lease) FROM lease.lease x WHERE x.kind = l.kind AND x.lease = l.lease AND x.kind = 'cleanup') AS file_id
     FROM lease.open_cases l
-    LEFT JOIN LATERAL (SELECT * FROM lease.timeline j WHERE j.subject = l.lease AND j.kind = l.kind ORDER BY j.number DESC LIMIT 1) j ON true;
+    LEFT JOIN LATERAL (SELECT * FROM lease.timeline j WHERE j.subject = l.lease AND j.kind = l.kind
+                          AND (j.event, j.reason) IS DISTINCT FROM ('restated', 'rebuilt') ORDER BY j.number DESC LIMIT 1) j ON true;
 
 -- state: open until an operator replayed or dropped it; the last one who did so, why and when. acts: how often somebody did, which lease.act_on_letter compares.
 -- cut_from_bytes: how large the record was of which only the beginnings were kept; null: all of it is there.
@@ -144,7 +145,8 @@ CREATE OR REPLACE VIEW lease.relay_status AS
     FULL JOIN (SELECT number FROM lease.journal ORDER BY number DESC LIMIT 1) j ON true;
 
 CREATE OR REPLACE VIEW lease.settings AS
-  SELECT schema_version, dedup_slot, dedup_switched_at, dedup_window, journal_rows, journal_keep, demand_keep, clock_back_max, fence_keep, expire_state, oldest_program FROM lease.setting;
+  SELECT schema_version, dedup_slot, dedup_switched_at, dedup_window, journal_rows, journal_keep, demand_keep, clock_back_max, fence_keep, expire_state, oldest_program,
+         stall_after FROM lease.setting;
 
 CREATE OR REPLACE VIEW lease.server_identity AS
   SELECT system_identifier, timeline, jumped_at FROM lease.identity;

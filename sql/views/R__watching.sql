@@ -29,6 +29,9 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   SELECT 'lease_journal_unpublished_seconds', NULL, NULL,
          coalesce((SELECT greatest(extract(epoch FROM clock_timestamp() - j.at) * 1000, 0)::bigint FROM lease.journal j WHERE j.number > p.published ORDER BY j.number LIMIT 1), 0) FROM progress p
   UNION ALL
+  SELECT 'lease_state_incomplete_seconds', NULL, NULL,
+         coalesce((SELECT extract(epoch FROM clock_timestamp() - s.since) * 1000 FROM lease.stalls s WHERE s.problem = 'state_incomplete'), 0)::bigint
+  UNION ALL
   SELECT 'lease_starts_waiting', k.kind, NULL, (SELECT count(*) FROM waiter w WHERE w.kind = k.kind) FROM lease.kind k WHERE k.mode = 'run'
   UNION ALL
   SELECT 'lease_starts_waiting_seconds', NULL, NULL, coalesce((SELECT extract(epoch FROM clock_timestamp() - min(w.asked_at)) * 1000 FROM waiter w), 0)::bigint

@@ -278,7 +278,7 @@ def test_witness_survives_in_marks_after_the_records_are_gone(place):
     assert relay.child.stop()
     marks = [json.loads(record.raw) for record in place.reader("lease.state", drop_repeats=False).read_all()
              if record.key.startswith(b"~mark/")]
-    places = {record.key for record in place.reader("lease.state", drop_repeats=False).read_all() if record.key.startswith(b"~mark/")}
+    places = {record.key for record in place.reader("lease.state", drop_repeats=False).read_all() if record.key.startswith(f"~mark/{place.prefix}".encode())}
     partitions = sum(len(place.reader(topic).partitions) for topic in duties(place))
     assert len(places) == partitions
     assert max((mark["number"], mark["fence"]) for mark in marks) == (40, 4294967296 + 40)

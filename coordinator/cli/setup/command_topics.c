@@ -7,6 +7,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/setup/kind_topic.h"
 #include "coordinator/cli/setup/topic_list.h"
+#include "coordinator/startup/state_topic.h"
 
 #include <string.h>
 
@@ -39,6 +40,7 @@ struct topics {
     bool applies;
     int64_t replicas; /* 0: the broker's default */
     int64_t wait_ms;
+    bool has_published; /* as far as the database can be read */
 };
 
 /* ---- looking ---- */
@@ -245,7 +247,16 @@ static void list_kinds_of_database(struct topics *topics) {
     bool is_read = cli_connect(topics->cli, 0, REQUEST_MS, &db, &error) && topic_list_add_kinds_of(&topics->list, db, &error);
     if (!is_read && strcmp(error.code, "42P01") != 0) /* not migrated, so it has no kinds */
         cli_note(topics->cli, "user-defined kinds are left out, because the database cannot be read: %s", error.message);
+    if (is_read && !state_topic_is_in_use(db, &topics->has_published, &error))
+        cli_note(topics->cli, "cannot tell whether decisions were published to earlier topics: %s", error.message);
     db_free(db);
+}
+
+static void warn_of_loss(struct topics *topics) {
+    if (topics->has_published && topics->list.seen[TOPIC_STATE].state == TOPIC_CREATED)
+        cli_note(topics->cli, "warning: lease.state is new, but the database has published decisions before. A coordinator rebuilds it. "
+                              "Topic gates of release 0.5.0 or older admit stale fences until then: keep them stopped until "
+                              "'leasectl doctor' says that lease.state is complete. 'leasectl accept --all --plan' lists the halted input topics");
 }
 
 static enum cli_exit run_with(struct topics *topics) {
@@ -254,6 +265,7 @@ static enum cli_exit run_with(struct topics *topics) {
     if (!plan_or_apply(topics, &error))
         return cli_fail_with(topics->cli, &error);
     show(topics);
+    warn_of_loss(topics);
     return conclude(topics);
 }
 

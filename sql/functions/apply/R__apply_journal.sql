@@ -107,7 +107,7 @@ BEGIN
   INSERT INTO lease.journal (number, at, event, kind, subject, traceparent, holder, claim_id, fence, since, lease_until,
                              min_fence, state, attempt, step, reason, generation, changes_lease, is_grant)
   SELECT p_last + no, p_at, (r).outcome, (l).kind, (l).lease,
-         (SELECT j.traceparent FROM lease.timeline j WHERE j.subject = (l).lease AND j.kind = (l).kind
+         (SELECT j.traceparent FROM lease.timeline j WHERE j.subject = (l).lease AND j.kind = (l).kind AND j.event <> 'restated'
            ORDER BY j.number DESC LIMIT 1),
          (r).holder, (r).claim_id, (r).fence, (r).since, (r).lease_until, (r).min_fence, (r).state, (r).attempt, (r).step,
          (r).reason, (r).generation, true, false

@@ -23,7 +23,8 @@ END
 $$;
 
 -- p_records: values from lease.results, and after those from lease.state, which say less. A finished bundle stands for its
--- items; other records of bundles concern no name that will be used again.
+-- items; other records of bundles concern no name that will be used again. A state that this database has already was
+-- only republished, as by a rebuild: its lease must not be listed as one that ended after the backup.
 CREATE OR REPLACE FUNCTION lease.add_lost_records(p_records json) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
@@ -42,6 +43,10 @@ BEGIN
                 CASE WHEN n.is_bundle AND json_typeof(r.result -> 'finished') = 'array' THEN r.result -> 'finished' END) item ON true
    WHERE (r.number, r.kind, r.lease) IS NOT NULL AND (item IS NOT NULL OR NOT n.is_bundle)
      AND (n.state IS NOT NULL OR lease.can_be_superseded(n.command))
+     AND (r.outcome IS NOT NULL OR (
+           SELECT true FROM lease.lease l
+            WHERE l.lease = r.lease AND l.kind = r.kind
+              AND (l.state, l.fence, coalesce(l.generation, 1)) IS NOT DISTINCT FROM (r.state, r.fence, coalesce(r.generation, 1))) IS NULL)
   ON CONFLICT DO NOTHING;
 END
 $$;

@@ -7,6 +7,7 @@ import re
 
 import pytest
 
+import kafka_loss
 from audit import Books
 from client import Client
 from harness import eventually
@@ -199,3 +200,30 @@ def test_digest_and_commit__of_a_lost_attempt_still_count(site):
     second = site.take("june", "h2")
     assert second["earlier_commits"] is True
     assert site.say(second, "renew", digest="bb")["basis"] == "changed"
+
+
+def test_backup_from_before_a_rebuild__recovers_only_what_ended_after_it(site):
+    """The rebuilt topic is longer than the old one, and republishes ends that the backup has. Listing those as
+    recovered would tell the operator to repeat their work."""
+    place = site.place
+    site.say(site.take("before"), "finish")
+    later = [site.take(f"later-{number}") for number in range(60)]
+    site.back_up()
+    for grant in later:
+        site.say(grant, "release")
+    site.request("cleanup", [f"item-{number}" for number in range(300)])
+    place.ctl("cancel", "--kind", "cleanup", "--prefix", "item-", *WHO)
+    site.pause()
+    known = kafka_loss.wait_rebuilt(place)
+    for reader in (site.results, site.grants):
+        reader.close()
+    kafka_loss.delete_topics(place, ["lease.state", "lease.results"])
+    place.make_topics(["lease.state", "lease.results"], 3)
+    site.resume()
+    rebuilt = kafka_loss.wait_rebuilt(place, known)
+
+    site.restore()
+    plan = place.ctl_json("jump", "--plan")
+    assert (plan["recovered_finished"], plan["recovered_cancelled"]) == (0, 300)
+    site.jump()
+    kafka_loss.wait_rebuilt(place, rebuilt)
