@@ -196,13 +196,12 @@ static void each_leaderless(const struct rd_kafka_metadata *metadata, const char
 }
 
 /* A request that names no topic is for all that the client has a handle of. */
-bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
-                                 kafka_partition_fn *each, void *context, struct error *error) {
+static bool admin_metadata(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
+                           const struct rd_kafka_metadata **ret_metadata, struct error *error) {
     rd_kafka_topic_t **handles = memory_alloc_array(count, sizeof(rd_kafka_topic_t *));
     for (size_t i = 0; i < count; i++)
         handles[i] = rd_kafka_topic_new(admin->client.handle, topics[i], NULL);
-    const struct rd_kafka_metadata *metadata;
-    rd_kafka_resp_err_t code = rd_kafka_metadata(admin->client.handle, 0, NULL, &metadata, timeout_ms);
+    rd_kafka_resp_err_t code = rd_kafka_metadata(admin->client.handle, 0, NULL, ret_metadata, timeout_ms);
     for (size_t i = 0; i < count; i++)
         if (handles[i])
             rd_kafka_topic_destroy(handles[i]);
@@ -214,9 +213,50 @@ bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *const *t
         return false;
     }
     admin->client.refused_at_us = 0;
+    return true;
+}
+
+bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
+                                 kafka_partition_fn *each, void *context, struct error *error) {
+    const struct rd_kafka_metadata *metadata;
+    if (!admin_metadata(admin, topics, count, timeout_ms, &metadata, error))
+        return false;
     for (size_t i = 0; i < count; i++)
         each_leaderless(metadata, topics, i, each, context);
     rd_kafka_metadata_destroy(metadata);
+    return true;
+}
+
+static size_t list_led(const struct rd_kafka_metadata *metadata, const char *const *topics, size_t count, struct kafka_partition **ret_led) {
+    size_t led = 0;
+    *ret_led = NULL;
+    for (size_t t = 0; t < count; t++) {
+        struct error ignored;
+        const struct rd_kafka_metadata_topic *found = kafka_metadata_topic(metadata, topics[t], &ignored);
+        if (!found)
+            continue;
+        *ret_led = memory_resize(*ret_led, led + (size_t)found->partition_cnt + 1, sizeof **ret_led);
+        for (int i = 0; i < found->partition_cnt; i++)
+            if (found->partitions[i].leader >= 0)
+                (*ret_led)[led++] = (struct kafka_partition){topics[t], found->partitions[i].id, KAFKA_OFFSET_END};
+    }
+    return led;
+}
+
+bool kafka_admin_find_ends(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
+                           struct kafka_partition **ret_ends, size_t *ret_count, struct error *error) {
+    const struct rd_kafka_metadata *metadata;
+    if (!admin_metadata(admin, topics, count, timeout_ms, &metadata, error))
+        return false;
+    *ret_count = list_led(metadata, topics, count, ret_ends);
+    rd_kafka_metadata_destroy(metadata);
+    if (*ret_count == 0)
+        return true;
+    rd_kafka_topic_partition_list_t *list = kafka_partition_list(*ret_ends, *ret_count);
+    rd_kafka_offsets_for_times(admin->client.handle, list, timeout_ms); /* what has no answer keeps its offset, or gets an error */
+    for (size_t i = 0; i < *ret_count; i++)
+        (*ret_ends)[i].offset = !list->elems[i].err && list->elems[i].offset >= 0 ? list->elems[i].offset : -1;
+    rd_kafka_topic_partition_list_destroy(list);
     return true;
 }
 

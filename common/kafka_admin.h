@@ -54,6 +54,11 @@ typedef void kafka_partition_fn(void *context, size_t topic, int32_t partition);
 bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
                                  kafka_partition_fn *each, void *context, struct error *error) MUST_USE;
 
+/* Where the log of each partition of these topics ends, as far as its transactions are decided; -1 if its leader does not say in
+ * time. Missing topics and partitions without a leader are left out. Names are borrowed from `topics`; free() *ret_ends. */
+bool kafka_admin_find_ends(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
+                           struct kafka_partition **ret_ends, size_t *ret_count, struct error *error) MUST_USE;
+
 /* How many members a consumer group has; 0 if there is no such group. FATAL kafka_not_authorized: this client may not use it. */
 bool kafka_admin_member_count(struct kafka_admin *admin, const char *group, int timeout_ms, int32_t *ret_count,
                               struct error *error) MUST_USE;

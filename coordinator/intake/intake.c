@@ -330,7 +330,7 @@ static bool turn(struct intake *intake, struct error *error) {
     retake_all_if_due(intake);
     intake_compare(intake);
     intake_store_end(intake);
-    if (!intake_subscribe_to_new(intake, error) || !intake_take_pending(intake, error))
+    if (!intake_subscribe_to_new(intake, error) || !intake_take_pending(intake, error) || !intake_attend(intake, error))
         return false;
     resume_lanes(intake);
     if (intake_now_ms() >= intake->publish_at_ms) {

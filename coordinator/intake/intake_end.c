@@ -6,7 +6,8 @@
 
 /* A claim as a batch makes it, without a record: the last one stays the last one. */
 static const char claim_sql[] = "SELECT FROM lease.partitions p, lease.claim_offsets(ARRAY[p.topic], ARRAY[p.partition], ARRAY[$3], ARRAY[$4], ARRAY[$5],"
-                                " ARRAY[p.last_offset], ARRAY[p.last_timestamp], ARRAY[p.last_checksum]) WHERE p.topic = $1 AND p.partition = $2";
+                                " ARRAY[coalesce(p.last_offset, -1)], ARRAY[coalesce(p.last_timestamp, 0)], ARRAY[coalesce(p.last_checksum, 0)])"
+                                " WHERE p.topic = $1 AND p.partition = $2";
 
 static void claim_end(struct intake *intake, struct partition *partition) {
     struct db_params params;

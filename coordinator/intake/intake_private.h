@@ -29,7 +29,8 @@ struct intake {
     struct intake_tally *tallies; /* one per topic */
     bool has_changed;             /* which partitions are ours or halted */
     bool is_kafka_failing;
-    int64_t publish_at_ms, probe_at_ms, compare_at_ms;
+    int64_t publish_at_ms, probe_at_ms, compare_at_ms, attend_at_ms;
+    int64_t rejoin_at_ms, rejoin_wait_ms; /* the earliest next one, and the wait that led to it; 0: nothing is stalled */
     size_t comparing;         /* records that the reader is to bring */
     int64_t turned_ms; /* wall clock, at the beginning of this turn */
     _Atomic bool is_stopping;
@@ -73,5 +74,7 @@ bool intake_assign_reader(struct intake *intake, const struct kafka_partition *p
 /* Parts of each turn, in intake_compare.c and intake_end.c. */
 void intake_compare(struct intake *intake);
 void intake_store_end(struct intake *intake);
+/* intake_attend.c. False when it cannot join the group again. */
+bool intake_attend(struct intake *intake, struct error *error) MUST_USE;
 
 #endif

@@ -4,6 +4,7 @@
 #include "common/db.h"
 #include "common/clock.h"
 #include "coordinator/monitor/faults.h"
+#include "coordinator/monitor/inputs.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -15,6 +16,7 @@ enum {
     INTERVAL_MS = 2000, /* lease.unattended_since allows three times this */
     DATABASE_MS = 3000, /* a stopping coordinator may have to wait for one call */
     UNREADY_BEATS = 2,  /* an ordinary leader election is over before the second beat */
+    INPUT_BEATS = 2,    /* from one look at the input partitions to the next */
     KEPT_BEATS = 3,     /* of a fault: each try to read a halted partition ends the halt for a moment */
     /* As the alerts LeaseholdRenewalsLate and LeaseholdBacklog have them. */
     RENEWALS_LATE_MS = 10 * 1000,
@@ -25,6 +27,7 @@ struct heartbeat {
     struct heartbeat_options options;
     struct kafka_admin *admin;
     struct db *db;
+    int64_t beats;
     int64_t leaderless_beats; /* in a row */
     pthread_t thread;
 };
@@ -34,7 +37,7 @@ static void show(struct heartbeat *heartbeat, const struct leaderless *found) {
     const struct heartbeat_options *options = &heartbeat->options;
     counts_set(options->counts, COUNT_LEADERLESS, (int64_t)(found->count - found->topic_count));
     counts_set(options->counts, COUNT_MISSING_TOPICS, (int64_t)found->topic_count);
-    heartbeat->leaderless_beats = found->count > found->topic_count ? heartbeat->leaderless_beats + 1 : 0;
+    heartbeat->leaderless_beats = leaders_stop_all(found) ? heartbeat->leaderless_beats + 1 : 0;
     if (heartbeat->leaderless_beats < UNREADY_BEATS) {
         status_meet(options->status, STATUS_TOPICS);
         return;
@@ -94,7 +97,9 @@ static bool beat(struct heartbeat *heartbeat, struct error *error) {
     if (is_ok) {
         options->searched(options->context, count, &found);
         show(heartbeat, &found);
-        is_ok = has_kinds && report(heartbeat->db, &found, error);
+        is_ok = has_kinds && report(heartbeat->db, &found, error) &&
+                (++heartbeat->beats % INPUT_BEATS != 0 ||
+                 inputs_watch(options, heartbeat->admin, heartbeat->db, count, &found, error));
     }
     leaders_release(&found);
     return is_ok;
@@ -106,7 +111,9 @@ static bool report_faults(struct heartbeat *heartbeat, int64_t keep_ms, struct e
     for (enum status_condition condition = 0; condition < STATUS_CONDITIONS; condition++) {
         const struct fault fault = {"not_ready", status_get_missed(options->status, condition, detail), detail,
                                     keep_ms};
-        if (fault.subject != NULL && !fault_report(heartbeat->db, options->instance, &fault, error))
+        /* The database knows of stalled inputs by itself. */
+        if (fault.subject != NULL && condition != STATUS_INPUTS &&
+            !fault_report(heartbeat->db, options->instance, &fault, error))
             return false;
     }
     int64_t age_ms = 0;

@@ -1,5 +1,5 @@
 /* A thread that checks partition leadership and reports it to /readyz, /metrics and the database. It also tells the
- * database which readiness checks fail, and which topics are late.
+ * database which readiness checks fail, and which topics are late, and watches the inputs (inputs.h).
  *
  * The database treats a partition without a leader, and a gap between reports, as an outage during which expired items
  * keep their attempts (sql/functions/R__outages.sql). The thread decides nothing, so it needs no admission. */

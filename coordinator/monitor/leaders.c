@@ -31,14 +31,23 @@ static void add(struct leaderless *found, const char *topic, int32_t partition, 
 
 static void add_partition(void *context, size_t topic, int32_t partition) {
     const struct search *search = context;
-    const char *kind = topic < search->kind_count ? search->kinds[topic].name : NULL;
-    if (partition != KAFKA_NO_TOPIC || kind != NULL)
-        add(search->found, search->topics[topic], partition, kind);
+    add(search->found, search->topics[topic], partition, topic < search->kind_count ? search->kinds[topic].name : NULL);
+}
+
+static bool is_topic_of_kind(const struct leaderless_partition *one) {
+    return one->partition == KAFKA_NO_TOPIC && one->kind != NULL;
 }
 
 bool leaders_lack_topic(const struct leaderless *found, const char *kind) {
     for (size_t i = 0; i < found->count; i++)
-        if (found->partitions[i].partition == KAFKA_NO_TOPIC && strcmp(found->partitions[i].kind, kind) == 0)
+        if (is_topic_of_kind(&found->partitions[i]) && strcmp(found->partitions[i].kind, kind) == 0)
+            return true;
+    return false;
+}
+
+bool leaders_stop_all(const struct leaderless *found) {
+    for (size_t i = 0; i < found->count; i++)
+        if (!is_topic_of_kind(&found->partitions[i]))
             return true;
     return false;
 }
@@ -74,10 +83,16 @@ void leaders_release(struct leaderless *found) {
 
 void leaders_describe(const struct leaderless *found, struct buf *text) {
     size_t count = 0;
-    for (size_t i = 0; i < found->count; i++)
-        if (found->partitions[i].partition != KAFKA_NO_TOPIC && count++ < NAMED_MAX)
-            buf_appendf(text, "%s%s[%d]", count == 1 ? "no leader for " : ", ", found->partitions[i].topic,
-                        found->partitions[i].partition);
+    for (size_t i = 0; i < found->count; i++) {
+        const struct leaderless_partition *one = &found->partitions[i];
+        if (is_topic_of_kind(one) || count++ >= NAMED_MAX)
+            continue;
+        buf_appendf(text, "%s%s", count == 1 ? "no leader for " : ", ", one->topic);
+        if (one->partition == KAFKA_NO_TOPIC)
+            buf_append_text(text, " (missing)");
+        else
+            buf_appendf(text, "[%d]", one->partition);
+    }
     if (count > NAMED_MAX)
         buf_appendf(text, " and %zu more", count - NAMED_MAX);
 }

@@ -19,8 +19,7 @@ struct leaderless {
     size_t topic_count; /* of the entries, those that stand for a whole topic */
 };
 
-/* Appends to `found`, which starts zeroed and is released in either case. Fails if no broker answers. A missing
- * topic that all kinds share is skipped: the startup checks and the relay report it. */
+/* Appends to `found`, which starts zeroed and is released in either case. Fails if no broker answers. */
 bool leaders_find_missing(struct kafka_admin *admin, const char *topic_prefix, const struct event_kind *kinds,
                           size_t kind_count, struct leaderless *found, struct error *error) MUST_USE;
 void leaders_release(struct leaderless *found);
@@ -29,7 +28,10 @@ void leaders_release(struct leaderless *found);
 bool leaders_lack_topic(const struct leaderless *found, const char *kind);
 void leaders_add_topic(struct leaderless *found, const char *topic, const char *kind);
 
-/* Appends "no leader for a[0], b[3]", without whole topics; a long list ends with a count. */
+/* Whether it has more than the whole topics of kinds, each of which stops only its own kind. */
+bool leaders_stop_all(const struct leaderless *found);
+
+/* Appends "no leader for a[0], b[3]", without the topics of kinds; a long list ends with a count. */
 void leaders_describe(const struct leaderless *found, struct buf *text);
 
 #endif

@@ -18,7 +18,7 @@ enum { NAME_SIZE = 48, US_PER_SECOND = 1000000 };
 
 static const char *const condition_names[STATUS_CONDITIONS] = {
     [STATUS_DATABASE] = "database", [STATUS_KAFKA] = "kafka",   [STATUS_TOPICS] = "topics",   [STATUS_RELAY] = "relay",
-    [STATUS_REAPER] = "reaper",     [STATUS_INTAKE] = "intake", [STATUS_RUNNING] = "running",
+    [STATUS_REAPER] = "reaper",     [STATUS_INTAKE] = "intake", [STATUS_INPUTS] = "inputs",   [STATUS_RUNNING] = "running",
 };
 
 enum { READY, ALIVE, BUILD, RESIDENT_BYTES, OPEN_FILES, CPU_TIME, START_TIME, ROW_COUNT };

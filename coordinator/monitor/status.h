@@ -23,6 +23,7 @@ enum status_condition {
     STATUS_RELAY,    /* the relay is this process and publishes, or it is another's turn */
     STATUS_REAPER,   /* lapses are being turned over */
     STATUS_INTAKE,   /* no partition is stopped by a halt */
+    STATUS_INPUTS,   /* every input partition has an owner and makes progress, at whichever coordinator */
     STATUS_RUNNING,  /* neither starting nor draining */
     STATUS_CONDITIONS,
 };

@@ -71,7 +71,7 @@ static void measure(struct lag_place *place, struct kafka_reader *reader, int *p
             *patience_ms = *patience_ms / 2 > REQUEST_MS_LEAST ? *patience_ms / 2 : REQUEST_MS_LEAST;
         return;
     }
-    const char *why = place->next_offset == LAG_UNKNOWN ? NULL : judge_place(place->next_offset, low, end);
+    const char *why = judge_place(place->next_offset == LAG_UNKNOWN ? 0 : place->next_offset, low, end);
     if (why != NULL)
         halt(place, why);
     if (why != NULL || place->next_offset == LAG_UNKNOWN)

@@ -46,6 +46,22 @@ groups:
           summary: '{{ $labels.instance }} has halted {{ $value }} partitions'
           description: An input topic was recreated, truncated or repartitioned, or an ACL denies reading it (retried every few seconds). Its commands wait; other partitions continue.
           runbook: /readyz and the log line "partition halted" give the cause. "leasectl accept TOPIC --plan" shows where reading would resume.
+      - alert: LeaseholdPartitionStalled
+        expr: max(lease_partitions_stalled) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} input partitions are not read'
+          description: An input partition has had no owner, or no progress while commands wait in it, for two minutes. Coordinators have tried to mend that by rejoining their group.
+          runbook: '"leasectl stuck" names the partitions, and "leasectl lag" their coordinators. Stop any other program that uses their consumer group, or restart them.'
+      - alert: LeaseholdStateIncomplete
+        expr: max(lease_state_incomplete_seconds) > 600
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: lease.state has been incomplete for {{ $value | humanizeDuration }}
+          description: A rebuild of lease.state has not ended after ten minutes. Topic gates admit nothing until it has, and those of release 0.5.0 or older can admit stale fences.
+          runbook: '"leasectl stuck" shows how many leases are written. If that does not rise, search for "relay stepped down" in the coordinators'' logs, and check that they all have the current release.'
       - alert: LeaseholdPartitionLeaderless
         expr: max(lease_partitions_leaderless) > 0
         for: 1m
@@ -59,8 +75,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} kinds have no readable topic'
-          description: A kind's topic has been missing, or denied by an ACL, for a minute. None of its commands is decided; other kinds continue.
+          summary: '{{ $value }} topics are missing or unreadable'
+          description: A topic has been missing, or denied by an ACL, for a minute. If it is a kind's, none of its commands is decided and other kinds continue. Any other topic holds up all kinds.
           runbook: '"leasectl stuck" names the topics, and "leasectl topics apply" creates them. For an ACL, run "leasectl doctor".'
       - alert: LeaseholdDatabaseAway
         expr: max by (instance) (lease_database_away_seconds) > 30

@@ -59,7 +59,7 @@ static void test_status__nothing_is_ready_before_it_was_checked(void **state) {
     assert_string_equal(http_client_body(fixture->answer),
                         "not ready\n"
                         "database: not checked yet\nkafka: not checked yet\ntopics: not checked yet\nrelay: not checked yet\n"
-                        "reaper: not checked yet\nintake: not checked yet\nrunning: not checked yet\n");
+                        "reaper: not checked yet\nintake: not checked yet\ninputs: not checked yet\nrunning: not checked yet\n");
 }
 
 static void test_status__ready_when_every_condition_is_met(void **state) {
@@ -67,7 +67,7 @@ static void test_status__ready_when_every_condition_is_met(void **state) {
     meet_all(fixture->status);
     assert_int_equal(get(fixture, "/readyz"), 200);
     assert_string_equal(http_client_body(fixture->answer),
-                        "ready\ndatabase: ok\nkafka: ok\ntopics: ok\nrelay: ok\nreaper: ok\nintake: ok\nrunning: ok\n");
+                        "ready\ndatabase: ok\nkafka: ok\ntopics: ok\nrelay: ok\nreaper: ok\nintake: ok\ninputs: ok\nrunning: ok\n");
 }
 
 static void test_status__each_condition_alone_is_enough_to_be_unready(void **state) {

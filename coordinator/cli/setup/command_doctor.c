@@ -102,6 +102,7 @@ static const struct {
     {"inputs", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_inputs},
     {"group", DOCTOR_BROKERS, doctor_look_at_group},
     {"witness", DOCTOR_TOPICS | DOCTOR_SCHEMA, doctor_look_at_witness},
+    {"state", DOCTOR_OUTPUTS | DOCTOR_MIGRATED, doctor_look_at_state},
     {"stuck", DOCTOR_MIGRATED, doctor_look_at_stuck},
 };
 
@@ -143,7 +144,8 @@ const struct cli_command command_doctor = {
     .help = "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
             "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
             "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
-            "decisions, and repeats what 'leasectl stuck' lists: halted partitions as problems, the rest as warnings.\n"
+            "decisions, and whether lease.state is complete. It repeats what 'leasectl stuck' lists: input partitions\n"
+            "that are halted, or have no owner or progress, as problems, and the rest as warnings.\n"
             "Each line gives ok, warning or problem, the finding and the remedy. It changes nothing.\n"
             "\n"
             "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"

@@ -20,6 +20,7 @@ enum {
     DOCTOR_BROKERS = 16,
     DOCTOR_TOPICS = 32,
     DOCTOR_MIGRATED = 64, /* as far as this login can tell */
+    DOCTOR_OUTPUTS = 128, /* they may be read */
 };
 
 struct doctor {
@@ -59,5 +60,8 @@ void doctor_look_at_outputs(struct doctor *doctor);
 void doctor_look_at_inputs(struct doctor *doctor);
 void doctor_look_at_group(struct doctor *doctor);
 void doctor_look_at_witness(struct doctor *doctor);
+
+/* doctor_state.c */
+void doctor_look_at_state(struct doctor *doctor);
 
 #endif

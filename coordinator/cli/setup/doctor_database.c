@@ -81,12 +81,13 @@ void doctor_look_at_schema(struct doctor *doctor) {
     ask(doctor, "doctor_schema", "schema", &params);
 }
 
-static bool has_own_check(const char *problem) {
-    static const char *const problems[] = {"no_leader", "no_topic", "no_worker", "unpublished", "guard", "not_visible"};
-    for (size_t i = 0; i < sizeof problems / sizeof *problems; i++)
-        if (strcmp(problem, problems[i]) == 0)
-            return true;
-    return false;
+static const char *const have_own_check[] = {"no_leader", "no_topic", "no_worker", "unpublished", "guard", "not_visible", "state_incomplete", NULL};
+static const char *const stop_a_partition[] = {"halted", "no_owner", "no_progress", NULL};
+
+static bool is_among(const char *problem, const char *const *problems) {
+    while (*problems != NULL && strcmp(problem, *problems) != 0)
+        problems++;
+    return *problems != NULL;
 }
 
 void doctor_look_at_stuck(struct doctor *doctor) {
@@ -98,8 +99,8 @@ void doctor_look_at_stuck(struct doctor *doctor) {
         doctor_say_error(doctor, "stuck", &error);
     for (size_t row = 0; row < rows.count; row++) {
         report_read(&rows, row, values);
-        if (!has_own_check(values[PROBLEM]))
-            doctor_say(doctor, strcmp(values[PROBLEM], "halted") == 0 ? DOCTOR_PROBLEM : DOCTOR_WARNING,
+        if (!is_among(values[PROBLEM], have_own_check))
+            doctor_say(doctor, is_among(values[PROBLEM], stop_a_partition) ? DOCTOR_PROBLEM : DOCTOR_WARNING,
                        values[PROBLEM], values[COMMAND], "%s: %s", values[SUBJECT], values[DETAIL]);
     }
     report_release(&rows);

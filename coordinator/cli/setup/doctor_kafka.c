@@ -133,7 +133,7 @@ void doctor_look_at_leaders(struct doctor *doctor) {
         return; /* reported by the check of the inputs */
     if (!leaders_find_missing(doctor->admin, cli_topic_prefix(doctor->cli), kinds, count, &found, &error)) {
         doctor_say_error(doctor, "leaders", &error);
-    } else if (found.count == found.topic_count) {
+    } else if (!leaders_stop_all(&found)) {
         doctor_say(doctor, DOCTOR_OK, "leaders", NULL, "every partition has a leader");
     } else {
         leaders_describe(&found, &text);
@@ -150,10 +150,12 @@ void doctor_look_at_leaders(struct doctor *doctor) {
 void doctor_look_at_outputs(struct doctor *doctor) {
     const struct needs_client client = client_of(doctor);
     struct error error;
-    if (needs_outputs(&client, &error))
-        doctor_say(doctor, DOCTOR_OK, "outputs", NULL, "readable and writable");
-    else
+    if (!needs_outputs(&client, &error)) {
         doctor_say_error(doctor, "outputs", &error);
+        return;
+    }
+    doctor->has |= DOCTOR_OUTPUTS;
+    doctor_say(doctor, DOCTOR_OK, "outputs", NULL, "readable and writable");
 }
 
 /* <kind>.events of every kind that the database has, and the renewals. */

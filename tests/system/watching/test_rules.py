@@ -50,6 +50,8 @@ ALERTS = {
                          {'lease_topic_lag_seconds{topic="cleanup.events"}': steady(299), 'lease_topic_lag_seconds{topic="lease.renewals"}': steady(1000)}),
     "LeaseholdNothingPublished": ({"lease_journal_unpublished_seconds": steady(61)}, {"lease_journal_unpublished_seconds": steady(59)}),
     "LeaseholdPartitionHalted": ({'lease_partitions_halted{instance="a"}': steady(1)}, {'lease_partitions_halted{instance="a"}': steady(0)}),
+    "LeaseholdPartitionStalled": ({"lease_partitions_stalled": steady(1)}, {"lease_partitions_stalled": steady(0)}),
+    "LeaseholdStateIncomplete": ({"lease_state_incomplete_seconds": steady(601)}, {"lease_state_incomplete_seconds": steady(599)}),
     "LeaseholdTopicMissing": ({"lease_topics_missing": steady(1)}, {"lease_topics_missing": steady(0)}),
     "LeaseholdPartitionLeaderless": ({"lease_partitions_leaderless": steady(1)}, {"lease_partitions_leaderless": steady(0)}),
     "LeaseholdNoWorker": ({'lease_items_unclaimed_seconds{kind="cleanup"}': steady(301)}, {'lease_items_unclaimed_seconds{kind="cleanup"}': steady(299)}),

@@ -1,4 +1,5 @@
-SELECT subject, since, 'the topic is missing or an ACL denies reading it, so no command of its kind is decided' AS cause,
+SELECT subject, since, 'the topic is missing or an ACL denies reading it, so '
+                       || CASE WHEN subject LIKE '%.events' THEN 'no command of its kind is decided' ELSE 'all kinds are held up' END AS cause,
        NULL AS command,
        lease.choice('if it is missing', 'leasectl topics apply')
        || lease.choice('if it exists, to find the ACL that is lacking', 'leasectl doctor') AS choices
