@@ -34,6 +34,8 @@ final class Cut {
     long firstAt; // when that one was decided
     boolean isWhole; // nothing of the journal was dropped
     long dedupWindowUs;
+    long lostUpto; // Kafka has lost the topics to which numbers up to this one were published
+    boolean isRebuilding; // lease.state does not have every lease yet
     final Set<String> guarded = new HashSet<>(); // types whose stamps stand on users' tables
     final Map<Partition, Long> consumed = new HashMap<>();
     final Map<Partition, Long> afterNumbers = new HashMap<>(); // of an input partition: the journal's head when it was first taken

@@ -70,6 +70,7 @@ final class Journal {
                         Database.number(row, 5), row.getLong(6), Database.number(row, 7), Database.number(row, 8), row.getLong(9))));
         consumed(cut.consumed);
         afterNumbers(cut.afterNumbers);
+        losses();
         database.each("SELECT table_name, code FROM lease.guard_findings WHERE type IS NOT NULL AND NOT is_advice",
                 row -> report.leftOut(Report.Invariant.I7, "what the guard of " + row.getString(1) + " may not see (" + row.getString(2) + ")"));
         database.each("SELECT type, ids, login, " + us("granted_at") + ", " + us("least(valid_until, coalesce(ended_at, valid_until))") + " FROM lease.guard_exceptions",
@@ -87,6 +88,16 @@ final class Journal {
         database.each("SELECT fence, type, id, " + us("at") + ", by FROM lease.admitted_edits",
                 row -> books.fences.edit(row.getLong(1), row.getString(2), row.getString(3), row.getLong(4), row.getString(5), Fact.NONE));
         database.over();
+    }
+
+    private void losses() throws Exception {
+        if (!database.has("lease.state_rebuilds")) {
+            return;
+        }
+        database.each("SELECT is_loss, after_number, completed_at IS NULL FROM lease.state_rebuilds ORDER BY rebuild", row -> {
+            cut.lostUpto = row.getBoolean(1) ? row.getLong(2) : cut.lostUpto;
+            cut.isRebuilding = row.getBoolean(3);
+        });
     }
 
     private void stamp(String resource, long fence) throws java.io.IOException {

@@ -430,6 +430,11 @@ final class LeaseBook extends Book {
         if (due == 0 || isRestatedLater || keptLost > due) {
             return;
         }
+        // A purged name is left out of a rebuild once the fence floor has passed it.
+        if (kept == 0 && due <= cut.lostUpto && (cut.isRebuilding || !isInTable)) {
+            report.leftOut(Report.Invariant.I4, "leases that lease.state had before Kafka lost it, and that are purged or not rebuilt yet");
+            return;
+        }
         report.judged(Report.Invariant.I4);
         if (kept != due) {
             report.broken(Report.Invariant.I4, due, "lease.state has number %d of %s, the journal %d", kept, name(), due);

@@ -131,7 +131,7 @@ final class NumberBook extends Book {
 
     private boolean isExpired(int partition) {
         Cut.Partition place = new Cut.Partition(topic, partition);
-        return cut.begins.getOrDefault(place, 0L) > 0 && number < cut.firstNumbers.getOrDefault(place, Fact.LAST);
+        return (cut.begins.getOrDefault(place, 0L) > 0 || number <= cut.lostUpto) && number < cut.firstNumbers.getOrDefault(place, Fact.LAST);
     }
 
     private void missing() {
@@ -139,7 +139,7 @@ final class NumberBook extends Book {
             return;
         }
         if (mayBeExpired()) {
-            report.leftOut(Report.Invariant.I4, "rows whose records " + topic + " no longer keeps");
+            report.leftOut(Report.Invariant.I4, "rows whose records " + topic + (number <= cut.lostUpto ? " had before Kafka lost it" : " no longer keeps"));
             return;
         }
         report.judged(Report.Invariant.I4);

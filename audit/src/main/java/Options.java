@@ -62,7 +62,8 @@ final class Options {
                    lease.grants and lease.dead-letters have each of their journal rows once and nothing else; lease.state has the newest for each
                    lease. Records and their duplicates match their rows. A source and id have one effect within the current
                    lease.settings.dedup_window: if that was raised, trust a finding only if its first number was decided afterward. (History lost
-                   in a restore is identified by its jump and skipped.) A promised rerun begins when its item finishes or dies
+                   in a restore is identified by its jump and skipped; records lost with a Kafka cluster, by the rebuild of lease.state.) A promised
+                   rerun begins when its item finishes or dies
               I5   in each partition of lease.results, grants and dead letters, numbers rise except for duplicates. Each record is in its key's
                    partition, allowing for partitions added since
               I6   an input partition's offsets never decrease along the journal. The stored next offset is above every decided one, and is no
