@@ -75,6 +75,21 @@ def _read_topics(found, brokers, prefix):
         found.grants.setdefault(grant["fence"], set()).add((grant["kind"], grant["lease"], grant["claim_id"]))
 
 
+def take_journal(found, database):
+    """Replaces what the output topics told by the coordinator's journal, for a Kafka that has lost some of them."""
+    found.requested, found.grants = set(), {}
+    found.final.clear()
+    for kind, lease, event, state, fence, claim, is_grant, result in database.query(
+            "SELECT kind, subject, event, state, fence, claim_id::text, is_grant, CASE event WHEN 'finished' THEN payload::json END"
+            " FROM lease.journal WHERE changes_lease AND event <> 'restated' ORDER BY number"):
+        if is_grant:
+            found.grants.setdefault(fence, set()).add((kind, lease, claim))
+        if kind == KIND and event == "requested":
+            found.requested.add(lease)
+        if kind == KIND and state in FINAL_STATES:
+            found.final[lease].append((event, state, result))
+
+
 def _read_tables(found, conninfo):
     connection = psycopg2.connect(conninfo)
     try:

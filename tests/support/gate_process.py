@@ -6,9 +6,10 @@ from waiting import eventually
 
 
 class GateProcess:
-    def __init__(self, place, resources_max=0):
+    def __init__(self, place, resources_max=0, program=None):
+        """`program`: one that was built with another release."""
         environment = dict(os.environ, **place.environment())
-        self.process = subprocess.Popen([*place.command("gate_process"), "gate", str(resources_max)], env=environment, text=True, bufsize=1,
+        self.process = subprocess.Popen([*([program] if program else place.command("gate_process")), "gate", str(resources_max)], env=environment, text=True, bufsize=1,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE)
 
     def say(self, *words):
@@ -24,14 +25,18 @@ class GateProcess:
     def done(self, resource, grant, effect):
         assert self.say("done", resource, grant["fence"], grant["claim_id"], effect) == ["ok"]
 
-    def poll(self):
+    def poll(self, wait_ms=50):
         """records, is_ready, resources, forgotten"""
-        records, ready, resources, forgotten = self.say("poll", 50)
+        records, ready, resources, forgotten = self.say("poll", wait_ms)
         return int(records), ready == "ready", int(resources), int(forgotten)
 
     def wait_ready(self):
         eventually(lambda: self.poll()[1], 60, "the gate is ready")
         return self
+
+    def close(self):
+        self.process.kill()
+        self.process.wait(10)
 
     def end(self):
         self.process.stdin.close()

@@ -220,6 +220,13 @@ class Kafka(GivenKafka):
                     raise
         raise AssertionError("not reached")
 
+    def replace(self):
+        """Kills the broker, and starts an empty one of another cluster on the same ports."""
+        self.stop()
+        shutil.rmtree(f"{self.folder}/log")
+        run(self._java("kafka.tools.StorageTool", "format", "-t", fresh_id(), "-c", self.config))
+        return self.resume()
+
     def resume(self):
         """Starts the broker on the data that it has, on the same ports."""
         self.child = Child("kafka", self._java("kafka.Kafka", self.config), self.log,

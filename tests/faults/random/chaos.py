@@ -68,19 +68,34 @@ class Onlooker:
         self.tried = 0
         self.error = None
         self.is_over = threading.Event()
+        self.may_act, self.acting = threading.Event(), threading.Lock()
+        self.may_act.set()
         self.thread = threading.Thread(target=self._run, daemon=True)
         self.thread.start()
 
     def _run(self):
         try:
             while not self.is_over.is_set():
-                self.replaced += self.grants.read(0.1)
-                self.act()
-                self.events.flush()
+                with self.acting:
+                    if self.may_act.wait(0.1):
+                        self.replaced += self.grants.read(0.1)
+                        self.act()
+                        self.events.flush()
+                self.may_act.wait(0.1)
             self.last_act()
             self.events.flush()
         except Exception as problem:  # pylint: disable=broad-except  # end() raises it
             self.error = problem
+
+    @contextlib.contextmanager
+    def disconnected(self):
+        """It has no Kafka clients meanwhile, and remembers its grants."""
+        self.may_act.clear()
+        with self.acting:
+            self.grants.reader.close()
+        yield
+        self.grants.reader, self.events = self.place.reader("lease.grants"), self.place.events()
+        self.may_act.set()
 
     def end(self):
         self.is_over.set()

@@ -4,7 +4,8 @@
     ./dev soak [--minutes N] [--seed S] [--load FACTOR] [--json FILE]
 
 The load: settlement runs over guarded contracts, right and wrong commands, files that workers remove, messages that they deliver, edits by message
-and by SQL. The faults: those of tests/faults/random, and coordinators that sleep, connections that are cut, a server that crashes, a broker that sleeps. The
+and by SQL. The faults: those of tests/faults/random, and coordinators that sleep, connections that are cut, a server that crashes, a broker that sleeps.
+Once, early in the run, an empty broker replaces it, and the operator does what the manual says. A topic gate runs through all of it. The
 first coordinator and the last worker are never killed: their memory, descriptors and connections must stay flat, and are told as the medians of the four
 quarters of the time. Exit code 0: nothing lost, nothing doubled, no stale write.
 """
@@ -26,8 +27,10 @@ import psycopg2
 
 import audit
 import books_files
+import kafka_loss
 from chaos import ENDED, KIND, TTL_MS, Storm
 from fileserver import FileServer
+from gate_process import GateProcess
 from inbox import Inbox
 from load import Load
 from place import OUTPUTS, Place
@@ -46,6 +49,7 @@ CREDIT = 64                  # a worker gets this many deliveries per round trip
 SAMPLE_S, TELL_S = 5, 60
 FAULT_S = (0.5, 4)
 SLEEP_S, AWAY_S, BROKER_SLEEP_S = (1, 8), (0.5, 3), (1, 2.5)
+LOSS_AT = (0.1, 0.3)         # of the run: the audit cannot compare the messages from before it
 SPARE_REFERENCES = 1_000_000
 GUARDED = f"""
   CREATE TABLE public.album (id int PRIMARY KEY, rate bigint NOT NULL);
@@ -87,6 +91,7 @@ class Soak(Storm):
         self.events = place.events()
         self.sent = dict.fromkeys(RATES, 0)
         self.samples, self.refused_edits = [], 0
+        self.gate = GateProcess(place)
 
     # ---- the load ----
 
@@ -117,15 +122,18 @@ class Soak(Storm):
         files = self.due("files", elapsed)
         if files:
             self.files.add_many([(f"f{n}", f"a{n % 20}", self.chance.randrange(1, 10 ** 7)) for n in files])
-        for n in files:
-            self.events.send(KIND, "request", f"f{n}", {})
-        for n in self.due("deliveries", elapsed):
-            self.events.send("delivery", "request", f"m{n}", {"payload": {"n": n}})
+        self.request_items(files, self.due("deliveries", elapsed))
         for n in self.due("edits", elapsed):
             self.edit(n)
             if n % 10 == 0:
                 self.operate(n)
         self.events.flush()
+
+    def request_items(self, files, deliveries):
+        for n in files:
+            self.events.send(KIND, "request", f"f{n}", {}, message_id=f"f{n}")
+        for n in deliveries:
+            self.events.send("delivery", "request", f"m{n}", {"payload": {"n": n}}, message_id=f"m{n}")
 
     def operate(self, number):
         """Generations, cancels, retries and dismissals, on runs and items of their own; starts that meet a cap; pauses of the deliveries."""
@@ -197,6 +205,22 @@ class Soak(Storm):
         pause(self.chance.uniform(*BROKER_SLEEP_S))
         broker.signal(signal.SIGCONT)
 
+    def lose_kafka(self):
+        """Coordinators and workers stay as they are, also those that are paused. Producers send their requests again."""
+        with contextlib.ExitStack() as stack:
+            for one in self.people:
+                stack.enter_context(one.disconnected())
+            self.load.grants.reader.close()
+            self.place.kafka.replace()
+            kafka_loss.recover(self.place)
+        for one in self.coordinators:      # one that was starting has found no topics
+            if not one.child.is_running():
+                one.start(wait=False)
+        self.load.grants.reader = self.place.reader("lease.grants")
+        self.load.events, self.events = self.place.events(), self.place.events()
+        self.request_items(range(self.sent["files"]), range(self.sent["deliveries"]))
+        self.faults["lose_kafka"] += 1
+
     FAULTS = ((kill_worker, 8), (Storm.stop_worker, 8), (Storm.cut_worker, 4), (Storm.cut_database, 2), (Storm.kill_coordinator, 2),
               (Storm.restart_coordinator, 1), (sleep_coordinator, 2), (cut_coordinators, 2), (crash_server, 0.5), (sleep_broker, 2))
 
@@ -220,7 +244,9 @@ class Soak(Storm):
     def go_on(self, seconds, tell):
         begun = time.monotonic()
         next_fault, next_sample, next_word = begun + 2, begun, begun + TELL_S
+        loss_after = seconds * self.chance.uniform(*LOSS_AT)
         while (now := time.monotonic()) < begun + seconds:
+            self.gate.poll(0)
             try:
                 self.send(now - begun)
                 if now >= next_sample:
@@ -229,6 +255,9 @@ class Soak(Storm):
             except psycopg2.OperationalError:      # cut by a fault of ours
                 self.place.database.forget_connection()
                 self.files.database.forget_connection()
+            if now - begun >= loss_after and not self.faults["lose_kafka"]:
+                self.lose_kafka()
+                begun += time.monotonic() - now
             if now >= next_fault:
                 self._one_fault()
                 next_fault = time.monotonic() + self.chance.uniform(*FAULT_S)
@@ -265,10 +294,24 @@ class Soak(Storm):
         found = audit.Books(self.place).audit("--file-server", self._file_login(), "--root", self.files.root, limit=AUDIT_S)
         broken = dict(found.broken) if found.report else {"audit": repr(found)}
         broken.update(books_files.check(self.files_found()))
+        with contextlib.closing(GateProcess(self.place)) as new_gate:
+            for name, gate in (("a running gate", self.gate), ("a new gate", new_gate)):
+                if admitted := kafka_loss.stale_grants_admitted(self.place, gate):
+                    broken[name] = f"admits stale fences: {admitted[:3]}"
         late, forged = self.latecomer, self.forger
         assert {key for key in self.inbox.messages() if "nightly" not in key} == {f"delivery/m{n}" for n in range(self.sent["deliveries"])}
         return {"broken": broken, "judged": {name: one["judged"] for name, one in found.report["invariants"].items()} if found.report else {},
                 "late": late.tried, "forged": forged.tried, "refused_at_the_gate": dict(late.refused)}
+
+    def files_found(self):
+        """The topics lack what was published before the loss. The audit compares the rest with the journal."""
+        found = super().files_found()
+        books_files.take_journal(found, self.place.database)
+        return found
+
+    def close(self):
+        self.gate.close()
+        super().close()
 
     def _file_login(self):
         conninfo = self.files.database.login("fileserver_user")

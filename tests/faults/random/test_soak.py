@@ -18,4 +18,5 @@ def test_a_short_soak_leaves_nothing_broken(build):
                        converge_s=3 * CONVERGE_S)      # others run beside it
     print(json.dumps(figures))
     assert not figures["broken"]
+    assert figures["faults"].pop("lose_kafka") == 1
     assert figures["faults"] and figures["lapsed"] > 0 and figures["refused_edits"] > 0
