@@ -67,7 +67,7 @@ public final class JobPeriod {
 
     /** The value for the fence column of a fenced table. */
     public long fence() {
-        return attempt.run.fence();
+        return attempt.run().fence();
     }
 
     /** The connection of the chunk or check that this thread is in. Do not commit or close it. */
@@ -101,7 +101,7 @@ public final class JobPeriod {
      * be a BigDecimal, BigInteger, Long or Integer; null counts as 0.
      */
     public void total(String name, Callable<? extends Number> sum) {
-        attempt.totals.add(name, sum);
+        attempt.total(name, sum);
     }
 
     /**
@@ -109,7 +109,7 @@ public final class JobPeriod {
      * it before the launch. What such a step has committed stays, and its other items are never processed.
      */
     public void allowFailedSteps(String... names) {
-        attempt.batch.mayFail.addAll(List.of(names));
+        attempt.batch().allowFailures(List.of(names));
     }
 
     /** Calls the work until it returns null, beginning where the last attempt stopped or else at {@code start}. */
@@ -133,7 +133,7 @@ public final class JobPeriod {
     /** Runs {@code count} loops on as many threads, and waits for them. If one fails, the others stop. */
     public <P> void inParts(String name, int count, P start, PartChunk<P> work) {
         List<String> keys = divide(name, count);
-        Executor threads = Transaction.isOfTest(attempt.run) ? Runnable::run // others would not see its transaction
+        Executor threads = Transaction.isOfTest(attempt.run()) ? Runnable::run // others would not see its writes
                 : task -> Link.daemon("leasehold-part", task).start();
         var failure = new AtomicReference<Throwable>();
         List<CompletableFuture<Void>> loops = new ArrayList<>();
@@ -176,6 +176,6 @@ public final class JobPeriod {
 
     private JobPart handOut(String key) {
         attempt.handOut(key);
-        return new JobPart(attempt.run.permit(), period(), key);
+        return new JobPart(attempt.run().permit(), period(), key);
     }
 }

@@ -165,7 +165,7 @@ final class Jobs {
         add(execution, lease, () -> {
             Period period = Period.of(lease);
             if (period != null) {
-                period.batch.end(execution.jobName(), execution.failure(), execution.failedSteps(),
+                period.batch().end(execution.jobName(), execution.failure(), execution.failedSteps(),
                         execution.hasFailedPartition(), execution.skips());
             }
             failOnError(execution,

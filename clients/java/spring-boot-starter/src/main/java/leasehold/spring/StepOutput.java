@@ -35,9 +35,9 @@ final class StepOutput implements TransactionSynchronization {
         this.period = period;
         this.execution = execution;
         try {
-            chunk = period.batch.step(step).begin(connection);
+            chunk = period.batch().step(step).begin(connection);
         } catch (SQLException error) {
-            throw new LeaseException(period.run + " cannot follow the output of " + step, error);
+            throw new LeaseException(period.run() + " cannot follow the output of " + step, error);
         }
     }
 
@@ -46,11 +46,11 @@ final class StepOutput implements TransactionSynchronization {
         Period period = periodOf(SpringTransactions.leases());
         if (period != null) {
             if (Stream.of(arguments).noneMatch(one -> one != null
-                    && Objects.equals(Execution.parameter(one, FENCE), period.run.fence()))) {
+                    && Objects.equals(Execution.parameter(one, FENCE), period.run().fence()))) {
                 throw new IllegalStateException("launch a Spring Batch job under a @LeasedJob with the parameter "
                         + "addLong(\"fence\", job.fence()), so that each attempt is a new instance");
             }
-            period.batch.launch(Execution::stepName);
+            period.batch().launch(Execution::stepName);
         }
     }
 
@@ -61,7 +61,7 @@ final class StepOutput implements TransactionSynchronization {
             Execution.stopStep();
         }
         if (period != null && OPEN.get() == null && !execution.getTransactionName().equals(ChunkTransactions.NAME)
-                && period.history.transactions() instanceof ChunkTransactions own && own.connection() != null) {
+                && period.history().transactions() instanceof ChunkTransactions own && own.connection() != null) {
             OPEN.set(new StepOutput(period, execution, own.connection()));
             TransactionSynchronizationManager.registerSynchronization(OPEN.get());
         }
@@ -74,7 +74,7 @@ final class StepOutput implements TransactionSynchronization {
         if (output != null) {
             output.endWork();
         } else if (period != null && Execution.isOwnCompletedStep(step)) {
-            period.batch.endStep(Execution.stepName());
+            period.batch().endStep(Execution.stepName());
         }
     }
 
@@ -104,14 +104,14 @@ final class StepOutput implements TransactionSynchronization {
         } catch (SQLException | LeaseException error) {
             Execution.stopStep();
             throw error instanceof LeaseException refusal ? refusal
-                    : new LeaseException(period.run + " cannot record the position of " + step, error);
+                    : new LeaseException(period.run() + " cannot record the position of " + step, error);
         }
     }
 
     @Override
     public void afterCompletion(int status) {
         OPEN.remove();
-        period.history.table().ended(status == STATUS_COMMITTED);
+        period.history().table().ended(status == STATUS_COMMITTED);
         if (period.isHalted()) {
             Execution.stopStep();
         }

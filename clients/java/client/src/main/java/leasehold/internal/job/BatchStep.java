@@ -3,7 +3,6 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Savepoint;
-import java.util.List;
 import java.util.function.BooleanSupplier;
 import leasehold.JobPeriod;
 import leasehold.LeaseException;
@@ -20,6 +19,7 @@ public final class BatchStep {
     private static final int NAME_CHARACTERS = 100;
 
     private final Period period;
+    private final HeldPeriod held;
     private final String name;
     private final Counts.Part counts;
     /** Whether an earlier attempt has left it a position. */
@@ -35,28 +35,29 @@ public final class BatchStep {
     private volatile boolean hasAdvanced;
     private volatile boolean acceptsFailedWriter;
 
-    BatchStep(Period period, String name) {
+    BatchStep(Period period, HeldPeriod held, String name, Counts all) {
         this.period = period;
+        this.held = held;
         this.name = name;
-        Row row = period.record.parts.get(name);
-        counts = period.counts.new Part(name, row);
+        Row row = held.record().parts.get(name);
+        counts = all.new Part(name, row);
         hasEarlierItems = row != null && row.commits() > 0;
     }
 
     /** Comes before the transaction's first statement. */
     public Chunk begin(Connection connection) throws SQLException {
         var chunk = new Chunk(connection);
-        period.batch.open.set(chunk);
+        period.batch().enter(chunk);
         return chunk;
     }
 
     /** Batch does not say which chunk is the last, so the output is counted after the step. */
     void end() {
-        if (isUncounted && period.declared.output().isDeclared() && period.halt.get() == null) {
+        if (isUncounted && held.declared().output().isDeclared() && !period.hasHalt()) {
             isUncounted = false;
             try {
                 Counts.Part.Probe[] probe = {null};
-                Chunks.transact(period.history, period.run,
+                Chunks.transact(held.history(), held.run(),
                         (open, scope) -> (probe[0] = counts.open(open.connection())).measure(true));
                 probe[0].committed();
             } catch (LeaseException error) { // Batch must still record the step, and the attempt's end counts again
@@ -84,10 +85,9 @@ public final class BatchStep {
 
     private synchronized Items openItems(Connection connection) {
         if (items == null) {
-            period.admit(Steps.Step.ofKey(name), List.of(name), connection);
-            items = new Items(period, name, period.record.parts.get(name));
-            period.named.add(name);
-            period.batch.checkReplay();
+            period.admitBatchStep(name, connection);
+            items = new Items(period, held, name, held.record().parts.get(name));
+            period.batch().checkReplay();
         }
         return items;
     }
@@ -164,7 +164,7 @@ public final class BatchStep {
                 if (beginning != null && hasOtherWrites && own != null && !own.hasAdded()) {
                     connection.rollback(beginning);
                     hasOtherWrites = false;
-                    period.batch.doubt("the step '" + name + "' read the items of an earlier attempt again, and what a "
+                    period.batch().doubt("the step '" + name + "' read the items of an earlier attempt again, and what a "
                             + "processor or listener wrote in those chunks was rolled back. That can lose such writes "
                             + "only if the chunk size has changed");
                 }
@@ -194,20 +194,22 @@ public final class BatchStep {
         }
 
         public void end(boolean hasCommitted) {
-            period.batch.open.remove();
+            period.batch().leave();
             if (hasCommitted) {
                 probe.committed();
                 isUncounted = true;
                 hasAdvanced |= own != null && own.hasAdded();
             } else {
                 noteWrites();
-                period.batch.isTorn |= repeatsWrite() || !hasWritten && otherCommits > Chunks.AUDIT_COMMITS;
+                if (repeatsWrite() || !hasWritten && otherCommits > Chunks.AUDIT_COMMITS) {
+                    period.batch().noteTear();
+                }
             }
             if (own != null) {
                 own.end(hasCommitted);
             }
             if (hasCommitted && own == null) {
-                period.record.batchChunks.merge(Wire.reason(name, NAME_CHARACTERS), 1L, Long::sum);
+                held.record().batchChunks.merge(Wire.reason(name, NAME_CHARACTERS), 1L, Long::sum);
             }
             if (hasCommitted && looseRow != null) {
                 loose = Note.of(looseRow);
@@ -221,9 +223,9 @@ public final class BatchStep {
         private void judgeFailedWriter() {
             String reason = "the writer of the step '" + name + "' failed after it had written, and Batch went on in "
                     + "the same transaction, so items may be written twice";
-            boolean isAgain = acceptsFailedWriter || period.run.attempt() > 1 && !hasAdvanced;
+            boolean isAgain = acceptsFailedWriter || held.run().attempt() > 1 && !hasAdvanced;
             if (period.isStrict() || !isAgain || writtenItems >= mostItems) {
-                throw new NotCommittedException(period.run + ": " + reason, null);
+                throw new NotCommittedException(held.run() + ": " + reason, null);
             }
             acceptsFailedWriter = true;
             probe.noteRepeat(reason);
@@ -246,10 +248,10 @@ public final class BatchStep {
         private void addLooseRow(Note note) throws SQLException {
             if (loose == null || note.wrote() && !loose.wrote() || note.hasRows() && !loose.hasRows()
                     || !note.touched().equals(loose.touched())) {
-                long fence = period.run.fence();
+                long fence = held.run().fence();
                 looseKey = Wire.reason(name, NAME_CHARACTERS) + " @" + fence + "."
-                        + period.batch.looseRows.incrementAndGet();
-                looseRow = period.history.add(connection, looseKey,
+                        + period.batch().nextLooseNumber();
+                looseRow = held.history().add(connection, looseKey,
                         Row.of(fence, 1, State.Part.WROTE_APART).noting(note));
             }
         }

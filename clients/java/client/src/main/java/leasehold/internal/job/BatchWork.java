@@ -21,15 +21,16 @@ import leasehold.NotCommittedException;
 public final class BatchWork {
     private static final int CAUSES = 20; // a chain of causes can be a circle
 
-    public final Set<String> mayFail = ConcurrentHashMap.newKeySet();
-    final Map<String, BatchStep> steps = new ConcurrentHashMap<>();
-    final AtomicLong looseRows = new AtomicLong();
-    /** The chunk that a thread is in. */
-    final ThreadLocal<BatchStep.Chunk> open = new ThreadLocal<>();
-    volatile boolean hasLaunched;
-    /** Whether a chunk has failed in a way that no later attempt can continue. */
-    volatile boolean isTorn;
     private final Period period;
+    private final HeldPeriod held;
+    private final Counts counts;
+    private final Set<String> mayFail = ConcurrentHashMap.newKeySet();
+    private final Map<String, BatchStep> steps = new ConcurrentHashMap<>();
+    private final AtomicLong looseRows = new AtomicLong();
+    /** The chunk that a thread is in. */
+    private final ThreadLocal<BatchStep.Chunk> open = new ThreadLocal<>();
+    private volatile boolean hasLaunched;
+    private volatile boolean isTorn;
     private final Map<String, Long> skipped = new ConcurrentSkipListMap<>();
     /** By the name of the Batch job, so that a later launch can make up for it. */
     private final Map<String, NotCommittedException> failures = new ConcurrentSkipListMap<>();
@@ -44,8 +45,14 @@ public final class BatchWork {
     /** What a strict job would have been refused for. */
     private final Set<String> doubts = new ConcurrentSkipListSet<>();
 
-    BatchWork(Period period) {
+    BatchWork(Period period, HeldPeriod held, Counts counts) {
         this.period = period;
+        this.held = held;
+        this.counts = counts;
+    }
+
+    public void allowFailures(List<String> stepNames) {
+        mayFail.addAll(stepNames);
     }
 
     /**
@@ -54,16 +61,13 @@ public final class BatchWork {
      * @param stepOfThread gives null outside a step
      */
     public void launch(Supplier<String> stepOfThread) {
-        synchronized (period) {
-            period.findings.noteMoreWork();
-            period.obey(false);
-        }
+        period.beforeLaunch();
         currentStep = stepOfThread;
         hasLaunched = true;
     }
 
     public BatchStep step(String name) {
-        return steps.computeIfAbsent(name, key -> new BatchStep(period, name));
+        return steps.computeIfAbsent(name, key -> new BatchStep(period, held, name, counts));
     }
 
     public void endStep(String name) {
@@ -84,7 +88,7 @@ public final class BatchWork {
         skips.forEach((step, count) -> skipped.merge(step, count, Long::sum));
         Map<String, Throwable> refused = new LinkedHashMap<>(failedSteps);
         refused.keySet().removeAll(failure == null ? mayFail : Set.of());
-        if (failure == null && !hasFailedPartition && !period.isStrict() && period.record.hasOutput()
+        if (failure == null && !hasFailedPartition && !period.isStrict() && held.record().hasOutput()
                 && refused.keySet().stream().noneMatch(this::hasWritten)) {
             refused.forEach((step, error) -> doubt("the step '" + step + "' failed: " + rootOf(error) + ". If the "
                     + "period is right without that step, name it in allowFailedSteps"));
@@ -96,10 +100,58 @@ public final class BatchWork {
             return;
         }
         Throwable cause = step != null ? refused.get(step) : failure;
-        failures.put(job, new NotCommittedException(period.run + " has not finished: "
+        failures.put(job, new NotCommittedException(held.run() + " has not finished: "
                 + (step != null ? "the step '" + step + "' failed" : "the Batch job " + job + " did not complete")
                 + ": " + rootOf(cause) + (failure != null ? "" : ". If the period is right without that step, name it "
                 + "in allowFailedSteps"), cause));
+    }
+
+    boolean allowsFailures() {
+        return !mayFail.isEmpty();
+    }
+
+    boolean hasLaunched() {
+        return hasLaunched;
+    }
+
+    boolean hasStep(String name) {
+        return steps.containsKey(name);
+    }
+
+    /** Whether it is a step that has not read all items of earlier attempts again. */
+    boolean isBehind(String name) {
+        return hasStep(name) && !steps.get(name).hasCaughtUp();
+    }
+
+    /** Whether a chunk has failed in a way that no later attempt can continue. */
+    boolean isTorn() {
+        return isTorn;
+    }
+
+    Touched touched() {
+        return steps.values().stream().map(BatchStep::touched).reduce(Touched.NONE, Touched::merge);
+    }
+
+    /** That of the chunk that this thread is in, or null. */
+    Connection openConnection() {
+        return open.get() == null ? null : open.get().connection;
+    }
+
+    void enter(BatchStep.Chunk chunk) {
+        open.set(chunk);
+    }
+
+    void leave() {
+        open.remove();
+    }
+
+    void noteTear() {
+        isTorn = true;
+    }
+
+    /** For the key of a row that marks writes without a position. */
+    long nextLooseNumber() {
+        return looseRows.incrementAndGet();
     }
 
     /** Null if no Batch job has failed. */
@@ -159,7 +211,7 @@ public final class BatchWork {
         if (steps.values().stream().noneMatch(BatchStep::hasReplayed)) {
             return;
         }
-        boolean mayHaveUndone = !deleted.isEmpty() && !period.declared.output().isDeclared();
+        boolean mayHaveUndone = !deleted.isEmpty() && !held.declared().output().isDeclared();
         String fault = hasWritesInSteps
                 ? "a step wrote outside its chunks, which a continued attempt repeats, or makes from too few items"
                 : hasWritesAroundSteps && (mayHaveUndone || period.canDiscard())
@@ -172,14 +224,14 @@ public final class BatchWork {
     }
 
     private boolean mayHaveDeletedOutput() {
-        Set<String> output = period.record.sumNotes().touched().writes();
+        Set<String> output = held.record().sumNotes().touched().writes();
         return !deleted.isEmpty()
                 && (output.isEmpty() || deleted.contains("") || !Collections.disjoint(deleted, output));
     }
 
     /** In this attempt or an earlier one, also if that was rolled back. */
     private boolean hasWritten(String step) {
-        return writers.contains(step) || period.record.parts.containsKey(step)
+        return writers.contains(step) || held.record().parts.containsKey(step)
                 || steps.containsKey(step) && steps.get(step).isWriter();
     }
 

@@ -4,22 +4,54 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.BasisChangedException;
 import leasehold.Lease;
 import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Fact;
 
 /** The transaction that makes a period complete, if its output is there and its checks pass. Its rows are frozen. */
-record Closing(History history, Lease lease, Declared declared, PeriodRecord record, Findings findings,
-        Digested basis) {
+final class Closing {
     /** The name is null if it has none. */
-    record Check(String name, Callable<Boolean> test) {}
+    private record Check(String name, Callable<Boolean> test) {}
 
     private static final class Rollback extends RuntimeException {}
 
+    private final History history;
+    private final Lease lease;
+    private final Declared declared;
+    private final PeriodRecord record;
+    private final Findings findings;
+    private final Digested basis;
+    private final List<Check> checks = new CopyOnWriteArrayList<>();
+    private final Totals totals = new Totals();
+
+    Closing(HeldPeriod held, Findings findings, Digested basis) {
+        history = held.history();
+        lease = held.run();
+        declared = held.declared();
+        record = held.record();
+        this.findings = findings;
+        this.basis = basis;
+    }
+
+    void addCheck(String name, Callable<Boolean> test) {
+        checks.add(new Check(name, Objects.requireNonNull(test)));
+    }
+
+    void addTotal(String name, Callable<? extends Number> sum) {
+        totals.add(name, sum);
+    }
+
+    /** Whether the code has declared no check and no total. */
+    boolean isEmpty() {
+        return checks.isEmpty() && totals.isEmpty();
+    }
+
     /** The period has the state {@code passed} if this returns FINISH. */
-    Decision decide(Map<String, Long> latest, List<Check> checks, Totals totals, State.Whole passed) {
+    Decision decide(Map<String, Long> latest, State.Whole passed) {
         Row[] complete = {null};
         try {
             Chunks.transact(history, lease, (open, scope) -> {

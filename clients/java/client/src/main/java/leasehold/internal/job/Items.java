@@ -26,6 +26,7 @@ public final class Items {
     }
 
     private final Period period;
+    private final HeldPeriod held;
     private final String step;
     private final Tally earlier;
     /** Held from a chunk's last statement to its end, because the position is one row. */
@@ -35,8 +36,9 @@ public final class Items {
     /** Null before the first commit. */
     private Row row;
 
-    Items(Period period, String step, Row row) {
+    Items(Period period, HeldPeriod held, String step, Row row) {
         this.period = period;
+        this.held = held;
         this.step = step;
         this.row = row;
         try {
@@ -94,10 +96,10 @@ public final class Items {
                 committing.lock();
                 Tally sum = written.plus(added.count, added.keys);
                 String position = Wire.object().put("items", sum.count).put("keys", sum.keys).toString();
-                Row after = (row != null ? row : Row.of(period.run.fence(), 0, State.Part.WORKING))
+                Row after = (row != null ? row : Row.of(held.run().fence(), 0, State.Part.WORKING))
                         .next(State.Part.WORKING, position).noting(note);
-                next = row != null ? period.history.replace(connection, step, row, after)
-                        : period.history.add(connection, step, after);
+                next = row != null ? held.history().replace(connection, step, row, after)
+                        : held.history().add(connection, step, after);
             }
         }
 

@@ -4,16 +4,11 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -41,50 +36,41 @@ public final class Period implements Chunks.Owner {
     private static final int PART_BYTES = 120;
     private static final Map<Lease, Period> WORKING = new ConcurrentHashMap<>();
 
-    public final Run run;
-    public final History history;
-    public final BatchWork batch = new BatchWork(this);
-    public final Totals totals = new Totals();
-    final Declared declared;
-    final PeriodRecord record;
-    final Findings findings;
-    final Counts counts;
-    final Digested basis;
-    final List<Closing.Check> checks = new CopyOnWriteArrayList<>();
-    final AtomicReference<Halt> halt = new AtomicReference<>();
-    final AtomicLong commitsOutside = new AtomicLong();
-    /** The keys of the parts that the code has named. */
-    final Set<String> named = ConcurrentHashMap.newKeySet();
-    final Set<String> handedOut = ConcurrentHashMap.newKeySet();
-    Steps steps;
-    /** The key of the part that committed last in this attempt, or null. */
-    volatile String lastPart;
-    /** The key of the loop that the code named last, or null. */
-    volatile String lastNamed;
+    private final Run run;
+    private final History history;
+    private final Declared declared;
+    private final PeriodRecord record;
     private final RunAttempt attempt;
-    private final Stopping stopping;
-    private final Reporter reporter;
+    private final Findings findings;
+    private final Digested basis;
+    private final Halts halts;
+    private final Progress progress;
+    private final Warnings warnings;
+    private final Counts counts;
+    private final Closing closing;
+    private final BatchWork batch;
     private final Thread ownThread = Thread.currentThread();
-    /** The tables that the code of this attempt's chunks has updated in other transactions. */
-    private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
+    private Steps steps;
     private Map<String, Long> firstCounts = Map.of();
     private volatile JobPeriod.Action discard;
     private volatile long reportAt;
-    /** By their kind. Each report replaces the last one, so it has them all. */
-    private final Map<String, String> warnings = new LinkedHashMap<>();
 
-    Period(Call call, Run run, RunAttempt attempt, PeriodRecord record, String afterDigest) {
-        this.run = run;
+    Period(HeldPeriod held, RunAttempt attempt, Findings findings, Digested basis, Halts halts, Progress progress,
+            Warnings warnings) {
+        run = held.run();
+        history = held.history();
+        declared = held.declared();
+        record = held.record();
         this.attempt = attempt;
-        this.record = record;
-        history = call.history();
-        declared = call.declared();
-        stopping = call.stopping();
-        reporter = call.reporter();
-        basis = new Digested(attempt.checks.sources(), declared, afterDigest);
-        findings = new Findings(record, declared);
+        this.findings = findings;
+        this.basis = basis;
+        this.halts = halts;
+        this.progress = progress;
+        this.warnings = warnings;
         steps = new Steps(record.plan(), record.parts);
-        counts = new Counts(history, declared.output(), loss -> halt(Halt.Kind.LOSS, loss, true));
+        counts = new Counts(history, declared.output(), loss -> halts.add(Halt.Kind.LOSS, loss, true));
+        closing = new Closing(held, findings, basis);
+        batch = new BatchWork(this, held, counts);
         attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite);
         attempt.pace.isSparing = true;
     }
@@ -92,6 +78,18 @@ public final class Period implements Chunks.Owner {
     /** Null unless the lease is that of a job whose code is running. */
     public static Period of(Lease lease) {
         return WORKING.get(lease);
+    }
+
+    public Run run() {
+        return run;
+    }
+
+    public History history() {
+        return history;
+    }
+
+    public BatchWork batch() {
+        return batch;
     }
 
     @Override
@@ -111,7 +109,11 @@ public final class Period implements Chunks.Owner {
 
     /** The name may be null. */
     public void check(String name, Callable<Boolean> test) {
-        checks.add(new Closing.Check(name, Objects.requireNonNull(test)));
+        closing.addCheck(name, test);
+    }
+
+    public void total(String name, Callable<? extends Number> sum) {
+        closing.addTotal(name, sum);
     }
 
     /** Comes before the parts of a step, and returns their keys. */
@@ -132,23 +134,19 @@ public final class Period implements Chunks.Owner {
     /** Makes the part's row, for another process. */
     public void handOut(String part) {
         enter(part);
-        handedOut.add(part);
+        progress.noteHandedOut(part);
         attempt.pace.hasDeferred = true;
     }
 
     /** Whether no further chunk may begin. */
     public boolean isHalted() {
-        if (stopping.isRequested()) {
-            halt.compareAndSet(null, new Halt(Halt.Kind.STOP, "the application is shutting down", false));
-        }
-        return halt.get() != null;
+        return halts.poll();
     }
 
     @Override
     public void beforeChunk() {
-        if (isHalted()) {
-            throw halt.get().toException(run, record.describe());
-        }
+        halts.poll();
+        halts.throwIfAny();
     }
 
     @Override
@@ -159,8 +157,8 @@ public final class Period implements Chunks.Owner {
     @Override
     public void committed(String part, Row row) {
         record.parts.put(part, row);
-        lastPart = part;
-        warn("repeat", Note.of(row).repeat());
+        progress.noteCommit(part);
+        warnings.add(Warnings.Kind.REPEAT, Note.of(row).repeat());
         afterChunk();
     }
 
@@ -174,7 +172,7 @@ public final class Period implements Chunks.Owner {
 
     @Override
     public boolean isStrict() {
-        return declared.isStrict() || !checks.isEmpty() || !totals.isEmpty() || !batch.mayFail.isEmpty();
+        return declared.isStrict() || !closing.isEmpty() || batch.allowsFailures();
     }
 
     /** Whether a doubt about committed output is only reported, since a start-over would wait for an operator. */
@@ -184,7 +182,7 @@ public final class Period implements Chunks.Owner {
 
     @Override
     public LeaseException refuteCycle(String reason) {
-        return halt(Halt.Kind.REFUTE, reason, true);
+        return halts.add(Halt.Kind.REFUTE, reason, true);
     }
 
     <E extends Exception> void call(Handler<Period, E> code) throws E {
@@ -209,7 +207,12 @@ public final class Period implements Chunks.Owner {
     }
 
     boolean hasWorked() {
-        return !named.isEmpty() || batch.hasLaunched;
+        return !progress.named().isEmpty() || batch.hasLaunched();
+    }
+
+    /** Steps of Spring Batch have written, but never in a transaction of the job's manager. */
+    boolean hasOutputElsewhere() {
+        return progress.named().isEmpty() && progress.lastCommitted() == null && batch.hasUnfollowedStep();
     }
 
     /** Counts the output as the attempt finds it. */
@@ -224,29 +227,51 @@ public final class Period implements Chunks.Owner {
         }
     }
 
-    /** Once all steps have ended, because a later one may write what an earlier one reads. A failure only warns. */
-    synchronized void reportUnprotected() {
-        Touched touched = batch.steps.values().stream().map(BatchStep::touched)
-                .reduce(record.sumNotes().touched(), Touched::merge);
-        reportRepeat();
-        try {
-            warn("apart", declared.coverage().findUpdatedApart(updatedApart, declared, touched));
-            warn("read", declared.coverage().findUnprotected(history, declared, touched));
-        } catch (LeaseException error) {
-            Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", run, error.getMessage());
+    /** Throws unless the code that has returned has done all that this attempt and the earlier ones began. */
+    void requireAllWork() {
+        if (progress.hasHandedOut()) {
+            readPartsAgain();
+            if (progress.lastLoopElsewhere() != null) { // otherwise a later step has counted here
+                counts.latest = Note.of(record.parts.get(progress.lastLoopElsewhere())).rows();
+            }
         }
+        for (String part : progress.named()) {
+            Row row = record.parts.get(part);
+            if (!batch.hasStep(part) && (row == null || !row.hasEnded())) {
+                throw new NotCommittedException(run + " has not finished: its code returned before the part '" + part
+                        + "' had ended", null);
+            }
+        }
+        batch.checkReplay();
+        record.parts.forEach((part, row) -> {
+            boolean isMissed = !progress.named().contains(part) || batch.isBehind(part);
+            if (isMissed && row.commits() > 0 && !row.isUntrusted()) {
+                misfit("it no longer has all of the part '" + part + "'");
+            }
+        });
     }
 
-    /** That of an earlier attempt, or of another process. */
-    void reportRepeat() {
-        warn("repeat", record.sumNotes().repeat());
+    /** Records the steps, and checks the result. The period has the state {@code passed} if this returns FINISH. */
+    Decision close(State.Whole passed) {
+        Plan plan = record.plan().declaring(declared, record.period.fences()).sealing(steps.named);
+        record.update(record.period.next(State.Whole.WORKING, plan.text()));
+        return closing.decide(counts.latest, passed);
     }
 
-    /** The first halt stands, unless a later one finds fault with the output. Returns the error to throw. */
-    LeaseException halt(Halt.Kind kind, String reason, boolean spoils) {
-        var next = new Halt(kind, reason, spoils);
-        return halt.updateAndGet(first -> first == null || spoils && !first.spoils() ? next : first)
-                .toException(run, record.describe());
+    /** Comes before a Batch job, whose steps are not known yet. */
+    synchronized void beforeLaunch() {
+        findings.noteMoreWork();
+        obey(false);
+    }
+
+    /** For a step that has a position. It passes the connection of its chunk, because the pool may have no other. */
+    void admitBatchStep(String name, Connection connection) {
+        admit(Step.ofKey(name), List.of(name), connection);
+        progress.noteBatchStep(name);
+    }
+
+    boolean hasHalt() {
+        return halts.get() != null;
     }
 
     /** Committed output has turned out not to fit this attempt's steps. Always throws. */
@@ -266,12 +291,12 @@ public final class Period implements Chunks.Owner {
         Decision decision = Decision.atBeginning(findings.facts);
         String reason = findings.explain(decision.cause());
         if (decision.is(Action.BLOCK)) {
-            throw halt(Halt.Kind.BLOCK, reason, lastPart != null || !handedOut.isEmpty());
+            throw halts.add(Halt.Kind.BLOCK, reason, progress.lastCommitted() != null || progress.hasHandedOut());
         }
         if (decision.is(Action.START_OVER)) {
             record.spoil(); // also in case the function commits a part of its work
             if (!isBeforeCode) {
-                throw halt(Halt.Kind.REPEAT, reason, true);
+                throw halts.add(Halt.Kind.REPEAT, reason, true);
             }
             Link.LOG.warn("{} starts over after {}: {}", run, record.describe(), reason);
             attempt.announceDiscard(reason);
@@ -286,8 +311,7 @@ public final class Period implements Chunks.Owner {
         forget(reset[0]);
     }
 
-    /** A step of Spring Batch passes the connection of its chunk, because the pool may have no other. */
-    synchronized void admit(Step step, List<String> keys, Connection ofBatch) {
+    private synchronized void admit(Step step, List<String> keys, Connection ofBatch) {
         keys.forEach(key -> Wire.checkName(key, PART_BYTES));
         if (!steps.named.containsKey(step.name()) && steps.hasCommits(step) && declared.output().isDeclared()) {
             countAgain(ofBatch);
@@ -303,7 +327,7 @@ public final class Period implements Chunks.Owner {
     }
 
     /** Other processes, and chunks whose commit had no answer, may have changed them. */
-    synchronized void readPartsAgain() {
+    private synchronized void readPartsAgain() {
         Map<String, Row> rows = history.read();
         rows.remove(History.PERIOD);
         if (rows.values().stream().anyMatch(row -> row.fence() > run.fence())) {
@@ -320,15 +344,14 @@ public final class Period implements Chunks.Owner {
     }
 
     private synchronized Row enter(String part) {
-        if (named.contains(part)) {
+        if (progress.named().contains(part)) {
             if (record.parts.containsKey(part) && record.parts.get(part).hasEnded()) {
                 throw new IllegalStateException("the job has two parts named '" + part + "'; give each its own name");
             }
             readPartsAgain();
         }
         admit(Step.ofKey(part), List.of(part), null);
-        named.add(part);
-        lastNamed = part;
+        progress.noteLoop(part);
         if (!record.parts.containsKey(part)) {
             Row first = Row.of(run.fence(), 0, State.Part.WORKING);
             Chunks.transact(history, run, (open, scope) -> history.add(open.connection(), part, first));
@@ -368,28 +391,17 @@ public final class Period implements Chunks.Owner {
             undiscarded[0] = declared.coverage().findUndiscarded(open.connection(), history.job(), declared,
                     record.sumNotes().touched());
             if (undiscarded[0] != null && declared.output().isDeclared()) {
-                throw halt(Halt.Kind.BLOCK, "it must start over, but " + undiscarded[0], true);
+                throw halts.add(Halt.Kind.BLOCK, "it must start over, but " + undiscarded[0], true);
             }
             String left = Findings.describeRows(declared.output().count(open.connection()));
             if (left != null) {
-                throw halt(Halt.Kind.BLOCK, "it must start over, but after discarding, " + left, true);
+                throw halts.add(Halt.Kind.BLOCK, "it must start over, but after discarding, " + left, true);
             }
             reset[0] = record.reset(open.connection(), declared, basis.text());
             scope.mustCompare = true;
         });
         forget(reset[0]);
-        warn("undiscarded", undiscarded[0]);
-    }
-
-    /** Reports the first reason of each kind. The reason may be null. */
-    private void warn(String kind, String reason) {
-        synchronized (warnings) {
-            if (reason != null && warnings.putIfAbsent(kind, reason) == null) {
-                Link.LOG.warn("{}: {}", run, reason);
-                reporter.tryToReport(span().name(), Reporter.Code.UNPROTECTED,
-                        String.join(". Also, ", warnings.values()));
-            }
-        }
+        warnings.add(Warnings.Kind.UNDISCARDED, undiscarded[0]);
     }
 
     private void forget(Row reset) {
@@ -403,17 +415,17 @@ public final class Period implements Chunks.Owner {
 
     private void noteWrite(Connection connection, Supplier<String> updated) {
         Chunks.Scope scope = Chunks.scope();
-        BatchStep.Chunk ofBatch = batch.open.get();
         Connection own = scope != null && scope.span != null ? scope.connection
-                : ofBatch != null ? ofBatch.connection : connection;
+                : Objects.requireNonNullElse(batch.openConnection(), connection);
         if (own != connection && Interceptor.isIntercepted(own)) {
-            Stream.ofNullable(updated.get()).map(Touched::bare).filter(Touched::isUsers).forEach(updatedApart::add);
+            Stream.ofNullable(updated.get()).map(Touched::bare).filter(Touched::isUsers)
+                    .forEach(warnings::noteUpdateApart);
         }
     }
 
     private void noteWriteOutside(Collection<Connection> used) {
         batch.noteCommit(used);
-        if (commitsOutside.getAndIncrement() == 0 && !batch.hasLaunched) {
+        if (progress.noteCommitOutside() && !batch.hasLaunched()) {
             Link.LOG.warn("{} wrote outside its chunks, which a later attempt would repeat; put output in a step", run);
         }
     }

@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -34,8 +35,13 @@ final class PeriodAttempt {
     private final Run run;
     private final RunAttempt attempt;
     private final History history;
-    /** Null until the record has been taken over, as is the period. */
+    private final Progress progress = new Progress();
+    /** Null until the record has been taken over, as are the following. */
     private PeriodRecord record;
+    private Findings findings;
+    private Digested basis;
+    private Halts halts;
+    private Warnings warnings;
     private Period period;
 
     PeriodAttempt(Call call, Run run) {
@@ -62,19 +68,18 @@ final class PeriodAttempt {
                 return early;
             }
             if (earlier != null && record.is(State.Whole.MUST_START_OVER)) {
-                period.findings.note(Fact.MIXED, earlier.period.halt.get().reason());
+                findings.note(Fact.MIXED, earlier.halts.get().reason());
             }
-            if (earlier != null && earlier.period.findings.facts.contains(Fact.BUILT_IN)) {
+            if (earlier != null && earlier.findings.facts.contains(Fact.BUILT_IN)) {
                 period.obey(true); // the code has shown that it has no discard function
             }
             period.call(code);
             return end();
         } catch (Throwable error) {
-            Halt.Kind kind = attempt.hasReached(Attempt.Phase.CLOSING) ? null : fail(error);
-            if (kind != Halt.Kind.REPEAT && kind != Halt.Kind.STOP) {
+            if (attempt.hasReached(Attempt.Phase.CLOSING) || !endAfter(error)) {
                 throw error;
             }
-            return kind == Halt.Kind.STOP ? JobOutcome.STOPPED : null;
+            return halts.get().kind() == Halt.Kind.STOP ? JobOutcome.STOPPED : null;
         }
     }
 
@@ -99,10 +104,9 @@ final class PeriodAttempt {
             return JobOutcome.STOPPED;
         }
         Readiness earlierJob = Readiness.ofEarlierJob(history, call.declared());
-        period = new Period(call, run, attempt, record, earlierJob.afterDigest());
-        Findings findings = inspect();
+        inspect(earlierJob);
         if (Decision.atBeginning(findings.facts).is(Action.FINISH)) {
-            period.reportUnprotected();
+            addWarnings();
             return finish();
         }
         findings.note(Fact.UNREADY, earlierJob.obstacle() != null ? earlierJob.obstacle()
@@ -128,16 +132,21 @@ final class PeriodAttempt {
             Link.LOG.info("{} continues after {}", run, record.describe());
             String fences = record.period.fences() + "," + run.fence();
             record.update(record.period.next(State.Whole.WORKING, record.plan().declaring(call.declared(), fences)
-                    .text()).over(period.basis.text(), fences));
-            period.reportRepeat();
+                    .text()).over(basis.text(), fences));
+            warnings.addRecorded();
         }
         return null;
     }
 
-    private Findings inspect() {
-        Findings findings = period.findings;
-        findings.note(Fact.CHANGED, period.basis.findChange(record.period.basis()));
-        if (!period.basis.followsSamePeriod(record.period.basis())) {
+    private void inspect(Readiness earlierJob) {
+        var held = new HeldPeriod(run, history, call.declared(), record);
+        basis = new Digested(attempt.checks.sources(), call.declared(), earlierJob.afterDigest());
+        findings = new Findings(record, call.declared());
+        halts = new Halts(held, call.stopping());
+        warnings = new Warnings(held, call.reporter());
+        period = new Period(held, attempt, findings, basis, halts, progress, warnings);
+        findings.note(Fact.CHANGED, basis.findChange(record.period.basis()));
+        if (!basis.followsSamePeriod(record.period.basis())) {
             findings.noteMoreWork(); // no chunk compares that, so a loop may have ended for lack of its input
         }
         period.distrustLastChunks();
@@ -149,34 +158,28 @@ final class PeriodAttempt {
             }
         }
         period.countAtFirst();
-        return findings;
     }
 
     private JobOutcome end() {
-        if (period.halt.get() != null) {
-            period.beforeChunk();
-        }
-        if (!period.batch.hasLaunched && period.named.isEmpty() || hasOutputElsewhere()) {
+        halts.throwIfAny();
+        if (!period.hasWorked() || period.hasOutputElsewhere()) {
             return endWithoutChunks();
         }
-        requireAllWork();
-        period.reportUnprotected();
-        record.update(record.period.next(State.Whole.WORKING,
-                record.plan().declaring(call.declared(), record.period.fences()).sealing(period.steps.named).text()));
+        requireCommits();
+        period.requireAllWork();
+        addWarnings();
         boolean mustConfirm = attempt.checks.compareAtClose();
-        Decision decision = new Closing(history, run, call.declared(), record, period.findings, period.basis).decide(
-                period.counts.latest, period.checks, period.totals,
-                mustConfirm ? State.Whole.WORKING : State.Whole.COMPLETE);
+        Decision decision = period.close(mustConfirm ? State.Whole.WORKING : State.Whole.COMPLETE);
         if (mustConfirm && (decision.is(Action.FINISH) || decision.cause() == Cause.CHECK)) {
             confirm(decision.is(Action.FINISH));
         }
-        String reason = period.findings.explain(decision.cause());
+        String reason = findings.explain(decision.cause());
         return switch (decision.action()) {
             case FINISH -> finishWork();
             case WAIT -> endEmpty(reason);
-            case START_OVER -> throw period.halt(Halt.Kind.REPEAT, reason, true);
-            default -> throw period.halt(decision.cause() == Cause.CHECK ? Halt.Kind.REFUTE : Halt.Kind.BLOCK, reason,
-                    !Collections.disjoint(period.findings.facts, Set.of(Fact.GONE, Fact.UNREADY)));
+            case START_OVER -> throw halts.add(Halt.Kind.REPEAT, reason, true);
+            default -> throw halts.add(decision.cause() == Cause.CHECK ? Halt.Kind.REFUTE : Halt.Kind.BLOCK, reason,
+                    !Collections.disjoint(findings.facts, Set.of(Fact.GONE, Fact.UNREADY)));
         };
     }
 
@@ -185,7 +188,7 @@ final class PeriodAttempt {
         String verdict = attempt.activity.reporting("checking its rows before the finish",
                 () -> attempt.checks.conclude(Set.of(Moment.Fact.ENCLOSED)));
         if ("changed".equals(verdict)) {
-            throw period.halt(Halt.Kind.LOSS, "its guarded rows changed without a trigger, as by replication", true);
+            throw halts.add(Halt.Kind.LOSS, "its guarded rows changed without a trigger, as by replication", true);
         }
         if (verdict == null) {
             throw new NotCommittedException(run + " has not finished: its guarded rows could not be compared", null);
@@ -195,15 +198,15 @@ final class PeriodAttempt {
         }
     }
 
-    /** Steps of Spring Batch have written, but never in a transaction of the job's manager. */
-    private boolean hasOutputElsewhere() {
-        return period.named.isEmpty() && period.lastPart == null && period.batch.hasUnfollowedStep();
+    private void addWarnings() {
+        warnings.addRecorded();
+        warnings.addTables(period.batch().touched());
     }
 
     private JobOutcome finishWork() {
         finish();
-        List<String> doubts = new ArrayList<>(period.batch.describeDoubts());
-        if (attempt.checks.compareAtClose() && !period.basis.hasSameRows(record.period.basis())) {
+        List<String> doubts = new ArrayList<>(period.batch().describeDoubts());
+        if (attempt.checks.compareAtClose() && !basis.hasSameRows(record.period.basis())) {
             doubts.add(UNCOMPARED);
         }
         if (!doubts.isEmpty()) { // like a late sale, they are listed until someone has made up for them
@@ -238,8 +241,8 @@ final class PeriodAttempt {
 
     /** Code that only looked, and returned, is not ready. Code that wrote would write again at each call. */
     private JobOutcome endWithoutChunks() {
-        if (period.commitsOutside.get() > 0) {
-            failForGood(NO_CHUNK, "outside_chunks");
+        if (progress.commitsOutside() > 0) {
+            failForGood(NO_CHUNK, Failure.OUTSIDE);
             throw new IllegalStateException(run + " has failed: " + NO_CHUNK);
         }
         run.release();
@@ -247,82 +250,73 @@ final class PeriodAttempt {
                 : call.reportWaiting("its code returned before the first chunk");
     }
 
-    private void requireAllWork() {
-        if (period.batch.findFailure() != null) {
-            throw period.batch.findFailure();
+    private void requireCommits() {
+        if (period.batch().findFailure() != null) {
+            throw period.batch().findFailure();
         }
         String cause = attempt.ledger.objection(true);
         if (cause != null) {
             throw new NotCommittedException(run + " has not finished: " + cause, null);
         }
-        if (!period.handedOut.isEmpty()) {
-            period.readPartsAgain();
-            if (period.handedOut.contains(period.lastNamed)) { // otherwise a later step has counted here
-                period.counts.latest = Note.of(record.parts.get(period.lastNamed)).rows();
-            }
-        }
-        for (String part : period.named) {
-            Row row = record.parts.get(part);
-            if (!period.batch.steps.containsKey(part) && (row == null || !row.hasEnded())) {
-                throw new NotCommittedException(run + " has not finished: its code returned before the part '" + part
-                        + "' had ended", null);
-            }
-        }
-        period.batch.checkReplay();
-        record.parts.forEach((part, row) -> {
-            BatchStep step = period.batch.steps.get(part);
-            boolean isMissed = !period.named.contains(part) || step != null && !step.hasCaughtUp();
-            if (isMissed && row.commits() > 0 && !row.isUntrusted()) {
-                period.misfit("it no longer has all of the part '" + part + "'");
-            }
-        });
     }
 
-    /** Ends the run after an exception. Returns the kind of the halt that caused it, or null. */
-    private Halt.Kind fail(Throwable error) {
-        Halt halt = period == null ? null : period.halt.get();
-        Halt.Kind kind = halt == null ? null : halt.kind();
-        boolean isAllDone = period != null && !period.named.isEmpty() && record.areAllDone();
-        boolean hasChanged = period != null && attempt.checks.haveChanged()
-                && !(isAllDone && (!attempt.checks.compareAtClose() || attempt.checks.haveChangedWatch()));
+    /** Ends the run after an exception. Returns whether it was released, so that the exception is no failure. */
+    private boolean endAfter(Throwable error) {
+        Halt halt = period == null ? null : halts.get();
+        Failure failure = Failure.of(period == null ? Set.of() : findFailureFacts(halt));
         try {
-            if (period != null && halt == null && (hasOutputElsewhere()
-                    || !period.hasWorked() && period.commitsOutside.get() > Chunks.AUDIT_COMMITS)) {
-                failForGood(NO_CHUNK, "outside_chunks");
-                return null;
-            }
-            if (halt != null && halt.spoils() || hasChanged && (attempt.pace.hasDeferred || isAllDone)
-                    || period != null && period.batch.isTorn) {
+            if (failure.spoils()) {
                 record.spoil();
-            } else if (period != null && period.lastPart != null && call.declared().output().isDeclared()) {
-                storeExactCounts(period.lastPart);
+            } else if (progress.lastCommitted() != null && call.declared().output().isDeclared()) {
+                storeExactCounts(progress.lastCommitted());
             }
-            if (kind == Halt.Kind.REPEAT || kind == Halt.Kind.STOP) {
+            if (failure.ending() == Failure.Ending.RELEASE) {
                 Link.LOG.warn("{} ends its attempt after {}: {}", run, record.describe(), halt.reason());
                 run.release();
-                return kind;
+                return true;
             }
         } catch (RuntimeException second) {
             error.addSuppressed(second);
         }
         ObjectNode more = Wire.object().put("progress", record == null ? "0 chunks" : record.describe());
-        boolean mustDiscard = kind == Halt.Kind.LOSS || hasChanged && record.hasOutput();
-        if (kind == Halt.Kind.REFUTE) {
-            more.put("code", "check_failed").put("retry", false);
-        } else if (kind == Halt.Kind.BLOCK || mustDiscard && !period.findings.canDiscard()) {
-            more.put("code", "basis_changed");
+        if (failure.code() != null) {
+            more.put("code", failure.code());
+        }
+        if (failure.ending() == Failure.Ending.FAIL_FOR_GOOD) {
+            more.put("retry", false);
         }
         try {
-            attempt.abort(halt != null ? halt.reason() : describe(error), more);
+            attempt.abort(halt != null ? halt.reason() : Failure.OUTSIDE.equals(failure.code()) ? NO_CHUNK
+                    : describe(error), more);
         } catch (LeaseException second) {
             error.addSuppressed(second);
         }
-        return null;
+        return false;
+    }
+
+    /** The halt may be null. */
+    private Set<Failure.Fact> findFailureFacts(Halt halt) {
+        boolean isOutside = period.hasOutputElsewhere()
+                || !period.hasWorked() && progress.commitsOutside() > Chunks.AUDIT_COMMITS;
+        Set<Failure.Fact> facts = EnumSet.noneOf(Failure.Fact.class);
+        Map.of(Failure.Fact.OUTSIDE, halt == null && isOutside,
+                Failure.Fact.SPOILED, halt != null && halt.spoils() || period.batch().isTorn(),
+                Failure.Fact.CHANGED, attempt.checks.haveChanged(),
+                Failure.Fact.DEFERRED, attempt.pace.hasDeferred,
+                Failure.Fact.UNCOMPARED, attempt.checks.compareAtClose() && !attempt.checks.haveChangedWatch(),
+                Failure.Fact.SOME, record.hasOutput(),
+                Failure.Fact.ALL, !progress.named().isEmpty() && record.areAllDone(),
+                Failure.Fact.DISCARDS, findings.canDiscard())
+                .forEach((fact, holds) -> facts.addAll(holds ? Set.of(fact) : Set.of()));
+        if (halt != null) {
+            facts.add(Failure.Fact.valueOf(halt.kind().name()));
+        }
+        return facts;
     }
 
     /** Code that has seen its Batch job fail may throw an error of its own, which says less. */
     private String describe(Throwable error) {
-        Throwable ofBatch = period == null ? null : period.batch.findFailure();
+        Throwable ofBatch = period == null ? null : period.batch().findFailure();
         return ofBatch == null ? error.toString() : ofBatch.getMessage().replace(run + " has not finished: ", "");
     }
 

@@ -9,14 +9,14 @@ import java.util.concurrent.Callable;
 import leasehold.internal.link.Wire;
 
 /** The sums that a finished period publishes, as schemas/period.json describes them. Thread-safe. */
-public final class Totals {
+final class Totals {
     private static final int MOST = 50;
     private static final int NAME_BYTES = 100;
     private static final int DIGITS = 100;
 
     private final Map<String, Callable<? extends Number>> sums = new LinkedHashMap<>();
 
-    public synchronized void add(String name, Callable<? extends Number> sum) {
+    synchronized void add(String name, Callable<? extends Number> sum) {
         Wire.checkRange("the number of a job's totals", sums.size() + 1, 1, MOST);
         if (sums.putIfAbsent(Wire.checkName(name, NAME_BYTES), Objects.requireNonNull(sum)) != null) {
             throw new IllegalStateException("the job has two totals named '" + name + "'; give each its own name");

@@ -1,0 +1,61 @@
+package leasehold.internal.job;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import leasehold.LeaseException;
+import leasehold.internal.link.Link;
+
+/** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
+final class Warnings {
+    enum Kind { UNDISCARDED, REPEAT, APART, READ }
+
+    private final HeldPeriod held;
+    private final Reporter reporter;
+    /** Each report replaces the last one, so it has them all. */
+    private final Map<Kind, String> reported = new LinkedHashMap<>();
+    private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
+
+    Warnings(HeldPeriod held, Reporter reporter) {
+        this.held = held;
+        this.reporter = reporter;
+    }
+
+    /** Reports the first reason of each kind. The reason may be null. */
+    void add(Kind kind, String reason) {
+        if (reason == null) {
+            return;
+        }
+        synchronized (reported) {
+            if (reported.putIfAbsent(kind, reason) == null) {
+                Link.LOG.warn("{}: {}", held.run(), reason);
+                reporter.tryToReport(held.declared().period().name(), Reporter.Code.UNPROTECTED,
+                        String.join(". Also, ", reported.values()));
+            }
+        }
+    }
+
+    /** The code of a chunk has updated the table in another transaction. */
+    void noteUpdateApart(String table) {
+        updatedApart.add(table);
+    }
+
+    /** What an earlier attempt or another process has left in the parts' rows. */
+    void addRecorded() {
+        add(Kind.REPEAT, held.record().sumNotes().repeat());
+    }
+
+    /** Once all steps have ended, because a later one may write what an earlier one reads. A failure only warns. */
+    void addTables(Touched ofBatch) {
+        Declared declared = held.declared();
+        Touched touched = held.record().sumNotes().touched().merge(ofBatch);
+        try {
+            add(Kind.APART, declared.coverage().findUpdatedApart(updatedApart, declared, touched));
+            add(Kind.READ, declared.coverage().findUnprotected(held.history(), declared, touched));
+        } catch (LeaseException error) {
+            Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", held.run(),
+                    error.getMessage());
+        }
+    }
+}
