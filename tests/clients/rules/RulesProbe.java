@@ -31,6 +31,7 @@ import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.StatementType;
 import leasehold.internal.job.Calendar;
 import leasehold.internal.job.Decision;
+import leasehold.internal.job.Failure;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
@@ -91,6 +92,8 @@ public final class RulesProbe {
                         () -> map(sums, Digests.Rows::oldText));
             }
             case "decision" -> decide(cells.get(1), words(cells.get(2)));
+            case "failure" -> Failure.of(
+                    Set.copyOf(map(words(cells.get(1)), word -> Failure.Fact.valueOf(constant(word)))));
             case "calendar" -> listDue(cells);
             default -> ending(cells.get(1).equals("spring"), words(cells.get(2)), words(cells.get(3)), cells.get(4));
         };

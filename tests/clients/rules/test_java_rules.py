@@ -29,6 +29,7 @@ QUESTIONS = [
     *(("digest", *row[:-1]) for row in DIGESTS),
     *(("ending", *row[:-1]) for row in ENDINGS),
     *(("decision", *row[:2]) for row in rows("periods", 4)),
+    *(("failure", row[0]) for row in rows("failures", 4)),
     *(("calendar", *row[:5]) for row in rows("calendars", 8)),
 ]
 
@@ -68,6 +69,12 @@ def test_endings(answers, way, options, events, end, sent):
 def test_periods(answers, moment, facts, action, cause):
     expected = {"action": action.upper().replace("-", "_"), "cause": cause.upper().replace("-", "NONE")}
     assert answers["decision", moment, facts] == expected
+
+
+@pytest.mark.parametrize(("facts", "record", "ending", "code"), rows("failures", 4))
+def test_failures(answers, facts, record, ending, code):
+    expected = {"ending": ending.upper().replace("-", "_"), "code": code.strip("-") or None}
+    assert {"code": None} | answers["failure", facts] == expected | {"spoils": record == "mixed"}
 
 
 @pytest.mark.parametrize("row", rows("calendars", 8), ids=" ".join)

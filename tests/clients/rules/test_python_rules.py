@@ -49,6 +49,13 @@ def test_period(moment, facts, action, cause):
     assert [one.name.lower().replace("_", "-") for one in found if one] == [action, *words(cause)]
 
 
+@pytest.mark.parametrize(("facts", "record", "ending", "code"), rows("failures", 4))
+def test_failure(facts, record, ending, code):
+    rules = leasehold._job.failure
+    found = rules.of({rules.Fact[one.upper()] for one in words(facts)})
+    assert found == (record == "mixed", rules.Ending[ending.upper().replace("-", "_")], code.strip("-") or None)
+
+
 @pytest.mark.parametrize(("every", "first", "zone", "hours", "time", "due", "start", "end"), rows("calendars", 8))
 def test_calendar(every, first, zone, hours, time, due, start, end):
     is_refused = due.startswith("refused")

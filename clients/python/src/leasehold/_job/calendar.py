@@ -17,7 +17,7 @@ _SPELLINGS = {
 _EXAMPLES = {"day": "2026-06-01", "week": "2026-W23, or its first day", "month": "2026-06, 202606 or 2026-06-01"}
 _READINGS = {
     "day": re.compile(r"(\d{4})(?:(\d\d)(\d\d)|[-/._](\d\d?)[-/._](\d\d?))", re.ASCII),
-    "week": re.compile(r"(\d{4})-?[Ww](\d\d?)", re.ASCII),
+    "week": re.compile(r"(\d{4})[-/._]?[Ww](\d\d?)", re.ASCII),
     "month": re.compile(r"(\d{4})[-/._]?(\d\d?)", re.ASCII),
 }
 
@@ -116,10 +116,15 @@ def read_name(name: str) -> tuple[date, str] | None:
     for every, pattern in _READINGS.items():
         if found := pattern.fullmatch(name):
             numbers = [*(int(one) for one in found.groups() if one), 1][:3]
-            with contextlib.suppress(ValueError):
-                day = date.fromisocalendar(*numbers) if every == "week" else date(*numbers)
+            with contextlib.suppress(ValueError, OverflowError):
+                day = _monday_of(*numbers[:2]) if every == "week" else date(*numbers)
                 return (day, every) if 1 < day.year < date.max.year else None
     return None
+
+
+def _monday_of(year: int, week: int) -> date:
+    """Other numberings than ISO's have a week 0, or a week 53 in every year."""
+    return date.fromisocalendar(year, 1, 1) + timedelta(weeks=week - 1)
 
 
 def zone_of(name: str) -> tzinfo:

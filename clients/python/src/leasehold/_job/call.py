@@ -14,7 +14,7 @@ from .decision import Action
 from .findings import Findings
 from .job import Job
 from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
-from .settlement import Foreign, Settlement, Waiting
+from .settlement import Closed, Foreign, Settlement, Waiting
 from .stopping import Stop, Stopped
 from .transactions import Transactions
 
@@ -27,6 +27,12 @@ class Outcome(enum.Enum):
     ELSEWHERE = "is being worked on elsewhere"
     STOPPED = "was cancelled or paused by an operator"
     NOT_READY = "is not ready"
+
+
+_OF_RECORD: dict[object, Outcome] = {
+    PeriodState.FINISHED: Outcome.ALREADY_FINISHED,
+    PeriodState.CLOSED: Outcome.STOPPED,
+}
 
 
 class Host(NamedTuple):
@@ -70,9 +76,10 @@ class Call:
     def settle(self, is_table_new: bool = False) -> Outcome:
         rows = self._record.read_or_create(self._transactions)
         if rows and self._record.find_leftovers(self._transactions):
+            self._warn(LEFT_OVER, "blocked")
             raise LeaseError(f"{self._label} did not begin: {LEFT_OVER}")
-        if rows and rows.get(PERIOD, Row()).state is PeriodState.FINISHED:
-            return self._logged(Outcome.ALREADY_FINISHED)
+        if outcome := _OF_RECORD.get((rows or {}).get(PERIOD, Row()).state):
+            return self._logged(outcome)
         try:
             return self._ask(rows or {}) or self._attempt(is_table_new or rows is None)
         except Waiting as waiting:
@@ -84,6 +91,8 @@ class Call:
                 f"{self._label} did not begin: {foreign}. If they have paid the period in full, use leasectl "
                 "close --paid-elsewhere. Otherwise delete them"
             ) from None
+        except Closed:
+            return self._logged(Outcome.STOPPED)
         except Stopped:
             log.warning("%s has stopped, because its process or client is ending", self._label)
             return Outcome.STOPPED

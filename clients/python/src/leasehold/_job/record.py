@@ -37,7 +37,7 @@ _TABLES: dict[str | None, str] = {
 
 LEFT_OVER = (
     "every table but leasehold_job was replaced after its last attempt. If an older dump was restored, use leasectl "
-    "start-over. If the output is intact, set newest_table to NULL in leasehold_job"
+    "start-over. If the output is intact, set newest_table to NULL in leasehold_job, and dismiss the report"
 )
 _OF_JOB = "run LIKE %s ESCAPE '!'"
 

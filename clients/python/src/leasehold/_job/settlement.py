@@ -15,10 +15,11 @@ from .._link.kafka import log
 from .._link.link import clock
 from .._run import Run
 from .._wire import Json, fields, reason_of
-from . import chunks, coverage, decision, late_changes
+from . import chunks, coverage, decision, failure, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
 from .decision import Action, Cause, Fact
+from .failure import Ending
 from .findings import Findings, digests_in, hash_of
 from .job import Job
 from .notes import Note
@@ -42,6 +43,10 @@ _UNCOMPARED = (
 
 class Waiting(Exception):
     """The period is not ready, and its lease was released. The text says why."""
+
+
+class Closed(Exception):
+    """The record says that an operator has closed the period, and its lease was released."""
 
 
 class Foreign(Exception):
@@ -94,12 +99,8 @@ class Settlement(chunks.Progress):
                 self.disown("has had an attempt")
             self._settle()
             self._attempt.basis.confirm_primary()
-        except (Waiting, Foreign, Stopped):
-            self._run.release()
-            self._count_again()
-            raise
         except BaseException as error:
-            self._fail(error)
+            self._end_after(error)
             raise
         self._run._finish_checked(result_of(self._plan))
         self._record.mark_finished(self._transactions)
@@ -125,6 +126,8 @@ class Settlement(chunks.Progress):
             with self._transactions.begin() as (_, driver, _):
                 self._attempt.basis.require_primary(driver)
         rows = self._record.take_over(self._transactions)
+        if rows[PERIOD].state is PeriodState.CLOSED:  # since the call read it
+            raise Closed
         for is_last in (False, True):
             if has_work := self._begin(rows):
                 self._add_parts()
@@ -139,25 +142,34 @@ class Settlement(chunks.Progress):
             log.warning("%s cannot finish: %s", self._run, cause)
             rows = self._record.read(self._transactions)
 
-    def _fail(self, error: BaseException) -> None:
-        if isinstance(error, CheckFailed):
-            self._run._abort(error.reason, code="check_failed", retry=False, progress=self._describe())
-            return
-        is_changed = isinstance(error, BasisChanged)
-        basis = self._attempt.basis
-        is_kept = self._is_all_done and (not basis.compares_at_close or basis.has_changed_watch)
-        if is_changed and not is_kept and (self._attempt.pace.has_deferred or self._is_all_done):
+    def _end_after(self, error: BaseException) -> None:
+        spoils, ending, code = failure.of(self._find_failure_facts(error))
+        if spoils:
             self._spoil()
-        is_doomed = self._is_mixed or (self._has_output and not is_kept)
-        is_blocked = self._is_blocked or (is_changed and not self._job.can_discard and is_doomed)
-        cause = str(error.args[1]).partition(_ADVICE)[0] if is_changed else error  # reports give their own advice
-        self._run._abort(cause, code="basis_changed" if is_blocked else None, progress=self._describe())
-        if isinstance(error, Exception) and not isinstance(error, LeaseError):
+        if ending is Ending.RELEASE:
+            self._run.release()
+        else:
+            retry = ending is Ending.FAIL
+            self._run._abort(_cause_of(error), code=code, retry=retry, progress=self._describe())
+        if ending is Ending.RELEASE or (isinstance(error, Exception) and not isinstance(error, LeaseError)):
             self._count_again()
 
-    @property
-    def _has_output(self) -> bool:
-        return any(row.commits for row in self._rows.values())
+    def _find_failure_facts(self, error: BaseException) -> set[failure.Fact]:
+        """A part's loop has recorded its own damage, because it may run in another process."""
+        basis, is_changed = self._attempt.basis, isinstance(error, BasisChanged) and not self._is_blocked
+        holds = {
+            failure.Fact.STOP: isinstance(error, Waiting | Closed | Foreign | Stopped),
+            failure.Fact.LOSS: is_changed and self._is_mixed,
+            failure.Fact.BLOCK: self._is_blocked,
+            failure.Fact.REFUTE: isinstance(error, CheckFailed),
+            failure.Fact.CHANGED: is_changed,
+            failure.Fact.DEFERRED: self._attempt.pace.has_deferred,
+            failure.Fact.UNCOMPARED: basis.compares_at_close and not basis.has_changed_watch,
+            failure.Fact.SOME: any(row.commits for row in self._rows.values()),
+            failure.Fact.ALL: self._is_all_done,
+            failure.Fact.DISCARDS: self._job.can_discard,
+        }
+        return set(filter(holds.get, holds))
 
     @property
     def _is_all_done(self) -> bool:
@@ -379,3 +391,10 @@ class Settlement(chunks.Progress):
         rows = sorted(pair for pair in dict(self._rows).items() if pair[1].state is not PartState.COMMITTED_ITSELF)
         text = "; ".join(of(row) if len(rows) == 1 else f"{key}: {of(row)}" for key, row in rows)
         return reason_of(text or "0 chunks")[:PROGRESS_CHARACTERS]
+
+
+def _cause_of(error: BaseException) -> str | BaseException:
+    """Without the exception's advice, because reports give their own."""
+    if isinstance(error, BasisChanged):
+        return str(error.args[1]).partition(_ADVICE)[0]
+    return error.reason if isinstance(error, CheckFailed) else error

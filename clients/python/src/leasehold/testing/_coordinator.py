@@ -8,11 +8,13 @@ import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
+from typing import NamedTuple
 
 from .._item import DELAY_MAX_S
 from .._link.link import clock
 from .._wire import Json, fields
 
+CLOSED = "paid_elsewhere"
 FINAL = ("finished", "failed", "dead", "cancelled")
 BACKOFF_S = 0.05
 
@@ -50,7 +52,12 @@ class Record:
     _attempts: dict[int, bool] = field(default_factory=dict, repr=False)  # those that count, and if they committed
     _is_changed: bool = field(default=False, repr=False)
     _is_reopened: bool = field(default=False, repr=False)
-    _closing: str | None = field(default=None, repr=False)
+    _code: str | None = field(default=None, repr=False)  # of its last failure, or of an operator's close
+
+
+class Report(NamedTuple):
+    code: str
+    reason: str
 
 
 @dataclass
@@ -72,7 +79,7 @@ class Coordinator:
         self.lock = threading.RLock()
         self.records: dict[tuple[str, str], Record] = {}
         self.results: list[Json] = []
-        self.reports: dict[tuple[str, str], str] = {}
+        self.reports: dict[tuple[str, str], Report] = {}
         self.covers = {"cleanup": "file"}
         self._attempts_max, self._publish = attempts, publish
         self._fences = itertools.count(1)
@@ -189,20 +196,26 @@ class Coordinator:
 
     def _of_period(self, kind: str, verb: str, name: str, record: Record | None, data: Json) -> Json:
         if verb == "report":
-            self.reports.pop((kind, name), None)
-            self.reports |= {(kind, name): data["reason"]} if "code" in data else {}
-            return fields(outcome="reported", state=record and record.state, code=record and record._closing)
+            self._note_report((kind, name), record.state if record else "free", data)
+            return fields(outcome="reported", state=record and record.state, code=record and record._code)
         if record and record.state == "finished":
             return {"outcome": "final", "state": record.state}
         if verb == "cancel":
             record = record or self._begin_generation(kind, name, None, False, {})
-            record.state, record._closing = "cancelled", data["close"]
+            record.state, record._code = "cancelled", data["close"]
             self.reports.pop((kind, name), None)
             return {"outcome": "cancelled"}
-        if not record or record.is_item or record.state not in FINAL or record._closing:
+        if not record or record.is_item or record.state not in FINAL or record._code == CLOSED:
             return {"outcome": "out_of_step", "state": record.state} if record else {"outcome": "unknown"}
         record.state, record._grant, record._is_reopened = "free", {}, True
         return {"outcome": "retried"}
+
+    def _note_report(self, run: tuple[str, str], state: str, data: Json) -> None:
+        """A period that is held or has ended does not wait."""
+        if "code" not in data:
+            self.reports.pop(run, None)
+        elif state == "free" or data["code"] not in ("waiting", "foreign"):
+            self.reports[run] = Report(data["code"], data["reason"])
 
     def _begin_generation(self, kind: str, name: str, last: Record | None, is_item: bool, data: Json) -> Record:
         record = Record(kind, name, is_item, "ready" if is_item else "free", data.get("payload"))
@@ -256,7 +269,7 @@ class Coordinator:
             record = self._begin_generation(start.kind, start.subject, record, False, data)
         if data.get("afresh") or not record._attempts:
             record._attempts, record._is_changed = {}, False
-        record.resources, record.payload = [], data.get("payload", record.payload)
+        record.resources, record.payload, record._code = [], data.get("payload", record.payload), None
         grant = self.grant(record, data["holder"], data["ttl_ms"])
         self._cover(record, {"resources": resources})
         grant |= self._basis(record) if record._attempts and (resources or record._is_changed) else {}
@@ -316,7 +329,7 @@ class Coordinator:
         return fields(outcome="finished", result=record.result, basis=basis)
 
     def _fail(self, record: Record, data: Json) -> Json:
-        record.reason = data["reason"]
+        record.reason, record._code = data["reason"], data.get("code")
         self._give_up(record, data, has_failed=True)
         if not data["retry"]:
             record.state = "dead" if record.is_item else "failed"

@@ -25,7 +25,7 @@ from .._run import Run
 from .._wire import Json, check_name, check_payload, fields, millis
 from ._backend import LocalBackend
 from ._basis import LocalBasis
-from ._coordinator import Coordinator, Record, find_fault
+from ._coordinator import CLOSED, Coordinator, Record, find_fault
 from ._effects import Effects
 from ._outbox import Outboxes
 from ._rehearsal import Director, Rehearsal, Stage
@@ -105,7 +105,7 @@ class Kit:
 
     def close_period(self, kind: str, name: str) -> None:
         """Tells a job that it no longer owes the period, named job/period, as `leasectl close` would."""
-        self._apply(kind, "cancel", name, {"close": "paid_elsewhere"}, "cancelled")
+        self._apply(kind, "cancel", name, {"close": CLOSED}, "cancelled")
         self._lose(kind, name)
 
     def set_time(self, time: datetime) -> None:
@@ -116,7 +116,7 @@ class Kit:
 
     def report(self, kind: str, name: str) -> str | None:
         """What a job has last said about a period that waits, is blocked or has changed since it finished."""
-        return self._coordinator.reports.get((kind, name))
+        return report.reason if (report := self._coordinator.reports.get((kind, name))) else None
 
     def change_basis(self, kind: str, name: str) -> None:
         """Acts as if a guarded row or a watched query of the run had changed, during an attempt or after it."""

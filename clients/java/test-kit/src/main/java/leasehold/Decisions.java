@@ -142,9 +142,14 @@ final class Decisions {
 
     private ObjectNode report(String kind, String subject, JsonNode data) {
         String label = kind + "/" + subject;
-        reports.compute(label, (key, earlier) -> !data.has("code") ? null
-                : data.get("code").asText() + ": " + data.path("reason").asText());
         LeaseRow row = rows.get(label);
+        String code = data.path("code").textValue();
+        boolean mayWait = row == null || row.is("free");
+        if (code == null) {
+            reports.remove(label);
+        } else if (mayWait || !List.of("waiting", "foreign").contains(code)) {
+            reports.put(label, code + ": " + data.path("reason").asText());
+        }
         return row == null ? answer(kind, subject, "reported")
                 : row.code == null ? row.answer("reported") : row.answer("reported").put("code", row.code);
     }

@@ -61,6 +61,9 @@ public class Attempt {
         /** Whether this one leaves the comparisons to a later one, given what the pace says. */
         boolean defers(Collection<Connection> used, boolean isSpent);
 
+        /** Whether this commit ends a part or the period. In the test kit, its connection may have only read. */
+        boolean isLast();
+
         /** Comes before a DELETE or TRUNCATE of the work. The table is empty if the text does not show just one. */
         void beforeDelete(String table);
 
@@ -210,11 +213,14 @@ public class Attempt {
     public Checks.Verdict beforeCommit(Moment moment, Collection<Connection> used, Set<Moment.Fact> facts) {
         checkWrite();
         Checks.Verdict verdict;
-        boolean wrote = facts.contains(Moment.Fact.WROTE);
+        Set<Moment.Fact> all = new HashSet<>(facts);
+        if (pacing != null && pacing.isLast()) {
+            all.add(Moment.Fact.WROTE);
+        }
+        boolean wrote = all.contains(Moment.Fact.WROTE);
         boolean isJob = wrote && pacing != null;
         boolean isSpent = wrote && pace.isSpent() && !hasReached(Phase.CLOSING);
         boolean defers = isJob ? pacing.defers(used, isSpent) : isSpent;
-        Set<Moment.Fact> all = new HashSet<>(facts);
         if (defers) {
             all.add(Moment.Fact.DEFERRED);
             pace.hasDeferred = true;

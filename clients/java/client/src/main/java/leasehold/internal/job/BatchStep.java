@@ -164,9 +164,9 @@ public final class BatchStep {
                 if (beginning != null && hasOtherWrites && own != null && !own.hasAdded()) {
                     connection.rollback(beginning);
                     hasOtherWrites = false;
-                    period.batch().doubt("the step '" + name + "' read the items of an earlier attempt again, and what a "
-                            + "processor or listener wrote in those chunks was rolled back. That can lose such writes "
-                            + "only if the chunk size has changed");
+                    period.batch().doubt("the step '" + name + "' read the items of an earlier attempt again, and "
+                            + "what a processor or listener wrote in those chunks was rolled back. That can lose such "
+                            + "writes only if the chunk size has changed");
                 }
             }
         }

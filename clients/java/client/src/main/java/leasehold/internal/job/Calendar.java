@@ -68,7 +68,7 @@ public final class Calendar {
 
     private static final int FIRST_YEAR = 2000;
     private static final Duration YEAR = Duration.ofDays(366);
-    private static final Pattern ANY_MONTH = Pattern.compile("(\\d{4})(?:[-/._](\\d\\d?)|(\\d\\d))");
+    private static final Pattern ANY_MONTH = Pattern.compile("(\\d{4})[-/._]?(\\d\\d?)");
     private static final Pattern ANY_WEEK = Pattern.compile("(\\d{4})[-/._]?[Ww](\\d\\d?)");
     private static final Pattern ANY_DAY =
             Pattern.compile("(\\d{4})(?:[-/._](\\d\\d?)[-/._](\\d\\d?)|(\\d\\d)(\\d\\d))");
@@ -146,7 +146,7 @@ public final class Calendar {
         Matcher day = ANY_DAY.matcher(name);
         try {
             if (month.matches()) {
-                return new Days(LocalDate.of(number(month, 1, 1), number(month, 2, 3), 1), Unit.MONTH);
+                return new Days(LocalDate.of(number(month, 1, 1), number(month, 2, 2), 1), Unit.MONTH);
             }
             if (week.matches()) { // the first week is the one with January 4
                 LocalDate fourth = LocalDate.of(number(week, 1, 1), 1, 4);

@@ -137,10 +137,11 @@ public final class CalendarCall implements Reporter {
         Calendar earlier = jobRow.accepted();
         for (String name : recorded.keySet()) {
             Calendar.Days days = Calendar.read(name);
-            boolean isEarlier = earlier != null && Objects.requireNonNullElse(earlier.numberOf(name), -1L) >= 0;
-            boolean isOwn = calendar.numberOf(name) != null && !(isEarlier && earlier.unit != calendar.unit);
-            if (days != null && !isOwn && !(isEarlier ? new Calendar.Days(days.first(), earlier.unit) : days).last()
-                    .isBefore(calendar.firstDay)) {
+            Long inEarlier = earlier == null ? null : earlier.numberOf(name);
+            boolean wasOther = inEarlier != null && inEarlier >= 0 && earlier.unit != calendar.unit;
+            days = inEarlier == null ? days : new Calendar.Days(days.first(), earlier.unit);
+            if (days != null && (wasOther || calendar.numberOf(name) == null)
+                    && !days.last().isBefore(calendar.firstDay)) {
                 throw refusal(nameOldestOwed(), "the job has a record of the period " + name + ", whose days its "
                         + "calendar would settle again. Spell first (" + calendar.first + ") that way, or set it after "
                         + "that period");

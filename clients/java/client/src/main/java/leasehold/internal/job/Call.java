@@ -126,9 +126,7 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
 
     private void refuseLeftover() {
         if (history.isLeftOver()) {
-            if (!declared.isEmpty()) {
-                reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, History.LEFT_OVER);
-            }
+            reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, History.LEFT_OVER);
             throw new LeaseException(history.run() + " did not begin: " + History.LEFT_OVER);
         }
     }

@@ -24,7 +24,7 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     static final String PERIOD = "";
     static final String LEFT_OVER = "every table but " + Table.NAME + " was replaced after its last attempt. If an "
             + "older dump was restored, use leasectl start-over. If the output is intact, set newest_table to NULL in "
-            + Table.NAME;
+            + Table.NAME + ", and dismiss the report";
 
     /** That of another run in the same database. */
     public History of(String other) {

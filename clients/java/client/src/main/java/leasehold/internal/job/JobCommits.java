@@ -34,6 +34,12 @@ record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOu
                 onWriteOutside.accept(used);
             }
         }
-        return !canCompare || isSpent && !(isOwn && scope.mustCompare);
+        return !canCompare || isSpent && !isLast();
+    }
+
+    @Override
+    public boolean isLast() {
+        Chunks.Scope scope = Chunks.scope();
+        return scope != null && scope.isClosing && scope.mustCompare;
     }
 }

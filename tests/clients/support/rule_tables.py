@@ -1,9 +1,9 @@
-"""Reads the tables of this folder."""
+"""Reads the tables of rules/."""
 
 import re
 from pathlib import Path
 
-HERE = Path(__file__).resolve().parent
+HERE = Path(__file__).resolve().parents[1] / "rules"
 SERVERS = ["postgresql", "mysql"]
 
 
