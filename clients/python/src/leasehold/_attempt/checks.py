@@ -5,6 +5,7 @@ from collections.abc import Callable, Container
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any, NamedTuple, TypeVar
 
 from .._db import sql
@@ -140,6 +141,10 @@ class Basis:
     def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
         """Calls `ask` for each watched query, in a transaction in which the server has planned it."""
         return []
+
+    def find_zone_dependent(self, bound: datetime) -> str | None:
+        """A watched query that the session's time zone gives other rows than the bound's own would."""
+        return None
 
     def note_renewal(self, is_renewed: bool) -> None:
         """Called under the link's lock."""

@@ -2,6 +2,7 @@
 
 import contextlib
 from collections.abc import Callable, Container, Iterable, Iterator
+from datetime import datetime
 from typing import Any
 
 from .. import _frameworks
@@ -91,6 +92,9 @@ class RunBasis(Basis):
 
     def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:
         return [found for watcher in self._watchers if (found := watcher.explain(ask)) is not None]
+
+    def find_zone_dependent(self, bound: datetime) -> str | None:
+        return next((str(watcher) for watcher in self._watchers if watcher.depends_on_session(bound)), None)
 
     def take(self, attempt: Attempt, resources: Iterable[str], until: float, earlier: str | None) -> str | None:
         """Comes after the grant and before any work. Returns the attempt's digest, if it has one."""

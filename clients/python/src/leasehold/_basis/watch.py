@@ -1,11 +1,13 @@
 """Watched queries: an order-independent digest of their rows, which is compared with the first."""
 
+import copy
 import hashlib
 import re
 import sys
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, TypeVar
 
@@ -15,6 +17,7 @@ from .._db.database import Database, Source, impatient
 from .._errors import LeaseError, NotCommitted
 from .._link.link import clock
 from . import digest
+from .selects import as_literal, bind_times, has_time
 
 T = TypeVar("T")
 
@@ -64,14 +67,17 @@ class Watcher:
         self._source, self._primary = database_of(source), database_of(primary or source)
         if self._primary.description.is_replica:
             raise ValueError("a watched query reads a replica, which may lag: pass Watch(query, primary=...)")
-        self._statement, self._parameters = self._compile(source)
+        self._is_of_django = hasattr(self._query, "query")
+        self._spelled = self._compile(source)
+        is_select = not (self._is_of_django or isinstance(self._query, str))
+        self._statement, self._parameters = (is_select and bind_times(self._query, source)) or self._spelled
         self._scopes: dict[Database, str | None] = {}
         self.names: set[tuple[str | None, str]] = set()
         self._tables: dict[str, str] = {}  # the schema of each table that the query does not qualify
         self.text = ""
 
     def __str__(self) -> str:
-        text = " ".join((self._statement or "").split())
+        text = " ".join((self._spelled[0] or "").split())
         return text if len(text) <= 200 else f"{text[:197]}..."
 
     @property
@@ -82,6 +88,28 @@ class Watcher:
     def read_now(self) -> str:
         """The digest of its present rows, outside any attempt."""
         return self._primary.read(self._primary.scope_of_work(), self._digest)
+
+    def as_before(self) -> "Watcher":
+        """With its times as literals. Release 0.5.0 stored a finished period's digest under that one's key."""
+        earlier = copy.copy(self)
+        earlier._statement, earlier._parameters = self._spelled
+        return earlier
+
+    def depends_on_session(self, bound: datetime) -> bool:
+        """Whether it would give other rows if PostgreSQL's session had the bound's zone. Django converts by itself."""
+
+        def compare(driver: Any) -> bool:
+            if sql.dialect(driver) != sql.POSTGRESQL:
+                return False
+            (own_s,) = sql.select(driver, "SELECT extract(timezone FROM %s::timestamptz)::int", bound.isoformat())
+            if (offset := bound.utcoffset() or timedelta()) == timedelta(seconds=own_s):
+                return False
+            own = self._digest(driver)
+            sql.rows(driver, f"SET LOCAL TIME ZONE {offset / timedelta(hours=1)}")
+            return self._digest(driver) != own
+
+        is_due = has_time(self._parameters) and not self._is_of_django
+        return is_due and self._read(self._primary, compare, level="REPEATABLE READ")
 
     def explain(self, ask: Callable[[Any], T]) -> T | None:
         """None if it is known to be empty, or if the server refuses, as MySQL does for a view without SHOW VIEW."""
@@ -194,10 +222,7 @@ class Watcher:
             return (statement, parameters) if parameters else (statement.replace("%%", "%"), None)
         if not hasattr(source, "dialect"):
             raise TypeError("to watch a SQLAlchemy statement, the database must be an engine")
-        schemas = (source.get_execution_options() | self._query.get_execution_options()).get("schema_translate_map")
-        options = {"schema_translate_map": schemas, "render_schema_translate": True} if schemas else {}
-        statement = str(self._query.compile(dialect=source.dialect, compile_kwargs={"literal_binds": True}, **options))
-        return statement.replace("%%", "%") if source.dialect.paramstyle.endswith("format") else statement, None
+        return as_literal(self._query, source), None
 
     def _read(
         self, database: Database, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"

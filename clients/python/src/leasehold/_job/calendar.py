@@ -23,7 +23,7 @@ _READINGS = {
 
 
 class Period:
-    """A period of a job. With a calendar, it lasts from `start` until just before `end`, in the calendar's zone."""
+    """A period of a job. With a calendar, it lasts from `start` until just before `end`."""
 
     def __init__(self, name: str, bounds: tuple[datetime, datetime] | None = None) -> None:
         self.name, self._bounds = name, bounds
@@ -50,6 +50,7 @@ class Calendar:
 
     All are spelled like `first`, such as "2026-06". A period is due `delay` seconds after its end, and is reported
     `late_after` seconds later. A job's first call settles at most `catch_up` periods: 7 days, 4 weeks or 3 months.
+    `column_zone` is the zone of the values in time columns that have none. Bounds are given in it, or else in `zone`.
     """
 
     def __init__(
@@ -61,6 +62,7 @@ class Calendar:
         delay: float | timedelta = 0,
         late_after: float | timedelta = 12 * 3600,
         catch_up: int | None = None,
+        column_zone: str | zoneinfo.ZoneInfo | None = None,
     ) -> None:
         if every not in _SPELLINGS:
             raise ValueError(f"invalid calendar: a period is a 'day', 'week' or 'month', not {every!r}")
@@ -69,6 +71,8 @@ class Calendar:
         self.every, self.first, self.zone, self.catch_up = every, first, str(zone), catch_up
         self.delay, self.late_after = _duration("delay", delay), _duration("late_after", late_after)
         self._zone, self._recent = zone_of(self.zone), _RECENT[every]
+        self.column_zone = None if column_zone is None else str(column_zone)
+        self._column_zone = zone_of(self.column_zone or self.zone)
         self._first_day, self._spelling = _read_first(every, first)
 
     def _name(self, number: int) -> str:
@@ -76,7 +80,8 @@ class Calendar:
         return self._day(number).strftime(self._spelling)
 
     def _period(self, number: int) -> Period:
-        return Period(self._name(number), (self._midnight(number), self._midnight(number + 1)))
+        start, end = (self._midnight(one).astimezone(self._column_zone) for one in (number, number + 1))
+        return Period(self._name(number), (start, end))
 
     def _number(self, name: str) -> int | None:
         """Negative before the first period. None if this calendar would not spell a period so."""

@@ -57,7 +57,7 @@ class Chunk:
 
     @property
     def period_start(self) -> datetime:
-        """The period's first instant, in the zone of the job's calendar."""
+        """The period's first instant, in the `column_zone` of the job's calendar, or else its zone."""
         return self._period.start
 
     @property

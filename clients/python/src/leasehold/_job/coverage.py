@@ -5,6 +5,7 @@ from typing import Any
 
 from .._attempt.checks import Basis
 from . import tables
+from .calendar import Period
 from .job import Job
 from .notes import Note
 from .output import table_of
@@ -38,6 +39,17 @@ def find_unprotected(
     return (
         f"its chunks read {', '.join(sorted(left))}, which is neither guarded nor watched, so an edit could mix two "
         "states of it in one period. Guard or watch it, or list it in the job's exempt"
+    )
+
+
+def find_misread_bounds(job: Job, period: Period, basis: Basis) -> str | None:
+    """Describes a watched query that compares a bound with a column of the other sort: only one of them has a zone."""
+    if not (job.calendar and (query := basis.find_zone_dependent(period.start))):
+        return None
+    return (
+        "a watched query reads the period's bounds in the session's time zone, so the job may cover other hours than "
+        "its period's. For a column without a zone, name the zone of its values in the calendar's column_zone, and "
+        f"pass each bound with replace(tzinfo=None). For any other, pass it as it is: {query}"
     )
 
 

@@ -73,7 +73,8 @@ class Job:
         if self.is_strict:
             plan["strict"] = True
         if self.calendar:
-            plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": self.calendar.zone}
+            zone = self.calendar.column_zone or self.calendar.zone
+            plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": zone}
         return plan
 
 

@@ -40,10 +40,11 @@ def compare(job: Job, periods: list[Period], transactions: Transactions, report:
             row = record.read(transactions).get(PERIOD, Row())
             if row.state is not PeriodState.FINISHED or not (stored := row.plan.get("watched")):
                 continue
+            forms = {
+                one.key: one for own in watchers.of(for_period(job.watch, period)) for one in (own, own.as_before())
+            }
             found = {
-                watcher.key: (f"the result of {watcher}", hash_of(watcher.read_now()))
-                for watcher in watchers.of(for_period(job.watch, period))
-                if watcher.key in stored
+                key: (f"the result of {one}", hash_of(one.read_now())) for key, one in forms.items() if key in stored
             }
             earlier = job.after and Record(job.run_of(period.name, job.after)).read(transactions).get(PERIOD)
             if _AFTER in stored and (digest := digest_of_earlier(earlier or None)):

@@ -309,7 +309,7 @@ class Settlement(chunks.Progress):
         try:
             apart = coverage.find_updated_apart(self._job, rows, self._attempt.updated_apart)
             read = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
-            self._warn_of(apart=apart, read=read)
+            self._warn_of(apart=apart, read=read, zone=coverage.find_misread_bounds(self._job, self._period, basis))
         except Exception as error:  # a report must not keep a period from finishing
             log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
 

@@ -2,5 +2,8 @@ package leasehold;
 
 import java.time.ZonedDateTime;
 
-/** A period, with its bounds in the calendar's zone. The end is exclusive. Both are null if the job has no calendar. */
+/**
+ * A period, with its bounds in the calendar's {@link JobCalendar#columnZone}, or else its zone. The end is exclusive.
+ * Both are null if the job has no calendar.
+ */
 public record CalendarPeriod(String name, ZonedDateTime start, ZonedDateTime end) {}

@@ -2,6 +2,7 @@ package leasehold;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneId;
 import leasehold.internal.job.Calendar;
 import leasehold.internal.link.Wire;
 
@@ -13,8 +14,11 @@ public final class JobCalendar {
     final Duration lateAfter;
     /** Null for the default. */
     final Integer catchUp;
+    /** Null unless it was declared. */
+    final ZoneId columnZone;
 
-    private JobCalendar(Calendar periods, Duration lateAfter, Integer catchUp) {
+    private JobCalendar(Calendar periods, Duration lateAfter, Integer catchUp, ZoneId columnZone) {
+        this.columnZone = columnZone;
         this.periods = periods;
         this.lateAfter = lateAfter;
         this.catchUp = catchUp;
@@ -28,23 +32,32 @@ public final class JobCalendar {
      */
     public static JobCalendar of(Every every, String first, String zone) {
         return new JobCalendar(new Calendar(Calendar.Unit.valueOf(every.name()), first, zone, Duration.ZERO),
-                LATE_AFTER, null);
+                LATE_AFTER, null, null);
     }
 
     /** How long after its end a period is due. The default is none. */
     public JobCalendar delay(Duration delay) {
         return new JobCalendar(new Calendar(periods.unit, periods.first, periods.zone.getId(), delay), lateAfter,
-                catchUp);
+                catchUp, columnZone);
     }
 
     /** How long a period may be due before {@code leasectl stuck} lists it. The default is 12 hours. */
     public JobCalendar lateAfter(Duration patience) {
-        return new JobCalendar(periods, Calendar.checkDuration("lateAfter", patience), catchUp);
+        return new JobCalendar(periods, Calendar.checkDuration("lateAfter", patience), catchUp, columnZone);
     }
 
     /** How many periods may be owed at the job's first call. The default is 7 days, 4 weeks or 3 months. */
     public JobCalendar catchUp(int count) {
-        return new JobCalendar(periods, lateAfter, (int) Wire.checkRange("catchUp", count, 0, Integer.MAX_VALUE));
+        return new JobCalendar(periods, lateAfter, (int) Wire.checkRange("catchUp", count, 0, Integer.MAX_VALUE),
+                columnZone);
+    }
+
+    /**
+     * The zone of the values in time columns that have none, such as DATETIME. A period's bounds are then given in this
+     * zone, so that {@code toLocalDateTime()} is the column's value, and a watched query gets the same.
+     */
+    public JobCalendar columnZone(String zone) {
+        return new JobCalendar(periods, lateAfter, catchUp, Calendar.zoneOf(zone));
     }
 
     /** Throws if the first period is more than 366 days away. Each call of the job checks that. */

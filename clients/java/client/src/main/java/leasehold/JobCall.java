@@ -3,7 +3,10 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
 import java.time.ZonedDateTime;
+import java.time.temporal.TemporalAccessor;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -16,8 +19,10 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Frameworks;
 import leasehold.internal.job.Application;
+import leasehold.internal.job.Bounds;
 import leasehold.internal.job.CalendarCall;
 import leasehold.internal.job.Call;
 import leasehold.internal.job.Coverage;
@@ -218,8 +223,8 @@ public final class JobCall {
 
     private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
             Handler<JobPeriod, E> code) throws E {
-        var declared = new Declared(kind, span, new Output(output, span.name()), allowsEmpty, version, after,
-                ready == null ? null : () -> ready.test(periodOf(span)),
+        var declared = new Declared(kind, span.in(columnZone()), new Output(output, span.name()), allowsEmpty, version,
+                after, ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
                 new Coverage(exempt, source(), () -> typesOf(span), () -> queriesOf(span)));
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
@@ -245,12 +250,20 @@ public final class JobCall {
         return new LateChanges.Watches(source(), this::queriesOf);
     }
 
-    /** PostgreSQL's driver cannot bind a ZonedDateTime, such as a period's start. */
     private List<Query> queriesOf(Span span) {
-        return watches.stream().map(watch -> watch.apply(periodOf(span)))
-                .map(query -> calendar == null ? query : new Query(query.sql(), Stream.of(query.parameters())
-                        .map(one -> one instanceof ZonedDateTime time ? time.toOffsetDateTime() : one).toArray()))
-                .toList();
+        return watches.stream().map(watch -> watch.apply(periodOf(span))).map(query -> calendar == null ? query
+                : new Query(query.sql(), Stream.of(query.parameters()).map(this::toParameter).toArray())).toList();
+    }
+
+    /** PostgreSQL's driver cannot bind a ZonedDateTime, such as a period's start. */
+    private Object toParameter(Object value) {
+        Object plain = value instanceof ZonedDateTime time ? time.toOffsetDateTime() : value;
+        return columnZone() != null && Bounds.isInstant(plain)
+                ? new ColumnTime(Instant.from((TemporalAccessor) plain).atZone(columnZone())) : plain;
+    }
+
+    private ZoneId columnZone() {
+        return calendar == null ? null : calendar.columnZone;
     }
 
     private Set<String> typesOf(Span span) {
@@ -263,8 +276,9 @@ public final class JobCall {
         return database != null ? database : application.defaultDatabase();
     }
 
-    private static CalendarPeriod periodOf(Span span) {
-        return new CalendarPeriod(span.name(), span.start(), span.end());
+    private CalendarPeriod periodOf(Span span) {
+        Span own = span.in(columnZone());
+        return new CalendarPeriod(own.name(), own.start(), own.end());
     }
 
     private static String checkJobName(String name) {

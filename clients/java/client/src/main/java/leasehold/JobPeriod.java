@@ -55,7 +55,7 @@ public final class JobPeriod {
         return attempt.span().name();
     }
 
-    /** The period's first instant, in the calendar's zone. Throws if the job has no calendar. */
+    /** The period's first instant, in the calendar's columnZone or else its zone. Throws without a calendar. */
     public ZonedDateTime start() {
         return attempt.span().bounded().start();
     }

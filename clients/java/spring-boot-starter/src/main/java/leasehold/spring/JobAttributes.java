@@ -38,7 +38,7 @@ final class JobAttributes {
     /** At start-up. An expression can be checked only in a call. */
     void checkConstants() {
         try {
-            boolean hasTerms = !(job.first() + job.zone() + job.delay() + job.lateAfter()).isEmpty()
+            boolean hasTerms = !(job.first() + job.zone() + job.columnZone() + job.delay() + job.lateAfter()).isEmpty()
                     || job.catchUp() != -1;
             if (hasCalendar() ? job.every().length > 1 || !job.period().isEmpty()
                     : job.period().isEmpty() || hasTerms) {
@@ -106,6 +106,8 @@ final class JobAttributes {
     private JobCalendar calendar(Attributes attributes) {
         JobCalendar calendar = JobCalendar.of(job.every()[0], attributes.evaluate(job.first()).toString(),
                 attributes.evaluate(job.zone()).toString());
+        String columnZone = beans.resolveEmbeddedValue(job.columnZone());
+        calendar = columnZone.isEmpty() ? calendar : calendar.columnZone(columnZone);
         calendar = job.delay().isEmpty() ? calendar : calendar.delay(attributes.duration(job.delay()));
         calendar = job.lateAfter().isEmpty() ? calendar : calendar.lateAfter(attributes.duration(job.lateAfter()));
         return job.catchUp() == -1 ? calendar : calendar.catchUp(job.catchUp());

@@ -34,6 +34,9 @@ public @interface LeasedJob {
     /** Where days begin: UTC, or a region's name such as Asia/Seoul. */
     String zone() default "";
 
+    /** The zone of the values in time columns that have none. See {@link leasehold.JobCalendar#columnZone}. */
+    String columnZone() default "";
+
     /** See {@link leasehold.JobCalendar#delay}. */
     String delay() default "";
 

@@ -47,7 +47,11 @@ public enum Dialect {
 
     public static void bind(PreparedStatement query, Object[] arguments) throws SQLException {
         for (int i = 0; i < arguments.length; i++) {
-            query.setObject(i + 1, arguments[i]);
+            if (arguments[i] instanceof ColumnTime time) {
+                time.bind(query, i + 1);
+            } else {
+                query.setObject(i + 1, arguments[i]);
+            }
         }
     }
 

@@ -92,14 +92,18 @@ public final class Calendar {
         if (firstDay.getYear() < FIRST_YEAR) {
             throw new IllegalArgumentException("invalid first period \"" + first + "\": it is before " + FIRST_YEAR);
         }
-        if (!"UTC".equals(zone) && !(ZoneId.getAvailableZoneIds().contains(zone) && zone.contains("/"))) {
-            throw new IllegalArgumentException("invalid zone \"" + zone + "\": use UTC, or a region's name such as "
-                    + "Asia/Seoul");
-        }
         this.unit = unit;
         this.first = first;
-        this.zone = ZoneId.of(zone);
+        this.zone = zoneOf(zone);
         this.delay = checkDuration("delay", delay);
+    }
+
+    public static ZoneId zoneOf(String name) {
+        if (!"UTC".equals(name) && !(ZoneId.getAvailableZoneIds().contains(name) && name.contains("/"))) {
+            throw new IllegalArgumentException("invalid zone \"" + name + "\": use UTC, or a region's name such as "
+                    + "Asia/Seoul");
+        }
+        return ZoneId.of(name);
     }
 
     public static Duration checkDuration(String name, Duration duration) {

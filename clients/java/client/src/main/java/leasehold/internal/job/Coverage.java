@@ -44,8 +44,7 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
             left.removeAll(Plan.of(history.of(declared.afterRun()).readPeriod()).output("").tables());
         }
         if (!left.isEmpty()) {
-            new History(history.backend(), history.table(), new JdbcTransactions(database), history.run())
-                    .transact(null, open -> removeProtected(left, open.connection(), history.job()));
+            history.in(database).transact(null, open -> removeProtected(left, open.connection(), history.job()));
         }
         if (!left.isEmpty()) {
             history.transact(null, open -> removeSeeminglyRead(left, open.connection(), touched.writes()));

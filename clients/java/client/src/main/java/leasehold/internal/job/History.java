@@ -5,6 +5,7 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import javax.sql.DataSource;
 import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
@@ -29,6 +30,11 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     /** That of another run in the same database. */
     public History of(String other) {
         return new History(backend, table, transactions, other);
+    }
+
+    /** For transactions in another database, such as that of the guards. */
+    History in(DataSource database) {
+        return new History(backend, table, new JdbcTransactions(database), run);
     }
 
     /** As {@code kind/job}. */

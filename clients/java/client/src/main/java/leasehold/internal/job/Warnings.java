@@ -9,7 +9,7 @@ import leasehold.internal.link.Link;
 
 /** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
 final class Warnings {
-    enum Kind { UNDISCARDED, REPEAT, APART, READ }
+    enum Kind { UNDISCARDED, REPEAT, APART, READ, ZONE }
 
     private final HeldPeriod held;
     private final Reporter reporter;
@@ -53,6 +53,7 @@ final class Warnings {
         try {
             add(Kind.APART, declared.coverage().findUpdatedApart(updatedApart, declared, touched));
             add(Kind.READ, declared.coverage().findUnprotected(held.history(), declared, touched));
+            add(Kind.ZONE, Bounds.findAmbiguous(held.history(), declared));
         } catch (LeaseException error) {
             Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", held.run(),
                     error.getMessage());
