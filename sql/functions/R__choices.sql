@@ -2,7 +2,7 @@ SET LOCAL ROLE lease_owner;
 
 -- A remedy is a JSON array of choices. This gives an array of one, so `||` joins several.
 -- p_condition says when to take it, and begins with "if", "once" or "to". p_command is whole: the operator replaces only
--- NAME, TEXT and URL. p_destroys completes "it destroys ...", and is required if the command loses data.
+-- NAME, TEXT, URL and KEY. p_destroys completes "it destroys ...", and is required if the command loses data.
 CREATE OR REPLACE FUNCTION lease.choice(p_condition text, p_command text, p_destroys text DEFAULT NULL) RETURNS jsonb
 LANGUAGE plpgsql IMMUTABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN

@@ -9,7 +9,8 @@ known AS (
               WHEN r.cause IS NOT NULL THEN 'refused'
               ELSE coalesce(p.problem, CASE WHEN c.job IS NOT NULL THEN held_up.problem END, 'ok') END AS health,
          lease = coalesce(j.job, c.job) OR p.problem = 'unprotected' AS is_job, coalesce(j.succeeded_at, c.succeeded_at) AS succeeded_at,
-         j.expect_every_ms, j.due_at, j.failures, j.failed_at, j.progress, j.code, r.cause AS refusal, p.since, p.cause, p.command,
+         j.expect_every_ms, j.due_at, j.failures, j.failed_at, j.progress, j.code, r.cause AS refusal, p.cause, p.command,
+         CASE WHEN p.problem <> 'unknown_zone' THEN p.since END AS since,   -- which no dismissal ends
          CASE WHEN p.problem <> 'unfinished' THEN p.remedy END AS remedy, p.waits_for, j.is_overdue IS TRUE AS is_overdue,
          (j.failures > 0 OR r.cause IS NOT NULL OR p.problem IS NOT NULL) IS TRUE AS has_problem
     FROM lease.jobs AS j
