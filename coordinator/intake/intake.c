@@ -62,6 +62,7 @@ void intake_halt(struct intake *intake, struct partition *partition, const struc
         intake_stop_fetching(intake, partition);
     partition_invalidate(partition);
     partition->halt = *why;
+    partition->halting_count = 0;
     intake_set_state(intake, partition, PARTITION_HALTED);
     log_error(intake->options.log, LOG_ERROR, "partition halted", why, "topic", partition->topic, "partition",
               LOG_N(partition->number), NULL);

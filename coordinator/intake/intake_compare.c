@@ -17,9 +17,10 @@ enum {
     RECORDS_A_TURN = 256,  /* behind the one that is meant, others come too */
 };
 
-enum { TOPIC, PARTITION, EPOCH, LAST_OFFSET, LAST_TIMESTAMP, LAST_CHECKSUM, HAS_GROWN }; /* columns of look_sql */
+enum { TOPIC, PARTITION, EPOCH, LAST_OFFSET, LAST_TIMESTAMP, LAST_CHECKSUM, HAS_GROWN, KNOWN_COUNT }; /* columns of look_sql */
 static const char look_sql[] = "SELECT topic, partition, epoch, last_offset, last_timestamp, last_checksum,"
-                               " EXISTS (SELECT FROM lease.partitions x WHERE x.topic = p.topic AND x.partitions > p.partitions)"
+                               " EXISTS (SELECT FROM lease.partitions x WHERE x.topic = p.topic AND x.partitions > p.partitions),"
+                               " (SELECT min(x.partitions) FROM lease.partitions x WHERE x.topic = p.topic)"
                                " FROM lease.partitions p WHERE owner = $1";
 static const char take_back_sql[] = "SELECT lease.take_back($1, $2, $3, $4, $5, $6)";
 
@@ -89,7 +90,9 @@ static void look_at_row(struct intake *intake, const struct db_result *rows, siz
     if (partition == NULL || (partition->state != PARTITION_RUNNING && partition->state != PARTITION_HALTED))
         return;
     partition->is_compared = false;
-    if (db_int8(rows, row, EPOCH) != partition->epoch || (partition->state == PARTITION_RUNNING && db_bool(rows, row, HAS_GROWN))) {
+    /* An accept in the middle of a taking leaves the later partitions with the current epoch, though the earlier ones have halted them. */
+    bool is_accepted = partition->state == PARTITION_HALTED && partition->halting_count == db_int4(rows, row, KNOWN_COUNT);
+    if (is_accepted || db_int8(rows, row, EPOCH) != partition->epoch || (partition->state == PARTITION_RUNNING && db_bool(rows, row, HAS_GROWN))) {
         intake_take_anew(intake, partition, 0);
         return;
     }

@@ -116,12 +116,14 @@ struct round {
 };
 
 /* What is still to be taken finds out by itself, and is ours in the database then: an operator's word reaches it there. */
-static void halt_topic(struct intake *intake, const char *topic, const struct error *why) {
+static void halt_topic(struct intake *intake, const char *topic, int32_t count, const struct error *why) {
     for (size_t i = 0; i < intake->partition_count; i++) {
         struct partition *partition = intake->partitions[i];
         bool is_taken = partition->state == PARTITION_RUNNING || partition->state == PARTITION_CHECKED;
-        if (is_taken && strcmp(partition->topic, topic) == 0)
+        if (is_taken && strcmp(partition->topic, topic) == 0) {
             intake_halt(intake, partition, why);
+            partition->halting_count = count;
+        }
     }
 }
 
@@ -194,7 +196,7 @@ static void judge_place(struct intake *intake, struct round *round, size_t at) {
     if (!partition_judge_place(evidence, &round->starts[at], &round->compares[at], &why)) {
         /* Keys may have moved between all partitions of the topic, not only to this one. */
         if (strcmp(why.code, "partition_count_changed") == 0)
-            halt_topic(intake, partition->topic, &why);
+            halt_topic(intake, partition->topic, evidence->partitions_now, &why);
         else
             intake_halt(intake, partition, &why);
         return;

@@ -58,6 +58,7 @@ struct partition {
     int64_t published;      /* what the group was told */
     bool is_paused;
     struct error halt;
+    int32_t halting_count;  /* the topic's new number of partitions, if that halted it; otherwise 0 */
 
     /* the intake's, for partition_measure; times are wall clock ms */
     int64_t begun;       /* where reading began at the taking */

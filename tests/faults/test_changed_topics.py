@@ -276,6 +276,20 @@ def test_another_partition_halts_those_of_other_coordinators_too(place):
     eventually(lambda: halted() == 0, 60, "all are read")
 
 
+def test_accept_in_the_middle_of_a_taking_leaves_no_partition_halted(place):
+    site = Site(place, session_timeout_ms=None)
+    assert site.coordinator.stop()
+    site.topic = place.prefix + "lease.renewals"      # which is taken first
+    site.add_partitions()
+    site.coordinator.start(crash="assign.offset_read:6:stop", wait=False)
+    eventually(site.coordinator.crashes, 60, "half of the topic is taken")
+    accept(site)
+    site.coordinator.thaw()
+    eventually(lambda: "partition_count_changed" in site.coordinator.log_text(), 30, "the first half was taken with the old count")
+    site.coordinator.wait_ready(30)
+    assert site.coordinator.metric("lease_partitions_halted") == 0
+
+
 @pytest.mark.parametrize("change, code, partitions", CHANGES[:-1])
 def test_another_log_is_read_from_its_beginning_once_somebody_accepts_it(place, change, code, partitions):
     site = Site(place)
