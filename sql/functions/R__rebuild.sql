@@ -124,7 +124,14 @@ CREATE OR REPLACE VIEW lease.state_rebuilds AS
 COMMENT ON VIEW lease.state_rebuilds IS
   'Each rebuild of lease.state. If is_loss, Kafka had lost records, which were of decisions up to after_number.';
 
+CREATE OR REPLACE VIEW lease.output_topics AS
+  SELECT u.topic, max(u.partition) + 1 AS partitions
+    FROM (SELECT p.topics, p.partitions FROM lease.relay_progress p ORDER BY p.no DESC LIMIT 1) p,
+         unnest(p.topics, p.partitions) u (topic, partition)
+   WHERE u.topic NOT LIKE '~%' GROUP BY 1;
+COMMENT ON VIEW lease.output_topics IS 'How many partitions each output topic had when the relay last wrote to it.';
+
 GRANT EXECUTE ON FUNCTION lease.begin_rebuild, lease.anchor_rebuild, lease.continue_rebuild, lease.complete_rebuild
   TO lease_coordinator;
-GRANT SELECT ON lease.state_rebuilds TO lease_coordinator, lease_reader;
+GRANT SELECT ON lease.state_rebuilds, lease.output_topics TO lease_coordinator, lease_reader;
 RESET ROLE;

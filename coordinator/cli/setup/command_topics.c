@@ -76,7 +76,7 @@ static size_t spec_of(const struct topics *topics, const struct topic_seen *seen
     for (size_t i = 0; i < TOPIC_CONFIGS_MAX && seen->topic->configs[i].name != NULL; i++)
         if (topic_optional_index(seen->topic->configs[i].name) < 0 || !(seen->omitted & (1U << optional++)))
             configs[count++] = (struct kafka_topic_config){seen->topic->configs[i].name, seen->topic->configs[i].value};
-    *ret_spec = (struct kafka_topic_spec){buf_text(&seen->name), seen->topic->partitions, (int32_t)topics->replicas,
+    *ret_spec = (struct kafka_topic_spec){buf_text(&seen->name), seen->partitions_to_create, (int32_t)topics->replicas,
                                           configs, count};
     return count;
 }
@@ -102,7 +102,7 @@ static bool await_created(struct topics *topics, struct error *error) {
     int64_t until_us = clock_monotonic_us() + (CREATE_MS + CREATE_EACH_MS * (int64_t)count_state(topics, TOPIC_CREATED)) * 1000;
     bool is_ok = cli_get_kafka(topics->cli, &settings, error) && kafka_reader_new(&reader_options, &reader, error);
     for (size_t i = 0; i < topics->list.count && is_ok; i++)
-        for (int32_t partition = 0; partition < topics->list.seen[i].topic->partitions && is_ok; partition++)
+        for (int32_t partition = 0; partition < topics->list.seen[i].partitions_to_create && is_ok; partition++)
             if (topics->list.seen[i].state == TOPIC_CREATED)
                 is_ok = await_partition(reader, buf_text(&topics->list.seen[i].name), partition, until_us, error);
     kafka_reader_free(reader);
@@ -197,7 +197,7 @@ static void show(struct topics *topics) {
         const struct topic_seen *seen = &topics->list.seen[i];
         char partitions[16], replicas[16];
         bool is_missing = seen->state == TOPIC_MISSING;
-        snprintf(partitions, sizeof partitions, "%d", is_missing ? seen->topic->partitions : seen->partitions);
+        snprintf(partitions, sizeof partitions, "%d", is_missing ? seen->partitions_to_create : seen->partitions);
         snprintf(replicas, sizeof replicas, "%d", seen->replicas);
         output_row(&output, (const char *const[]){buf_text(&seen->name), topic_state_name(seen->state), partitions,
                                                   is_missing ? NULL : replicas,
@@ -238,6 +238,21 @@ static bool add_kind(struct topics *topics, const char *kind, struct error *erro
     return true;
 }
 
+/* Workers and clients that keep running compute the partition of their answers from the number that they saw at startup. With another
+ * number they would miss their grants, and each expiry would cost an item an attempt. */
+static bool keep_partitions(struct topic_seen *seen, struct db *db, struct error *error) {
+    struct db_params params;
+    struct db_result *rows = NULL;
+    db_params_init(&params);
+    db_param_text(&params, buf_text(&seen->name));
+    bool is_ok = db_query(db, NULL, "SELECT partitions FROM lease.output_topics WHERE topic = $1", &params, &rows, error);
+    if (is_ok && db_rows(rows) > 0)
+        seen->partitions_to_create = db_int4(rows, 0, 0);
+    db_result_free(rows);
+    db_params_release(&params);
+    return is_ok || strcmp(error->code, "42P01") == 0; /* the schema of an earlier release does not tell */
+}
+
 /* Topics can be created before the database exists, or where there is no access to it. */
 static void list_kinds_of_database(struct topics *topics) {
     struct db *db = NULL;
@@ -247,8 +262,9 @@ static void list_kinds_of_database(struct topics *topics) {
     bool is_read = cli_connect(topics->cli, 0, REQUEST_MS, &db, &error) && topic_list_add_kinds_of(&topics->list, db, &error);
     if (!is_read && strcmp(error.code, "42P01") != 0) /* not migrated, so it has no kinds */
         cli_note(topics->cli, "user-defined kinds are left out, because the database cannot be read: %s", error.message);
-    if (is_read && !state_topic_is_in_use(db, &topics->has_published, &error))
-        cli_note(topics->cli, "cannot tell whether decisions were published to earlier topics: %s", error.message);
+    if (is_read && !(state_topic_is_in_use(db, &topics->has_published, &error) && keep_partitions(&topics->list.seen[TOPIC_RESULTS], db, &error) &&
+                     keep_partitions(&topics->list.seen[TOPIC_GRANTS], db, &error)))
+        cli_note(topics->cli, "cannot tell what was published to earlier topics: %s", error.message);
     db_free(db);
 }
 

@@ -13,7 +13,7 @@ const char *topic_state_name(enum topic_state state) {
 }
 
 void topic_seen_init(struct topic_seen *seen, const struct topic *topic, const char *prefix) {
-    *seen = (struct topic_seen){.topic = topic};
+    *seen = (struct topic_seen){.topic = topic, .partitions_to_create = topic->partitions};
     buf_append_text(&seen->name, prefix);
     buf_append_text(&seen->name, topic->name);
 }

@@ -14,6 +14,7 @@ struct topic_seen {
     struct buf name;           /* full */
     enum topic_state state;    /* TOPIC_CREATED is set by whoever creates it; it then stays so, or differs */
     int32_t partitions, replicas;
+    int32_t partitions_to_create;
     int32_t insync_least;      /* min.insync.replicas */
     struct buf differences;    /* "retention.ms is 1, should be 604800000; …" */
     bool lacks[TOPIC_OPTIONALS]; /* an optional setting that the broker does not confirm */

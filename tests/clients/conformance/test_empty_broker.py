@@ -1,4 +1,4 @@
-# ctest: LABEL clients,slow TIMEOUT 600 TAKES 70
+# ctest: LABEL clients,slow TIMEOUT 600 TAKES 90
 """Every client goes on by itself after an empty broker has replaced the old one."""
 
 import contextlib
@@ -38,6 +38,7 @@ def test_empty_broker__holders_finish_and_workers_get_new_items(place, folder):
 
         place.kafka.replace()
         kafka_loss.recover(place)
+        assert {place.kafka.partition_count(f"{place.prefix}lease.{name}") for name in ("results", "grants")} == {3}
         for kind in workers:
             request(place, f"{kind}-after", kind=kind)
         for kind in workers:
