@@ -36,7 +36,11 @@ class BrokerLink:
                 if self.is_cut:
                     client.close()
                     continue
-                server = socket.create_connection(self.broker)
+                try:
+                    server = socket.create_connection(self.broker)
+                except ConnectionRefusedError:      # the broker is down for now
+                    client.close()
+                    continue
                 self._open += [client, server]
             for source, target in ((client, server), (server, client)):
                 threading.Thread(target=pump, args=(source, target), daemon=True).start()

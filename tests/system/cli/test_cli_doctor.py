@@ -17,7 +17,7 @@ QUERIES = pathlib.Path(__file__).resolve().parents[3] / "coordinator" / "report"
 KEY = "6f1d0a7be25c48399f04c2d8e71b5a36"
 # Everything that is looked at where nothing is wrong.
 CHECKS = ["configuration", "token key", "clock", "version", "connections", "login", "old transactions", "standby", "migrations", "functions", "rights", "read-write",
-          "encoding", "release", "fsync", "synchronous_commit", "full_page_writes", "guard", "kafka", "topics", "copies", "leaders", "outputs", "inputs", "group", "witness"]
+          "encoding", "release", "fsync", "synchronous_commit", "full_page_writes", "guard", "kafka", "topics", "copies", "leaders", "outputs", "inputs", "group", "witness", "state"]
 
 
 @pytest.fixture(name="place", scope="module")
