@@ -8,6 +8,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,12 +27,15 @@ import leasehold.internal.attempt.Moment;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.StatementType;
 import leasehold.internal.job.Calendar;
 import leasehold.internal.job.Decision;
+import leasehold.internal.job.Entry;
 import leasehold.internal.job.Failure;
+import leasehold.internal.job.Span;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
@@ -94,6 +98,7 @@ public final class RulesProbe {
             case "decision" -> decide(cells.get(1), words(cells.get(2)));
             case "failure" -> Failure.of(
                     Set.copyOf(map(words(cells.get(1)), word -> Failure.Fact.valueOf(constant(word)))));
+            case "output" -> select(cells.get(1), List.of(cells.get(2).split("; ")));
             case "calendar" -> listDue(cells);
             default -> ending(cells.get(1).equals("spring"), words(cells.get(2)), words(cells.get(3)), cells.get(4));
         };
@@ -102,6 +107,20 @@ public final class RulesProbe {
     private static Decision decide(String moment, List<String> words) {
         Set<Decision.Fact> facts = Set.copyOf(map(words, word -> Decision.Fact.valueOf(constant(word))));
         return moment.equals("begin") ? Decision.atBeginning(facts) : Decision.atEnd(facts);
+    }
+
+    /** The last entry's table, condition and parameters, or the error. */
+    private static Object select(String job, List<String> entries) {
+        try {
+            Entry.check(entries, List.of(), !job.equals("none"), job.equals("calendar"));
+        } catch (IllegalArgumentException refusal) {
+            return refusal.getMessage();
+        }
+        Entry entry = Entry.parse(entries, "\"").get(entries.size() - 1);
+        Span june = new Calendar(Calendar.Unit.MONTH, "2026-06", "Asia/Seoul", Duration.ZERO).period(0);
+        return List.of(entry.table(), entry.condition().replace("\n", ""),
+                map(entry.parameters(june.in(job.equals("calendar") ? ZoneOffset.UTC : null)),
+                        one -> (one instanceof ColumnTime time ? time.time().toLocalDateTime() : one).toString()));
     }
 
     /** The name and the bounds of each period that is due, or the error. */

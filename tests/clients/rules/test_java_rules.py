@@ -30,6 +30,7 @@ QUESTIONS = [
     *(("ending", *row[:-1]) for row in ENDINGS),
     *(("decision", *row[:2]) for row in rows("periods", 4)),
     *(("failure", row[0]) for row in rows("failures", 4)),
+    *(("output", *row[:2]) for row in rows("outputs", 5)),
     *(("calendar", *row[:5]) for row in rows("calendars", 8)),
 ]
 
@@ -85,6 +86,15 @@ def test_calendars(answers, row):
     else:
         assert (" ".join(name for name, _, _ in found) or "-") == due
         assert (found[-1][1:] if found else ["-", "-"]) == bounds
+
+
+@pytest.mark.parametrize(("job", "entries", "table", "condition", "parameters"), rows("outputs", 5))
+def test_outputs(answers, job, entries, table, condition, parameters):
+    found = answers["output", job, entries]
+    if condition.startswith("refused "):
+        assert isinstance(found, str) and condition.split()[1] in found
+    else:
+        assert found == [table, condition, parameters.split()]
 
 
 def test_digests__postgresql_gets_the_shared_statement(answers):

@@ -68,6 +68,21 @@ def test_calendar(every, first, zone, hours, time, due, start, end):
         assert [at.isoformat() for one in periods[-1:] for at in (one.start, one.end)] == words(start) + words(end)
 
 
+@pytest.mark.parametrize(("job", "entries", "table", "condition", "parameters"), rows("outputs", 5))
+def test_output(job, entries, table, condition, parameters):
+    zones = {"calendar": "UTC", "without": None}
+    calendar = leasehold.Calendar("month", first="2026-06", zone="Asia/Seoul", column_zone=zones.get(job))
+    is_refused = condition.startswith("refused")
+    with pytest.raises(ValueError, match=condition.split()[-1]) if is_refused else contextlib.nullcontext():
+        listed = leasehold._job.entries.entries_of(entries.split("; "), calendar if job in zones else None)
+    if not is_refused:
+        output = leasehold._job.output.Output(listed, calendar._period(0))
+        entry = output.entries[listed[-1]]
+        text, values = output.render([entry.table, " | ", *entry.condition], None, "?")
+        assert text.replace("\n", "") == f"{table} | {condition}"
+        assert [str(one).replace(" ", "T")[:16] for one in values] == parameters.split()
+
+
 def test_digest__statement_is_that_of_the_table():
     assert digest.POSTGRESQL.split() == (HERE / "watch.sql").read_text(encoding="utf-8").split()
 

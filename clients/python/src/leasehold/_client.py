@@ -22,8 +22,8 @@ from ._job.calendar import Calendar, Period
 from ._job.call import Call, Host, Outcome
 from ._job.catch_up import CatchUp
 from ._job.chunks import Part, Work, position_text
+from ._job.entries import entries_of
 from ._job.job import NAME_BYTES, Job, checks_of, for_period, steps_of
-from ._job.output import entries_of
 from ._job.stopping import Calls
 from ._job.transactions import Transactions
 from ._link.kafka import Kafka, log
@@ -153,6 +153,7 @@ class Client:
         reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]],
         watch: Any = None,
         output: Any = None,
+        keep: str | Iterable[str] = (),
         allow_empty: bool = False,
         exempt: str | Iterable[str] = (),
         check: Work | Mapping[str, Work] | None = None,
@@ -177,7 +178,8 @@ class Client:
         With a Calendar in place of a period's name, it settles each period that is owed, oldest first.
         `work` gets a Chunk, writes in its transaction, and returns the position for the next call or DONE. The first
         position is `start`. A dict of such functions is a sequence of steps. `reads` are the guarded resources; it
-        and `watch` may be functions of a Period. `output` is the period's column in each table that the job fills.
+        and `watch` may be functions of a Period. `output` has each table that the job fills: its period's column,
+        a condition on the period, or its foreign key to an earlier one. `keep` names rows that block a start-over.
         If what it reads or `version` has changed after a failed attempt, it deletes the period's output first, or
         calls `discard`. It waits until `ready` returns true and the job `after` has finished the same period, and
         finishes only if `check` returns true. `totals` returns a dict of numbers for the published result. Those
@@ -203,7 +205,8 @@ class Client:
             dispatch=dispatch,
             watch=watch,
             guard_database=guard_database or source,
-            output=entries_of(output),
+            output=entries_of(output, period if isinstance(period, Calendar) else None),
+            keep=tuple(_listed(keep)),
             allow_empty=allow_empty,
             exempt=tuple(_listed(exempt)),
             checks=checks_of(check),

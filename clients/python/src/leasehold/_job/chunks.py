@@ -222,13 +222,13 @@ class _Loop:
 
     def __init__(self, part: Part, attempt: Attempt, transactions: Transactions, plan: Json) -> None:
         self._part, self._attempt, self._transactions, self._record = part, attempt, transactions, part._record
-        self._sampler = Sampler(part.name.partition("/")[0], Output(tuple(plan.get("output", ())), part.period))
         self._period = Period(part.period)
         if "zone" in plan:
             start, end = (
                 datetime.fromisoformat(plan[key]).astimezone(zone_of(plan["zone"])) for key in ("start", "end")
             )
             self._period = Period(part.period, (start, end))
+        self._sampler = Sampler(part.name.partition("/")[0], Output(plan.get("output", ()), self._period))
         self._positions, self._is_strict = {hash(part.start)}, "strict" in plan
         self._has_written = self._is_torn = self._is_spoiled = False
 

@@ -6,15 +6,15 @@ from typing import Any
 from .._attempt.checks import Basis
 from . import tables
 from .calendar import Period
+from .entries import tables_of
 from .job import Job
 from .notes import Note
-from .output import table_of
 from .record import PERIOD, Record, Row
 from .transactions import Transactions
 
 
 def _declared(job: Job) -> frozenset[str]:
-    return tables.bare([*map(table_of, job.output), *job.exempt])
+    return tables_of(job.output) | tables.bare(job.exempt)
 
 
 def find_unprotected(
@@ -27,7 +27,7 @@ def find_unprotected(
     with transactions.begin() as (_, driver, _):
         if job.after:
             earlier = Record(job.run_of(period, job.after)).read_in(driver).get(PERIOD, Row())
-            left -= tables.bare(map(table_of, earlier.plan.get("output", ())))
+            left -= tables_of(earlier.plan.get("output", ()))
         if left and job.guard_database == transactions.source:
             left -= tables.find_guarded(driver, basis.guarded_types())
         if left:

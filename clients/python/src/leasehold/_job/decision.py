@@ -7,10 +7,12 @@ from typing import NamedTuple
 Fact = enum.Enum(
     "Fact",
     "MIXED COMPLETE FINISHED SOME ALL UNTRUSTED NEWER OLDER STEPS CHANGED REOPENED UNREADY FUNCTION BUILT_IN "
-    "ROWS GONE UNSEEN EMPTY REFUTED",
+    "ROWS KEPT GONE UNSEEN EMPTY REFUTED",
 )
 Action = enum.Enum("Action", "BEGIN CONTINUE START_OVER FINISH WAIT BLOCK")
-Cause = enum.Enum("Cause", "UNREADY SUPERSEDED EMPTY FOREIGN MIXED UNTRUSTED GONE VERSION STEPS BASIS UNSEEN CHECK")
+Cause = enum.Enum(
+    "Cause", "UNREADY SUPERSEDED EMPTY FOREIGN MIXED UNTRUSTED GONE VERSION STEPS BASIS UNSEEN KEPT CHECK"
+)
 
 _BEGUN = frozenset({Fact.MIXED, Fact.COMPLETE, Fact.SOME, Fact.ALL, Fact.UNTRUSTED})
 
@@ -62,6 +64,8 @@ def _objection(facts: Collection[Fact]) -> Cause | None:
 
 
 def _redo(facts: Collection[Fact], cause: Cause) -> Decision:
+    if Fact.KEPT in facts:
+        return Decision(Action.BLOCK, Cause.KEPT)
     if _discards_nothing(facts):
         return Decision(Action.BLOCK, Cause.UNSEEN)
     return Decision(Action.START_OVER if Fact.FUNCTION in facts or Fact.BUILT_IN in facts else Action.BLOCK, cause)

@@ -7,9 +7,10 @@ from typing import Any
 from .calendar import Period
 from .chunks import Chunk, Part, Work, ask, key_of
 from .decision import Cause, Fact
+from .entries import label_of
 from .job import Job
 from .notes import Note, find_loss
-from .output import Counts, label_of
+from .output import Counts
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .transactions import Transactions
 

@@ -8,6 +8,7 @@ from .._db.database import Source
 from .._wire import Json, check_name, fields
 from .calendar import Calendar, Period
 from .chunks import Part, Work
+from .entries import parse_kept
 
 NAME_BYTES = 100
 PARTS = 1000
@@ -27,6 +28,7 @@ class Job:
     watch: Any
     guard_database: Source
     output: tuple[str, ...]
+    keep: tuple[str, ...]
     allow_empty: bool
     exempt: tuple[str, ...]
     checks: Mapping[str, Work]
@@ -39,6 +41,8 @@ class Job:
         for name in filter(None, (self.name, self.after)):
             if "/" in check_name(name, NAME_BYTES):
                 raise ValueError(f"invalid name {name!r}: a job's name has no slash")
+        for kept in self.keep:
+            parse_kept(self.output, kept)
         if self.after == self.name:
             raise ValueError(f"the job {self.name} cannot come after itself")
         if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:

@@ -9,7 +9,8 @@ from .._db import sql
 from .._link.link import clock
 from .._wire import fields, parse_object
 from . import tables
-from .output import Counts, Output, label_of
+from .entries import label_of
+from .output import Counts, Output
 from .tables import Touched
 
 LEAST_S, SHARE = 0.2, 0.015  # a part spends this long on each kind of sample, or this share of its time if that is more

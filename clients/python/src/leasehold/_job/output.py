@@ -1,102 +1,90 @@
 """The tables that a job declares as its output: counting and deleting a period's rows."""
 
 import re
-from dataclasses import dataclass
+from collections.abc import Sequence
+from datetime import datetime
 from typing import Any
 
 from .._db import sql
+from .calendar import Period
+from .entries import Condition, Name, Value, label_of, parse, parse_kept, values_of
 
-_NAME = re.compile(r'[^\W\d][\w$]*|"[^"`]+"|`[^"`]+`')
-_ENTRY = re.compile(rf"(?is)((?:(?:{_NAME.pattern})\.){{1,2}}(?:{_NAME.pattern}))(?:\s+WHERE\s+(\S.*))?")
-_COUNT = "SELECT count(*) FROM {table} WHERE {column} = {period}{condition}"
-_DELETE = "DELETE FROM {table} WHERE {column} = {period}{condition}"
-_COMPARE = "SELECT COALESCE((SELECT {column} FROM {table} WHERE false), 0) = {period}"
 _CONVERSIONS = (1292, 1366, 1525)  # MySQL's warnings that it has compared something else than the period's name
 
 Counts = dict[str, int]
 
 
-def entries_of(output: Any) -> tuple[str, ...]:
-    """From text, a Django model's field, a SQLAlchemy column, or a list of those."""
-    entries = tuple(map(_entry_of, output if isinstance(output, list | tuple) else [] if output is None else [output]))
-    for entry in entries:
-        _split(entry)
-    return entries
-
-
-def _entry_of(one: Any) -> str:
-    if isinstance(one, str):
-        return one
-    if hasattr(field := getattr(one, "field", None), "model"):
-        names = [field.model._meta.db_table.strip('"'), field.column]  # type: ignore[union-attr]
-    elif hasattr(column := getattr(one, "expression", None), "table"):
-        names = [column.table.schema, column.table.name, column.name]  # type: ignore[union-attr]
-    else:
-        raise TypeError(f"invalid output {one!r}: give the period's column, as Payout.period or 'payout.period'")
-    return ".".join(f'"{name}"' for name in names if name)
-
-
-def _split(entry: str) -> tuple[list[str], str | None]:
-    if not (found := _ENTRY.fullmatch(entry)):
-        raise ValueError(
-            f"invalid output {entry!r}: name a table and its period column, such as payout.period, optionally "
-            "followed by WHERE and a condition"
-        )
-    return _NAME.findall(found[1]), found[2]
-
-
-def table_of(entry: str) -> str:
-    return _split(entry)[0][-2]
-
-
-def label_of(entry: str) -> str:
-    return entry.replace('"', "")
-
-
-@dataclass(frozen=True)
 class Output:
     """That of one period. A method that takes a driver is part of its open transaction."""
 
-    entries: tuple[str, ...]
-    period: str
+    def __init__(self, entries: Sequence[str], period: Period, kept: Sequence[str] = ()) -> None:
+        self.entries = parse(entries)
+        self._kept = {one: parse_kept(entries, one) for one in kept}
+        self._period, self._values = period, values_of(period)
 
     def count(self, driver: Any) -> Counts:
-        return {entry: int(self._execute(driver, _COUNT, entry)[0][0]) for entry in self.entries}
+        return {entry: self._count(driver, entry) for entry in self.entries}
 
     def check(self, driver: Any) -> Counts:
         """Counts, and raises ValueError if an entry names no column that can hold the period's name."""
         counts = Counts()
         for entry in self.entries:
             try:
-                counts |= Output((entry,), self.period).count(driver)
+                counts[entry] = self._count(driver, entry)
                 problem = self._find_conversion(driver, entry) if sql.dialect(driver) == sql.MYSQL else None
             except Exception as error:
                 problem = sql.message_of(error).partition("\n")[0]
             if problem is not None:
-                raise ValueError(f"cannot use the output {label_of(entry)} for the period {self.period}: {problem}")
+                raise ValueError(f"cannot use the output {label_of(entry)} for the period {self._period}: {problem}")
         return counts
+
+    def find_kept(self, driver: Any, locks: bool) -> str | None:
+        """Describes rows that must not be discarded. With `locks`, none of the others becomes one until the commit."""
+        lock = " FOR UPDATE" if locks and sql.dialect(driver) else ""
+        for text, (table, rows, condition) in self._kept.items():
+            head = f"SELECT count(kept) FROM (SELECT CASE WHEN ({condition}\n) THEN 1 END AS kept FROM "
+            if count := int(self._execute(driver, [head, table, " WHERE ", *rows, f"{lock}) marked"])[0][0]):
+                return (
+                    f"it must start over, but {count} of its rows must be kept: {label_of(text)}. Do not delete them. "
+                    "Use leasectl close --paid-elsewhere, and settle the difference in a later period"
+                )
+        return None
 
     def delete(self, driver: Any) -> None:
         """The last entry first, because it may refer to the earlier ones."""
-        for entry in reversed(self.entries):
-            self._execute(driver, _DELETE, entry)
+        for table, _, rows in reversed(self.entries.values()):
+            self._execute(driver, ["DELETE FROM ", table, " WHERE ", *rows])
+
+    def render(self, pieces: Condition, dialect: str | None, mark: str) -> tuple[str, list[object]]:
+        """PostgreSQL gives text the column's type, and ignores a time's offset if that has no zone."""
+        text, parameters = "", list[object]()
+        for piece in pieces:
+            if isinstance(piece, Name):
+                words = re.sub('["`]', "`" if dialect == sql.MYSQL else '"', ".".join(piece.parts))
+            elif isinstance(piece, Value):
+                if isinstance(value := self._values[piece.name], datetime):
+                    value = str(value if dialect == sql.POSTGRESQL else value.replace(tzinfo=None))
+                text += mark
+                parameters.append(value)
+                continue
+            else:
+                words = piece
+            text += words.replace("%", "%%") if mark == "%s" else words
+        return text, parameters
+
+    def _count(self, driver: Any, entry: str) -> int:
+        table, _, rows = self.entries[entry]
+        return int(self._execute(driver, ["SELECT count(*) FROM ", table, " WHERE ", *rows])[0][0])
 
     def _find_conversion(self, driver: Any, entry: str) -> str | None:
         """MySQL only warns if it takes 2026-06 for the number 2026, and not even that in an empty table."""
-        warnings = sql.rows(driver, "SHOW WARNINGS")
-        self._execute(driver, _COMPARE, entry)
-        return next(
-            (text for _, code, text in warnings + sql.rows(driver, "SHOW WARNINGS") if code in _CONVERSIONS), None
-        )
+        (table, column, _), warnings = self.entries[entry], sql.rows(driver, "SHOW WARNINGS")
+        if column:
+            value: Condition = ["SELECT COALESCE((SELECT ", column, " FROM ", table, " WHERE false), 0)"]
+            self._execute(driver, [*value, " = ", Value("period")])
+            warnings += sql.rows(driver, "SHOW WARNINGS")
+        return next((text for _, code, text in warnings if code in _CONVERSIONS), None)
 
-    def _execute(self, driver: Any, template: str, entry: str) -> list[tuple[Any, ...]]:
-        quote, is_sqlite = "`" if sql.dialect(driver) == sql.MYSQL else '"', sql.is_from(driver, "sqlite3")
-        parts, condition = _split(entry if is_sqlite else entry.replace("%", "%%"))
-        names = [re.sub('["`]', quote, name) for name in parts]
-        statement = template.format(
-            table=".".join(names[:-1]),
-            column=".".join(names),
-            period="?" if is_sqlite else "%s",
-            condition=f" AND ({condition}\n)" if condition else "",
-        )
-        return sql.rows(driver, statement, [self.period])
+    def _execute(self, driver: Any, pieces: Condition) -> list[tuple[Any, ...]]:
+        mark = "?" if sql.is_from(driver, "sqlite3") else "%s"
+        return sql.rows(driver, *self.render(pieces, sql.dialect(driver), mark))

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 
 from .._wire import Json, check_name, fields
-from .output import label_of
+from .entries import label_of
 
 TOTALS = 50
 NAME_BYTES = DIGITS = 100

@@ -19,11 +19,12 @@ from . import chunks, coverage, decision, failure, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
 from .decision import Action, Cause, Fact
+from .entries import label_of
 from .failure import Ending
 from .findings import Findings, digests_in, hash_of
 from .job import Job
 from .notes import Note
-from .output import Output, label_of
+from .output import Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .result import result_of, totals_of
 from .stopping import Stop, Stopped
@@ -61,7 +62,7 @@ class Settlement(chunks.Progress):
     ) -> None:
         """`warn` tells operators why the total may be wrong. Each call replaces the text of the last."""
         self._run, self._attempt, self._job, self._period = run, run._attempt, job, period
-        self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period.name)
+        self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period, job.keep)
         self._record = Record(job.run_of(period.name), run.fence)
         self._rows: dict[str, Row] = {}
         self._plan: Json = {}  # once the period is complete
@@ -199,6 +200,8 @@ class Settlement(chunks.Progress):
         if job.output:
             with self._transactions.begin() as (_, driver, _):
                 findings.add_counts(self._output.check(driver))
+                if kept := self._output.find_kept(driver, locks=False):
+                    findings[Fact.KEPT] = kept
         action, cause = decision.at_beginning(findings)
         basis = " ".join([digest for _, digest in sources] + [f"v{job.version}"] * bool(job.version))
         if action is Action.BEGIN:
@@ -211,8 +214,8 @@ class Settlement(chunks.Progress):
                 self.doubt = _UNCOMPARED
             self._warn_of(repeat=Note.highest(row.note for row in rows.values()).repeat)
             fences = f"{period.fences},{self._run.fence}"
-            kept = {key: value for key, value in period.plan.items() if key not in ("output", "after", "strict")}
-            plan = kept | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
+            earlier = {key: value for key, value in period.plan.items() if key not in ("output", "after", "strict")}
+            plan = earlier | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
             with self._transactions.begin() as (_, driver, _):
                 self._record.update_period(driver, plan=plan, fences=fences)
         elif action is Action.FINISH:
@@ -279,13 +282,17 @@ class Settlement(chunks.Progress):
         if cause is Cause.CHECK:
             raise CheckFailed(self._job.run_of(self._period.name), reason)
         self._is_blocked = True
-        raise BasisChanged.of(self._run, f"{reason}, after {self._describe()}{_ADVICE}")
+        raise BasisChanged.of(
+            self._run, reason if cause is Cause.KEPT else f"{reason}, after {self._describe()}{_ADVICE}"
+        )
 
     def _start_over(self, cause: str, basis: str) -> None:
         log.warning("%s starts over after %s: %s", self._run, self._describe(), cause)
         self._set_mixed()  # in case the function commits a part of its work
         self._run._announce_discard(cause)
         with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
+            if kept := self._output.find_kept(opened.driver, locks=True):
+                self._refuse(Action.BLOCK, Cause.KEPT, kept)
             if self._job.discard:
                 chunk = Chunk(self._parts[0], None, opened.connection, self._period)
                 chunks.call(self._job.discard, chunk, self._attempt, scope)

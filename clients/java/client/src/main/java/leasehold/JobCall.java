@@ -27,6 +27,7 @@ import leasehold.internal.job.CalendarCall;
 import leasehold.internal.job.Call;
 import leasehold.internal.job.Coverage;
 import leasehold.internal.job.Declared;
+import leasehold.internal.job.Entry;
 import leasehold.internal.job.History;
 import leasehold.internal.job.LateChanges;
 import leasehold.internal.job.Output;
@@ -46,6 +47,7 @@ public final class JobCall {
     private final List<Function<CalendarPeriod, ? extends Iterable<String>>> reads = new ArrayList<>();
     private final List<Function<CalendarPeriod, Query>> watches = new ArrayList<>();
     private final List<String> output = new ArrayList<>();
+    private final List<String> kept = new ArrayList<>();
     private final List<String> exempt = new ArrayList<>();
     private final List<Consumer<RunBuilder>> options = new ArrayList<>();
     private String kind = "settlement";
@@ -97,12 +99,24 @@ public final class JobCall {
     }
 
     /**
-     * Adds tables that the job writes, each as {@code table.column} with the column that holds the period's name. A
-     * table that several jobs share is followed by {@code WHERE} and a condition. The job then refuses to begin over
-     * rows that it did not write, notices when its rows are gone, and deletes them to start over, the last table first.
+     * Adds tables that the job writes. The job then refuses to begin over rows that it did not write, notices when its
+     * rows are gone, and deletes them to start over, the last table first. Each is one of these:
+     *
+     * <ul>
+     * <li>{@code payout.period}, the column that holds the period's name, optionally with WHERE and a condition
+     * <li>{@code payout WHERE year = :year AND month = :month}; also :period, :day, :first_day, :last_day, :start, :end
+     * <li>{@code line.payout_id REFERENCES payout.id}, for the children of an earlier entry's rows
+     * </ul>
      */
     public JobCall output(String... tables) {
-        Stream.of(tables).map(Output::checkEntry).forEach(output::add);
+        output.addAll(List.of(tables));
+        Entry.check(output, List.of(), calendar != null, columnZone() != null);
+        return this;
+    }
+
+    /** Adds rows of the output, as {@code payout WHERE status = 'PAID'}. A period that has any never starts over. */
+    public JobCall keep(String... rows) {
+        kept.addAll(List.of(rows));
         return this;
     }
 
@@ -196,6 +210,7 @@ public final class JobCall {
         if (Frameworks.manage(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("a job commits its own chunks, so call it outside a transaction");
         }
+        Entry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
         History history = historyOf(client, application, database, kind, job);
         client.stopping.enter();
@@ -223,8 +238,9 @@ public final class JobCall {
 
     private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
             Handler<JobPeriod, E> code) throws E {
-        var declared = new Declared(kind, span.in(columnZone()), new Output(output, span.name()), allowsEmpty, version,
-                after, ready == null ? null : () -> ready.test(periodOf(span)),
+        Span own = span.in(columnZone());
+        var declared = new Declared(kind, own, new Output(output, kept, own), allowsEmpty, version, after,
+                ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
                 new Coverage(exempt, source(), () -> typesOf(span), () -> queriesOf(span)));
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,

@@ -11,7 +11,7 @@ import leasehold.JobCalendar;
 import leasehold.JobCall;
 import leasehold.Leasehold;
 import leasehold.internal.basis.Query;
-import leasehold.internal.job.Output;
+import leasehold.internal.job.Entry;
 import leasehold.internal.link.Wire;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -51,7 +51,8 @@ final class JobAttributes {
                     calendar.requireNear(Instant.now());
                 }
             }
-            Stream.of(job.output()).map(beans::resolveEmbeddedValue).forEach(Output::checkEntry);
+            Entry.check(resolve(job.output()), resolve(job.keep()), hasCalendar(),
+                    !beans.resolveEmbeddedValue(job.columnZone()).isEmpty());
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
             if (!job.ready().isEmpty() && !isExpression(job.ready())) {
                 toBoolean(beans.resolveEmbeddedValue(job.ready()));
@@ -75,8 +76,9 @@ final class JobAttributes {
                 .waitUpTo(attributes.duration(job.waitUpTo())).ttl(attributes.duration(job.ttl()))
                 .timeout(attributes.duration(job.timeout())).version(job.version());
         Stream.of(job.watch()).forEach(query -> options.watch(period -> toQuery(of.apply(period), query)));
-        Stream.of(job.output()).map(beans::resolveEmbeddedValue).forEach(options::output);
-        Stream.of(job.exempt()).map(beans::resolveEmbeddedValue).forEach(options::exempt);
+        resolve(job.output()).forEach(options::output);
+        resolve(job.keep()).forEach(options::keep);
+        resolve(job.exempt()).forEach(options::exempt);
         if (job.allowEmpty()) {
             options.allowEmpty();
         }
@@ -93,6 +95,10 @@ final class JobAttributes {
             options.replica(attributes.database(job.replica()));
         }
         return job.expectEvery().isEmpty() ? options : options.expectEvery(attributes.duration(job.expectEvery()));
+    }
+
+    private List<String> resolve(String[] attribute) {
+        return Stream.of(attribute).map(beans::resolveEmbeddedValue).toList();
     }
 
     private boolean hasCalendar() {

@@ -49,6 +49,9 @@ public @interface LeasedJob {
     /** The tables that it writes, such as {@code payout.period}. See {@link leasehold.JobCall#output}. */
     String[] output() default {};
 
+    /** Rows of the output that must never be discarded. See {@link leasehold.JobCall#keep}. */
+    String[] keep() default {};
+
     /** Tables that need no protection and no discarding. See {@link leasehold.JobCall#exempt}. */
     String[] exempt() default {};
 

@@ -13,7 +13,7 @@ import java.time.format.DateTimeFormatter;
  */
 public record ColumnTime(ZonedDateTime time) {
     /** PostgreSQL gives untyped text the column's type, and ignores its offset if that has no zone. */
-    void bind(PreparedStatement statement, int index) throws SQLException {
+    public void bind(PreparedStatement statement, int index) throws SQLException {
         if (Dialect.of(statement.getConnection()) == Dialect.POSTGRESQL) {
             statement.setObject(index, DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time), Types.OTHER);
         } else {

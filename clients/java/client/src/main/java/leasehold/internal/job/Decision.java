@@ -8,14 +8,14 @@ public record Decision(Action action, Cause cause) {
     public enum Action { BEGIN, CONTINUE, START_OVER, FINISH, WAIT, BLOCK }
 
     public enum Cause {
-        NONE, UNREADY, SUPERSEDED, EMPTY, FOREIGN, MIXED, UNTRUSTED, GONE, VERSION, STEPS, BASIS, UNSEEN, CHECK
+        NONE, UNREADY, SUPERSEDED, EMPTY, FOREIGN, MIXED, UNTRUSTED, GONE, VERSION, STEPS, BASIS, UNSEEN, KEPT, CHECK
     }
 
     /** The rule table defines each. */
     public enum Fact {
         MIXED, COMPLETE, FINISHED, SOME, ALL, UNTRUSTED,
         NEWER, OLDER, STEPS, CHANGED, REOPENED, UNREADY, FUNCTION, BUILT_IN,
-        ROWS, GONE, UNSEEN, EMPTY, REFUTED
+        ROWS, KEPT, GONE, UNSEEN, EMPTY, REFUTED
     }
 
     private static final Set<Fact> BEGUN = Set.of(Fact.MIXED, Fact.COMPLETE, Fact.SOME, Fact.ALL, Fact.UNTRUSTED);
@@ -87,6 +87,9 @@ public record Decision(Action action, Cause cause) {
     }
 
     private static Decision redo(Set<Fact> facts, Cause cause) {
+        if (facts.contains(Fact.KEPT)) {
+            return new Decision(Action.BLOCK, Cause.KEPT);
+        }
         if (wouldDiscardNothing(facts)) {
             return new Decision(Action.BLOCK, Cause.UNSEEN);
         }

@@ -86,6 +86,7 @@ final class Findings {
             case STEPS -> details.get(Fact.STEPS);
             case BASIS -> details.get(facts.contains(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
             case UNSEEN -> details.get(Fact.UNSEEN);
+            case KEPT -> details.get(Fact.KEPT);
             case CHECK -> details.get(Fact.REFUTED);
         };
     }

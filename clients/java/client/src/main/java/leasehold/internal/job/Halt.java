@@ -21,8 +21,14 @@ record Halt(Kind kind, String reason, boolean spoils) {
         LOSS,
         /** The output must be discarded, and the job cannot do that. */
         BLOCK,
+        /** Likewise, and nobody else may discard it either. */
+        KEEP,
         /** The output is wrong, and the same code would get it wrong again. */
-        REFUTE
+        REFUTE;
+
+        static Kind ofBlock(Decision.Cause cause) {
+            return cause == Decision.Cause.CHECK ? REFUTE : cause == Decision.Cause.KEPT ? KEEP : BLOCK;
+        }
     }
 
     LeaseException toException(Object run, String progress) {
@@ -33,6 +39,7 @@ record Halt(Kind kind, String reason, boolean spoils) {
             case LOSS -> new BasisChangedException(failure + "The next call starts over", null);
             case BLOCK -> new BasisChangedException(failure + "The next call starts over if the job can then discard "
                     + "all that it wrote. Otherwise undo all of that yourself, and use leasectl start-over", null);
+            case KEEP -> new BasisChangedException(run + " has not finished: " + reason, null);
             case REFUTE -> new CheckFailedException(failure + "Correct the code or the data, and then use leasectl "
                     + "retry, or leasectl start-over to redo the period");
         };

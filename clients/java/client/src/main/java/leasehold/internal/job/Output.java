@@ -8,34 +8,22 @@ import java.sql.Types;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.MatchResult;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 
 /**
  * The statements on the tables that a job declares as its output, for the rows of one period.
  *
- * @param entries each is {@code [schema.]table.column}, optionally followed by {@code WHERE condition}
+ * @param entries as {@link Entry} reads them
+ * @param kept each is a table of those, WHERE, and a condition for the rows that must never be discarded
  */
-public record Output(List<String> entries, String period) {
-    private static final Pattern NAME = Pattern.compile("[\\p{L}_][\\p{L}\\p{N}_$]*|\"[^\"`]+\"|`[^\"`]+`");
-    private static final Pattern ENTRY =
-            Pattern.compile("(?is)((?:(?:%1$s)\\.){1,2}(?:%1$s))(?:\\s+WHERE\\s+(\\S.*))?".formatted(NAME));
+public record Output(List<String> entries, List<String> kept, Span period) {
     private static final Map<Dialect, String> CHANGES = Map.of(
             Dialect.POSTGRESQL,
             "SELECT '', coalesce(sum(n_tup_ins + n_tup_upd + n_tup_del), 0) FROM pg_stat_xact_user_tables",
             Dialect.MYSQL,
             "SHOW SESSION STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')");
-    private static final String COUNT = "SELECT count(*) FROM %s WHERE %s = ?%s";
-    private static final String DELETE = "DELETE FROM %s WHERE %s = ?%s";
-    private static final String COMPARE = "SELECT COALESCE((SELECT %2$s FROM %1$s WHERE false), 0) = ?";
-
-    public static String checkEntry(String entry) {
-        match(entry);
-        return entry;
-    }
 
     boolean isDeclared() {
         return !entries.isEmpty();
@@ -43,30 +31,46 @@ public record Output(List<String> entries, String period) {
 
     /** Without a schema, in lower case. */
     List<String> tables() {
-        return entries.stream().map(entry -> NAME.matcher(match(entry).group(1)).results().toList())
-                .map(names -> Touched.bare(names.get(names.size() - 2).group())).toList();
+        return Entry.parse(entries, "").stream().map(entry -> Touched.bare(entry.table())).toList();
     }
 
     /** By entry, in the declared order. */
     Map<String, Long> count(Connection connection) throws SQLException {
         Map<String, Long> counts = new LinkedHashMap<>();
-        for (String entry : entries) {
-            counts.put(entry, execute(connection, COUNT, entry));
+        for (int at = 0; at < entries.size(); at++) {
+            counts.put(entries.get(at), execute(connection, "SELECT count(*) FROM %s WHERE %s", at));
         }
         return counts;
     }
 
     /** MySQL only warns if it takes 2026-06 for the number 2026, and a count of an empty table does not even warn. */
     void checkTypes(Connection connection) throws SQLException {
-        for (String entry : Dialect.of(connection) == Dialect.MYSQL ? entries : List.<String>of()) {
-            execute(connection, COMPARE, entry);
+        for (int at = 0; at < entries.size() && Dialect.of(connection) == Dialect.MYSQL; at++) {
+            if (parse(at, Dialect.MYSQL).column() != null) {
+                execute(connection, "SELECT COALESCE((SELECT %3$s FROM %1$s WHERE false), 0) = ?", at);
+            }
         }
+    }
+
+    /** Describes rows that must not be discarded, or null. If it locks, no other becomes one until the commit. */
+    String findKept(Connection connection, boolean locks) throws SQLException {
+        for (String text : kept) {
+            Dialect dialect = Dialect.of(connection);
+            String query = "SELECT count(kept) FROM (SELECT %3$s AS kept FROM %1$s WHERE %2$s"
+                    + (locks && dialect != Dialect.OTHER ? " FOR UPDATE" : "") + ") marked";
+            long count = execute(connection, query, Entry.ofKept(entries, text, quoteOf(dialect)), text);
+            if (count > 0) {
+                return "it must start over, but " + count + " of its rows must be kept: " + text + ". Do not delete "
+                        + "them. Use leasectl close --paid-elsewhere, and settle the difference in a later period";
+            }
+        }
+        return null;
     }
 
     /** The last entry first, because it may refer to the earlier ones. */
     void delete(Connection connection) throws SQLException {
-        for (int i = entries.size() - 1; i >= 0; i--) {
-            execute(connection, DELETE, entries.get(i));
+        for (int at = entries.size() - 1; at >= 0; at--) {
+            execute(connection, "DELETE FROM %s WHERE %s", at);
         }
     }
 
@@ -77,12 +81,21 @@ public record Output(List<String> entries, String period) {
                 : Dialect.query(connection, query).stream().mapToLong(row -> Long.parseLong(row.get(1))).sum();
     }
 
-    private long execute(Connection connection, String template, String entry) throws SQLException {
+    private Entry parse(int at, Dialect dialect) {
+        return Entry.parse(entries, quoteOf(dialect)).get(at);
+    }
+
+    private long execute(Connection connection, String template, int at) throws SQLException {
+        return execute(connection, template, parse(at, Dialect.of(connection)), entries.get(at));
+    }
+
+    /** The template takes the entry's table, condition and column. */
+    private long execute(Connection connection, String template, Entry entry, String text) throws SQLException {
         Dialect dialect = Dialect.of(connection);
+        String sql = template.formatted(entry.table(), entry.condition(), entry.column());
         return Interceptor.exempt(() -> {
-            try (PreparedStatement statement = connection.prepareStatement(render(template, entry, dialect))) {
-                // Without a type, PostgreSQL converts the name to the column's.
-                statement.setObject(1, period, dialect == Dialect.POSTGRESQL ? Types.OTHER : Types.VARCHAR);
+            try (PreparedStatement statement = connection.prepareStatement(sql)) {
+                bind(statement, entry.parameters(period), dialect);
                 ResultSet result = statement.execute() ? statement.getResultSet() : null;
                 long count = result != null && result.next() ? result.getLong(1) : 0;
                 SQLException warning = dialect == Dialect.MYSQL ? statement.getWarnings() : null;
@@ -91,27 +104,26 @@ public record Output(List<String> entries, String period) {
                 }
                 return count;
             } catch (SQLException error) {
-                throw new SQLException("cannot use the output \"" + entry + "\" for the period " + period + ": "
+                throw new SQLException("cannot use the output \"" + text + "\" for the period " + period.name() + ": "
                         + error.getMessage(), error.getSQLState(), error);
             }
         });
     }
 
-    private static String render(String template, String entry, Dialect dialect) {
-        Matcher parts = match(entry);
-        String quote = dialect == Dialect.MYSQL ? "`" : "\"";
-        List<String> names = NAME.matcher(parts.group(1)).results().map(MatchResult::group)
-                .map(name -> name.replaceAll("[\"`]", quote)).toList();
-        return template.formatted(String.join(".", names.subList(0, names.size() - 1)), String.join(".", names),
-                parts.group(2) == null ? "" : " AND (" + parts.group(2) + "\n)");
+    /** Without a type, PostgreSQL converts text to the column's. */
+    private static void bind(PreparedStatement statement, List<Object> values, Dialect dialect) throws SQLException {
+        for (int i = 0; i < values.size(); i++) {
+            if (values.get(i) instanceof ColumnTime time) {
+                time.bind(statement, i + 1);
+            } else if (values.get(i) instanceof String text) {
+                statement.setObject(i + 1, text, dialect == Dialect.POSTGRESQL ? Types.OTHER : Types.VARCHAR);
+            } else {
+                statement.setObject(i + 1, values.get(i));
+            }
+        }
     }
 
-    private static Matcher match(String entry) {
-        Matcher parts = ENTRY.matcher(entry);
-        if (!parts.matches()) {
-            throw new IllegalArgumentException("invalid output \"" + entry + "\": name a table and its period column, "
-                    + "such as payout.period, optionally followed by WHERE and a condition");
-        }
-        return parts;
+    private static String quoteOf(Dialect dialect) {
+        return dialect == Dialect.MYSQL ? "`" : "\"";
     }
 }

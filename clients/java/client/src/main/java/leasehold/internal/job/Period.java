@@ -221,6 +221,7 @@ public final class Period implements Chunks.Owner {
             history.transact(null, open -> {
                 firstCounts = declared.output().count(open.connection());
                 declared.output().checkTypes(open.connection());
+                findings.note(Fact.KEPT, declared.output().findKept(open.connection(), false));
             });
             counts.latest = firstCounts;
             findings.noteCounts(record.sumNotes(), record.expectedRows(), firstCounts);
@@ -291,7 +292,8 @@ public final class Period implements Chunks.Owner {
         Decision decision = Decision.atBeginning(findings.facts);
         String reason = findings.explain(decision.cause());
         if (decision.is(Action.BLOCK)) {
-            throw halts.add(Halt.Kind.BLOCK, reason, progress.lastCommitted() != null || progress.hasHandedOut());
+            throw halts.add(Halt.Kind.ofBlock(decision.cause()), reason,
+                    progress.lastCommitted() != null || progress.hasHandedOut());
         }
         if (decision.is(Action.START_OVER)) {
             record.spoil(); // also in case the function commits a part of its work
@@ -382,6 +384,10 @@ public final class Period implements Chunks.Owner {
         Row[] reset = {null};
         String[] undiscarded = {null};
         Chunks.transact(history, run, (open, scope) -> {
+            String kept = declared.output().findKept(open.connection(), true);
+            if (kept != null) {
+                throw halts.add(Halt.Kind.KEEP, kept, true);
+            }
             if (discard != null) {
                 discard.run();
             } else {

@@ -178,7 +178,7 @@ final class PeriodAttempt {
             case FINISH -> finishWork();
             case WAIT -> endEmpty(reason);
             case START_OVER -> throw halts.add(Halt.Kind.REPEAT, reason, true);
-            default -> throw halts.add(decision.cause() == Cause.CHECK ? Halt.Kind.REFUTE : Halt.Kind.BLOCK, reason,
+            default -> throw halts.add(Halt.Kind.ofBlock(decision.cause()), reason,
                     !Collections.disjoint(findings.facts, Set.of(Fact.GONE, Fact.UNREADY)));
         };
     }
@@ -309,7 +309,7 @@ final class PeriodAttempt {
                 Failure.Fact.DISCARDS, findings.canDiscard())
                 .forEach((fact, holds) -> facts.addAll(holds ? Set.of(fact) : Set.of()));
         if (halt != null) {
-            facts.add(Failure.Fact.valueOf(halt.kind().name()));
+            facts.add(halt.kind() == Halt.Kind.KEEP ? Failure.Fact.BLOCK : Failure.Fact.valueOf(halt.kind().name()));
         }
         return facts;
     }

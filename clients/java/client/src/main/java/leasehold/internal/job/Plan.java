@@ -49,7 +49,7 @@ record Plan(ObjectNode json) {
     Output output(String period) {
         List<String> entries = new ArrayList<>();
         json.path("output").forEach(entry -> entries.add(entry.asText()));
-        return new Output(entries, period);
+        return new Output(entries, List.of(), span(period));
     }
 
     Span span(String period) {

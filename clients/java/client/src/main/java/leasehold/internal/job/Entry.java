@@ -1,0 +1,144 @@
+package leasehold.internal.job;
+
+import java.time.Duration;
+import java.time.LocalDate;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import leasehold.internal.jdbc.ColumnTime;
+
+/**
+ * The rows that an entry of a job's declared output stands for, as tests/clients/rules/outputs.txt decides.
+ *
+ * @param column the one that holds the period's name, or null
+ * @param values the name of each parameter of the condition
+ */
+public record Entry(String table, String column, String condition, List<String> values) {
+    private static final Pattern NAME = Pattern.compile("[\\p{L}_][\\p{L}\\p{N}_$]*|\"[^\"`]+\"|`[^\"`]+`");
+    private static final String PATH = "(?:(?:%1$s)\\.){0,2}(?:%1$s)".formatted(NAME);
+    private static final Pattern ENTRY =
+            Pattern.compile("(?is)(%1$s)(?:\\s+WHERE\\s+(\\S.*)|\\s+REFERENCES\\s+(%1$s))?".formatted(PATH));
+    private static final List<String> VALUES =
+            List.of("period", "year", "month", "day", "first_day", "last_day", "start", "end");
+    private static final Pattern QUOTED_OR_VALUE =
+            Pattern.compile("'[^']*'|\"[^\"]*\"|`[^`]*`|(?<![:\\w\\]]):(" + String.join("|", VALUES) + ")\\b");
+
+    /** Each may refer to those before it. The quote is that of the server's names. */
+    public static List<Entry> parse(List<String> entries, String quote) {
+        List<Entry> parsed = new ArrayList<>();
+        entries.forEach(entry -> parsed.add(parse(entry, parsed, quote)));
+        return parsed;
+    }
+
+    private static Entry parse(String entry, List<Entry> earlier, String quote) {
+        Matcher parts = ENTRY.matcher(entry);
+        if (!parts.matches()) {
+            throw invalid(entry);
+        }
+        List<String> names = namesIn(parts.group(1), quote);
+        List<String> values = new ArrayList<>();
+        String condition = parts.group(2) == null ? null : "(" + mark(parts.group(2), values) + "\n)";
+        if (!values.isEmpty()) {
+            return new Entry(String.join(".", names), null, condition, values);
+        }
+        if (names.size() == 1) {
+            throw invalid(entry);
+        }
+        String column = String.join(".", names);
+        if (parts.group(3) == null) {
+            return new Entry(tableOf(names), column, column + " = ?" + (condition == null ? "" : " AND " + condition),
+                    List.of("period"));
+        }
+        List<String> key = namesIn(parts.group(3), quote);
+        Entry parents = rowsIn(earlier, tableOf(key));
+        if (parents.values.isEmpty()) {
+            throw new IllegalArgumentException("invalid output \"" + entry + "\": it must refer to table.column of an "
+                    + "earlier entry's table");
+        }
+        return new Entry(tableOf(names), null, column + " IN (SELECT " + String.join(".", key) + " FROM "
+                + parents.table + " WHERE " + parents.condition + ")", parents.values);
+    }
+
+    /** The period's rows in the table of {@code kept}. Its column is an expression, which is null for a free row. */
+    static Entry ofKept(List<String> entries, String kept, String quote) {
+        Matcher parts = ENTRY.matcher(kept);
+        Entry rows = !parts.matches() || parts.group(2) == null ? null
+                : rowsIn(parse(entries, quote), String.join(".", namesIn(parts.group(1), quote)));
+        if (rows == null || rows.values.isEmpty()) {
+            throw new IllegalArgumentException("invalid keep \"" + kept + "\": name a table of the output, as in "
+                    + "payout WHERE status = 'PAID'");
+        }
+        return new Entry(rows.table, "CASE WHEN (" + parts.group(2) + "\n) THEN 1 END", rows.condition, rows.values);
+    }
+
+    /** Throws unless each is valid for a job with such a calendar. */
+    public static void check(List<String> entries, List<String> kept, boolean hasCalendar, boolean hasColumnZone) {
+        List<Entry> parsed = parse(entries, "\"");
+        for (int at = 0; at < entries.size(); at++) {
+            List<String> used = parsed.get(at).values;
+            String problem = !hasCalendar && !used.stream().allMatch("period"::equals)
+                    ? "without a calendar, a period has only :period"
+                    : !hasColumnZone && (used.contains("start") || used.contains("end"))
+                    ? ":start and :end need the zone of their column, as the calendar's columnZone" : null;
+            if (problem != null) {
+                throw new IllegalArgumentException("invalid output \"" + entries.get(at) + "\": " + problem);
+            }
+        }
+        kept.forEach(one -> ofKept(entries, one, "\""));
+    }
+
+    /** Days are those of the calendar's zone, which the name has. Times are in the column zone. */
+    public List<Object> parameters(Span period) {
+        return values.stream().map(name -> name.equals("period") ? period.name() : valueOf(name, period)).toList();
+    }
+
+    private static Object valueOf(String name, Span period) {
+        LocalDate first = Calendar.read(period.name()).first();
+        long days = Duration.between(period.start(), period.end()).plusHours(12).toDays();
+        return switch (name) {
+            case "year" -> first.getYear();
+            case "month" -> first.getMonthValue();
+            case "day" -> first.getDayOfMonth();
+            case "first_day" -> first.toString();
+            case "last_day" -> first.plusDays(days - 1).toString();
+            default -> new ColumnTime(name.equals("start") ? period.start() : period.end());
+        };
+    }
+
+    /** Those of all entries of that table. It has no values if there is none. */
+    private static Entry rowsIn(List<Entry> entries, String table) {
+        List<Entry> own = entries.stream().filter(one -> Touched.bare(one.table).equals(Touched.bare(table))).toList();
+        return new Entry(table, null,
+                own.stream().map(one -> "(" + one.condition + ")").collect(Collectors.joining(" OR ")),
+                own.stream().flatMap(one -> one.values.stream()).toList());
+    }
+
+    private static String mark(String condition, List<String> values) {
+        return QUOTED_OR_VALUE.matcher(condition).replaceAll(found -> {
+            if (found.group(1) == null) {
+                return Matcher.quoteReplacement(found.group());
+            }
+            values.add(found.group(1));
+            return "?";
+        });
+    }
+
+    private static List<String> namesIn(String path, String quote) {
+        return NAME.matcher(path).results().map(MatchResult::group).map(name -> name.replaceAll("[\"`]", quote))
+                .toList();
+    }
+
+    private static String tableOf(List<String> column) {
+        return String.join(".", column.subList(0, column.size() - 1));
+    }
+
+    private static IllegalArgumentException invalid(String entry) {
+        return new IllegalArgumentException("invalid output \"" + entry + "\": name a table and its period column, "
+                + "such as payout.period, optionally followed by WHERE and a condition; or a table, WHERE and a "
+                + "condition with any of :" + String.join(", :", VALUES) + "; or a foreign key, as in line.payout_id "
+                + "REFERENCES payout.id");
+    }
+}
