@@ -150,6 +150,34 @@ bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_j
     return is_ok;
 }
 
+struct later {
+    const char *run;
+    size_t prefix_size; /* of KIND/JOB/ */
+    app_period_fn *on_period;
+    void *context;
+};
+
+static void keep_later(void *context, const struct app_row *row) {
+    const struct later *later = context;
+    if (strncmp(row->values[0], later->run, later->prefix_size) == 0)
+        later->on_period(later->context, row->values[0] + later->prefix_size);
+}
+
+bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_period, void *context,
+                        struct error *error) {
+    const char *period = strchr(strchr(run, '/') + 1, '/');
+    if (period == NULL)
+        return true;
+    struct later later = {run, (size_t)(period + 1 - run), on_period, context};
+    struct buf pattern = BUF_INIT;
+    append_literally(&pattern, run, later.prefix_size);
+    buf_append_byte(&pattern, '%');
+    bool is_ok = query(db, embedded_query("job_later_periods"), (const char *const[]){buf_text(&pattern), run}, 2,
+                       &(struct app_reader){keep_later, &later}, error);
+    buf_release(&pattern);
+    return is_ok;
+}
+
 /* ---- fenced tables ---- */
 
 /* The quoted names of the table and the column, and whether the table is in this database. A MySQL server has one guard

@@ -30,6 +30,11 @@ typedef void app_job_fn(void *context, const char *job);
 bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_job, void *context, struct error *error)
     MUST_USE;
 
+/* Gives `on_period` the name of each later period of the same job that has output, in order. */
+typedef void app_period_fn(void *context, const char *period);
+bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_period, void *context,
+                        struct error *error) MUST_USE;
+
 /* Fails with the code has_output if a fenced table has a row with one of `fences`, which are digits and commas. */
 bool app_job_check_discarded(struct cli *cli, struct app_db *db, const char *fences, struct error *error) MUST_USE;
 

@@ -325,6 +325,34 @@ static enum cli_exit take_steps(struct restart *restart) {
     return CLI_YES;
 }
 
+struct later_periods {
+    struct buf names; /* the first of them, each after a comma and a space */
+    size_t count;
+};
+
+enum { LATER_NAMED_MAX = 12 };
+
+static void note_later(void *context, const char *period) {
+    struct later_periods *later = context;
+    if (++later->count <= LATER_NAMED_MAX)
+        buf_appendf(&later->names, ", %s", period);
+}
+
+/* The run has been started over, so a failure only warns. */
+static void tell_later_periods(struct restart *restart) {
+    struct later_periods later = {.names = BUF_INIT};
+    struct error error;
+    if (!app_job_find_later(record_db(restart), restart->run, note_later, &later, &error))
+        cli_note(restart->cli, "cannot list the later periods, which may have built on it: %s", error.message);
+    else if (later.count > 0)
+        cli_note(restart->cli,
+                 "%zu later period%s may have built on its old output: %s%s. If the job carries amounts forward, start "
+                 "each of them over too, or they keep the old amounts",
+                 later.count, later.count == 1 ? "" : "s", buf_text(&later.names) + strlen(", "),
+                 later.count > LATER_NAMED_MAX ? " and more" : "");
+    buf_release(&later.names);
+}
+
 static enum cli_exit run(struct cli *cli) {
     struct restart restart = {.cli = cli, .run = cli->arguments.words[0]};
     const char *actor, *reason;
@@ -351,6 +379,8 @@ static enum cli_exit run(struct cli *cli) {
         restart.known[START_OVER_JOB] != NULL && restart.record.has_table && restart.record.row_count == 0;
     if (code == CLI_YES)
         code = take_steps(&restart);
+    if (code == CLI_YES && restart.record.has_table)
+        tell_later_periods(&restart);
     if (code == CLI_YES && lacks_record && restart.output_db == NULL)
         cli_note(cli, "this database had no record of the period, as after a restore. If the job writes to another "
                       "one, it will not redo the period until you repeat this command with --output-database");

@@ -1,6 +1,7 @@
 """The job of rules/calls.txt in each client, with the real coordinator or a kit, and the states that it can meet."""
 
 import contextlib
+import datetime
 import json
 import subprocess
 
@@ -33,15 +34,20 @@ class Python:
     def note_edit(self, run):
         pass
 
+    def set_clock(self, ahead_s):
+        backend = leasehold._backend.current
+        vars(backend).pop("now", None)
+        if ahead_s:
+            backend.now = lambda: datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=ahead_s)
+
     def call(self, job, period, options, event, tag):
-        """The period is a name, or a calendar's length and first period."""
-        run = f"{job}/{period.split()[-1]}"
+        """The period is a name, or a calendar's length, first period and perhaps zone."""
 
         def pay(chunk):
             cursor = chunk.connection.cursor()
             cursor.execute("SELECT count(*) FROM paid")
             done = chunk.position if event == "empty" else cursor.fetchone()[0]
-            self.act(event, done, run)
+            self.act(event, done, f"{job}/{chunk.period}")
             if done < 3 and event != "empty":
                 cursor.execute("INSERT INTO paid VALUES (%s, %s)", [chunk.period, tag])
             return leasehold.DONE if done >= 3 else 1 if (event, done) == ("recur", 2) else done + 1
@@ -52,13 +58,14 @@ class Python:
             "version": {"version": 1},
             "newer": {"version": 2},
             "unready": {"ready": lambda _: False},
+            "one": {"ready": lambda chunk: chunk.period == first},
             "after": {"after": "never"},
             "refuted": {"check": lambda _: False},
         }
         more = {key: value for option in options for key, value in declared[option].items()}
         if " " in period:
-            every, first = period.split()
-            period = leasehold.Calendar(every, first=first, zone="UTC", catch_up=100_000)
+            every, first, zone = [*period.split(), "UTC"][:3]
+            period = leasehold.Calendar(every, first=first, zone=zone, catch_up=100_000)
         more |= {"reads": [], "watch": "SELECT total FROM sales", "database": self.shop.connect}
         try:
             return outcome_of(self.client.settle(job, period, pay, **more).name)
@@ -119,6 +126,9 @@ class Java:
     def lease(self, run, state):
         self.ask("lease", run, state)
 
+    def set_clock(self, ahead_s):
+        self.ask("clock", str(ahead_s))
+
 
 class Table:
     """The record, in a table of the shop."""
@@ -142,7 +152,8 @@ class Coordinator(Table):
     """What an operator does and sees."""
 
     def __init__(self, shop, place, client):
-        self.shop, self.place, self.call, self.lease = shop, place, client.call, client.lease
+        self.shop, self.place = shop, place
+        self.call, self.lease, self.set_clock = client.call, client.lease, client.set_clock
 
     def close(self, run):
         self.place.ctl("close", f"{KIND}/{run}", "--paid-elsewhere", *WHO)

@@ -1,5 +1,5 @@
 # ctest: LABEL clients TIMEOUT 1200 TAKES 200
-"""Every row of rules/calls.txt and rules/spellings.txt, through both clients and both kits."""
+"""rules/calls.txt, rules/spellings.txt and changes of a zone or a clock, through both clients and both kits."""
 
 import contextlib
 import secrets
@@ -10,7 +10,7 @@ from callers import Coordinator, caller_of
 from fixtures import folder_of
 from rule_tables import rows
 from shops import shop_on
-from test_python_plan import JUNE
+from test_python_plan import APRIL, JUNE, MAY, month
 
 
 @pytest.fixture(scope="module")
@@ -83,3 +83,32 @@ def test_spelling(caller, job, row):
         assert caller.call(job, earlier, ["unready"], "-", "earlier") == "not-ready"
     assert caller.call(job, finished, [], "empty", "earlier") == "finished"
     assert caller.call(job, calendar, ["unready"], "-", "new") == {"accepted": "not-ready"}.get(verdict, verdict)
+
+
+@pytest.mark.parametrize("zones", [("UTC", "Asia/Seoul"), ("Asia/Seoul", "UTC")], ids=["overlap", "gap"])
+def test_changed_zone__is_refused_until_first_moves_and_then_reported(caller, job, zones):
+    old, new = zones
+    assert caller.call(job, f"month {APRIL} {old}", ["one"], "-", "earlier") == "not-ready"
+    assert caller.call(job, f"month {APRIL} {new}", [], "empty", "new") == "refused"
+    assert (caller.record(f"{job}/{MAY}"), caller.observe(f"{job}/{MAY}")[2]) == (None, "blocked")
+    assert caller.call(job, f"month {MAY} {new}", [], "-", "new") == "finished"
+    assert ["changed" in str(caller.observe(f"{job}/{one}")[2]) for one in (MAY, JUNE)] == [True, False]
+
+
+def test_changed_zone__does_not_continue_a_half_paid_period(caller, shop, job):
+    assert caller.call(job, f"month {MAY} UTC", [], "throw", "earlier") == "own"
+    assert caller.call(job, f"month {MAY} Asia/Seoul", [], "-", "new") == "refused"
+    assert caller.call(job, f"month {MAY} UTC", ["one"], "-", "new") == "not-ready"
+    assert (caller.record(f"{job}/{MAY}"), shop.query("SELECT count(*) FROM paid")) == ("finished", [(3,)])
+
+
+def test_clock_that_runs_ahead__begins_no_period_before_its_end(caller, job):
+    if not isinstance(caller, Coordinator):
+        pytest.skip("a kit has one clock")
+    caller.set_clock(365 * 86400)
+    try:
+        assert caller.call(job, f"month {JUNE}", [], "-", "new") == "not-ready"
+    finally:
+        caller.set_clock(0)
+    assert [caller.record(f"{job}/{one}") for one in (JUNE, month(0))] == ["finished", None]
+    assert caller.observe(f"{job}/{month(0)}")[0] is None

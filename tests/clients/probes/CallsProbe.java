@@ -6,6 +6,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
@@ -25,6 +26,7 @@ public final class CallsProbe {
     private final DataSource source;
     /** Null with the real coordinator. */
     private final TestLeasehold kit;
+    private Clock clock = Clock.systemUTC();
     private Leasehold client;
 
     private CallsProbe(boolean isKit, String url) {
@@ -44,7 +46,7 @@ public final class CallsProbe {
     }
 
     private void connect() {
-        client = kit != null ? kit.newClient(Leasehold.builder()) : Leasehold.builder().build();
+        client = kit != null ? kit.newClient(Leasehold.builder()) : Leasehold.builder().clock(clock).build();
     }
 
     private Object answer(String[] words) throws Exception {
@@ -60,6 +62,10 @@ public final class CallsProbe {
                 String report = kit.report(KIND, run);
                 return Arrays.asList(kit.state(KIND, run), lease == null ? null : lease.code,
                         report == null ? null : report.split(":")[0]);
+            case "clock":
+                clock = Clock.offset(Clock.systemUTC(), Duration.ofSeconds(Long.parseLong(words[1])));
+                connect();
+                return null;
             case "lease":
                 lease(run, words[2]);
                 return null;
@@ -74,7 +80,8 @@ public final class CallsProbe {
 
     private String call(String job, String[] period, List<String> options, String event, String tag) {
         JobCall call = period.length == 1 ? client.job(job, period[0]) : client.job(job,
-                JobCalendar.of(Every.valueOf(period[0].toUpperCase(Locale.ROOT)), period[1], "UTC").catchUp(100_000));
+                JobCalendar.of(Every.valueOf(period[0].toUpperCase(Locale.ROOT)), period[1],
+                        period.length > 2 ? period[2] : "UTC").catchUp(100_000));
         call.database(source).watch("SELECT total FROM sales");
         for (String option : options) {
             switch (option) {
@@ -82,6 +89,7 @@ public final class CallsProbe {
                 case "version" -> call.version(1);
                 case "newer" -> call.version(2);
                 case "unready" -> call.readyWhen(any -> false);
+                case "one" -> call.readyWhen(one -> one.name().equals(period[1]));
                 case "after" -> call.after("never");
                 default -> { }
             }

@@ -217,6 +217,17 @@ def test_start_over__needs_the_name_of_a_job_that_has_used_the_output(period, st
     stage.ask("settlement", "retire", sender, {})
 
 
+def test_start_over__lists_the_later_periods_that_may_have_built_on_it(period):
+    period.begin().pay().end("finish").discard()
+    insert = "INSERT INTO leasehold_job VALUES (%s, %s, 1, 1, %s, NULL, NULL, '1')"
+    states = {"05": "finished", "07": "finished", "08": "closed", "09": "working", "10": "working"}
+    for month, state in states.items():
+        period.shop.query(insert, (f"settlement/{period.job}/2026-{month}", "", state))
+    period.shop.query(insert, (f"settlement/{period.job}/2026-09", "main", "working"))
+    period.shop.query(insert, (f"settlement/{period.job}x/2026-11", "", "finished"))
+    assert "may have built on its old output: 2026-07, 2026-09. " in period.start_over().check(YES).err
+
+
 @one_server
 def test_start_over__finds_the_record_in_another_database(period, postgres, request):
     output = postgres.create_database("output")

@@ -1,13 +1,14 @@
 """A call of a job for one period: it finds out whether there is anything to do, and starts the period's run."""
 
 import enum
+import time
 from collections.abc import Callable
 from typing import NamedTuple
 
 from .._errors import Final, Held, LeaseError
 from .._link.kafka import log
 from .._run import Run
-from .._wire import Json, fields, reason_of
+from .._wire import Json, fields, parse_time, reason_of
 from . import decision
 from .calendar import Period
 from .decision import Action
@@ -17,6 +18,8 @@ from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
 from .settlement import Closed, Foreign, Settlement, Waiting
 from .stopping import Stop, Stopped
 from .transactions import Transactions
+
+SKEW_S = 10  # a host whose clock is ahead by no more waits, because it may have only this one call
 
 
 class Outcome(enum.Enum):
@@ -111,7 +114,16 @@ class Call:
             return Outcome.STOPPED if self.is_closed else self._logged(Outcome.STOPPED)
         if reason and answer.get("state") not in ("finished", "failed"):  # those need more than patience
             return self._logged(Outcome.NOT_READY, f": {reason}")
+        if self._job.calendar and "time" in answer:
+            self._await_end(self._period.end.timestamp() + self._job.calendar.delay.total_seconds(), answer["time"])
         return None
+
+    def _await_end(self, due_at: float, coordinators_time: str) -> None:
+        if (early_s := due_at - parse_time(coordinators_time).timestamp()) > SKEW_S:
+            reason = f"a host's clock is ahead: by the coordinator's, it is due only in {early_s:.0f} seconds"
+            log.warning("%s does not begin, because %s", self._label, reason)
+            raise Waiting(reason)
+        time.sleep(max(0, early_s))
 
     def _attempt(self, is_table_new: bool) -> Outcome:
         patience = Patience(self._job.kind, f"{self._job.name}/{self._period}", self._host.holder())

@@ -8,8 +8,8 @@ from .._errors import LeaseError
 from .._link.kafka import log
 from .._link.link import clock
 from .._wire import Json, fields, millis, parse_object, reason_of
-from . import late_changes
-from .calendar import Calendar, days_after, read_name
+from . import late_changes, seams
+from .calendar import Calendar, Period, days_after, read_name
 from .call import Call, Host, Outcome
 from .findings import hash_of
 from .job import Job
@@ -18,6 +18,7 @@ from .transactions import Transactions
 
 REMINDER_S = 86400  # the calendar is reported this often, in case the coordinator has lost it
 FREE_S, PAUSE_FACTOR = 0.1, 100  # a search for late changes that takes longer is followed by a pause
+PAUSE_MAX_S = 86400  # a pause that seems longer was noted by a clock that ran ahead
 _SETTLED = (PeriodState.FINISHED, PeriodState.CLOSED)
 
 
@@ -56,6 +57,7 @@ class CatchUp:
 
     def _settle_oldest(self, owed: list[int], is_table_new: bool) -> Outcome:
         period = self._calendar._period(owed[0])
+        misfit = self._check_bounds(period, is_first=owed[0] == 0)
         call = Call(self._job, period, self._host._replace(report=self._report), self._transactions)
         try:
             outcome = call.settle(is_table_new)
@@ -65,6 +67,9 @@ class CatchUp:
                 self._states[period.name], outcome = PeriodState.CLOSED, Outcome.ALREADY_FINISHED
             elif outcome in (Outcome.FINISHED, Outcome.ALREADY_FINISHED):
                 self._states[period.name] = PeriodState.FINISHED
+            if misfit and outcome is Outcome.FINISHED:
+                log.warning("%s has finished, but %s", self._job.run_of(period.name), misfit)
+                self._try_report(period.name, {"code": "changed", "reason": reason_of(misfit)})
             return outcome
         finally:
             if self._states.get(period.name) not in _SETTLED and len(owed) > 1:
@@ -88,6 +93,18 @@ class CatchUp:
         for name in sorted(self._record.find_leftovers(self._transactions, of_periods=True)):
             if (number := self._calendar._number(name)) is not None and number >= 0:
                 self._refuse(LEFT_OVER, name)
+
+    def _check_bounds(self, period: Period, is_first: bool) -> str | None:
+        """Returns what to report of the first period, where a calendar may begin anywhere."""
+        if period.name in self._states and seams.has_moved(self._job, period, self._transactions):
+            self._refuse("it is half paid, and its bounds have changed. Set the zone back until it has finished")
+        misfit = seams.find_misfit(self._job, period, self._states, self._transactions)
+        if misfit and not is_first:
+            self._refuse(
+                f"{misfit}, because the calendar's zone has changed. Set the zone back. Or set first to {period.name}, "
+                "and correct those hours in a later period"
+            )
+        return misfit
 
     def _accepted(self) -> Calendar | None:
         """The calendar of the job's first call. Only its names have a meaning."""
@@ -166,13 +183,16 @@ class CatchUp:
     def _look_back(self) -> None:
         """A failure only warns, because the call has done what it owes."""
         now_s, began = _backend.current.now().timestamp(), clock()
-        if not (callable(self._job.watch) or self._job.after) or now_s < self._stored.get("compare_at", 0):
+        if (
+            not (callable(self._job.watch) or self._job.after)
+            or 0 < self._stored.get("compare_at", 0) - now_s <= PAUSE_MAX_S
+        ):
             return
         periods = list(map(self._calendar._period, self._numbers(PeriodState.FINISHED)[-self._calendar._recent :]))
         try:
             late_changes.compare(self._job, periods, self._transactions, self._report)
             if (spent_s := clock() - began) > FREE_S:
-                self._store(compare_at=int(now_s + PAUSE_FACTOR * spent_s))
+                self._store(compare_at=int(now_s + min(PAUSE_FACTOR * spent_s, PAUSE_MAX_S)))
         except Exception as error:
             log.warning("%s/%s cannot look for late changes: %s", self._job.kind, self._job.name, error)
 

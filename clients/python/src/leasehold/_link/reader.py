@@ -3,6 +3,7 @@
 import json
 import time
 from collections.abc import Iterator
+from typing import Any
 
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 
@@ -92,7 +93,7 @@ class Reader:
                     log.warning("reading results: %s", message.error())
                 elif message.topic() == self._results:
                     if self._id_prefix in value:
-                        yield False, json.loads(value)
+                        yield False, _with_time(json.loads(value), message)
                 elif message.key() == holder and (grant := json.loads(value))["number"] > self._last_grant:
                     self._last_grant = grant["number"]
                     traceparent = dict(message.headers() or ()).get("ce_traceparent")
@@ -106,3 +107,9 @@ class Reader:
     def close(self) -> None:
         self._lookups.close()
         self._consumer.close()
+
+
+def _with_time(result: Json, message: Any) -> Json:
+    """A job learns the coordinator's time from the answer to its report."""
+    at = dict(message.headers() or ()).get("ce_time") if result.get("outcome") == "reported" else None
+    return result | {"time": at.decode()} if at else result

@@ -239,7 +239,8 @@ public final class JobCall {
     private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
             Handler<JobPeriod, E> code) throws E {
         Span own = span.in(columnZone());
-        var declared = new Declared(kind, own, new Output(output, kept, own), allowsEmpty, version, after,
+        var declared = new Declared(kind, own, calendar == null ? Duration.ZERO : calendar.periods.delay,
+                new Output(output, kept, own), allowsEmpty, version, after,
                 ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
                 new Coverage(exempt, source(), () -> typesOf(span), () -> queriesOf(span)));

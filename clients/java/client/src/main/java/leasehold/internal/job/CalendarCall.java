@@ -91,6 +91,7 @@ public final class CalendarCall implements Reporter {
     /** A period that an operator has closed counts as finished before. */
     private <E extends Exception> JobOutcome settleOldest(List<Span> owed, Settler<E> settler) throws E {
         String name = owed.get(0).name();
+        String misfit = checkBounds(owed.get(0));
         lastAnswer = Wire.object();
         try {
             JobOutcome outcome = settler.settle(owed.get(0), this);
@@ -101,6 +102,10 @@ public final class CalendarCall implements Reporter {
             }
             if (outcome == JobOutcome.FINISHED || outcome == JobOutcome.ALREADY_FINISHED) {
                 recorded.put(name, Row.of(0, 0, State.Whole.FINISHED));
+            }
+            if (misfit != null && outcome == JobOutcome.FINISHED) {
+                Link.LOG.warn("{}{} has finished, but {}", prefix(), name, misfit);
+                tryToReport(name, Code.CHANGED, misfit);
             }
             return outcome;
         } finally {
@@ -130,6 +135,21 @@ public final class CalendarCall implements Reporter {
                 throw refusal(name, History.LEFT_OVER);
             }
         }
+    }
+
+    /** Returns what to report of the first period, where a calendar may begin anywhere; or null. */
+    private String checkBounds(Span period) {
+        var seams = new Seams(history, period);
+        if (recorded.containsKey(period.name()) && seams.hasMoved()) {
+            throw refusal(period.name(), "it is half paid, and its bounds have changed. Set the zone back until it has "
+                    + "finished");
+        }
+        String misfit = seams.findMisfit(recorded.keySet());
+        if (misfit != null && !period.name().equals(calendar.first)) {
+            throw refusal(period.name(), misfit + ", because the calendar's zone has changed. Set the zone back. Or "
+                    + "set first to " + period.name() + ", and correct those hours in a later period");
+        }
+        return misfit;
     }
 
     /** The same days under another name would be paid twice. */

@@ -1,6 +1,8 @@
 package leasehold.internal.job;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import java.time.Duration;
+import java.time.OffsetDateTime;
 import java.util.List;
 import java.util.Map;
 import java.util.function.BiFunction;
@@ -28,6 +30,8 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
         BiFunction<Boolean, Predicate<JsonNode>, Run> starter, Function<Run, RunAttempt> attemptOf) {
     /** One that finds before its first step that it must start over, one that finds it later, and the last. */
     private static final int ATTEMPTS = 3;
+    /** A host whose clock is ahead by no more waits, because it may have only this one call. */
+    private static final Duration SKEW = Duration.ofSeconds(10);
 
     /** Ends the wait for the period's own lease once its holder has renewed it. A crashed holder is waited out. */
     private final class Patience implements Predicate<JsonNode> {
@@ -120,8 +124,30 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
             // Patience does not help a period that has ended, as when a restore has lost its record and its input.
             return List.of("finished", "failed").contains(answer.path("state").asText()) ? null : outcomeOf(answer);
         }
-        return declared.hasCalendar() && Reporter.isCancelled(reporter.report(declared.period().name(), null, null))
-                ? JobOutcome.STOPPED : null;
+        if (!declared.hasCalendar()) {
+            return null;
+        }
+        JsonNode answer = reporter.report(declared.period().name(), null, null);
+        return Reporter.isCancelled(answer) ? JobOutcome.STOPPED
+                : answer.has("time") ? awaitEnd(OffsetDateTime.parse(answer.get("time").asText())) : null;
+    }
+
+    /** Null once the coordinator's clock agrees that the period is due. */
+    private JobOutcome awaitEnd(OffsetDateTime coordinatorsTime) {
+        Duration early = Duration.between(coordinatorsTime, declared.period().end().plus(declared.delay()));
+        if (early.compareTo(SKEW) > 0) {
+            String reason = "a host's clock is ahead: by the coordinator's, it is due only in " + early.toSeconds()
+                    + " seconds";
+            Link.LOG.warn("{} does not begin, because {}", history.run(), reason);
+            return reportWaiting(reason);
+        }
+        try {
+            Thread.sleep(early.isNegative() ? 0 : early.toMillis() + 1);
+            return null;
+        } catch (InterruptedException interrupt) {
+            Thread.currentThread().interrupt();
+            return JobOutcome.STOPPED;
+        }
     }
 
     private void refuseLeftover() {

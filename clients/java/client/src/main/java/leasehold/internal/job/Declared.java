@@ -1,5 +1,6 @@
 package leasehold.internal.job;
 
+import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -7,13 +8,14 @@ import java.util.function.Supplier;
 /**
  * What a job says about one of its periods, apart from its basis and its steps.
  *
+ * @param delay how long after its end it is due
  * @param version 0 if it has none
  * @param after the job that must have finished the same period, or null
  * @param ready null if the period is always ready
  * @param watchKeys for each watched query, its key in the plan if only this period has it, and otherwise null
  */
-public record Declared(String kind, Span period, Output output, boolean allowsEmpty, int version, String after,
-        BooleanSupplier ready, Supplier<List<String>> watchKeys, Coverage coverage) {
+public record Declared(String kind, Span period, Duration delay, Output output, boolean allowsEmpty, int version,
+        String after, BooleanSupplier ready, Supplier<List<String>> watchKeys, Coverage coverage) {
     boolean hasCalendar() {
         return period.start() != null;
     }

@@ -33,10 +33,12 @@ public record LateChanges(History history, String after, Watches watches, Report
 
     private static final long FREE_MS = 100; // a longer comparison is followed by a pause
     private static final long PAUSE_FACTOR = 100;
+    private static final long PAUSE_MAX_S = 86400; // a pause that seems longer was noted by a clock that ran ahead
 
     /** A failure only warns, because the call has done what it owes. */
     void compare(List<Span> finished, CalendarRow jobRow, Instant now) {
-        if (finished.isEmpty() || now.getEpochSecond() < jobRow.get("compare_at").asLong()) {
+        long pauseS = jobRow.get("compare_at").asLong() - now.getEpochSecond();
+        if (finished.isEmpty() || pauseS > 0 && pauseS <= PAUSE_MAX_S) {
             return;
         }
         long began = Link.now();
@@ -48,7 +50,8 @@ public record LateChanges(History history, String after, Watches watches, Report
             finished.forEach(period -> compare(period, rows.get(runOf(period)), rows.get(afterRunOf(period))));
             long ms = Link.now() - began;
             if (ms > FREE_MS) {
-                jobRow.change(row -> row.put("compare_at", now.plusMillis(PAUSE_FACTOR * ms).getEpochSecond()));
+                jobRow.change(row -> row.put("compare_at",
+                        now.getEpochSecond() + Math.min(PAUSE_FACTOR * ms / 1000, PAUSE_MAX_S)));
             }
         } catch (RuntimeException error) {
             Link.LOG.warn("{} cannot look for late changes to its finished periods: {}", history.run(),

@@ -111,6 +111,10 @@ final class KafkaChannel implements Transport.Channel {
                 if (isGrant && trace != null && value instanceof ObjectNode grant) {
                     grant.put("traceparent", new String(trace.value(), StandardCharsets.US_ASCII));
                 }
+                Header time = record.headers().lastHeader("ce_time"); // a job learns the coordinator's clock from it
+                if (time != null && value instanceof ObjectNode answer && Wire.outcome(answer).equals("reported")) {
+                    answer.put("time", new String(time.value(), StandardCharsets.US_ASCII));
+                }
                 long number = value.path("number").asLong();
                 if (isGrant ? number > lastGrant : value.has("outcome")) {
                     lastGrant = isGrant ? number : lastGrant;
