@@ -533,6 +533,28 @@ def test_new_sqlite_file__begins_again(client, name, tmp_path, is_half_paid):  #
     assert settle("second.db") == [(MAY,), (JUNE,)]
 
 
+def test_second_trial__that_is_killed_goes_on_but_a_later_loss_is_no_trial(client, name, tmp_path, monkeypatch):  # noqa: F811
+    def settle(file, is_killed=False):
+        def pay(chunk):
+            chunk.connection.execute("INSERT INTO payout VALUES (?)", [chunk.period])
+            return 1 / 0 if is_killed else leasehold.DONE
+
+        connect = functools.partial(sqlite3.connect, tmp_path / file)
+        connect().execute("CREATE TABLE IF NOT EXISTS payout (period)")
+        client.settle(name, since(3), pay, reads=[], output="payout.period", database=connect)
+        return [period for (period,) in connect().execute("SELECT * FROM payout")]
+
+    settle("first.db")
+    with monkeypatch.context() as earlier:
+        then = datetime.datetime.fromisoformat(f"{JUNE}-02T00:00:00+00:00")
+        earlier.setattr(leasehold._backend.current, "now", lambda: then)
+        with pytest.raises(ZeroDivisionError):
+            settle("second.db", is_killed=True)
+        assert settle("second.db") == [APRIL, MAY]
+    with pytest.raises(leasehold.LeaseError, match="restored"):
+        settle("second.db")
+
+
 def test_guard_database__may_be_another_than_the_outputs(job, tmp_path):
     def pay(chunk):
         with pytest.raises(Exception, match="in use|is using"):

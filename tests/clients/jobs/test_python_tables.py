@@ -182,6 +182,30 @@ def test_update_in_another_transaction(job, framework, own, apart, options, is_r
     ] * is_reported
 
 
+def test_outbox__is_no_output(job):
+    if not job.shop.url:
+        pytest.skip("the outbox is in an application's database")
+    job.place.ctl("outbox", "install", "--app-database", job.shop.url)
+    outbox = leasehold.Outbox("files")
+
+    def work(chunk):
+        outbox.enqueue(chunk.connection, f"statement-{chunk.position}", delay=3600)
+        return job.pay(chunk)
+
+    job.fail_at(20, work)
+    job.shop.query("UPDATE contract SET rate = 60")
+    assert (job(work), job.paid(), reported(job), job.problems()) == (Outcome.FINISHED, ALL_AT_60, [], {})
+
+
+@pytest.mark.parametrize("is_own", [True, False])
+def test_watch_that_the_job_changes__is_named_as_the_cause(job, is_own):
+    change = "UPDATE sales SET total = total + 1"
+    job.hooks[10] = lambda chunk: execute(chunk, change) if is_own else job.shop.query(change)
+    with pytest.raises(leasehold.BasisChanged) as refusal:
+        job(watch="SELECT total FROM sales", exempt="sales")
+    assert ("its own chunks" in str(refusal.value)) == ("its own chunks" in job.problems()[JUNE]) == is_own
+
+
 def test_questions__stop_when_their_time_is_spent(job, monkeypatch):
     asked, find = [], leasehold._job.tables.find_touched
     monkeypatch.setattr(leasehold._job.tables, "find_touched", lambda *more: asked.append(1) or find(*more))
@@ -226,6 +250,11 @@ def test_server_that_cannot_tell__is_named_once_with_the_remedy(job, caplog):
         work = doing(job, "SELECT * FROM exchange")
         assert (job(work, since(2)), job.paid(), reported(job)) == (Outcome.FINISHED, ALL_AT_70, [])
         (remedy,) = [line for line in caplog.messages if "cannot see which tables" in line]
+        assert job.problems() == {}
+        job.operate("start-over", "--discard")
+        job.fail_at(20, work, period=since(2))
+        assert job(work, since(2)) is Outcome.FINISHED
+        assert list(job.problems()) == [JUNE] and "could not see which tables" in job.problems()[JUNE]
         for table in re.findall(r"performance_schema\.\w+", remedy):
             shop.query(f"GRANT SELECT ON {table} TO {login}")
         job(work, "later")

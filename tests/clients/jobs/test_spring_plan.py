@@ -19,7 +19,7 @@ from spring_builds import CLIENTS, compile_java, join, kit, libraries, run_junit
 from test_python_tables import MARIADB_OPTIONS
 from waiting import eventually
 
-TESTS = {"CalendarTest": 17, "PlanTest": 20, "BatchPlanTest": 21, "TablesTest": 11}
+TESTS = {"CalendarTest": 17, "PlanTest": 20, "BatchPlanTest": 23, "TablesTest": 14}
 slow = pytest.mark.slow
 
 

@@ -26,6 +26,8 @@ BOOT_4 = {
     r"core\.JobExecution;": "core.job.JobExecution;",
     r"core\.(JobExecution|StepExecution|ItemWrite)Listener": r"core.listener.\1Listener",
     r"core\.Job;": "core.job.Job;",
+    r"launch\.support\.RunId": "job.parameters.RunId",
+    r"batch\.support": "batch.infrastructure.support",
     r"batch\.repeat": "batch.infrastructure.repeat",
     r"core\.JobParameters": "core.job.parameters.JobParameters",
     r"core\.(Step|StepExecution);": r"core.step.\1;",

@@ -31,10 +31,15 @@ import org.springframework.batch.core.StepExecution;
 import org.springframework.batch.core.StepExecutionListener;
 import org.springframework.batch.core.annotation.AfterWrite;
 import org.springframework.batch.core.annotation.BeforeStep;
+import org.springframework.batch.core.launch.support.RunIdIncrementer;
+import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.batch.core.step.builder.StepBuilder;
 import org.springframework.batch.item.Chunk;
 import org.springframework.batch.item.ExecutionContext;
 import org.springframework.batch.item.ItemStream;
 import org.springframework.batch.item.ItemWriter;
+import org.springframework.batch.repeat.RepeatStatus;
+import org.springframework.batch.support.transaction.ResourcelessTransactionManager;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -405,6 +410,27 @@ class BatchPlanTest extends Earnings {
         }
         assertEquals(FINISHED, settle(june(), job));
         assertEarned(70, JUNE);
+    }
+
+    @Test
+    void aJobWithAnIncrementerIsToldToDropItIfThatHidesTheFence() throws Exception {
+        Supplier<Job> job = () -> batches.job().incrementer(new RunIdIncrementer()).start(pay(false)).build();
+        if (Chunk.class.getName().contains("infrastructure")) { // Spring Batch 6 then ignores the parameters
+            assertSays("incrementer", assertThrows(IllegalStateException.class, () -> settle(june(), job)));
+        } else {
+            assertEquals(FINISHED, settle(june(), job));
+        }
+    }
+
+    @Test
+    void aStepOnAnotherTransactionManagerIsToldWhichToUse() throws Exception {
+        Step step = new StepBuilder("pay", beans.getBean(JobRepository.class)).tasklet((share, context) -> {
+            earn(JUNE, 1);
+            return RepeatStatus.FINISHED;
+        }, new ResourcelessTransactionManager()).build();
+        String remedy = "step 'pay' the transaction manager";
+        assertSays(remedy, assertThrows(IllegalStateException.class, () -> settle(june(), () -> only(step))));
+        assertListed(JUNE, remedy);
     }
 
     @Test

@@ -190,4 +190,33 @@ class TablesTest extends Earnings {
         assertEquals(FINISHED, monthly().execute(this::pay));
         assertEquals(IS_MYSQL ? 1 : 0, log.toString().lines().filter(line -> line.contains("cannot see")).count());
     }
+
+    @Test
+    void aStartOverThatCannotSeeTheTablesIsReported() throws Exception {
+        showLocks(false);
+        interrupt(june(), this::pay);
+        payHalf(june());
+        assertEquals(FINISHED, june().execute(this::pay));
+        assertEquals(IS_MYSQL, stuck().contains("could not see which tables"), stuck());
+    }
+
+    @Test
+    void theOutboxIsNoOutput() throws Exception {
+        leasectl(List.of("outbox", "install", "--app-database", System.getenv("APP_DATABASE")));
+        var code = payAnd(IS_MYSQL ? "CALL leasehold_enqueue('files', 'a', NULL, 3600)"
+                : "SELECT lease_outbox.enqueue('files', 'a', NULL, interval '1 h')");
+        interrupt(june(), code);
+        assertEquals(FINISHED, june().execute(code));
+        assertEquals("", stuck());
+    }
+
+    @Test
+    void aWatchThatTheJobChangesIsNamedAsTheCause() throws Exception {
+        JobCall call = june().exempt("wallet").watch("SELECT balance FROM wallet");
+        assertSays("its own chunks", assertThrows(BasisChangedException.class, () -> call.execute(payAnd(CREDIT))));
+        assertListed(JUNE, "its own chunks");
+        hooks.put(10, () -> OTHER.update(CREDIT));
+        assertFalse(assertThrows(BasisChangedException.class, () -> call.execute(this::pay)).getMessage()
+                .contains("its own chunks"));
+    }
 }

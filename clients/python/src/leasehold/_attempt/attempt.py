@@ -69,6 +69,8 @@ class Attempt:
         )
         self.updated_apart: set[str] = set()
         """The tables that the code of a job's chunks has updated in other transactions."""
+        self.written = set[str]()
+        """The tables that a job's chunks have written themselves, also those that then did not commit."""
         self._announcing = threading.Lock()
         self._watched_in = Phase.STARTING
         self._is_over = False

@@ -16,7 +16,8 @@ def bind_times(query: Any, engine: Any) -> tuple[str, Any] | None:
     A server reads a time's literal and its parameter in different zones, unless the column has a zone.
     """
     compiled = _compile(query, engine)
-    if hasattr(engine, "sync_engine") or not has_time(compiled.params):
+    is_supported = hasattr(compiled, "construct_expanded_state")  # since SQLAlchemy 2
+    if hasattr(engine, "sync_engine") or not (is_supported and has_time(compiled.params)):
         return None
     state = compiled.construct_expanded_state(escape_names=False)
     processors = {**compiled._bind_processors, **state.processors}

@@ -15,7 +15,7 @@ from .._attempt.ledger import Outcome
 from .._db import statements
 from . import hooks
 
-MODULE = "django.db"
+MODULE, OLDEST = "django.db", (4, 1)
 _PASSED_ON = (*hooks.COPIES, "stream", "executescript")  # the methods that Django leaves to the driver's cursor
 
 
@@ -90,6 +90,7 @@ def _undo(attempt: Attempt, db: Any, savepoint: str | None, hooks_before: int) -
 def _connections() -> list[Any]:
     if not sys.modules["django.conf"].settings.configured:
         return []
+    hooks.require("Django", OLDEST)
     return list(sys.modules[MODULE].connections.all(initialized_only=True))
 
 

@@ -2,10 +2,21 @@
 
 import contextlib
 import functools
+import re
+import sys
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from .._errors import LeaseError
+
 COPIES = ("copy", "copy_from", "copy_expert")
+
+
+def require(framework: str, least: tuple[int, ...]) -> None:
+    """Comes before the first use of what older versions lack, so that the rest keeps working with them."""
+    version = sys.modules[framework.lower()].__version__
+    if tuple(map(int, re.findall(r"\d+", version))) < least:
+        raise LeaseError(f"Leasehold needs {framework} {'.'.join(map(str, least))} or later, not {version}")
 
 
 def wrap(owner: type, **wrappers: Callable[..., Any]) -> None:

@@ -157,8 +157,8 @@ class Call:
                 settlement.disown("has finished")
             log.warning("%s had ended, but its SQLite file is new, so it begins again", self._label)
         settlement.settle(is_table_new and not is_trial)
-        if settlement.doubt:
-            self._warn(settlement.doubt, "changed")
+        if settlement.doubts:
+            self._warn(". Also, ".join(settlement.doubts), "changed")
         return self._logged(Outcome.FINISHED)
 
     def _report(self, code: str | None, reason: str | None) -> Json:

@@ -40,7 +40,9 @@ class CatchUp:
         while owed := self._find_owed():
             if self._host.stop.is_asked:
                 return Outcome.STOPPED
-            of_oldest = self._settle_oldest(owed, rows is None)
+            # An earlier file may have settled any period that was due when this one was new.
+            is_of_trial = owed[0] < (self._calendar._number(self._stored.get("trial_until", "")) or 0)
+            of_oldest = self._settle_oldest(owed, rows is None or is_of_trial)
             if of_oldest is Outcome.NOT_READY:
                 self._look_back()
             if of_oldest not in (Outcome.FINISHED, Outcome.ALREADY_FINISHED):
@@ -141,7 +143,8 @@ class CatchUp:
                 f"{f', because the days of the recorded period {odd} are unknown' if odd else ''}. Correct first or, "
                 f"if none of these periods has been paid, set catch_up to {owed}"
             )
-        self._store(every=own.every, first=own.first)
+        is_trial = not (self._row or self._states) and self._job.deletes_output and self._transactions.is_sqlite
+        self._store(every=own.every, first=own.first, **fields(trial_until=own._name(owed) if is_trial else None))
 
     def _refuse(self, reason: str, name: str | None = None) -> NoReturn:
         name = name or next(map(self._calendar._name, self._find_owed()), None) or self._name_next()

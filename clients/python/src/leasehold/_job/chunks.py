@@ -19,6 +19,7 @@ from .._basis import pin
 from .._db import sql
 from .._db.database import Source
 from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommitted
+from .._frameworks import hooks
 from .._link.kafka import log
 from .._wire import Json, encode
 from .calendar import Period, zone_of
@@ -76,6 +77,7 @@ class Chunk:
         """A SQLAlchemy Session in this transaction. The job flushes it."""
         if self._session is None:
             orm = importlib.import_module("sqlalchemy.orm")
+            hooks.require("SQLAlchemy", (2,))
             self._session = orm.Session(self.connection, join_transaction_mode="rollback_only")
         return self._session
 
@@ -268,6 +270,7 @@ class _Loop:
         if result is not DONE and self._has_passed(before, after, row.commits):
             note = self._note_return(note, after)
         note, loss = self._sampler.after_work(opened.driver, note, result is DONE)
+        self._attempt.written.update(note.touched.writes)
         if loss:
             self._is_spoiled = True
             raise BasisChanged.of(self._attempt, loss)

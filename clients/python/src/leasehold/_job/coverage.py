@@ -3,7 +3,9 @@
 from collections.abc import Iterable
 from typing import Any
 
+from .. import _backend
 from .._attempt.checks import Basis
+from .._db import sql
 from . import tables
 from .calendar import Period
 from .entries import tables_of
@@ -61,6 +63,23 @@ def find_updated_apart(job: Job, parts: Iterable[Row], updated: Iterable[str]) -
     return (
         f"its chunks update {', '.join(left)} in another transaction, so a crash can repeat or lose that change. "
         "Check those rows, and update them in the chunk's transaction, or list the table in the job's exempt"
+    )
+
+
+def is_blind(job: Job, parts: Iterable[Row], driver: Any) -> bool:
+    """In the discard's transaction: whether chunks have written, and a server that could tell where has not."""
+    note = Note.highest(row.note for row in parts)
+    can_tell = sql.dialect(driver) and not _backend.current.may_share_transaction
+    return bool(can_tell and note.wrote and not note.touched.writes and tables.find_touched(driver, job.name) is None)
+
+
+def find_own_change(written: Iterable[str], basis: Basis) -> str:
+    """What to add to the cause when a watched query has changed. Empty if it reads no table that the chunks write."""
+    if not (basis.has_changed_watch and (both := sorted(tables.bare(basis.watched_names()).intersection(written)))):
+        return ""
+    return (
+        f". The job writes {', '.join(both)} too. If its own chunks change what that query selects or filters on, "
+        "every attempt fails so: leave those columns out of the query"
     )
 
 

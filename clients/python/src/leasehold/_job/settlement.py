@@ -40,6 +40,10 @@ _UNCOMPARED = (
     "its guarded rows changed before it had finished, and it could not compare all of them after its last chunk. Its "
     "amounts are right unless that change fired no trigger, as by replication, and came while chunks ran"
 )
+_BLIND = (
+    "it started over, and could not see which tables its chunks had written. Whatever its discard has left, such as "
+    "a balance, was written twice: check that. Its log says how to let the job see that on this server"
+)
 
 
 class Waiting(Exception):
@@ -68,7 +72,7 @@ class Settlement(chunks.Progress):
         self._plan: Json = {}  # once the period is complete
         self._earlier: str | None = None
         self._warn, self._warnings = warn, dict[str, str]()
-        self.doubt: str | None = None
+        self.doubts: list[str] = []
         """What operators must check once the period has finished."""
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_blocked = False
@@ -105,6 +109,7 @@ class Settlement(chunks.Progress):
             raise
         self._run._finish_checked(result_of(self._plan))
         self._record.mark_finished(self._transactions)
+        self.doubts += [_BLIND] * ("blind" in self._plan)
 
     def check(self) -> None:
         if self._stop.is_asked or self._has_failed.is_set():
@@ -144,6 +149,9 @@ class Settlement(chunks.Progress):
             rows = self._record.read(self._transactions)
 
     def _end_after(self, error: BaseException) -> None:
+        if isinstance(error, BasisChanged) and not error.has_finished:
+            hint = coverage.find_own_change(self._attempt.written, self._attempt.basis)
+            error.args = error.args[0], error.args[1] + hint
         spoils, ending, code = failure.of(self._find_failure_facts(error))
         if spoils:
             self._spoil()
@@ -211,7 +219,7 @@ class Settlement(chunks.Progress):
         elif action is Action.CONTINUE:
             log.info("%s continues after %s", self._run, self._describe())
             if self._attempt.basis.compares_at_close and sources[0][1] not in digests_in(period.basis):
-                self.doubt = _UNCOMPARED
+                self.doubts.append(_UNCOMPARED)
             self._warn_of(repeat=Note.highest(row.note for row in rows.values()).repeat)
             fences = f"{period.fences},{self._run.fence}"
             earlier = {key: value for key, value in period.plan.items() if key not in ("output", "after", "strict")}
@@ -302,7 +310,8 @@ class Settlement(chunks.Progress):
                 if count:
                     reason = f"its discard has left {count} rows of this period in {label_of(entry)}"
                     self._refuse(Action.BLOCK, Cause.MIXED, reason)
-            self._record.reset(opened.driver, basis, self._job.describe(self._period), self._rows)
+            blind = fields(blind=coverage.is_blind(self._job, self._rows.values(), opened.driver) or None)
+            self._record.reset(opened.driver, basis, self._job.describe(self._period) | blind, self._rows)
             if left := coverage.find_undiscarded(self._job, self._rows.values(), opened.driver):
                 if self._job.output:
                     self._refuse(Action.BLOCK, Cause.MIXED, left)

@@ -14,7 +14,8 @@ LOCKS_POSTGRESQL = """
       JOIN pg_namespace n ON n.oid = r.relnamespace
      WHERE l.pid = pg_backend_pid() AND l.mode IN ('AccessShareLock', 'RowExclusiveLock')
        AND r.relkind IN ('r', 'p', 'm', 'f') AND r.relpersistence <> 't'
-       AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'lease', 'lease_guard', 'lease_gate')"""
+       AND n.nspname NOT IN ('pg_catalog', 'information_schema', 'lease', 'lease_guard', 'lease_gate',
+                             'lease_outbox')"""
 MAY_READ_LOCKS_POSTGRESQL = """
     SELECT has_table_privilege('pg_locks', 'SELECT') AND has_function_privilege('pg_lock_status()', 'EXECUTE')"""
 LOCKS_MYSQL = """

@@ -48,7 +48,9 @@ final class StepOutput implements TransactionSynchronization {
             if (Stream.of(arguments).noneMatch(one -> one != null
                     && Objects.equals(Execution.parameter(one, FENCE), period.run().fence()))) {
                 throw new IllegalStateException("launch a Spring Batch job under a @LeasedJob with the parameter "
-                        + "addLong(\"fence\", job.fence()), so that each attempt is a new instance");
+                        + "addLong(\"fence\", job.fence()), so that each attempt is a new instance. If you do, remove "
+                        + "the job's incrementer, such as RunIdIncrementer: with one, Spring Batch 6 ignores the "
+                        + "parameters that you pass");
             }
             period.batch().launch(Execution::stepName);
         }

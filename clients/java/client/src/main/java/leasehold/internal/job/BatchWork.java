@@ -192,9 +192,9 @@ public final class BatchWork {
         }
     }
 
-    /** Whether a step has written, and never used the job's transaction manager. */
-    boolean hasUnfollowedStep() {
-        return !steps.keySet().containsAll(writers);
+    /** A step that has written, and never used the job's transaction manager; or null. */
+    String findUnfollowedStep() {
+        return writers.stream().filter(name -> !hasStep(name)).findFirst().orElse(null);
     }
 
     void noteDelete(String table) {

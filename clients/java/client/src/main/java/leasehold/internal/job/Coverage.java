@@ -8,6 +8,8 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
@@ -37,8 +39,7 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
         Set<String> left = undeclared(touched.reads(), declared);
         left.removeAll(touched.writes());
         if (!left.isEmpty()) {
-            watches.get().forEach(query -> List.of(query.sql().toLowerCase(Locale.ROOT).split("[^\\p{L}\\p{N}_$]+"))
-                    .forEach(left::remove));
+            left.removeAll(watchedWords());
         }
         if (!left.isEmpty() && declared.after() != null) {
             left.removeAll(Plan.of(history.of(declared.afterRun()).readPeriod()).output("").tables());
@@ -77,6 +78,25 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
         return left.isEmpty() ? null : "its chunks have written " + String.join(", ", left) + ", which its discard "
                 + "leaves as it is, so starting over writes it twice. Undo that in onStartOver, or list it in the "
                 + "job's exempt";
+    }
+
+    /** In the discard's transaction: whether chunks have written, and a server that could tell where has not. */
+    static boolean isBlind(Connection connection, History history, Note note) throws SQLException {
+        return note.wrote() && note.touched().writes().isEmpty() && !history.backend().isInProcess()
+                && Dialect.of(connection) != Dialect.OTHER && Touched.find(connection, history.job()) == null;
+    }
+
+    /** What to add to the cause when a watched query has changed. Empty if none reads a table that the chunks write. */
+    String findOwnChange(Touched touched) {
+        Set<String> both = new TreeSet<>(touched.writes());
+        both.retainAll(watchedWords());
+        return both.isEmpty() ? "" : ". The job writes " + String.join(", ", both) + " too. If its own chunks change "
+                + "what that query selects or filters on, every attempt fails so: leave those columns out of the query";
+    }
+
+    private Set<String> watchedWords() {
+        return watches.get().stream().map(query -> query.sql().toLowerCase(Locale.ROOT))
+                .flatMap(sql -> Stream.of(sql.split("[^\\p{L}\\p{N}_$]+"))).collect(Collectors.toSet());
     }
 
     private Set<String> undeclared(Set<String> tables, Declared declared) {

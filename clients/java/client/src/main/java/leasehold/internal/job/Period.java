@@ -212,7 +212,7 @@ public final class Period implements Chunks.Owner {
 
     /** Steps of Spring Batch have written, but never in a transaction of the job's manager. */
     boolean hasOutputElsewhere() {
-        return progress.named().isEmpty() && progress.lastCommitted() == null && batch.hasUnfollowedStep();
+        return progress.named().isEmpty() && progress.lastCommitted() == null && batch.findUnfollowedStep() != null;
     }
 
     /** Counts the output as the attempt finds it. */
@@ -309,7 +309,7 @@ public final class Period implements Chunks.Owner {
     /** Leaves a record without chunks. */
     synchronized void reset() {
         Row[] reset = {null};
-        history.transact(null, open -> reset[0] = record.reset(open.connection(), declared, basis.text()));
+        history.transact(null, open -> reset[0] = record.reset(open.connection(), declared, basis.text(), false));
         forget(reset[0]);
     }
 
@@ -403,7 +403,8 @@ public final class Period implements Chunks.Owner {
             if (left != null) {
                 throw halts.add(Halt.Kind.BLOCK, "it must start over, but after discarding, " + left, true);
             }
-            reset[0] = record.reset(open.connection(), declared, basis.text());
+            reset[0] = record.reset(open.connection(), declared, basis.text(),
+                    Coverage.isBlind(open.connection(), history, record.sumNotes()));
             scope.mustCompare = true;
         });
         forget(reset[0]);

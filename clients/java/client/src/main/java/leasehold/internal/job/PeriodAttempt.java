@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import leasehold.BasisChangedException;
 import leasehold.Handler;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
@@ -30,6 +31,9 @@ final class PeriodAttempt {
     private static final String UNCOMPARED = "its guarded rows changed before it had finished, and it could not "
             + "compare all of them after its last chunk. Its amounts are right unless that change fired no trigger, as "
             + "by replication, and came while chunks ran";
+    private static final String BLIND = "it started over, and could not see which tables its chunks had written. "
+            + "Whatever its discard has left, such as a balance, was written twice: check that. Its log says how to "
+            + "let the job see that on this server";
 
     private final Call call;
     private final Run run;
@@ -77,6 +81,9 @@ final class PeriodAttempt {
             return end();
         } catch (Throwable error) {
             if (attempt.hasReached(Attempt.Phase.CLOSING) || !endAfter(error)) {
+                if (error instanceof BasisChangedException && !findOwnChange().isEmpty()) {
+                    throw new BasisChangedException(error.getMessage() + findOwnChange(), null);
+                }
                 throw error;
             }
             return halts.get().kind() == Halt.Kind.STOP ? JobOutcome.STOPPED : null;
@@ -107,7 +114,7 @@ final class PeriodAttempt {
         inspect(earlierJob);
         if (Decision.atBeginning(findings.facts).is(Action.FINISH)) {
             addWarnings();
-            return finish();
+            return finish(new ArrayList<>());
         }
         findings.note(Fact.UNREADY, earlierJob.obstacle() != null ? earlierJob.obstacle()
                 : Readiness.find(history, call.declared()).obstacle());
@@ -204,23 +211,26 @@ final class PeriodAttempt {
     }
 
     private JobOutcome finishWork() {
-        finish();
         List<String> doubts = new ArrayList<>(period.batch().describeDoubts());
         if (attempt.checks.compareAtClose() && !basis.hasSameRows(record.period.basis())) {
             doubts.add(UNCOMPARED);
+        }
+        return finish(doubts);
+    }
+
+    /** Adds to the doubts. */
+    private JobOutcome finish(List<String> doubts) {
+        attempt.checks.confirmPrimary();
+        attempt.finishChecked(record.plan().result());
+        history.markFinished();
+        if (record.plan().isBlind()) {
+            doubts.add(BLIND);
         }
         if (!doubts.isEmpty()) { // like a late sale, they are listed until someone has made up for them
             String reason = String.join(". Also, ", doubts);
             Link.LOG.warn("{} has finished, but {}", run, reason);
             call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, reason);
         }
-        return JobOutcome.FINISHED;
-    }
-
-    private JobOutcome finish() {
-        attempt.checks.confirmPrimary();
-        attempt.finishChecked(record.plan().result());
-        history.markFinished();
         return JobOutcome.FINISHED;
     }
 
@@ -242,8 +252,8 @@ final class PeriodAttempt {
     /** Code that only looked, and returned, is not ready. Code that wrote would write again at each call. */
     private JobOutcome endWithoutChunks() {
         if (progress.commitsOutside() > 0) {
-            failForGood(NO_CHUNK, Failure.OUTSIDE);
-            throw new IllegalStateException(run + " has failed: " + NO_CHUNK);
+            failForGood(describeOutside(), Failure.OUTSIDE);
+            throw new IllegalStateException(run + " has failed: " + describeOutside());
         }
         run.release();
         return call.declared().isEmpty() ? JobOutcome.NOT_READY
@@ -286,8 +296,8 @@ final class PeriodAttempt {
             more.put("retry", false);
         }
         try {
-            attempt.abort(halt != null ? halt.reason() : Failure.OUTSIDE.equals(failure.code()) ? NO_CHUNK
-                    : describe(error), more);
+            attempt.abort(halt != null ? halt.reason() : Failure.OUTSIDE.equals(failure.code()) ? describeOutside()
+                    : describe(error) + findOwnChange(), more);
         } catch (LeaseException second) {
             error.addSuppressed(second);
         }
@@ -312,6 +322,19 @@ final class PeriodAttempt {
             facts.add(halt.kind() == Halt.Kind.KEEP ? Failure.Fact.BLOCK : Failure.Fact.valueOf(halt.kind().name()));
         }
         return facts;
+    }
+
+    private String describeOutside() {
+        String step = period.batch().findUnfollowedStep();
+        return step == null ? NO_CHUNK : "it committed writes but no chunk, so a later call could repeat them. Give "
+                + "the step '" + step + "' the transaction manager of the job's output, or name the step's manager as "
+                + "the job's transactionManager. Then see leasectl stuck";
+    }
+
+    /** Empty unless the job may have changed a watched query itself. */
+    private String findOwnChange() {
+        return period == null || !attempt.checks.haveChangedWatch() ? ""
+                : call.declared().coverage().findOwnChange(record.sumNotes().touched().merge(period.batch().touched()));
     }
 
     /** Code that has seen its Batch job fail may throw an error of its own, which says less. */

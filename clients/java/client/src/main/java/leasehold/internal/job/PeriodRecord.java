@@ -92,9 +92,10 @@ final class PeriodRecord {
     }
 
     /** Writes a period without chunks. Pass the result to {@link #forget} after the commit. */
-    Row reset(Connection connection, Declared declared, String basis) throws SQLException {
+    Row reset(Connection connection, Declared declared, String basis, boolean isBlind) throws SQLException {
         String fences = Long.toString(period.fence());
-        String plan = Plan.of(null).declaring(declared, fences).text();
+        Plan empty = isBlind ? Plan.of(null).with("blind", true) : Plan.of(null);
+        String plan = empty.declaring(declared, fences).text();
         Row next = history.replace(connection, History.PERIOD, period,
                 period.next(State.Whole.WORKING, plan).over(basis, fences));
         for (String part : parts.keySet()) {

@@ -39,6 +39,11 @@ record Plan(ObjectNode json) {
         return json.path("strict").asBoolean();
     }
 
+    /** Whether it has started over without seeing which tables its chunks had written. */
+    boolean isBlind() {
+        return json.path("blind").asBoolean();
+    }
+
     /** Each with its number of parts. */
     Map<String, Integer> steps() {
         Map<String, Integer> steps = new LinkedHashMap<>();
