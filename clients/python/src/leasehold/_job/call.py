@@ -31,6 +31,11 @@ class Outcome(enum.Enum):
     STOPPED = "was cancelled or paused by an operator"
     NOT_READY = "is not ready"
 
+    @property
+    def exit_status(self) -> int:
+        """For a process that a scheduler launches: 0 if nothing is owed, 69 for STOPPED, and 75 to try again later."""
+        return 0 if self in (Outcome.FINISHED, Outcome.ALREADY_FINISHED) else 69 if self is Outcome.STOPPED else 75
+
 
 _OF_RECORD: dict[object, Outcome] = {
     PeriodState.FINISHED: Outcome.ALREADY_FINISHED,

@@ -11,5 +11,14 @@ public enum JobOutcome {
     /** An operator has cancelled the period or paused its kind, or the application is shutting down. */
     STOPPED,
     /** The period waits for its input or a newer version, or the code returned early. A later call tries again. */
-    NOT_READY
+    NOT_READY;
+
+    /** For a process that a scheduler launches: 0 if nothing is owed, 69 for STOPPED, and 75 to try again later. */
+    public int exitStatus() {
+        return switch (this) {
+            case FINISHED, ALREADY_FINISHED -> 0;
+            case STOPPED -> 69;
+            case ELSEWHERE, NOT_READY -> 75;
+        };
+    }
 }
