@@ -40,7 +40,7 @@ def test_released_guard__keeps_its_pin_and_its_database(any_mysql_server, build,
         assert old.sql("SELECT COUNT(*) FROM lease_guard.guard") == [(2,)]
 
 
-@pytest.mark.parametrize("released", release.since("0.3.0"))
+@pytest.mark.parametrize("released", [release.THIRD, release.FOURTH], ids=["0.3.0", "0.4.0"])  # whose guards are older
 def test_upgrade__replaces_no_procedure_until_the_live_run_has_ended(mysql_database, build, released):
     with contextlib.closing(Shop(mysql_database, build)) as shop:
         mysql_database.script(SCHEMA + "CREATE TABLE paid (fence bigint)")
