@@ -386,7 +386,7 @@ components:
         lease_mark: {const: '1'}
         lease_number: {type: string, pattern: '^[0-9]+$'}
         lease_epoch: {type: string, pattern: '^[0-9]+$'}
-        lease_rebuild: {type: string, pattern: '^[0-9]+$', description: "on lease.state: the topic's latest rebuild"}
+        lease_rebuild: {type: string, pattern: '^[0-9]+$', description: "the latest rebuild of lease.state, which is the epoch in which it began"}
         lease_rebuild_first: {const: '1', description: that rebuild's first record in this partition}
         lease_rebuild_last: {const: '1', description: "its last one; every lease has a record before it"}
     deadLetterHeaders:

@@ -5,6 +5,7 @@
 #include "common/clock.h"
 #include "common/kafka_reader.h"
 #include "common/stamp.h"
+#include "common/topics.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@ struct results_reader {
     struct kafka_reader *reader;
     struct results_position *positions; /* one per partition; topic: one of `topics` */
     bool *is_at_end;                    /* likewise */
+    int64_t *rewound;                   /* likewise: the epoch of the record that had it read anew */
     size_t count;
     char **topics;
     size_t topic_count;
@@ -94,6 +96,7 @@ static bool start(struct results_reader *reader, const struct results_reader_opt
         if (!add_topic(reader, options, reader->topics[i], timeout_ms, error))
             return false;
     reader->is_at_end = memory_alloc_array(reader->count + 1, sizeof *reader->is_at_end);
+    reader->rewound = memory_alloc_array(reader->count + 1, sizeof *reader->rewound);
     return assign(reader, error);
 }
 
@@ -119,6 +122,7 @@ void results_reader_free(struct results_reader *reader) {
     free(reader->topics);
     free(reader->positions);
     free(reader->is_at_end);
+    free(reader->rewound);
     free(reader);
 }
 
@@ -131,14 +135,37 @@ static size_t find_position(const struct results_reader *reader, const struct me
     return reader->count;
 }
 
+static bool is_state_topic(const char *topic) {
+    const char *name = topic_get(TOPIC_STATE)->name;
+    return strlen(topic) >= strlen(name) && strcmp(topic + strlen(topic) - strlen(name), name) == 0;
+}
+
+static bool rewind_partition(struct results_reader *reader, size_t index, struct message *message, struct error *error) {
+    struct results_position *position = &reader->positions[index];
+    *message = (struct message){.topic = position->topic, .partition = position->partition, .offset = position->offset};
+    position->offset = KAFKA_OFFSET_BEGINNING;
+    reader->is_at_end[index] = false;
+    return assign(reader, error);
+}
+
 /* False: an error for the caller. */
 static bool read_anew(struct results_reader *reader, size_t index, struct message *message, struct error *error) {
-    if (index == reader->count || strcmp(error->code, "kafka_offset_out_of_range") != 0 ||
-        reader->positions[index].offset == KAFKA_OFFSET_BEGINNING)
+    return index < reader->count && strcmp(error->code, "kafka_offset_out_of_range") == 0 &&
+           reader->positions[index].offset != KAFKA_OFFSET_BEGINNING && rewind_partition(reader, index, message, error);
+}
+
+/* Whether the record proves that the position is of a replaced topic, and lies past the mark that began an epoch. True once for an epoch.
+ * Not for lease.state, where compaction removes such marks. */
+static bool has_skipped(struct results_reader *reader, size_t index, const struct message *message) {
+    const struct results_position *position = &reader->positions[index];
+    struct stamp stamp;
+    stamp_read(message, &stamp);
+    int64_t begun = !stamp.is_mark ? stamp.epoch : stamp.rebuild < stamp.epoch ? stamp.rebuild : 0;
+    if (position->offset <= 0 || position->epoch == 0 || begun <= position->epoch || stamp.epoch <= reader->rewound[index] ||
+        is_state_topic(position->topic))
         return false;
-    message->offset = reader->positions[index].offset;
-    reader->positions[index].offset = KAFKA_OFFSET_BEGINNING;
-    return assign(reader, error);
+    reader->rewound[index] = stamp.epoch;
+    return true;
 }
 
 static bool take(struct results_reader *reader, size_t index, const struct message *message) {
@@ -163,6 +190,8 @@ enum results_read results_reader_poll(struct results_reader *reader, int timeout
         size_t index = find_position(reader, ret_message);
         if (what == KAFKA_READ_PARTITION_ERROR)
             return read_anew(reader, index, ret_message, error) ? RESULTS_GAP : RESULTS_ERROR;
+        if (what == KAFKA_READ_MESSAGE && index < reader->count && has_skipped(reader, index, ret_message))
+            return rewind_partition(reader, index, ret_message, error) ? RESULTS_GAP : RESULTS_ERROR;
         if (what == KAFKA_READ_MESSAGE && take(reader, index, ret_message))
             return RESULTS_RECORD;
         if (what == KAFKA_READ_END && index < reader->count) {

@@ -18,7 +18,7 @@ struct stamp {
     int64_t number; /* 0 = none */
     int64_t epoch;  /* 0 = none */
     int64_t fence;  /* 0 = none */
-    int64_t rebuild; /* on lease.state: the latest rebuild of the topic; 0 = none */
+    int64_t rebuild; /* on lease.state and on marks: the latest rebuild of that topic; 0 = none */
     enum rebuild_edge edge;
 };
 

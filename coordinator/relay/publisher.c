@@ -235,6 +235,7 @@ static bool send_own_mark(struct publisher *publisher, enum marks why, const str
     if (topic->id == TOPIC_STATE || why == MARKS_WITNESS || why == MARKS_STATE)
         return true;
     record_encode_mark(&publisher->record, topic->id, mark, NULL, 0);
+    record_stamp_rebuild(&publisher->record, publisher->rebuild.id); /* for readers that resume at an offset of a replaced topic */
     return publisher_send(publisher, index, mark_ticket(publisher, why, true, index), MARK_WAIT_MS, error);
 }
 

@@ -37,6 +37,7 @@ import leasehold.internal.job.Entry;
 import leasehold.internal.job.Failure;
 import leasehold.internal.job.Span;
 import leasehold.internal.link.Command;
+import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
 import leasehold.spring.SpringTransactions;
@@ -99,6 +100,8 @@ public final class RulesProbe {
             case "failure" -> Failure.of(
                     Set.copyOf(map(words(cells.get(1)), word -> Failure.Fact.valueOf(constant(word)))));
             case "output" -> select(cells.get(1), List.of(cells.get(2).split("; ")));
+            case "offset" -> Epochs.hasSkipped(Long.parseLong(cells.get(1)), Long.parseLong(cells.get(2)),
+                    cells.get(3).equals("mark"), Long.parseLong(cells.get(4)), Long.parseLong(cells.get(5)));
             case "calendar" -> listDue(cells);
             default -> ending(cells.get(1).equals("spring"), words(cells.get(2)), words(cells.get(3)), cells.get(4));
         };

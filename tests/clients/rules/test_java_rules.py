@@ -31,6 +31,7 @@ QUESTIONS = [
     *(("decision", *row[:2]) for row in rows("periods", 4)),
     *(("failure", row[0]) for row in rows("failures", 4)),
     *(("output", *row[:2]) for row in rows("outputs", 5)),
+    *(("offset", *row[:5]) for row in rows("offsets", 6)),
     *(("calendar", *row[:5]) for row in rows("calendars", 8)),
 ]
 
@@ -76,6 +77,11 @@ def test_periods(answers, moment, facts, action, cause):
 def test_failures(answers, facts, record, ending, code):
     expected = {"ending": ending.upper().replace("-", "_"), "code": code.strip("-") or None}
     assert {"code": None} | answers["failure", facts] == expected | {"spoils": record == "mixed"}
+
+
+@pytest.mark.parametrize("row", rows("offsets", 6), ids=" ".join)
+def test_offsets(answers, row):
+    assert answers[("offset", *row[:5])] == (row[5] == "yes")
 
 
 @pytest.mark.parametrize("row", rows("calendars", 8), ids=" ".join)

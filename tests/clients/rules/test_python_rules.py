@@ -49,6 +49,12 @@ def test_period(moment, facts, action, cause):
     assert [one.name.lower().replace("_", "-") for one in found if one] == [action, *words(cause)]
 
 
+@pytest.mark.parametrize(("offset", "last", "record", "epoch", "rebuild", "skipped"), rows("offsets", 6))
+def test_offset(offset, last, record, epoch, rebuild, skipped):
+    position = leasehold.Position(int(offset), 1, int(last))
+    assert leasehold._results.has_skipped(position, record == "mark", int(epoch), int(rebuild)) == (skipped == "yes")
+
+
 @pytest.mark.parametrize(("facts", "record", "ending", "code"), rows("failures", 4))
 def test_failure(facts, record, ending, code):
     rules = leasehold._job.failure

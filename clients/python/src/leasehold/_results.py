@@ -38,6 +38,12 @@ class Result(NamedTuple):
     data: Json
 
 
+def has_skipped(last: Position, is_mark: bool, epoch: int, rebuild: int) -> bool:
+    """Whether the record proves that the position is of a replaced topic, and lies past an epoch's first mark."""
+    begun = epoch if not is_mark else rebuild if rebuild < epoch else 0
+    return last.offset > 0 and 0 < last.epoch < begun
+
+
 class Results:
     """Yields each result once, and none of a grant whose successor it has seen. Not thread-safe."""
 
@@ -45,6 +51,7 @@ class Results:
         self.positions = {int(partition): Position(*position) for partition, position in positions.items()}
         """By partition. Store them with the effects of the results, and pass them to `Client.results` to resume."""
         self._fences: OrderedDict[tuple[str, str], int] = OrderedDict()
+        self._rewound: dict[int, int] = {}  # by partition, the epoch of the record that caused it
         self._pid = os.getpid()
         self._consumer = consumer = kafka.consumer("error")
         topic = kafka.prefix + "lease.results"
@@ -93,8 +100,14 @@ class Results:
         number, epoch = int(headers.get("lease_number", 0)), int(headers.get("lease_epoch", 0))
         partition, offset = message.partition(), message.offset()
         assert partition is not None and offset is not None
-        last = self.positions[partition]
-        is_new = "lease_mark" not in headers and number > last.number and epoch >= last.epoch
+        last, is_mark = self.positions[partition], "lease_mark" in headers
+        rebuild = int(headers.get("lease_rebuild", 0))
+        if epoch > self._rewound.get(partition, 0) and has_skipped(last, is_mark, epoch, rebuild):
+            log.warning("lease.results was replaced: reading partition %d from its beginning", partition)
+            self._consumer.seek(TopicPartition(str(message.topic()), partition, OFFSET_BEGINNING))
+            self.positions[partition], self._rewound[partition] = last._replace(offset=OFFSET_BEGINNING), epoch
+            return False
+        is_new = not is_mark and number > last.number and epoch >= last.epoch
         self.positions[partition] = Position(offset + 1, number if is_new else last.number, max(epoch, last.epoch))
         return is_new
 

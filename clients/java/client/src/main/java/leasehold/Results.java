@@ -12,6 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
 import leasehold.internal.backend.Backend;
+import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Kafka;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -36,6 +37,8 @@ public final class Results implements AutoCloseable {
     private final KafkaConsumer<String, byte[]> consumer;
     private final Map<Integer, Position> positions;
     private final Map<String, Long> fences = new LinkedHashMap<>(16, 0.75f, true);
+    /** By partition, the epoch of the record that caused it. */
+    private final Map<Integer, Long> rewound = new HashMap<>();
     private Iterator<ConsumerRecord<String, byte[]>> fetched = Collections.emptyIterator();
 
     Results(Backend backend, Map<Integer, Position> stored, boolean fromEnd, Duration timeout) {
@@ -101,10 +104,26 @@ public final class Results implements AutoCloseable {
         long epoch = header(record, "lease_epoch");
         Position last = positions.get(record.partition());
         boolean isMark = record.headers().lastHeader("lease_mark") != null;
+        if (epoch > rewound.getOrDefault(record.partition(), 0L)
+                && Epochs.hasSkipped(last.offset, last.epoch, isMark, epoch, header(record, "lease_rebuild"))) {
+            rewind(record, epoch);
+            return false;
+        }
         boolean isNew = !isMark && number > last.number && epoch >= last.epoch;
         positions.put(record.partition(),
                 new Position(record.offset() + 1, isNew ? number : last.number, Math.max(epoch, last.epoch)));
         return isNew;
+    }
+
+    /** What was fetched is dropped, so the other partitions go back to their positions too. */
+    private void rewind(ConsumerRecord<?, ?> record, long epoch) {
+        Link.LOG.warn("lease.results was replaced: reading partition {} from its beginning", record.partition());
+        var place = new TopicPartition(record.topic(), record.partition());
+        long first = consumer.beginningOffsets(Set.of(place)).get(place);
+        positions.compute(record.partition(), (partition, last) -> new Position(first, last.number, last.epoch));
+        rewound.put(record.partition(), epoch);
+        fetched = Collections.emptyIterator();
+        consumer.assignment().forEach(each -> consumer.seek(each, positions.get(each.partition()).offset));
     }
 
     private boolean isStale(Result result) {
