@@ -15,10 +15,10 @@ struct kafka_admin {
     struct kafka_client client;
 };
 
-static bool admin_new(const struct kafka_settings *settings, const struct kafka_default *defaults, struct kafka_admin **ret_admin,
-                      struct error *error) {
+static bool admin_new(const struct kafka_settings *settings, enum kafka_role role, const struct kafka_default *defaults,
+                      struct kafka_admin **ret_admin, struct error *error) {
     struct kafka_admin *admin = memory_alloc(sizeof *admin);
-    if (!kafka_client_init(&admin->client, KAFKA_ROLE_ADMIN, settings, defaults, NULL, NULL, NULL, error)) {
+    if (!kafka_client_init(&admin->client, role, settings, defaults, NULL, NULL, NULL, error)) {
         free(admin);
         return false;
     }
@@ -27,12 +27,17 @@ static bool admin_new(const struct kafka_settings *settings, const struct kafka_
 }
 
 bool kafka_admin_new(const struct kafka_settings *settings, struct kafka_admin **ret_admin, struct error *error) {
-    return admin_new(settings, NULL, ret_admin, error);
+    return admin_new(settings, KAFKA_ROLE_ADMIN, NULL, ret_admin, error);
 }
 
 bool kafka_admin_new_patient(const struct kafka_settings *settings, struct kafka_admin **ret_admin, struct error *error) {
     static const struct kafka_default defaults[] = {{"socket.timeout.ms", "60000"}, {NULL, NULL}};
-    return admin_new(settings, defaults, ret_admin, error);
+    return admin_new(settings, KAFKA_ROLE_ADMIN, defaults, ret_admin, error);
+}
+
+bool kafka_admin_new_watching(const struct kafka_settings *settings, struct kafka_admin **ret_admin, struct error *error) {
+    static const struct kafka_default defaults[] = {{"isolation.level", "read_uncommitted"}, {NULL, NULL}};
+    return admin_new(settings, KAFKA_ROLE_READER, defaults, ret_admin, error); /* only a consumer has that property */
 }
 
 void kafka_admin_free(struct kafka_admin *admin) {

@@ -12,6 +12,8 @@ bool kafka_admin_new(const struct kafka_settings *settings, struct kafka_admin *
     __attribute__((warn_unused_result));
 /* For creating and altering topics, which may take a broker longer than other clients wait for an answer. */
 bool kafka_admin_new_patient(const struct kafka_settings *settings, struct kafka_admin **ret_admin, struct error *error) MUST_USE;
+/* For kafka_admin_find_ends, if the ends are to include what waits in or after a producer's open transaction. */
+bool kafka_admin_new_watching(const struct kafka_settings *settings, struct kafka_admin **ret_admin, struct error *error) MUST_USE;
 void kafka_admin_free(struct kafka_admin *admin);
 
 struct kafka_topic_config {
@@ -54,7 +56,7 @@ typedef void kafka_partition_fn(void *context, size_t topic, int32_t partition);
 bool kafka_admin_find_leaderless(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
                                  kafka_partition_fn *each, void *context, struct error *error) MUST_USE;
 
-/* Where the log of each partition of these topics ends, as far as its transactions are decided; -1 if its leader does not say in
+/* Where the log of each partition of these topics ends; -1 if its leader does not say in
  * time. Missing topics and partitions without a leader are left out. Names are borrowed from `topics`; free() *ret_ends. */
 bool kafka_admin_find_ends(struct kafka_admin *admin, const char *const *topics, size_t count, int timeout_ms,
                            struct kafka_partition **ret_ends, size_t *ret_count, struct error *error) MUST_USE;

@@ -41,6 +41,7 @@ static const struct kafka_default *reader_fixed(const struct kafka_reader_option
         {"auto.offset.reset", "error"},
         {"enable.partition.eof", "true"},
         {"check.crcs", "true"},
+        {"isolation.level", options->sees_uncommitted ? "read_uncommitted" : "read_committed"},
         {"fetch.wait.max.ms", wait_ms},
         {"fetch.max.bytes", "2097152"}, /* KAFKA_FETCH_BYTES */
         {"fetch.message.max.bytes", "1048576"},

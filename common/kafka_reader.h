@@ -17,6 +17,7 @@ struct kafka_reader_options {
     const char *group;   /* named to the broker, never joined: use one that the access rules already allow */
     int wait_ms;         /* how long the broker may hold an empty fetch; the end is noticed no sooner. 0 = 10 */
     size_t queue_kbytes; /* read ahead in all at most; 0 = 2048 */
+    bool sees_uncommitted; /* logs end after their last record, not before a producer's open transaction */
 };
 
 bool kafka_reader_new(const struct kafka_reader_options *options, struct kafka_reader **ret_reader, struct error *error)

@@ -4,12 +4,14 @@
 #include "coordinator/intake/intake_private.h"
 
 #include "common/db.h"
+#include "common/kafka_reader.h"
 
 enum {
     ATTEND_MS = 5000, /* lease.watch_inputs allows three times this */
     /* Between two rejoins. It doubles while they do not help, because each one pauses all partitions for a moment. */
     REJOIN_MS = 15000,
     REJOIN_MS_MAX = 600000,
+    BROKER_MS = 1000,
 };
 
 enum { TOPIC, PARTITION, HAS_OWNER }; /* columns of lease.attend */
@@ -49,12 +51,23 @@ static bool reads_without_session(const struct intake *intake) {
     return false;
 }
 
+/* No client gets what stands after a producer's open transaction. */
+static bool waits_for_transaction(struct intake *intake, const struct partition *partition) {
+    int64_t low = 0, readable = 0;
+    struct error ignored;
+    return intake_open_reader(intake, &ignored) &&
+           kafka_reader_watermarks(intake->reader, partition->topic, partition->number, BROKER_MS, &low, &readable,
+                                   &ignored) &&
+           readable == (partition->handed != PARTITION_NEVER ? partition->handed : 0);
+}
+
 /* A halt waits for an operator, and commands that were handed to a lane wait for the database. */
-static bool may_help(const struct intake *intake, const struct db_result *stalled, size_t row) {
+static bool may_help(struct intake *intake, const struct db_result *stalled, size_t row) {
     const struct partition *own =
         intake_find_partition(intake, db_text(stalled, row, TOPIC, NULL), db_int4(stalled, row, PARTITION));
     if (own != NULL && is_attended(own))
-        return db_bool(stalled, row, HAS_OWNER) && partition_is_drained(own) && !own->is_paused;
+        return db_bool(stalled, row, HAS_OWNER) && partition_is_drained(own) && !own->is_paused &&
+               !waits_for_transaction(intake, own);
     return !db_bool(stalled, row, HAS_OWNER) && !reads_without_session(intake);
 }
 

@@ -87,7 +87,7 @@ static bool report(struct db *db, const struct leaderless *found, struct error *
 static bool beat(struct heartbeat *heartbeat, struct error *error) {
     const struct heartbeat_options *options = &heartbeat->options;
     struct leaderless found = {0};
-    if (heartbeat->admin == NULL && !kafka_admin_new(options->kafka, &heartbeat->admin, error))
+    if (heartbeat->admin == NULL && !kafka_admin_new_watching(options->kafka, &heartbeat->admin, error))
         return false;
     bool has_kinds =
         open_database(heartbeat, error) && kinds_refresh(options->kinds, heartbeat->db, options->log, error);

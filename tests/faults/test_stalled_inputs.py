@@ -77,6 +77,19 @@ def test_blocked_lane__is_reported_without_a_rejoin(small_place):
     assert REJOINED not in stage.coordinator.log_text()
 
 
+def test_open_transaction__is_reported_without_a_rejoin(small_place):
+    small_place.database.query("UPDATE lease.setting SET stall_after = '9 seconds'")
+    stage = Stage(small_place)
+    other = small_place.events()
+    with other.transaction():
+        other.place_of("settlement", "start", "may", {"holder": "a"})
+        stage.events.place_of("settlement", "start", "may", {"holder": "b"})
+        wait_reported(stage, "no_progress")
+        assert sum(row["behind"] or 0 for row in small_place.ctl_json("lag")) == 2
+    wait_healthy(stage)
+    assert REJOINED not in stage.coordinator.log_text()
+
+
 def test_idle_partitions_and_aborted_transactions__raise_no_alarm(small_place):
     small_place.database.query("UPDATE lease.setting SET stall_after = '18 seconds'")
     stage = Stage(small_place)

@@ -22,7 +22,7 @@ static void print(struct cli *cli, const struct lag *lag) {
 
 static enum cli_exit run(struct cli *cli) {
     struct kafka_settings settings;
-    const struct kafka_reader_options reader_options = {.settings = &settings, .group = cli_group(cli)};
+    const struct kafka_reader_options reader_options = {.settings = &settings, .group = cli_group(cli), .sees_uncommitted = true};
     struct kafka_reader *reader = NULL;
     struct db *db = NULL;
     struct lag lag = {0};

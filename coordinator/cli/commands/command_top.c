@@ -159,7 +159,7 @@ static enum cli_exit show_once(struct top *top) {
 
 static bool open_reader(struct top *top, struct error *error) {
     struct kafka_settings settings;
-    const struct kafka_reader_options reader_options = {.settings = &settings, .group = cli_group(top->cli)};
+    const struct kafka_reader_options reader_options = {.settings = &settings, .group = cli_group(top->cli), .sees_uncommitted = true};
     if (top->cli->options.brokers == NULL)
         return true;
     return cli_get_kafka(top->cli, &settings, error) && kafka_reader_new(&reader_options, &top->reader, error);

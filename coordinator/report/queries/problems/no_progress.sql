@@ -1,7 +1,8 @@
 -- A coordinator reports only one of its halted topics as such. The others show here.
 SELECT s.subject, s.since,
        'none of the commands that wait in the partition is decided: it is halted, or its coordinator waits for a lock or cannot'
-       ' fetch it; that coordinator''s log says which' AS cause, NULL AS command,
+       ' fetch it. If that coordinator''s log shows none of these, a producer has left a Kafka transaction open, which blocks'
+       ' the partition until the producer ends it or its transaction.timeout.ms has passed' AS cause, NULL AS command,
        lease.choice('to see what waits, and its coordinator', 'leasectl lag')
        || lease.choice('if topics were recreated, to see where reading would resume', 'leasectl accept --all --plan') AS choices
   FROM lease.stalls AS s
