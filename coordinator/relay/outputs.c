@@ -17,7 +17,7 @@ static bool topic_init(struct output_topic *topic, enum topic_id id, const char 
     if (kafka_reader_partition_count(reader, topic->name, timeout_ms, &topic->count, error))
         return true;
     if (strcmp(error->code, "kafka_unknown_topic") == 0)
-        return error_set(error, ERROR_FATAL, "output_topic_missing", "there is no topic %s: create it with leasectl topics",
+        return error_set(error, ERROR_FATAL, "output_topic_missing", "there is no topic %s: create it with leasectl topics apply",
                          topic->name);
     return false;
 }

@@ -272,7 +272,8 @@ static void warn_of_loss(struct topics *topics) {
     if (topics->has_published && topics->list.seen[TOPIC_STATE].state == TOPIC_CREATED)
         cli_note(topics->cli, "warning: lease.state is new, but the database has published decisions before. A coordinator rebuilds it. "
                               "Topic gates of release 0.5.0 or older admit stale fences until then: keep them stopped until "
-                              "'leasectl doctor' says that lease.state is complete. 'leasectl accept --all --plan' lists the halted input topics");
+                              "'leasectl doctor' says that lease.state is complete. 'leasectl accept --all --plan' lists the halted input topics. "
+                              "Results that consumers had not read are lost with lease.results: docs/operating/new-kafka.md says how to get them");
 }
 
 static enum cli_exit run_with(struct topics *topics) {
