@@ -97,7 +97,8 @@ class Call:
             self._report("foreign", str(foreign))
             raise LeaseError(
                 f"{self._label} did not begin: {foreign}. If they have paid the period in full, use leasectl "
-                "close --paid-elsewhere. Otherwise delete them"
+                "close --paid-elsewhere; if in part, first pay the rest in the same way. Delete them only if none was "
+                "paid, because the job then pays everybody"
             ) from None
         except Closed:
             return self._logged(Outcome.STOPPED)

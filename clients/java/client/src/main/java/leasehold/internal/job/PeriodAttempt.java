@@ -127,7 +127,9 @@ final class PeriodAttempt {
             run.release();
             call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.FOREIGN, reason);
             throw new LeaseException(run + " did not begin: " + reason + ". If the period has been paid, use leasectl "
-                    + "close --paid-elsewhere, or move the calendar's first period past it. Otherwise delete the rows");
+                    + "close --paid-elsewhere, or move the calendar's first period past it. If it was paid in part, "
+                    + "first pay the rest in the same way. Delete the rows only if none was paid, because the job then "
+                    + "pays everybody");
         }
         if (decision.is(Action.BEGIN)) {
             period.reset();
