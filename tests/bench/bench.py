@@ -29,6 +29,7 @@ from line import line
 from mysql_costs import mysql_costs
 from outbox_costs import outbox
 from ctl import ctl
+from rebuild_costs import rebuild
 from rounds import cpu_s, in_turn, postmaster_of, ratio_of
 from runs import runs
 
@@ -64,6 +65,8 @@ ROWS = [
     ("old_snapshot_vs_none", 2, "lower", "database CPU per item after 100,000 items, with an open REPEATABLE READ transaction and without"),
     ("stored_bytes_per_item", 1500, "lower", "tables and indexes in PostgreSQL for a finished cleanup item"),
     ("retained_10x_vs_1x", 1.2, "lower", "what lease.state, lease.resource and the SQL gate keep after purging ten times the items"),
+    ("rebuild_rss_10x_vs_1x", 1.2, "lower", "the coordinator's largest resident memory while it rebuilds lease.state: 10^6 leases against 10^5"),
+    ("rebuild_10x_vs_1x", 12, "lower", "the time of that rebuild: 10^6 leases against 10^5"),
     ("table_start_1e6_vs_1", 2, "lower", "a start over a whole guarded table as one resource: 10^6 rows against one"),
     ("guard_vs_none", 1.4, "lower", "a single-row edit of a guarded row that no run covers against the same table without a guard"),
     ("bulk_guard_vs_none", 5, "lower", "the same for 1,000 rows in one statement"),
@@ -293,7 +296,7 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox} | job_costs.PARTS
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox} | job_costs.PARTS
 BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", *job_costs.PARTS)      # run only when asked for
 
 
