@@ -301,10 +301,18 @@ static void encode_line(const json_t *line, const struct token_keys *keys) {
     json_t *object = json_object();
     json_object_set_new(object, "result", describe_record(&record, record_encode_result(&record, &row, 7)));
     json_object_set_new(object, "grant", describe_record(&record, record_encode_grant(&record, &row, 7, keys)));
-    json_object_set_new(object, "state", describe_record(&record, record_encode_state(&record, &row, 7)));
+    bool has_state = record_encode_state(&record, &row, 7);
+    if (has_state)
+        record_stamp_rebuild(&record, 5);
+    json_object_set_new(object, "state", describe_record(&record, has_state));
     json_object_set_new(object, "dead_letter", describe_record(&record, record_encode_dead_letter(&record, &row, 7)));
     record_encode_mark(&record, TOPIC_STATE, &mark, "lease.results", 3);
     json_object_set_new(object, "mark", describe_record(&record, true));
+    for (int is_first = 0; is_first <= 1; is_first++) {
+        record_encode_rebuild_edge(&record, &mark, 5, is_first, 3);
+        record_stamp_rebuild(&record, 5);
+        json_object_set_new(object, is_first ? "rebuild_first" : "rebuild_last", describe_record(&record, true));
+    }
     print(object);
     record_release(&record);
     free(raw_key.data);

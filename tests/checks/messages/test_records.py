@@ -121,12 +121,13 @@ def test_mark__fits_its_schema(schemas, probe):
 def test_headers__are_those_of_asyncapi(probe):
     parts = yaml.safe_load((ROOT / "asyncapi.yaml").read_text())["components"]["schemas"]
     common = parts["headers"]
+    of_all = common["properties"].keys() - {"lease_rebuild"}
     result = parts["resultHeaders"]["allOf"][1]
     encoded = _encode(probe, "granted", ROWS["granted"])
-    assert {name for name, _ in encoded["result"]["headers"]} == common["properties"].keys() | result["properties"].keys()
-    assert {name for name, _ in encoded["grant"]["headers"]} == common["properties"].keys()
+    assert {name for name, _ in encoded["result"]["headers"]} == of_all | result["properties"].keys()
+    assert {name for name, _ in encoded["grant"]["headers"]} == of_all
     assert {name for name, _ in encoded["state"]["headers"]} == common["properties"].keys()
-    assert {name for name, _ in encoded["mark"]["headers"]} == parts["markHeaders"]["properties"].keys()
+    assert {name for mark in ("mark", "rebuild_first", "rebuild_last") for name, _ in encoded[mark]["headers"]} == parts["markHeaders"]["properties"].keys()
     letter = _encode(probe, "dead_letter", {**ASKED, "kind": None, "subject": None, "reason": "invalid_json", "field": "x",
                                             "raw_value": "00ff", "raw_key": None, "raw_headers": ""})["dead_letter"]
     assert {name for name, _ in letter["headers"]} == parts["deadLetterHeaders"]["properties"].keys()
