@@ -200,9 +200,9 @@ groups:
         expr: (label_replace(max by (run) (lease_run_problem{problem="unprotected"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.run }} uses an unprotected table'
-          description: A job's total can be wrong. The job reads a table that is neither guarded nor watched, or it writes a table that its discard does not clean up.
-          runbook: '"leasectl stuck" names the table and the remedy.'
+          summary: '{{ $labels.run }} may pay a wrong total'
+          description: The job reads a table that is neither guarded nor watched, writes a table that its discard does not clean up, has returned to a position, or may watch other hours than it pays.
+          runbook: '"leasectl stuck" names the cause and the remedy.'
       - alert: LeaseholdZoneUnknown
         expr: (label_replace(max by (run) (lease_run_problem{problem="unknown_zone"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
         labels: {severity: warning}
