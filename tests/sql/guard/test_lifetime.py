@@ -123,6 +123,25 @@ def test_lifetime__damage_stops_starts_but_no_write(database, lane, code):
     assert database.value("SELECT count(*) FROM album_contract WHERE album_id = 2") == 10
 
 
+DECISIONS = {code: DAMAGE[code] for code in ("link_broken", "row_security")} | {
+    "inherits": "CREATE TABLE heir () INHERITS (track)",
+    "table_dropped": "DROP TABLE album_contract CASCADE",
+}
+
+
+@pytest.mark.parametrize("place", [0, -1])
+@pytest.mark.parametrize("code", DECISIONS)
+def test_lifetime__each_choice_for_damage_is_a_whole_command_that_ends_it(database, code, place):
+    database.query(DECISIONS[code])
+    finding = database.value("SELECT min(finding) FROM lease.guard_findings WHERE code = %s", (code,))
+    choice = database.value("SELECT choices FROM lease.stopping_findings() WHERE finding = %s", (finding,))[place]
+    if choice["condition"] == "once you have restored the link":
+        database.query("ALTER TABLE track ADD contract_id int REFERENCES album_contract")
+    assert ("destroys" in choice) == ("unguard_table" in choice["command"])
+    database.query(choice["command"])
+    assert code not in codes(database)
+
+
 @pytest.mark.parametrize("table", ["album_contract", "share_ratio", "album"])
 def test_lifetime__a_repair_moves_the_guard_to_the_table_that_took_the_name(database, lane, editor, table):
     grant = run_over(lane, "r", ONE)

@@ -110,13 +110,48 @@ CREATE OR REPLACE VIEW lease.guard_findings AS
   UNION ALL
   SELECT a.type, a.table_name, a.code, false, a.finding, a.remedy, true FROM lease.guard_advice a;
 
+-- The choices for a finding that stops starts. Its `remedy` is a command, except where the operator has to decide.
+CREATE OR REPLACE FUNCTION lease.guard_choices(f lease.guard_findings) RETURNS jsonb
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  v_unguard constant text := format('SELECT lease.unguard_table(%L)', f.type);
+  v_repair constant text := format('SELECT lease.repair_guard(%L)', f.type);
+  protection constant text := 'the guard, so its tables can be edited during a run';
+  v_parent regclass;
+BEGIN
+  IF f.code IN ('inherits', 'foreign_partition') THEN
+    SELECT i.inhparent INTO v_parent FROM pg_inherits i
+     WHERE i.inhrelid::regclass::text = f.table_name
+       AND i.inhparent IN (SELECT lease.guard_tree(g.relation)
+                             FROM (SELECT type, relation FROM lease.guarded UNION SELECT type, relation FROM lease.guard_member) g
+                            WHERE g.type = f.type)
+     LIMIT 1;
+    RETURN lease.choice(format('if %s need not show its rows', v_parent),
+                        format(CASE f.code WHEN 'inherits' THEN 'ALTER TABLE %1$s NO INHERIT %2$s' ELSE 'ALTER TABLE %2$s DETACH PARTITION %1$s' END,
+                               f.table_name, v_parent))
+           || lease.choice('if runs need no guard', v_unguard, protection);
+  END IF;
+  RETURN CASE
+    WHEN f.code = 'row_security'
+    THEN lease.choice('if no login must be kept from its rows', format('ALTER TABLE %s DISABLE ROW LEVEL SECURITY', f.table_name))
+         || lease.choice('if runs need no guard', v_unguard, protection)
+    WHEN f.code = 'link_broken'
+    THEN lease.choice('once you have restored the link', v_repair)
+         || lease.choice('if runs do not read it', format('SELECT lease.ignore_related(%L, %L)', f.type, f.table_name))
+    WHEN f.code = 'column_virtual' THEN lease.choice('to remove the guard, before you guard the columns that this one is computed from', v_unguard, protection)
+    WHEN starts_with(f.remedy, v_unguard) THEN lease.choice('to remove the guard, which you add again if the table comes back', v_unguard, protection)
+    ELSE lease.choice('to let runs start again', f.remedy) END;
+END
+$$;
+
 -- Those that stop starts, the first six of them. Most houses guard no table or some, and to plan the view costs more than to run it: it is not touched
 -- where there is none.
-CREATE OR REPLACE FUNCTION lease.stopping_findings() RETURNS TABLE (table_name text, finding text, remedy text)
+DROP FUNCTION IF EXISTS lease.stopping_findings();   -- before it had choices
+CREATE FUNCTION lease.stopping_findings() RETURNS TABLE (table_name text, finding text, remedy text, choices jsonb)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
   IF EXISTS (SELECT FROM lease.guarded) THEN
-    RETURN QUERY SELECT f.table_name, f.finding, f.remedy FROM lease.guard_findings f WHERE f.stops_starts ORDER BY f.table_name, f.code LIMIT 6;
+    RETURN QUERY SELECT f.table_name, f.finding, f.remedy, lease.guard_choices(f) FROM lease.guard_findings f WHERE f.stops_starts ORDER BY f.table_name, f.code LIMIT 6;
   END IF;
 END
 $$;
