@@ -625,6 +625,7 @@ CREATE TABLE lease.partition (
   idle_takes integer NOT NULL DEFAULT 0,
   partitions integer NOT NULL,
   after_number bigint NOT NULL DEFAULT 0,
+  has_open_start boolean NOT NULL DEFAULT false,   -- a release up to 0.5.0 read it and stored no offset, so it begins where its log begins
   CONSTRAINT partition_pkey PRIMARY KEY (topic, partition)
 );
 

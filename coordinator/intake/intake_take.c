@@ -185,11 +185,33 @@ static bool take_one(struct intake *intake, struct partition *partition, struct 
     return true;
 }
 
+static bool fix_open_start(struct intake *intake, const struct partition *partition, struct partition_evidence *evidence,
+                           struct error *error) {
+    struct db_params params;
+    struct db_result *rows = NULL;
+    db_params_init(&params);
+    db_param_text(&params, partition->topic);
+    db_param_int4(&params, partition->number);
+    db_param_int8(&params, partition->epoch);
+    db_param_int8(&params, evidence->low);
+    bool is_good = db_query(intake->db, "fix_open_start", "SELECT lease.fix_open_start($1, $2, $3, $4)", &params, &rows, error);
+    db_params_release(&params);
+    if (is_good && db_bool(rows, 0, 0))
+        evidence->next_offset = evidence->low;
+    db_result_free(rows);
+    return is_good;
+}
+
 /* Halts the partition, or decides where it is read from. */
 static void judge_place(struct intake *intake, struct round *round, size_t at) {
     struct partition *partition = round->partitions[at];
-    const struct partition_evidence *evidence = &round->evidence[at];
+    struct partition_evidence *evidence = &round->evidence[at];
     struct error why = {0};
+    if (evidence->next_offset == PARTITION_NEVER && !fix_open_start(intake, partition, evidence, &why)) {
+        intake_retake_later(intake, partition, take_again_ms(partition));
+        intake->options.events.retries(intake->options.events.context, &why);
+        return;
+    }
     partition->handed = evidence->next_offset;
     partition->reached = PARTITION_NEVER;
     partition->kinds_known_until = 0;

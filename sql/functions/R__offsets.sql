@@ -30,6 +30,22 @@ BEGIN
 END
 $$;
 
+-- Releases up to 0.5.0 stored no offset for a partition whose log had only aborted transactions, or began after 0. The first
+-- owner of such a partition fixes its start at p_low, where its log begins. True if that offset was stored. Locks: the partition's row.
+CREATE OR REPLACE FUNCTION lease.fix_open_start(p_topic text, p_partition int, p_epoch bigint, p_low bigint) RETURNS boolean
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+  UPDATE lease.partition p SET has_open_start = false
+   WHERE p.topic = p_topic AND p.partition = p_partition AND p.epoch = p_epoch AND p.has_open_start;
+  IF NOT FOUND OR p_low = 0 THEN
+    RETURN false;
+  END IF;
+  INSERT INTO lease.consumed (topic, partition, next_offset, last_offset, last_timestamp, last_checksum)
+  VALUES (p_topic, p_partition, p_low, -1, 0, 0);
+  RETURN true;
+END
+$$;
+
 -- Claims a batch's offsets: the first statement of every batch's transaction. A partition is claimed if the epoch is the
 -- latest and p_expected (-1: nothing consumed yet) is where consumption stands. Returns the partitions that could NOT be
 -- claimed, with what the database has; on any row the caller rolls back: it has lost that partition, or its commit is already done.
@@ -138,5 +154,5 @@ BEGIN
 END
 $$;
 
-GRANT EXECUTE ON FUNCTION lease.take_partition, lease.claim_offsets, lease.attempt_begin, lease.attempt_over, lease.take_back, lease.accept_topic TO lease_coordinator;
+GRANT EXECUTE ON FUNCTION lease.take_partition, lease.fix_open_start, lease.claim_offsets, lease.attempt_begin, lease.attempt_over, lease.take_back, lease.accept_topic TO lease_coordinator;
 RESET ROLE;

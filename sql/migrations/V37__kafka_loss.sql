@@ -44,6 +44,11 @@ COMMENT ON TABLE lease.waiting_input IS 'Input partitions that had no owner, or 
 ALTER TABLE lease.setting ADD COLUMN stall_after interval NOT NULL DEFAULT '1 minute';
 COMMENT ON COLUMN lease.setting.stall_after IS 'an input partition without an owner or progress for so long is a problem';
 
+ALTER TABLE lease.partition ADD COLUMN has_open_start boolean NOT NULL DEFAULT false;
+COMMENT ON COLUMN lease.partition.has_open_start IS 'a release up to 0.5.0 read it and stored no offset, so it begins where its log begins';
+UPDATE lease.partition p SET has_open_start = true
+ WHERE NOT EXISTS (SELECT FROM lease.consumed c WHERE c.topic = p.topic AND c.partition = p.partition);
+
 UPDATE lease.setting SET schema_version = 37;
 
 RESET ROLE;

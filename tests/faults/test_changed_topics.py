@@ -189,6 +189,24 @@ def test_first_records_that_are_gone_unread_halt_their_partition(place, was_take
     check_books(place)
 
 
+def test_a_partition_for_which_an_earlier_release_stored_no_offset_begins_where_its_log_begins(place):
+    """Its records were of aborted transactions, which such a release passed over without storing an offset."""
+    topic, coordinator = place.prefix + TOPIC, place.coordinator()
+    coordinator.start()
+    eventually(lambda: place.database.query("SELECT 1 FROM lease.partitions WHERE topic = %s AND partition = 0", (topic,)))
+    assert coordinator.stop()
+    place.database.query("UPDATE lease.partition SET has_open_start = true")
+    events = place.events()
+    for name in ("gone", "gone-too", "left"):
+        events.send_raw(TOPIC, name, *structured("settlement", "start", name, {"holder": "a"}, name), partition=0)
+    events.flush()
+    assert delete_records(place.kafka.brokers, topic, 0, 2) == 2
+    coordinator.start(wait=False)
+    eventually(lambda: place.database.query("SELECT lease FROM lease.leases") == [("left",)], 20)
+    eventually(lambda: not place.database.query("SELECT 1 FROM lease.partition WHERE has_open_start"))
+    check_books(place)
+
+
 def test_a_marker_gone_by_retention_is_missed_by_nobody(place):
     """A transaction's marker stands behind the last record, and is none: it goes unread, and an idle topic has nothing left then."""
     site = Site(place)
