@@ -39,7 +39,8 @@ BEGIN
     INSERT INTO lease.period_report AS x
     VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN v_calendar.job ELSE c.subject END, v_calendar.job, c.code, p_at,
             c.why || CASE c.code WHEN 'unprotected' THEN format('. The total of %s may be wrong already: check it', c.subject) ELSE '' END)
-    ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause;
+    ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause
+      WHERE (x.code, c.code, l.state::text) IS DISTINCT FROM ('changed', 'blocked', 'finished');   -- a copy's call must not hide that
   ELSIF c.code IS NULL THEN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');
   END IF;

@@ -49,6 +49,9 @@ BEGIN
     IF t.refusal NOT IN ('held', 'busy') THEN
       r := lease.not_taken(l, c, t);
     END IF;
+    IF t.refusal = 'final' AND c.job IS NOT NULL AND json_typeof(l.payload -> 'place') = 'string' THEN
+      r.basis := jsonb_build_object('place', l.payload ->> 'place');
+    END IF;
     IF (c.scheduled OR c.job IS NOT NULL) AND r.outcome <> 'waiting'
        AND p_usual = 'granted' AND k.is_paused IS NOT TRUE AND NOT is_too_soon THEN
       PERFORM lease.note_refusal(c, r, p_batch.at);

@@ -3,13 +3,13 @@
 import enum
 import time
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import NamedTuple, NoReturn
 
 from .._errors import Final, Held, LeaseError
 from .._link.kafka import log
 from .._run import Run
 from .._wire import Json, fields, parse_time, reason_of
-from . import decision
+from . import decision, place
 from .calendar import Period
 from .decision import Action
 from .findings import Findings
@@ -135,10 +135,11 @@ class Call:
         patience = Patience(self._job.kind, f"{self._job.name}/{self._period}", self._host.holder())
         # A new SQLite file is a new trial of a program, and declared output shows that it has no payouts.
         is_trial = is_table_new and self._job.deletes_output and self._transactions.is_sqlite
+        here = place.find(self._transactions)
 
         def start(**more: bool) -> Settlement:
-            stop = self._host.stop
-            run = self._host.start(self._period, dict(more), lambda result: stop.is_asked or patience.has_ended(result))
+            stop, data = self._host.stop, more | fields(payload=here and {"place": here})
+            run = self._host.start(self._period, data, lambda result: stop.is_asked or patience.has_ended(result))
             return Settlement(run, self._job, self._period, self._transactions, stop, self._warn)
 
         try:
@@ -158,6 +159,8 @@ class Call:
                 return self._logged(Outcome.ALREADY_FINISHED)
             if state != "finished" and not is_trial:
                 raise LeaseError(f"{self._label} has failed and needs an operator: see leasectl stuck") from refusal
+            if here and (there := refusal.result.get("place", here)) != here:
+                self._leave_alone(place.explain(here, there))
             settlement = start(again=True)
             if not is_trial:
                 settlement.disown("has finished")
@@ -166,6 +169,12 @@ class Call:
         if settlement.doubts:
             self._warn(". Also, ".join(settlement.doubts), "changed")
         return self._logged(Outcome.FINISHED)
+
+    def _leave_alone(self, reason: str) -> NoReturn:
+        """The lease stays finished. The record remembers, because the coordinator forgets it after 30 days."""
+        self._record.mark(self._transactions, PeriodState.MUST_START_OVER)
+        self._warn(reason, "blocked")
+        raise LeaseError(f"{self._label} did not begin: {reason}") from None
 
     def _report(self, code: str | None, reason: str | None) -> Json:
         return self._host.report(self._period.name, fields(code=code, reason=reason and reason_of(reason)))

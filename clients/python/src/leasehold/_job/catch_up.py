@@ -65,7 +65,7 @@ class CatchUp:
             outcome = call.settle(is_table_new)
             if call.is_closed:
                 log.info("%s was closed by an operator", run := self._job.run_of(period.name))
-                Record(run).close(self._transactions)
+                Record(run).mark(self._transactions, PeriodState.CLOSED)
                 self._states[period.name], outcome = PeriodState.CLOSED, Outcome.ALREADY_FINISHED
             elif outcome in (Outcome.FINISHED, Outcome.ALREADY_FINISHED):
                 self._states[period.name] = PeriodState.FINISHED

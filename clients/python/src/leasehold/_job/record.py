@@ -197,9 +197,10 @@ class Record:
             if last is not None or PERIOD not in self.read(transactions):
                 raise
 
-    def close(self, transactions: Transactions) -> None:
+    def mark(self, transactions: Transactions, state: PeriodState) -> None:
+        """Without a lease."""
         last = self.read(transactions).get(PERIOD)
-        self.replace(transactions, last, PeriodState.CLOSED, last.position if last else None)
+        self.replace(transactions, last, state, last.position if last else None)
 
     def add_parts(self, driver: Any, parts: list[str]) -> None:
         self.update_period(driver)

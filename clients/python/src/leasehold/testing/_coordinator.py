@@ -214,6 +214,8 @@ class Coordinator:
         """A period that is held or has ended does not wait."""
         if "code" not in data:
             self.reports.pop(run, None)
+        elif (state, data["code"]) == ("finished", "blocked") and self.reports.get(run, ("",))[0] == "changed":
+            return
         elif state == "free" or data["code"] not in ("waiting", "foreign"):
             self.reports[run] = Report(data["code"], data["reason"])
 
@@ -251,7 +253,8 @@ class Coordinator:
         place, resources = (start.subject, data["holder"]), data.get("resources", [])
         if record and record.state in FINAL and not data.get("again"):
             self._queue.pop(place, None)
-            return {"outcome": "final", "state": record.state}
+            database = (record.payload or {}).get("place") if "job" in data else None
+            return fields(outcome="final", state=record.state, place=database)
         is_new = not record or record.state in FINAL or (record.attempt > 0 and data.get("recurring"))
         refusal = self._conflict(resources, None)
         if record and record.state == "held":

@@ -245,14 +245,18 @@ public final class JobCall {
                 () -> watches().keysOf(span, calendar.periods.following(span)),
                 new Coverage(exempt, source(), () -> typesOf(span), () -> queriesOf(span)));
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
-                client::holder, (again, givesUp) -> start(span, again, givesUp), run -> (RunAttempt) run.attempt);
+                client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp),
+                run -> (RunAttempt) run.attempt);
         return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
     }
 
-    private Run start(Span span, boolean again, Predicate<JsonNode> givesUp) {
+    private Run start(Span span, boolean again, Object payload, Predicate<JsonNode> givesUp) {
         RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
                 .again(again).resume(true).transactional(true).requireGuarded(true).ofJob(job, givesUp)
                 .database(source());
+        if (payload != null) {
+            run.payload(payload);
+        }
         reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
         queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));
         options.forEach(option -> option.accept(run));

@@ -83,6 +83,11 @@ final class MemoryTable extends Table {
     public void noteTables(Connection connection, String run) {}
 
     @Override
+    public String findPlace(Connection connection) {
+        return null;
+    }
+
+    @Override
     public boolean isLeftOver(Connection connection, String run) {
         return false;
     }

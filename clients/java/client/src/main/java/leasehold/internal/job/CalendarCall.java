@@ -96,7 +96,7 @@ public final class CalendarCall implements Reporter {
         try {
             JobOutcome outcome = settler.settle(owed.get(0), this);
             if (outcome == JobOutcome.STOPPED && CLOSING_CODES.contains(lastAnswer.path("code").asText())) {
-                history.of(prefix() + name).close();
+                history.of(prefix() + name).mark(State.Whole.CLOSED);
                 recorded.put(name, Row.of(0, 0, State.Whole.CLOSED));
                 return JobOutcome.ALREADY_FINISHED;
             }

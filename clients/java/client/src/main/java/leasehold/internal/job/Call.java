@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.time.OffsetDateTime;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -21,13 +20,14 @@ import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
-/**
- * A call of a job for one period: it finds out whether there is anything to do, and starts the period's run.
- *
- * @param starter takes whether the start has {@code again}, and which refusals end its wait
- */
+/** A call of a job for one period: it finds out whether there is anything to do, and starts the period's run. */
 public record Call(History history, Declared declared, Reporter reporter, Stopping stopping, Supplier<String> holder,
-        BiFunction<Boolean, Predicate<JsonNode>, Run> starter, Function<Run, RunAttempt> attemptOf) {
+        Starter starter, Function<Run, RunAttempt> attemptOf) {
+    public interface Starter {
+        /** The payload may be null. {@code givesUp} says which refusals end the wait. */
+        Run start(boolean again, Object payload, Predicate<JsonNode> givesUp);
+    }
+
     /** One that finds before its first step that it must start over, one that finds it later, and the last. */
     private static final int ATTEMPTS = 3;
     /** A host whose clock is ahead by no more waits, because it may have only this one call. */
@@ -80,16 +80,17 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
             if (outcome != null) {
                 return outcome;
             }
+            String place = Place.find(history);
             PeriodAttempt attempt;
             try {
-                attempt = new PeriodAttempt(this, starter.apply(false, new Patience()));
+                attempt = start(false, place);
             } catch (HeldException refusal) {
                 if (!isOwn(refusal.result()) && !isStopped(refusal.result())) {
                     throw refusal;
                 }
                 return isStopped(refusal.result()) ? JobOutcome.STOPPED : JobOutcome.ELSEWHERE;
             } catch (FinalException refusal) {
-                return afterEnd(refusal);
+                return afterEnd(refusal, place);
             }
             outcome = attempt.execute(code, rows == null, earlier);
             if (outcome != null) {
@@ -157,7 +158,12 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
         }
     }
 
-    private JobOutcome afterEnd(FinalException refusal) {
+    private PeriodAttempt start(boolean again, String place) {
+        Object payload = place == null ? null : Wire.object().put("place", place);
+        return new PeriodAttempt(this, starter.start(again, payload, new Patience()));
+    }
+
+    private JobOutcome afterEnd(FinalException refusal, String place) {
         String state = refusal.result().path("state").asText();
         if (state.equals("cancelled")) {
             return JobOutcome.STOPPED;
@@ -165,10 +171,19 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
         if (!state.equals("finished")) {
             throw new LeaseException(history.run() + " has failed and needs an operator: see leasectl stuck", refusal);
         }
-        if (!history.markFinished()) {
-            throw new PeriodAttempt(this, starter.apply(true, new Patience())).disown("has finished");
+        if (history.markFinished()) {
+            return JobOutcome.ALREADY_FINISHED;
         }
-        return JobOutcome.ALREADY_FINISHED;
+        String other = refusal.result().path("place").asText(place);
+        throw place == null || place.equals(other) ? start(true, place).disown("has finished")
+                : leaveAlone(Place.explain(place, other));
+    }
+
+    /** The lease stays finished. The record remembers, because the coordinator forgets it after 30 days. */
+    private LeaseException leaveAlone(String reason) {
+        history.mark(State.Whole.MUST_START_OVER);
+        reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, reason);
+        return new LeaseException(history.run() + " did not begin: " + reason);
     }
 
     private boolean isStopped(JsonNode refusal) {

@@ -130,10 +130,10 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
         }
     }
 
-    /** Records an operator's close, which the coordinator has told of. */
-    void close() {
+    /** Records what the coordinator has told of the period, without a lease. */
+    void mark(State.Whole state) {
         Row period = readPeriod();
-        writeUnleased(period, period == null ? Row.of(0, 0, State.Whole.CLOSED) : period.next(State.Whole.CLOSED));
+        writeUnleased(period, period == null ? Row.of(0, 0, state) : period.next(state));
     }
 
     /** Afterwards no earlier attempt can commit a chunk. It waits for those that are committing one. */

@@ -104,6 +104,11 @@ public class Table {
                 + "ESCAPE '!' AND own_table = a.own AND newest_table < a.oldest", patternOf(prefix)))).keySet();
     }
 
+    /** Which database has the table, or null. */
+    public String findPlace(Connection connection) throws SQLException {
+        return Place.of(connection);
+    }
+
     /** A transaction that has used the methods above has ended on this thread. */
     public void ended(boolean hasCommitted) {}
 

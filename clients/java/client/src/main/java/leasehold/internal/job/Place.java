@@ -1,0 +1,43 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Map;
+import leasehold.LeaseException;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.link.Link;
+
+/** Which database a job is in. A dump that is restored over it has the same place, and a copy has another. */
+final class Place {
+    /** Every client must give the same text. The address tells a clone of the whole server from its original. */
+    private static final Map<Dialect, String> QUERIES = Map.of(
+            Dialect.POSTGRESQL, "SELECT concat(current_database(), '.', current_schema(), ' at ', "
+                    + "host(inet_server_addr()), ':', current_setting('port'), ' #', "
+                    + "left(md5(system_identifier::text), 8)) FROM pg_control_system()",
+            Dialect.MYSQL, "SELECT CONCAT(DATABASE(), ' at ', @@hostname, ':', @@port, ' #', "
+                    + "LEFT(SHA2(CONCAT(@@server_id, @@datadir), 256), 8))");
+
+    private Place() {}
+
+    /** Null if the server cannot tell. */
+    static String find(History history) {
+        String[] place = {null};
+        try {
+            history.transact(null, open -> place[0] = history.table().findPlace(open.connection()));
+        } catch (LeaseException error) {
+            Link.LOG.warn("a job cannot tell its database from a copy of it: {}", error.getMessage());
+        }
+        return place[0];
+    }
+
+    static String of(Connection connection) throws SQLException {
+        String query = QUERIES.get(Dialect.of(connection));
+        return query == null ? null : Dialect.value(connection, query);
+    }
+
+    static String explain(String own, String other) {
+        return "it has finished in the database " + other + ", but the job also runs in " + own + ", which does not "
+                + "show that. If one is a copy, stop its job or give it its own Leasehold. Only if the second is the "
+                + "real one, as after a restore, use leasectl start-over with it";
+    }
+}
