@@ -65,8 +65,14 @@ class Backend:
     def before_write(self, driver: Any) -> None:
         """Leased work may write on that connection."""
 
-    def note_period(self, run: tuple[str, str], can_discard: bool, database: Any) -> None:
+    def note_period(self, run: tuple[str, str], job: Any, basis: Any, database: Any) -> None:
         """A job has been granted a period."""
+
+    def note_position(self) -> None:
+        """A chunk's code has asked for its position."""
+
+    def note_discard(self) -> None:
+        """A period's output has been discarded."""
 
     def before_commit(self, part: Any, connection: Any) -> None:
         """A chunk has done its work."""

@@ -49,6 +49,24 @@ class Watch:
     primary: Source = None
 
 
+def spell(query: Any, parameters: Any, source: Source) -> tuple[str | None, Any]:
+    """None stands for a query that Django knows to be empty."""
+    if isinstance(query, str):
+        return query, parameters
+    if hasattr(query, "raw_query"):
+        return query.raw_query, query.params
+    if hasattr(query, "query"):
+        alias = source if isinstance(source, str) else query.db
+        try:
+            statement, parameters = query.query.chain().get_compiler(using=alias).as_sql()
+        except sys.modules["django.core.exceptions"].EmptyResultSet:
+            return None, None
+        return (statement, parameters) if parameters else (statement.replace("%%", "%"), None)
+    if not hasattr(source, "dialect"):
+        raise TypeError("to watch a SQLAlchemy statement, the database must be an engine")
+    return as_literal(query, source), None
+
+
 class Watcher:
     """One watched query of one attempt."""
 
@@ -68,7 +86,7 @@ class Watcher:
         if self._primary.description.is_replica:
             raise ValueError("a watched query reads a replica, which may lag: pass Watch(query, primary=...)")
         self._is_of_django = hasattr(self._query, "query")
-        self._spelled = self._compile(source)
+        self._spelled = spell(self._query, self._parameters, source)
         is_select = not (self._is_of_django or isinstance(self._query, str))
         self._statement, self._parameters = (is_select and bind_times(self._query, source)) or self._spelled
         self._scopes: dict[Database, str | None] = {}
@@ -206,23 +224,6 @@ class Watcher:
             if sql.sqlstate(error) in ("42P01", "42703", "42883") or sql.number_of(error) in _GONE:
                 return False  # a migration has removed what it read
             raise
-
-    def _compile(self, source: Source) -> tuple[str | None, Any]:
-        """None stands for a query that Django knows to be empty."""
-        if isinstance(self._query, str):
-            return self._query, self._parameters
-        if hasattr(self._query, "raw_query"):
-            return self._query.raw_query, self._query.params
-        if hasattr(self._query, "query"):
-            alias = source if isinstance(source, str) else self._query.db
-            try:
-                statement, parameters = self._query.query.chain().get_compiler(using=alias).as_sql()
-            except sys.modules["django.core.exceptions"].EmptyResultSet:
-                return None, None
-            return (statement, parameters) if parameters else (statement.replace("%%", "%"), None)
-        if not hasattr(source, "dialect"):
-            raise TypeError("to watch a SQLAlchemy statement, the database must be an engine")
-        return as_literal(self._query, source), None
 
     def _read(
         self, database: Database, read: Callable[[Any], T], patience: float = 0, level: str = "READ COMMITTED"

@@ -50,11 +50,20 @@ class Chunk:
 
     def __init__(self, part: "Part", position: Any, connection: Any, period: Period | None = None) -> None:
         self.period, self.fence, self.part, self.parts = part.period, part.fence, part.number, part.count
-        self.position = position
-        """What the previous chunk returned, as JSON restores it."""
+        self._position = position
         self._connection, self._has_lent = connection, False
         self._session: Any = None
         self._period = period or Period(part.period)
+
+    @property
+    def position(self) -> Any:
+        """What the previous chunk returned, as JSON restores it."""
+        _backend.current.note_position()
+        return self._position
+
+    @position.setter
+    def position(self, position: Any) -> None:
+        self._position = position
 
     @property
     def period_start(self) -> datetime:

@@ -127,7 +127,8 @@ class Settlement(chunks.Progress):
 
     def _settle(self) -> None:
         """A period that must start over at its end does so once in the same attempt."""
-        _backend.current.note_period((self._run.kind, self._run.name), self._job.can_discard, self._transactions.source)
+        label = self._run.kind, self._run.name
+        _backend.current.note_period(label, self._job, self._attempt.basis, self._transactions.source)
         if self._attempt.basis.has_pin and self._job.guard_database == self._transactions.source:
             with self._transactions.begin() as (_, driver, _):
                 self._attempt.basis.require_primary(driver)
@@ -318,6 +319,7 @@ class Settlement(chunks.Progress):
                 self._warn_of(undiscarded=left)
             scope.is_deferred = False
         self._rows, self._is_mixed = {}, False
+        _backend.current.note_discard()
 
     def _report_tables(self) -> None:
         rows, basis = self._rows.values(), self._attempt.basis

@@ -51,8 +51,14 @@ class LocalBackend(Backend):
         if (dialect := sql.dialect(driver)) and not sql.is_aborted(driver):
             sql.rows(driver, _MARKS[dialect])
 
-    def note_period(self, run: tuple[str, str], can_discard: bool, database: Any) -> None:
-        self.rehearsal.note_period(run, can_discard, database)
+    def note_period(self, run: tuple[str, str], job: Any, basis: Any, database: Any) -> None:
+        self.rehearsal.note_period(run, job, basis, database)
+
+    def note_position(self) -> None:
+        self.rehearsal.note_position()
+
+    def note_discard(self) -> None:
+        self.rehearsal.note_discard()
 
     def before_commit(self, part: Part, connection: Any) -> None:
         self.rehearsal.before_commit(part, connection)

@@ -15,6 +15,7 @@ class LocalBasis(RunBasis):
     def __init__(self, edits: Counter[tuple[str, str]], database: Source, watch: Any, resources: list[str]) -> None:
         super().__init__()
         self._edits = edits
+        self.types, self.watch = {resource.partition("/")[0] for resource in resources}, watch
         if database:
             check_source(database)
         self.is_changed = False

@@ -21,7 +21,7 @@ BACKOFF_S = 0.05
 
 def find_fault(verb: str, name: str, data: Json) -> Json | None:
     """The refusal of a command that passes the client's own checks, and not the coordinator's."""
-    if not 0 <= data.get("delay_ms", 0) <= DELAY_MAX_S * 1000:
+    if verb != "report" and not 0 <= data.get("delay_ms", 0) <= DELAY_MAX_S * 1000:  # a calendar checks its own
         reason, field, detail = "out_of_range", "delay_ms", "must be between 0 and 30 days"
     elif verb in ("start", "request") and not (data.get("verbatim") or unicodedata.is_normalized("NFC", name)):
         reason, field, detail = "not_allowed_characters", "subject", "must be in Unicode normalization form NFC"

@@ -140,17 +140,22 @@ class Kit:
         *,
         ignore: Iterable[str] = (),
         compare: Callable[[], object] | None = None,
+        guarded: Iterable[str] | None = None,
+        edits: bool = True,
     ) -> Rehearsal:
         """Raises AssertionError unless the job leaves the same tables after failures as without one.
 
         `reset` empties the test's database and fills it with data for a few chunks. `job` calls `settle`, as your
         timer would. `ignore` has tables, or columns as table.column. `compare` returns a further value to compare.
+        Unless `edits` is false, it also edits the job's inputs. `guarded` has the tables that production guards.
         """
         stage = Stage(self._forget, self._force_start_over, self.expire, self.state)
         director = Director(stage, reset, job, [ignore] if isinstance(ignore, str) else ignore, compare)
         self._backend.rehearsal = director
         try:
-            return director.rehearse()
+            return director.rehearse(
+                edits, [guarded] if isinstance(guarded, str) else None if guarded is None else list(guarded)
+            )
         finally:
             self._backend.rehearsal = _backend.Backend()
 

@@ -3,13 +3,16 @@
 import contextlib
 import re
 from collections import Counter
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from typing import Any, NamedTuple
 
 from .._db import sql
 from .._db.database import Source
+from .._job.entries import parse
+from .._job.tables import bare
 from .._job.transactions import Transactions
 
+ROWS_SHOWN = 3
 _TABLES = {
     sql.POSTGRESQL: """
         SELECT c.oid::regclass::text, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
@@ -49,9 +52,20 @@ class Key(NamedTuple):
 class Table(NamedTuple):
     columns: list[str]
     rows: list[tuple[Any, ...]]
+    quoted: str = ""
+    """Its name in SQL."""
 
     def values(self, column: str) -> Counter[str]:
         return Counter(repr(row[self.columns.index(column)]) for row in self.rows)
+
+    def less(self, rows: Counter[str]) -> "Table":
+        """Without those rows, given as their repr."""
+        left, kept = rows.copy(), []
+        for row in self.rows:
+            left[repr(row)] -= 1
+            if left[repr(row)] < 0:
+                kept.append(row)
+        return self._replace(rows=kept)
 
     def without(self, ignored: Collection[str]) -> Counter[str]:
         """Its rows as text."""
@@ -79,11 +93,31 @@ def read_keys(source: Source) -> list[Key]:
         return [Key(*map(sql.text_of, row)) for row in sql.rows(driver, _KEYS[sql.dialect(driver)])]
 
 
+def describe_rows(name: str, expected: Counter[str], found: Counter[str], otherwise: str) -> list[str]:
+    lines = [f"{name}: {found.total()} rows; {expected.total()} {otherwise}"]
+    for label, rows in (("missing", expected - found), ("extra", found - expected)):
+        lines += [f"  {label}: {row[:200]}" for row in sorted(rows)[:ROWS_SHOWN]]
+    return lines
+
+
+def find_retired(
+    output: Sequence[str], reset: Snapshot, crashed: Snapshot, discarded: Snapshot
+) -> dict[str, Counter[str]]:
+    """The rows that a discard has marked as deleted, and their children. The job has seen that none is its output."""
+    retired = dict[str, Counter[str]]()
+    for text, entry in parse(output).items():
+        for name in (one for one in discarded if bare([one]) == bare(entry.table.parts[-1:])):
+            first, last, left = (Counter(map(repr, one[name].rows)) for one in (reset, crashed, discarded))
+            is_child = text.upper().split()[1:2] == ["REFERENCES"] and any(retired.values())
+            retired[name] = left - (first if is_child else first | last)
+    return retired
+
+
 def _read_table(driver: Any, quoted: str) -> Table:
     with contextlib.closing(driver.cursor()) as cursor:
         cursor.execute(f"SELECT * FROM {quoted}")
         rows = [tuple(map(_plain, sql.values_of(row))) for row in cursor.fetchall()]
-        return Table([column[0] for column in cursor.description], rows)
+        return Table([column[0] for column in cursor.description], rows, quoted)
 
 
 def _plain(value: object) -> object:

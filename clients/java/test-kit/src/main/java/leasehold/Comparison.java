@@ -36,7 +36,7 @@ final class Comparison {
     }
 
     private static final int VALUE_CHARACTERS = 60;
-    private static final Set<Integer> NUMBERS = Set.of(Types.TINYINT, Types.SMALLINT, Types.INTEGER, Types.BIGINT,
+    static final Set<Integer> NUMBERS = Set.of(Types.TINYINT, Types.SMALLINT, Types.INTEGER, Types.BIGINT,
             Types.NUMERIC, Types.DECIMAL, Types.REAL, Types.FLOAT, Types.DOUBLE);
     private static final Set<Integer> TIMES = Set.of(Types.TIMESTAMP, Types.TIMESTAMP_WITH_TIMEZONE);
     /** Any other number that differs between undisturbed runs may be an amount. */
@@ -52,6 +52,11 @@ final class Comparison {
     /** It ignores the named tables, and columns named {@code table.column}. */
     Comparison(Set<String> ignored) {
         this.ignored = ignored;
+    }
+
+    /** The column is named {@code table.column}. */
+    boolean compares(String table, String column) {
+        return !ignored.contains(table) && !ignored.contains(column) && !varying.contains(column);
     }
 
     /** Null if every ignored name exists. */
@@ -123,7 +128,7 @@ final class Comparison {
                         .collect(Collectors.joining(", "))).toList();
     }
 
-    private static Map<String, Long> valuesOf(Contents contents, int column) {
+    static Map<String, Long> valuesOf(Contents contents, int column) {
         return contents.rows().stream().map(row -> row.get(column)).filter(Objects::nonNull)
                 .collect(Collectors.groupingBy(value -> value, Collectors.counting()));
     }

@@ -60,7 +60,8 @@ final class Decisions {
     /** The refusal of a command that passes the client's own checks and not the coordinator's, or null. */
     static ObjectNode findFault(String verb, String name, JsonNode data) {
         long delayMs = data.path("delay_ms").asLong();
-        if (delayMs < 0 || delayMs > Duration.ofDays(30).toMillis()) {
+        boolean isOfCalendar = verb.equals("report"); // which checks its own limit
+        if (!isOfCalendar && (delayMs < 0 || delayMs > Duration.ofDays(30).toMillis())) {
             return Wire.object().put("reason", "out_of_range").put("field", "delay_ms")
                     .put("detail", "the delay must be between 0 and 30 days");
         }

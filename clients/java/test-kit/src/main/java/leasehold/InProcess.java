@@ -27,6 +27,7 @@ import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.ChunkEnd;
+import leasehold.internal.job.Outline;
 import leasehold.internal.job.Table;
 import leasehold.internal.job.Transactions;
 import leasehold.internal.link.Command;
@@ -174,8 +175,13 @@ final class InProcess implements Backend {
     }
 
     @Override
-    public void beforeFirstChunk(String run, Transactions database) {
-        Optional.ofNullable(play).ifPresent(one -> one.begin(run, database));
+    public void beforeFirstChunk(String run, Transactions database, Outline outline) {
+        Optional.ofNullable(play).ifPresent(one -> one.begin(run, database, outline));
+    }
+
+    @Override
+    public void beforeRead(String sql) {
+        Optional.ofNullable(play).ifPresent(one -> one.noteQuery(sql));
     }
 
     @Override

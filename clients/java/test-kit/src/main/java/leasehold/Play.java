@@ -6,7 +6,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
 import leasehold.internal.job.ChunkEnd;
+import leasehold.internal.job.Outline;
 import leasehold.internal.job.Transactions;
 
 /** One pass of a rehearsal: it counts the job's chunks, and crashes it at one of them. Thread-safe. */
@@ -23,6 +27,14 @@ final class Play {
         }
     }
 
+    private static final Pattern VALUES = Pattern.compile("(?:(?:'[^']*+'|\\?|\\b\\d[\\d.]*+)[\\s,]*+)++");
+
+    /** Of each run, in the order in which they began. */
+    final Map<String, Outline> outlines = new LinkedHashMap<>();
+    /** Without their values. */
+    final Set<String> queries = ConcurrentHashMap.newKeySet();
+    /** What happens at its place instead of a crash, or null. */
+    volatile Runnable event;
     /** How many chunks each part had, in the order in which the parts began. */
     final Map<Part, Integer> chunks = new LinkedHashMap<>();
     /** The tables when the crashing period, or else the first, began; and after each discard of the crashing one. */
@@ -37,6 +49,7 @@ final class Play {
     private final Map<Part, Integer> fullChunks = new LinkedHashMap<>();
     private Thread crashing;
     private boolean hasCrashed;
+    private boolean hasLoop;
 
     Play(InProcess backend, Snapshot.Reader tables, Place place) {
         this.backend = backend;
@@ -48,9 +61,13 @@ final class Play {
         return hasCrashed;
     }
 
-    /** A loop's last chunk often finds nothing, so it does not count. */
-    synchronized boolean hasSeveralChunks() {
-        return fullChunks.values().stream().anyMatch(count -> count > 1);
+    /** A loop's last chunk often finds nothing, so it does not count. More data would not divide a single step. */
+    synchronized boolean hasEnoughChunks() {
+        return fullChunks.values().stream().anyMatch(count -> count > 1) || !hasLoop && !chunks.isEmpty();
+    }
+
+    void noteQuery(String sql) {
+        queries.add(VALUES.matcher(sql).replaceAll("? "));
     }
 
     synchronized Set<String> findFinished() {
@@ -61,10 +78,10 @@ final class Play {
         return finished;
     }
 
-    synchronized void begin(String run, Transactions database) {
+    synchronized void begin(String run, Transactions database, Outline outline) {
         runs.add(run);
-        hasTimer |= StackWalker.getInstance().walk(frames -> frames.anyMatch(
-                frame -> frame.getClassName().endsWith(".ScheduledMethodRunnable")));
+        outlines.put(run, outline);
+        hasTimer |= isInside(".ScheduledMethodRunnable", "run");
         if (place == null ? beginnings.isEmpty() : place.part.run.equals(run)) {
             try {
                 tables.use(database);
@@ -79,6 +96,7 @@ final class Play {
         var part = new Part(chunk.run(), chunk.part(), chunk.canDiscard());
         int number = chunks.merge(part, 1, Integer::sum);
         fullChunks.merge(part, chunk.endsLoop() ? 0 : 1, Integer::sum);
+        hasLoop |= !isInside(JobPeriod.class.getName(), "step") && !backend.transactions.isOfTasklet();
         if (hasCrashed || place == null || !part.equals(place.part) || number != place.chunk) {
             return;
         }
@@ -87,6 +105,9 @@ final class Play {
             throw backend.crash(part.run);
         }
         crashing = Thread.currentThread();
+        if (event != null) {
+            return;
+        }
         backend.transactions.atCommit(() -> { // a dead process would run none of the application's callbacks
             backend.jobs.ended(true);
             backend.crash(part.run);
@@ -96,7 +117,15 @@ final class Play {
     synchronized void afterCommit(String run) {
         if (crashing == Thread.currentThread()) {
             crashing = null;
-            throw backend.crash(run);
+            if (event == null) {
+                throw backend.crash(run);
+            }
+            CompletableFuture.runAsync(event, task -> new Thread(task).start()).join(); // this thread is the job's
         }
+    }
+
+    private static boolean isInside(String type, String method) {
+        return StackWalker.getInstance().walk(frames -> frames.anyMatch(
+                frame -> frame.getClassName().endsWith(type) && frame.getMethodName().equals(method)));
     }
 }

@@ -21,9 +21,9 @@ import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
 /**
- * Runs a job with and without crashes, and compares the application's tables. It cannot find an error that the
- * undisturbed run also makes. Its public methods are the options of
- * {@link TestLeasehold#rehearse}. Not thread-safe.
+ * Runs a job with and without crashes and edits, and compares the application's tables. It cannot find an error that
+ * the undisturbed run also makes. Its public methods are the options of {@link TestLeasehold#rehearse}.
+ * Not thread-safe.
  */
 public final class Rehearsal {
     /**
@@ -45,6 +45,60 @@ public final class Rehearsal {
     private record Result(Play play, Snapshot tables, Map<String, String> values, Set<String> finished,
             Exception error) {}
 
+    /** The plays that {@link Edits} asks for. */
+    private final class Stage implements Edits.Plays {
+        private final Result expected;
+
+        Stage(Result expected) {
+            this.expected = expected;
+        }
+
+        @Override
+        public Snapshot playAfter(JobPeriod.Action edit) throws Exception {
+            prepare();
+            Play play = backend.play = new Play(backend, tables, null);
+            try {
+                edit.run();
+                return tablesOf(finish(play, expected.finished, null));
+            } catch (Exception | AssertionError refusal) {
+                Link.LOG.info("The rehearsal gives up an edit: {}", refusal.toString());
+                return null;
+            }
+        }
+
+        @Override
+        public Snapshot playAround(Place place, JobPeriod.Action edit, Edits.Event event) throws Exception {
+            if (event != Edits.Event.NOTHING) {
+                return tablesOf(crash(place, event == Edits.Event.CRASH_AND_START_OVER, expected.finished, edit));
+            }
+            prepare();
+            Play play = backend.play = new Play(backend, tables, place);
+            play.event = () -> {
+                try {
+                    edit.run();
+                } catch (Exception refusal) {
+                    Link.LOG.info("The rehearsal gives up an edit: {}", refusal.toString());
+                }
+            };
+            return tablesOf(finish(play, expected.finished, null));
+        }
+
+        @Override
+        public Set<String> repeat() throws Exception {
+            Rehearsal.this.repeat(expected);
+            return backend.play.queries;
+        }
+
+        @Override
+        public void clearCaches() {
+            backend.transactions.clearCaches();
+        }
+
+        private Snapshot tablesOf(Result result) {
+            return result.finished.containsAll(expected.finished) ? result.tables : null;
+        }
+    }
+
     /** A job that continues needs one after the crash, and one that finds a loss on its way needs two. */
     private static final int CALLS = 4;
     private static final int PARTS = 12;
@@ -58,6 +112,9 @@ public final class Rehearsal {
     private final Map<String, Callable<?>> values = new LinkedHashMap<>();
     private final Snapshot.Reader tables = new Snapshot.Reader();
     private final Comparison comparison = new Comparison(ignored);
+    /** Null unless the test has named them. */
+    private Set<String> guarded;
+    private boolean edits = true;
 
     Rehearsal(TestLeasehold kit, InProcess backend, JobPeriod.Action reset, JobPeriod.Action job) {
         this.kit = kit;
@@ -78,6 +135,18 @@ public final class Rehearsal {
         return this;
     }
 
+    /** Names all tables that production guards for this job, also children. Otherwise the rehearsal guesses them. */
+    public Rehearsal guarded(String... names) {
+        guarded = Stream.of(names).map(name -> name.toLowerCase(Locale.ROOT)).collect(Collectors.toSet());
+        return this;
+    }
+
+    /** Whether it also edits the job's inputs, as it does by default. */
+    public Rehearsal edits(boolean isWanted) {
+        edits = isWanted;
+        return this;
+    }
+
     Report run() throws Exception {
         if (backend.isInTestTransaction()) {
             throw new IllegalStateException("a rehearsal must commit, so remove @Transactional from the test; in a "
@@ -89,11 +158,14 @@ public final class Rehearsal {
             for (boolean startsOver : new boolean[] {false, true}) {
                 for (Place place : choosePlaces(expected)) {
                     if (!startsOver || place.part().canDiscard()) {
-                        Result found = crash(place, startsOver, expected.finished);
+                        Result found = crash(place, startsOver, expected.finished, () -> { });
                         requireSame(expected, found, place);
                         crashes += found.play.hasCrashed() ? 1 : 0;
                     }
                 }
+            }
+            if (edits) {
+                edit(expected);
             }
             Set<String> compared = new TreeSet<>(expected.tables.tables().keySet());
             compared.removeAll(ignored);
@@ -105,6 +177,18 @@ public final class Rehearsal {
         }
     }
 
+    /** In the middle of each step of the first period, because an edit comes too late for one that has finished. */
+    private void edit(Result expected) throws Exception {
+        Play first = expected.play;
+        String run = first.outlines.keySet().iterator().next();
+        List<Place> places = choosePlaces(expected).stream().filter(place -> place.part().run().equals(run))
+                .map(place -> new Place(place.part(), Math.max(1, place.chunks() / 2), place.chunks(), false))
+                .distinct().toList();
+        var protection = Protection.of(first.outlines.get(run), expected.tables, tables, guarded);
+        new Edits(new Stage(expected), tables, comparison, protection)
+                .rehearse(first, expected.tables, first.outlines.get(run), places);
+    }
+
     /** Returns the undisturbed result. */
     private Result learn() throws Exception {
         Result first = playUndisturbed(true);
@@ -113,7 +197,7 @@ public final class Rehearsal {
             throw new IllegalArgumentException("cannot ignore " + comparison.findUnknown(before) + ": there is no such "
                     + "table or table.column, only " + before.tables().keySet());
         }
-        if (!first.play.hasSeveralChunks()) {
+        if (!first.play.hasEnoughChunks()) {
             throw new AssertionError("The test's data fills only one chunk, so a crash would prove nothing. Add rows "
                     + "for at least three chunks, or make the chunks smaller.");
         }
@@ -162,16 +246,27 @@ public final class Rehearsal {
         return collect(play, null);
     }
 
-    private Result crash(Place place, boolean startsOver, Set<String> due) throws Exception {
+    private Result crash(Place place, boolean startsOver, Set<String> due, JobPeriod.Action edit) throws Exception {
         prepare();
         Play play = backend.play = new Play(backend, tables, place);
         Exception error = null;
         for (int count = 0; count < due.size() && !play.hasCrashed(); count++) {
             error = call();
         }
+        edit.run();
+        Snapshot crashed = tables.read();
         if (startsOver && play.hasCrashed()) {
             backend.jobs.spoil(place.part().run());
         }
+        Result found = finish(play, due, error);
+        return play.beginnings.size() < 2 ? found : new Result(play, found.tables.withoutRetired(
+                play.outlines.get(place.part().run()), play.beginnings.get(0), crashed, play.beginnings.get(1)),
+                found.values, found.finished, found.error);
+    }
+
+    /** The error is that of the call before, or null. */
+    private Result finish(Play play, Set<String> due, Exception last) throws Exception {
+        Exception error = last;
         for (int count = 0; count < CALLS + due.size() && !play.findFinished().containsAll(due)
                 && !(error instanceof CheckFailedException); count++) {
             error = call();

@@ -9,6 +9,7 @@ import java.sql.Statement;
 import java.sql.Types;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
@@ -16,24 +17,32 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import leasehold.internal.job.Outline;
 import leasehold.internal.job.Transactions;
 
 /** The contents of an application's tables, by their names in lower case. */
 record Snapshot(Map<String, Contents> tables) {
-    /** @param type one of {@link Types} */
-    record Column(String name, int type, boolean isGenerated) {}
+    /**
+     * @param label its name as the server spells it
+     * @param type one of {@link Types}
+     */
+    record Column(String name, String label, int type, boolean isGenerated) {}
 
     /** A value is text, or null. */
     record Contents(List<Column> columns, List<List<String>> rows) {}
 
     /** Finds the tables once, and reads them as often as asked. */
     static final class Reader {
+        private static final int LOCK_WAIT_S = 5; // the job itself may hold the rows
         private static final Pattern NOT_OF_APPLICATION = Pattern.compile("(information_schema|lease|lease_\\w+)\\..*"
                 + "|(.*\\.)?leasehold_.*"
                 + "|.*_(job_instance|job_execution|step_execution)(_params|_context|_seq)?|.*batch_job_seq");
 
         /** For each {@code table.column} with a foreign key, the one that it refers to. */
         final Map<String, String> references = new HashMap<>();
+        /** Each {@code table.column} of a primary key. */
+        final Set<String> keys = new HashSet<>();
         /** Each table's name in SQL. */
         private final Map<String, String> names = new TreeMap<>();
         private Transactions database;
@@ -61,6 +70,29 @@ record Snapshot(Map<String, Contents> tables) {
             return new Snapshot(tables);
         }
 
+        /** Applies an operation, such as {@code + 1}, to a column of every row. */
+        void change(String table, Column column, String operation) throws Exception {
+            database.run(null, open -> {
+                String quote = open.connection().getMetaData().getIdentifierQuoteString();
+                String name = quote + column.label.replace(quote, quote + quote) + quote;
+                try (Statement update = open.connection().createStatement()) {
+                    update.setQueryTimeout(LOCK_WAIT_S);
+                    update.executeUpdate("UPDATE " + names.get(table) + " SET " + name + " = " + name + operation);
+                }
+            }, false);
+        }
+
+        /** The tables of that type's guard. Empty if the database has none. */
+        Set<String> findGuarded(String type) {
+            Set<String> guarded = new HashSet<>();
+            try {
+                database.run(null, open -> guarded.addAll(Outline.findGuarded(open.connection(), type)), false);
+            } catch (Exception hasNoGuards) {
+                return Set.of();
+            }
+            return guarded;
+        }
+
         private void findTables(Connection connection) throws SQLException {
             DatabaseMetaData about = connection.getMetaData();
             String quote = about.getIdentifierQuoteString();
@@ -81,6 +113,11 @@ record Snapshot(Map<String, Contents> tables) {
 
         private void addReferences(Connection connection, String home, String schema, String table)
                 throws SQLException {
+            try (ResultSet primary = connection.getMetaData().getPrimaryKeys(connection.getCatalog(), schema, table)) {
+                while (primary.next()) {
+                    keys.add(nameOf(home, schema, table + "." + primary.getString("COLUMN_NAME")));
+                }
+            }
             try (ResultSet keys = connection.getMetaData().getImportedKeys(connection.getCatalog(), schema, table)) {
                 while (keys.next()) {
                     references.put(nameOf(home, schema, table + "." + keys.getString("FKCOLUMN_NAME")),
@@ -97,12 +134,50 @@ record Snapshot(Map<String, Contents> tables) {
 
     private static final Set<Integer> BYTES = Set.of(Types.BINARY, Types.VARBINARY, Types.LONGVARBINARY, Types.BLOB);
 
+    /** Without a schema. */
+    static String bare(String table) {
+        return table.substring(table.lastIndexOf('.') + 1);
+    }
+
+    /** Only these columns, each named {@code table.column}. */
+    Snapshot only(Set<String> names) {
+        Map<String, Contents> kept = new TreeMap<>();
+        tables.forEach((table, all) -> {
+            List<Integer> places = IntStream.range(0, all.columns.size())
+                    .filter(at -> names.contains(table + "." + all.columns.get(at).name)).boxed().toList();
+            if (!places.isEmpty()) {
+                kept.put(table, new Contents(places.stream().map(all.columns::get).toList(),
+                        all.rows.stream().map(row -> places.stream().map(row::get).toList()).toList()));
+            }
+        });
+        return new Snapshot(kept);
+    }
+
+    /** Without the rows that a discard has marked as deleted, and their children. The job saw that none is output. */
+    Snapshot withoutRetired(Outline job, Snapshot reset, Snapshot crashed, Snapshot discarded) {
+        Map<String, Contents> kept = new TreeMap<>(tables);
+        boolean hasRetired = false;
+        for (String declared : job.output()) {
+            for (String table : tables.keySet().stream().filter(one -> bare(one).equals(declared)).toList()) {
+                List<List<String>> retired = new ArrayList<>(discarded.tables.get(table).rows);
+                boolean isChild = hasRetired && job.children().contains(declared);
+                retired.removeAll(new HashSet<>(reset.tables.get(table).rows));
+                retired.removeAll(new HashSet<>(isChild ? List.of() : crashed.tables.get(table).rows));
+                List<List<String>> rows = new ArrayList<>(tables.get(table).rows);
+                retired.forEach(rows::remove);
+                kept.put(table, new Contents(tables.get(table).columns, rows));
+                hasRetired |= !retired.isEmpty();
+            }
+        }
+        return new Snapshot(kept);
+    }
+
     private static Contents contentsOf(ResultSet found) throws SQLException {
         ResultSetMetaData about = found.getMetaData();
         var contents = new Contents(new ArrayList<>(), new ArrayList<>());
         for (int i = 1; i <= about.getColumnCount(); i++) {
-            contents.columns.add(new Column(about.getColumnLabel(i).toLowerCase(Locale.ROOT), about.getColumnType(i),
-                    about.isAutoIncrement(i)));
+            contents.columns.add(new Column(about.getColumnLabel(i).toLowerCase(Locale.ROOT), about.getColumnLabel(i),
+                    about.getColumnType(i), about.isAutoIncrement(i)));
         }
         while (found.next()) {
             List<String> row = new ArrayList<>();

@@ -33,6 +33,14 @@ public final class TestLeasehold implements AutoCloseable {
         /** Runs the action, if it can, right after the commit and before any callback of the application. */
         default void atCommit(Runnable action) {}
 
+        /** Whether it is that of a Spring Batch step that reads no items. */
+        default boolean isOfTasklet() {
+            return false;
+        }
+
+        /** Empties the framework's caches, in which earlier transactions have left rows. */
+        default void clearCaches() {}
+
         /** The action learns whether it has committed. */
         default void afterCompletion(Consumer<Boolean> action) {
             afterCommit(() -> action.accept(true));
@@ -195,7 +203,7 @@ public final class TestLeasehold implements AutoCloseable {
 
     /**
      * Runs a job with and without crashes, and throws an AssertionError unless its database ends up the same each time.
-     * It resets the kit, except for its time.
+     * It also edits the job's inputs, and undoes that. It resets the kit, except for its time.
      *
      * @param reset restores and commits the test's data, which must fill several chunks
      * @param job calls the job as its timer would

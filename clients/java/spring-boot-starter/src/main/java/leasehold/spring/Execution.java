@@ -63,6 +63,12 @@ record Execution(Object job) {
         return step == null ? null : (String) call(step, "getStepName");
     }
 
+    /** Whether this thread is in a step that has read no item, as a tasklet is. */
+    static boolean isInStepWithoutItems() {
+        Object step = step();
+        return step != null && (Long) call(step, "getReadCount") == 0;
+    }
+
     /** Null unless the object is a JobParameters with that Long. */
     static Object parameter(Object parameters, String name) {
         return parameters.getClass().getSimpleName().equals("JobParameters") ? call(parameters, "getLong", name) : null;

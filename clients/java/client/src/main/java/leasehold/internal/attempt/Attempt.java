@@ -69,6 +69,9 @@ public class Attempt {
 
         /** Comes before each write of the work. The supplier names the table whose rows it updates, or gives null. */
         void beforeWrite(Connection connection, Supplier<String> updated);
+
+        /** Comes before each query of the work. */
+        void beforeRead(Connection connection, String sql);
     }
 
     private static final int CAUSES = 20; // a chain of causes can be a circle

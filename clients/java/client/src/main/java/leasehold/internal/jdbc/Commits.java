@@ -37,6 +37,8 @@ final class Commits {
     /** Whether a statement such as BEGIN or LOCK TABLES may have left a state that a commit of ours would end. */
     private boolean mayHaveState;
     private long writes;
+    /** Whose work first read on this connection. Finding the attempts costs more than reading a row. */
+    private Attempt reader;
 
     Commits(Connection connection, Supplier<List<Attempt>> attempts) {
         this.connection = connection;
@@ -58,6 +60,13 @@ final class Commits {
 
     long countWrites() {
         return writes;
+    }
+
+    void beforeRead(Connection intercepted, String sql) {
+        reader = reader != null ? reader : attempts.get().stream().findFirst().orElse(null);
+        if (sql != null && reader != null && reader.pacing != null) {
+            reader.pacing.beforeRead(intercepted, sql);
+        }
     }
 
     Object execute(Statement statement, StatementType type, Consumer<Attempt.Pacing> announce,

@@ -160,6 +160,9 @@ public final class Interceptor implements InvocationHandler {
             }
             String given = textIn(arguments);
             StatementType executed = given != null ? typeOf(given) : type;
+            if (executed != null && executed.compareTo(StatementType.WRITE) < 0) {
+                commits.beforeRead(proxy, given != null ? given : text);
+            }
             return executed == null ? call.run()
                     : exempt(() -> commits.execute(statement, executed, pacing -> announce(pacing, given), call));
         }

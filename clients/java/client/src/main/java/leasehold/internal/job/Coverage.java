@@ -94,9 +94,21 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
                 + "what that query selects or filters on, every attempt fails so: leave those columns out of the query";
     }
 
-    private Set<String> watchedWords() {
-        return watches.get().stream().map(query -> query.sql().toLowerCase(Locale.ROOT))
-                .flatMap(sql -> Stream.of(sql.split("[^\\p{L}\\p{N}_$]+"))).collect(Collectors.toSet());
+    /** In lower case. */
+    public static Set<String> wordsOf(String sql) {
+        return Stream.of(sql.toLowerCase(Locale.ROOT).split("[^\\p{L}\\p{N}_$]+")).collect(Collectors.toSet());
+    }
+
+    Set<String> watchedWords() {
+        return watches.get().stream().flatMap(query -> wordsOf(query.sql()).stream()).collect(Collectors.toSet());
+    }
+
+    /** The tables of the guards of those types. */
+    static Set<String> findGuarded(Connection connection, Set<String> types) throws SQLException {
+        String query = Dialect.of(connection) == Dialect.MYSQL ? GUARDED_MYSQL : GUARDED_POSTGRESQL;
+        return types.isEmpty() ? Set.of() : Dialect.query(connection, query).stream()
+                .filter(row -> row.get(1) == null || types.contains(row.get(1))).map(row -> Touched.bare(row.get(0)))
+                .collect(Collectors.toSet());
     }
 
     private Set<String> undeclared(Set<String> tables, Declared declared) {
@@ -108,13 +120,7 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
 
     /** Planning a query locks the tables behind its views. */
     private void removeProtected(Set<String> left, Connection connection, String job) throws SQLException {
-        Set<String> own = types.get();
-        String guarded = Dialect.of(connection) == Dialect.MYSQL ? GUARDED_MYSQL : GUARDED_POSTGRESQL;
-        for (List<String> row : own.isEmpty() ? List.<List<String>>of() : Dialect.query(connection, guarded)) {
-            if (row.get(1) == null || own.contains(row.get(1))) {
-                left.remove(Touched.bare(row.get(0)));
-            }
-        }
+        left.removeAll(findGuarded(connection, types.get()));
         for (Query query : left.isEmpty() ? List.<Query>of() : watches.get()) {
             Dialect.query(connection, "EXPLAIN " + query.sql(), query.parameters());
             Touched planned = Objects.requireNonNullElse(Touched.find(connection, job), Touched.NONE);

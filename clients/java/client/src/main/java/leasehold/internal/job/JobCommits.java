@@ -10,7 +10,13 @@ import leasehold.internal.jdbc.Interceptor;
 
 /** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
 record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside,
-        Consumer<String> onDeleteOutside, BiConsumer<Connection, Supplier<String>> onWrite) implements Attempt.Pacing {
+        Consumer<String> onDeleteOutside, BiConsumer<Connection, Supplier<String>> onWrite,
+        BiConsumer<Connection, String> onRead) implements Attempt.Pacing {
+    @Override
+    public void beforeRead(Connection connection, String sql) {
+        onRead.accept(connection, sql);
+    }
+
     @Override
     public void beforeWrite(Connection connection, Supplier<String> updated) {
         onWrite.accept(connection, updated);

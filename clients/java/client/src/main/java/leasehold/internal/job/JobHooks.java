@@ -26,7 +26,10 @@ public interface JobHooks {
     }
 
     /** The job's run has no chunk, because it begins or has discarded its output. */
-    default void beforeFirstChunk(String run, Transactions database) {}
+    default void beforeFirstChunk(String run, Transactions database, Outline outline) {}
+
+    /** A job's code is about to run this query. */
+    default void beforeRead(String sql) {}
 
     default void beforeCommit(ChunkEnd chunk) {}
 

@@ -71,7 +71,8 @@ public final class Period implements Chunks.Owner {
         counts = new Counts(history, declared.output(), loss -> halts.add(Halt.Kind.LOSS, loss, true));
         closing = new Closing(held, findings, basis);
         batch = new BatchWork(this, held, counts);
-        attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite);
+        attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite,
+                this::noteRead);
         attempt.pace.isSparing = true;
     }
 
@@ -417,7 +418,7 @@ public final class Period implements Chunks.Owner {
         steps = new Steps(record.plan(), record.parts);
         firstCounts = Map.of();
         counts.latest = firstCounts;
-        history.backend().beforeFirstChunk(history.run(), history.transactions());
+        history.backend().beforeFirstChunk(history.run(), history.transactions(), new Outline(declared));
     }
 
     private void noteWrite(Connection connection, Supplier<String> updated) {
@@ -428,6 +429,10 @@ public final class Period implements Chunks.Owner {
             Stream.ofNullable(updated.get()).map(Touched::bare).filter(Touched::isUsers)
                     .forEach(warnings::noteUpdateApart);
         }
+    }
+
+    private void noteRead(Connection connection, String sql) {
+        history.backend().beforeRead(sql);
     }
 
     private void noteWriteOutside(Collection<Connection> used) {

@@ -29,7 +29,8 @@ public final class RemotePart implements Chunks.Owner {
     }
 
     public <P> void run(Attempt attempt, String part, P start, JobPeriod.Chunk<P> work) {
-        attempt.pacing = new JobCommits(false, used -> { }, table -> { }, (connection, updated) -> { });
+        attempt.pacing = new JobCommits(false, used -> { }, table -> { }, (connection, updated) -> { },
+                (connection, sql) -> { });
         Row first = rows.get(part);
         if (first == null || first.fence() != lease.fence()) {
             throw history.lost(lease.fence());

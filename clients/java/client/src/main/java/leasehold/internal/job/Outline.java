@@ -1,0 +1,50 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** What a rehearsal must know of a period's declaration. Tables have no schema, and are in lower case. */
+public final class Outline {
+    private static final Pattern CHILD = Pattern.compile("(?is)\\S+\\s+REFERENCES\\s.*");
+
+    private final Declared declared;
+
+    Outline(Declared declared) {
+        this.declared = declared;
+    }
+
+    /** Those of the resources that it reads. */
+    public Set<String> types() {
+        return declared.coverage().types().get();
+    }
+
+    /** The words of its watched queries. */
+    public Set<String> watchedWords() {
+        return declared.coverage().watchedWords();
+    }
+
+    public Set<String> exempt() {
+        return declared.coverage().exempt().stream().map(Touched::bare).collect(Collectors.toSet());
+    }
+
+    public List<String> output() {
+        return declared.output().tables();
+    }
+
+    /** Those of the output whose rows belong to the period through a foreign key. */
+    public Set<String> children() {
+        List<String> entries = declared.output().entries();
+        return IntStream.range(0, entries.size()).filter(at -> CHILD.matcher(entries.get(at)).matches())
+                .mapToObj(output()::get).collect(Collectors.toSet());
+    }
+
+    /** Throws if the database has no guards. */
+    public static Set<String> findGuarded(Connection connection, String type) throws SQLException {
+        return Coverage.findGuarded(connection, Set.of(type));
+    }
+}
