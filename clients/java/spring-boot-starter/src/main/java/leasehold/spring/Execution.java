@@ -27,6 +27,14 @@ record Execution(Object job) {
     private static final Pattern WRAPPER =
             Pattern.compile("(org\\.springframework|org\\.hibernate|jakarta\\.persistence)\\.");
 
+    /** @param items how many a step has read and written, added up */
+    record Counts(long items, long rollbacks) {
+        /** Whether the step has got further without knowing of a rollback. */
+        boolean hasPassedItems(Counts before) {
+            return items > before.items && rollbacks == before.rollbacks;
+        }
+    }
+
     /** Null for any other object. */
     static Execution of(Object object) {
         for (Class<?> type = object == null ? null : object.getClass(); type != null; type = type.getSuperclass()) {
@@ -81,6 +89,18 @@ record Execution(Object job) {
     /** Whether it is this thread's step, and has completed. */
     static boolean isOwnCompletedStep(Object step) {
         return step == step() && call(step, "getStatus") == BatchStatus.COMPLETED;
+    }
+
+    /** Zeros if this thread is not in a step. */
+    static Counts countsOfStep() {
+        Object step = step();
+        return step == null ? new Counts(0, 0) : new Counts((Long) call(step, "getReadCount")
+                + (Long) call(step, "getWriteCount"), (Long) call(step, "getRollbackCount"));
+    }
+
+    /** To this thread's step. */
+    static void addFailure(Throwable error) {
+        call(step(), "addFailureException", error);
     }
 
     /** A fault-tolerant step would otherwise take a refused commit for a passing error, and drop the chunk. */

@@ -8,11 +8,13 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 import leasehold.Lease;
 import leasehold.LeaseException;
+import leasehold.NotCommittedException;
 import leasehold.internal.job.BatchStep;
 import leasehold.internal.job.Items;
 import leasehold.internal.job.Period;
 import org.springframework.transaction.TransactionExecution;
 import org.springframework.transaction.TransactionStatus;
+import org.springframework.transaction.support.AbstractTransactionStatus;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
@@ -29,6 +31,7 @@ final class StepOutput implements TransactionSynchronization {
     private final Period period;
     private final TransactionExecution execution;
     private final String step = Execution.stepName();
+    private final Execution.Counts before = Execution.countsOfStep();
     private final BatchStep.Chunk chunk;
 
     private StepOutput(Period period, TransactionExecution execution, Connection connection) {
@@ -117,7 +120,20 @@ final class StepOutput implements TransactionSynchronization {
         if (period.isHalted()) {
             Execution.stopStep();
         }
+        if (status != STATUS_COMMITTED && Execution.countsOfStep().hasPassedItems(before)) {
+            refuseDrop();
+        }
         chunk.end(status == STATUS_COMMITTED);
+    }
+
+    /** Batch counts the chunk as done, and would go on. Another error than this one is its own to report. */
+    private void refuseDrop() {
+        if (execution instanceof AbstractTransactionStatus status && status.isLocalRollbackOnly()) {
+            Execution.addFailure(new NotCommittedException("a chunk was marked for rollback, so its items were not "
+                    + "written. Look for an exception that was caught after it had left a @Transactional method or "
+                    + "JPA", null));
+        }
+        Execution.stopStep();
     }
 
     /** Batch's own rows are no output. */
