@@ -69,12 +69,8 @@ class Planned(Royalties):
         return self.place.ctl(command, f"settlement/{self.name}/{period}", *words, *WHO, *where, ok=ok)
 
     def problems(self):
-        """Without that of a start-over on a server that hides the chunks' tables, as MariaDB does by default."""
-        is_mysql = self.shop.dialect == "mysql"
-        is_blind = is_mysql and self.shop.query("SELECT @@performance_schema") == [(0,)]
         query = "SELECT split_part(lease, '/', 2), problem || ': ' || advice FROM lease.run_problems"
-        found = self.place.database.query(f"{query} WHERE starts_with(lease, %s)", [f"{self.name}/"])
-        return {period: text for period, text in found if not (is_blind and "could not see which tables" in text)}
+        return dict(self.place.database.query(f"{query} WHERE starts_with(lease, %s)", [f"{self.name}/"]))
 
 
 @pytest.fixture

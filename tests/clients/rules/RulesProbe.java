@@ -31,6 +31,7 @@ import leasehold.internal.jdbc.ColumnTime;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.StatementType;
+import leasehold.internal.jdbc.Targets;
 import leasehold.internal.job.Calendar;
 import leasehold.internal.job.Decision;
 import leasehold.internal.job.Entry;
@@ -88,6 +89,7 @@ public final class RulesProbe {
             case "watch" -> Query.POSTGRESQL;
             case "table" -> leasehold.internal.job.Table.definition(Dialect.valueOf(constant(cells.get(1))));
             case "statement" -> StatementType.of(cells.get(2), Dialect.valueOf(constant(cells.get(1))));
+            case "targets" -> String.join(" ", Targets.of(cells.get(1))).replace(Targets.UNSEEN, "?");
             case "checks" -> Moment.valueOf(constant(cells.get(1))).checks(words(cells.get(2)).stream()
                     .map(fact -> Moment.Fact.valueOf(constant(fact))).collect(Collectors.toSet()));
             case "rows" -> sum(Wire.JSON.readTree(cells.get(1))).text();

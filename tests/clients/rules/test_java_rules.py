@@ -22,6 +22,7 @@ ENDINGS = [(way, *row) for row in rows("endings", 4) for way in ("spring", "help
 QUESTIONS = [
     ("known",),
     ("watch",),
+    *(("targets", text) for _, text in rows("targets", 2)),
     *(("table", server) for server in SERVERS),
     *(("statement", server, text.replace("⏎", "\n")) for _, server, text in STATEMENTS),
     *(("checks", *row[:-1]) for row in rows("checks", 3)),
@@ -54,6 +55,11 @@ def test_statements__known_words_are_the_tables(answers):
 @pytest.mark.parametrize(("kind", "server", "text"), STATEMENTS)
 def test_statements(answers, kind, server, text):
     assert answers["statement", server, text.replace("⏎", "\n")].lower() == kind
+
+
+@pytest.mark.parametrize(("tables", "text"), rows("targets", 2))
+def test_targets(answers, tables, text):
+    assert answers["targets", text] == tables
 
 
 @pytest.mark.parametrize(("moment", "facts", "checks"), rows("checks", 3))

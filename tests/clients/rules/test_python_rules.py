@@ -30,6 +30,11 @@ def test_statement(kind, server, text):
         assert statements.classify(text.replace("⏎", "\n"), dialect).kind.name.lower() == kind, dialect
 
 
+@pytest.mark.parametrize(("tables", "text"), rows("targets", 2))
+def test_targets(tables, text):
+    assert " ".join(statements.targets_of(text)).replace(statements.UNSEEN, "?") == tables
+
+
 def test_statement__known_words_are_those_of_the_table():
     known = {word for kind, _, text in rows("statements", 3) if kind == "known" for word in text.split()}
     assert statements.KNOWN == known

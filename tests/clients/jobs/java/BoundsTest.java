@@ -125,6 +125,18 @@ class BoundsTest {
     }
 
     @Test
+    void aHostInTheCalendarsZoneIsAskedOnlyIfItsCodePassesUtc() throws Exception {
+        for (String zone : List.of("Asia/Seoul", "UTC")) {
+            try (var beans = start("Asia/Seoul", "")) {
+                fillWithoutZone(zone);
+                assertEquals(FINISHED, beans.getBean(Billing.class).settle(name,
+                        time -> time.withZoneSameInstant(ZoneId.of(zone)).toLocalDateTime()));
+                assertEquals(zone.equals("UTC"), problems().contains("columnZone"), problems());
+            }
+        }
+    }
+
+    @Test
     @EnabledIfEnvironmentVariable(named = "DATABASE", matches = ".*postgresql.*")
     void aColumnWithAZoneNeedsNoneAndSuffersFromNone() throws Exception {
         for (String zone : List.of("", "America/New_York")) {

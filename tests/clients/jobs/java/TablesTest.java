@@ -192,12 +192,23 @@ class TablesTest extends Earnings {
     }
 
     @Test
-    void aStartOverThatCannotSeeTheTablesIsReported() throws Exception {
+    void aStartOverThatCannotSeeTheTablesIsReportedIfAWriteMayBeLeft() throws Exception {
         showLocks(false);
-        interrupt(june(), this::pay);
-        payHalf(june());
-        assertEquals(FINISHED, june().execute(this::pay));
-        assertEquals(IS_MYSQL, stuck().contains("could not see which tables"), stuck());
+        for (String period : List.of("plain", "undone", IS_MYSQL ? "left" : "none")) {
+            JobCall call = client.job(name, period).reads("contract/*").output(OUTPUT);
+            Handler<JobPeriod, RuntimeException> code = job -> {
+                if (period.equals("undone")) {
+                    job.onStartOver(() -> jdbc.batchUpdate("DELETE FROM earning", "UPDATE wallet SET balance = 0"));
+                }
+                payAnd(List.of("undone", "left").contains(period) ? CREDIT : "SELECT 1").handle(job);
+            };
+            setRate(70);
+            interrupt(call, code);
+            failAt(20);
+            assertThrows(ArithmeticException.class, () -> call.execute(code));
+            assertEquals(FINISHED, call.execute(code));
+            assertEquals(period.equals("left"), stuck().contains("could not see which tables"), period + stuck());
+        }
     }
 
     @Test

@@ -69,6 +69,8 @@ class Attempt:
         )
         self.updated_apart: set[str] = set()
         """The tables that the code of a job's chunks has updated in other transactions."""
+        self.before_read: Callable[[Route, str], None] | None = None
+        """Gets each query that a framework runs outside a job's own transactions."""
         self.written = set[str]()
         """The tables that a job's chunks have written themselves, also those that then did not commit."""
         self._announcing = threading.Lock()

@@ -70,6 +70,8 @@ class ChunkScope:
     other_commits: int = 0
     updated_apart: set[str] = field(default_factory=set)
     """The tables that other transactions than the job's have updated."""
+    targets: set[str] = field(default_factory=set)
+    """On MySQL, the tables that the statements of the job's transaction write, as their text shows them."""
     others: dict[object, Callable[[], object]] = field(default_factory=dict)
     """The other sessions and connections that it has used, and whether each has writes that are not committed."""
 
@@ -136,6 +138,10 @@ class Basis:
 
     def watched_names(self) -> set[str]:
         """The words in the watched queries that may be tables."""
+        return set()
+
+    def names_watched_in(self, site: sql.Description) -> set[str]:
+        """The same, of those that are compared in that database."""
         return set()
 
     def explain_watches(self, ask: Callable[[Any], T]) -> list[T]:

@@ -9,7 +9,7 @@ from typing import Any
 
 from .. import _async, _backend
 from .._db import sql
-from .._db.statements import Kind, Statement, may_commit, tables_updated_by
+from .._db.statements import Kind, Statement, may_commit, tables_updated_by, targets_of
 from .._errors import LeaseError
 from .attempt import Attempt, Phase
 from .checks import Hold, Moment, Route, chunk_scope
@@ -106,8 +106,7 @@ def executing(route: Route, statement: Statement, is_autocommit: bool) -> Iterat
                     attempt.basis.check_names(route)
         if statement.moves:
             _moved.add(route.handle)
-        if statement.kind is Kind.WRITE and (scope := chunk_scope.get()) and route.handle is not scope.handle:
-            scope.updated_apart.update(tables_updated_by(statement))
+        _tell_job(route, statement)
         is_open = sql.status(route.driver) in (sql.OPEN, sql.ABORTED)
         enclosure: contextlib.AbstractContextManager[None]
         if statement.kind is Kind.COMMIT and (is_open or not is_autocommit):
@@ -123,6 +122,18 @@ def executing(route: Route, statement: Statement, is_autocommit: bool) -> Iterat
     except Exception as error:
         note_error(route.handle, error)
         raise
+
+
+def _tell_job(route: Route, statement: Statement) -> None:
+    if (scope := chunk_scope.get()) and route.handle is scope.handle:
+        if statement.kind is not Kind.READ and sql.dialect(route.driver) == sql.MYSQL:
+            scope.targets.update(targets_of(statement.text))
+    elif statement.kind < Kind.WRITE:
+        for attempt in current():
+            if attempt.before_read:
+                attempt.before_read(route, statement.text)
+    elif scope and statement.kind is Kind.WRITE:
+        scope.updated_apart.update(tables_updated_by(statement))
 
 
 @contextlib.contextmanager

@@ -204,6 +204,13 @@ class Watcher:
                     f"name the schema in the watched query, or choose it before the run starts: {self}"
                 )
 
+    def is_compared_in(self, site: sql.Description) -> bool:
+        """A site without a scope stands for any."""
+        return any(
+            site.server == one.description.server and site.scope in (None, (scope or "").lower())
+            for one, scope in self._scopes.items()
+        )
+
     def is_home(self, route: Route) -> bool:
         """False for a connection to another database, whose tables may have the same names."""
         is_mysql = sql.dialect(route.driver) == sql.MYSQL

@@ -60,6 +60,17 @@ _MYSQL_TOKEN = re.compile(
 _COMMENT_MARK = re.compile(r"/\*|\*/")
 _PLACEHOLDERS = re.compile(r"%s(?:, %s)+")
 _PLAIN_WRITE = re.compile(r"\s*(insert|update|delete)\s[^;]*", re.IGNORECASE)
+UNSEEN = "leasehold_unseen"  # stands for tables that a text does not show
+_TABLE = r"(?:(?:low_priority|high_priority|quick|ignore|into)\s+)*{}([^\s(,;]+)"
+# Its odd groups are tables. Its even ones show that the table is the only one.
+_WRITE = re.compile(
+    r"(?:\s|/\*(?:(?!\*/).)*\*/|--[^\n]*\n)*(?:"
+    + (r"(?:insert|replace)\s+" + _TABLE.format("") + "()")
+    + (r"|update\s+" + _TABLE.format("") + r"(\s+(?:(?:as\s+)?\w+\s+)?set\b)?")
+    + (r"|delete\s+" + _TABLE.format(r"(?:\w+\s+)?from\s+"))
+    + r"((?:\s+(?:as\s+)?\w+)?(?:\s*$|\s+(?:where|order|limit)\b))?)",
+    re.IGNORECASE | re.DOTALL,
+)
 _UPDATE = re.compile(
     r"(?:\s|/\*(?:(?!\*/).)*\*/|--[^\n]*\n)*(?:update|merge|insert(?=.*\b(?:key|do)\s+update\b))"
     r"\s+(?:(?:low_priority|ignore|only|into)\s+)*([^\s(,]+)",
@@ -143,6 +154,15 @@ def of(statement: Any, driver: Any) -> Statement:
 def tables_updated_by(statement: Statement) -> list[str]:
     """That of an UPDATE, MERGE or upsert."""
     return [update[1]] if (update := _UPDATE.match(statement.text)) else []
+
+
+def targets_of(text: str) -> list[str]:
+    """The tables that MySQL's statement writes, unless it is a plain read. See tests/clients/rules/targets.txt."""
+    found = _WRITE.match(text)
+    for table, alone in zip(found.groups()[::2], found.groups()[1::2], strict=True) if found else ():
+        if table:
+            return [table] if alone is not None and ";" not in text else [table, UNSEEN]
+    return [UNSEEN]
 
 
 def may_commit(statement: Statement, driver: Any) -> bool:

@@ -278,7 +278,7 @@ class _Loop:
         after, note = before if result is DONE else position_text(result), row.note
         if result is not DONE and self._has_passed(before, after, row.commits):
             note = self._note_return(note, after)
-        note, loss = self._sampler.after_work(opened.driver, note, result is DONE)
+        note, loss = self._sampler.after_work(opened.driver, note, result is DONE, scope.targets)
         self._attempt.written.update(note.touched.writes)
         if loss:
             self._is_spoiled = True

@@ -6,6 +6,7 @@ from typing import Any
 from .. import _backend
 from .._attempt.checks import Basis
 from .._db import sql
+from .._db.statements import UNSEEN
 from . import tables
 from .calendar import Period
 from .entries import tables_of
@@ -16,7 +17,7 @@ from .transactions import Transactions
 
 
 def _declared(job: Job) -> frozenset[str]:
-    return tables_of(job.output) | tables.bare(job.exempt)
+    return tables_of(job.output) | tables.bare(job.exempt) | {UNSEEN}
 
 
 def find_unprotected(
@@ -57,8 +58,9 @@ def find_misread_bounds(job: Job, period: Period, basis: Basis) -> str | None:
 
 def find_updated_apart(job: Job, parts: Iterable[Row], updated: Iterable[str]) -> str | None:
     """Describes what the chunks' code has updated only in other transactions, if the server shows the chunks' own."""
-    own = Note.highest(row.note for row in parts).touched.writes
-    if not (own and (left := sorted(filter(tables.is_users, tables.bare(updated) - own - _declared(job))))):
+    own = Note.highest(row.note for row in parts).touched
+    left = sorted(filter(tables.is_users, tables.bare(updated) - own.writes - _declared(job)))
+    if not (left and own.has_all_writes):
         return None
     return (
         f"its chunks update {', '.join(left)} in another transaction, so a crash can repeat or lose that change. "
@@ -66,11 +68,15 @@ def find_updated_apart(job: Job, parts: Iterable[Row], updated: Iterable[str]) -
     )
 
 
-def is_blind(job: Job, parts: Iterable[Row], driver: Any) -> bool:
-    """In the discard's transaction: whether chunks have written, and a server that could tell where has not."""
+def is_blind(job: Job, parts: Iterable[Row], driver: Any, discarded: Iterable[str]) -> bool:
+    """In the discard's transaction, once that has run: whether a server that could tell what the chunks have written
+    has not, and their statements leave room for a write that the discard has missed."""
     note = Note.highest(row.note for row in parts)
     can_tell = sql.dialect(driver) and not _backend.current.may_share_transaction
-    return bool(can_tell and note.wrote and not note.touched.writes and tables.find_touched(driver, job.name) is None)
+    if not (can_tell and note.wrote and tables.find_touched(driver, job.name) is None):
+        return False
+    left = note.touched.writes - _declared(job) - tables.bare(discarded)
+    return bool(left) or not note.touched.has_all_writes or tables.may_have_trigger(driver, note.touched.writes)
 
 
 def find_own_change(written: Iterable[str], basis: Basis) -> str:

@@ -5,6 +5,7 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
+from .. import _backend
 from .._db import sql
 from .._link.link import clock
 from .._wire import fields, parse_object
@@ -85,7 +86,7 @@ class Sampler:
         if self._output.entries and not last.wrote:
             self._changes = _count_changes(driver)
 
-    def after_work(self, driver: Any, last: Note, is_last: bool) -> tuple[Note, str | None]:
+    def after_work(self, driver: Any, last: Note, is_last: bool, targets: set[str]) -> tuple[Note, str | None]:
         """Also returns what is gone of the rows that the part has added. A step may delete those of an earlier one."""
         wrote = last.wrote or self._changes is None or all(map(int.__lt__, self._changes, _count_changes(driver) or ()))
         note = last._replace(wrote=wrote)
@@ -93,6 +94,8 @@ class Sampler:
             with self._asking.spending():
                 touched = tables.find_touched(driver, self._job)
             self._can_ask, note = touched is not None, note._replace(touched=note.touched.merge(touched or Touched()))
+        if not (self._can_ask or _backend.current.may_share_transaction):
+            note = note._replace(touched=note.touched.merge(Touched.of_statements(targets)))
         if not (is_last or self._counting.is_left or wrote != last.wrote):
             return note, None
         with self._counting.spending():

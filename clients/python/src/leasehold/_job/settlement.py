@@ -19,6 +19,7 @@ from . import chunks, coverage, decision, failure, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
 from .decision import Action, Cause, Fact
+from .detours import Detours
 from .entries import label_of
 from .failure import Ending
 from .findings import Findings, digests_in, hash_of
@@ -76,6 +77,8 @@ class Settlement(chunks.Progress):
         """What operators must check once the period has finished."""
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_blocked = False
+        self._detours = Detours()
+        self._attempt.before_read = self._detours.note
         must_compare = self._attempt.basis.compares_at_close and (job.is_strict or job.can_discard)
         self.last_state = PartState.ENDED if must_compare else PartState.COMPARED
         grant = run.kind, run.name, period.name, run.fence, run.claim_id, run._has_pin
@@ -311,7 +314,9 @@ class Settlement(chunks.Progress):
                 if count:
                     reason = f"its discard has left {count} rows of this period in {label_of(entry)}"
                     self._refuse(Action.BLOCK, Cause.MIXED, reason)
-            blind = fields(blind=coverage.is_blind(self._job, self._rows.values(), opened.driver) or None)
+            blind = fields(
+                blind=coverage.is_blind(self._job, self._rows.values(), opened.driver, scope.targets) or None
+            )
             self._record.reset(opened.driver, basis, self._job.describe(self._period) | blind, self._rows)
             if left := coverage.find_undiscarded(self._job, self._rows.values(), opened.driver):
                 if self._job.output:
@@ -328,6 +333,7 @@ class Settlement(chunks.Progress):
             apart = coverage.find_updated_apart(self._job, rows, self._attempt.updated_apart)
             read = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
             self._warn_of(apart=apart, read=read, zone=coverage.find_misread_bounds(self._job, self._period, basis))
+            self._warn_of(detour=self._detours.describe(self._job, basis, self._transactions))
         except Exception as error:  # a report must not keep a period from finishing
             log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
 

@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 from .. import _backend
 from .._db import sql
+from .._db.statements import UNSEEN
 from .._link.kafka import log
 
 LOCKS_POSTGRESQL = """
@@ -34,6 +35,15 @@ SEEMINGLY_READ_MYSQL = """
     SELECT table_name, NULL FROM information_schema.views WHERE table_schema = DATABASE()
     UNION SELECT table_name, referenced_table_name FROM information_schema.key_column_usage
      WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL"""
+# The tables with a trigger of the user's, and * if MySQL hides triggers from this login.
+TRIGGERED_MYSQL = """
+    SELECT event_object_table FROM information_schema.triggers
+     WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 12) <> 'lease_guard_'
+    UNION SELECT '*' FROM dual WHERE LOCATE('MariaDB', VERSION()) = 0 AND NOT EXISTS (
+      SELECT 1 FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges
+                     UNION SELECT grantee, privilege_type FROM information_schema.schema_privileges
+                            WHERE DATABASE() LIKE table_schema) p
+       WHERE privilege_type = 'TRIGGER' AND REPLACE(grantee, CHAR(39 USING ascii), '') = CURRENT_USER())"""
 
 _SERVERS_OWN = ("mysql", "performance_schema", "information_schema", "sys", "lease_guard", "lease_gate")
 _FRAMEWORKS_OWN = re.compile(r"(leasehold|django)_.*|batch_(job|step)_.*|.*_seq|hibernate_sequences?")
@@ -52,6 +62,15 @@ class Touched(NamedTuple):
 
     reads: frozenset[str] = frozenset()
     writes: frozenset[str] = frozenset()
+
+    @classmethod
+    def of_statements(cls, targets: Iterable[str]) -> "Touched":
+        """For a server that cannot tell."""
+        return cls(writes=frozenset(one for one in bare(targets) if is_users(one) or one == UNSEEN))
+
+    @property
+    def has_all_writes(self) -> bool:
+        return bool(self.writes) and UNSEEN not in self.writes
 
     def merge(self, other: "Touched") -> "Touched":
         return Touched(self.reads | other.reads, self.writes | other.writes)
@@ -93,6 +112,11 @@ def find_guarded(driver: Any, types: set[str]) -> frozenset[str]:
     statement = GUARDED_MYSQL if sql.dialect(driver) == sql.MYSQL else GUARDED_POSTGRESQL
     found = sql.rows(driver, statement) if types else []
     return frozenset(sql.text_of(name).lower() for name, kind in found if kind is None or sql.text_of(kind) in types)
+
+
+def may_have_trigger(driver: Any, names: frozenset[str]) -> bool:
+    found = sql.rows(driver, TRIGGERED_MYSQL) if sql.dialect(driver) == sql.MYSQL else []
+    return not bare(sql.text_of(name) for (name,) in found).isdisjoint(names | {"*"})
 
 
 def find_seemingly_read(driver: Any, writes: frozenset[str]) -> frozenset[str]:

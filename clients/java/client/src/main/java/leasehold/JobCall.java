@@ -52,6 +52,7 @@ public final class JobCall {
     private final List<Consumer<RunBuilder>> options = new ArrayList<>();
     private String kind = "settlement";
     private DataSource database;
+    private DataSource replica;
     private Application application;
     private boolean allowsEmpty;
     private int version;
@@ -167,6 +168,7 @@ public final class JobCall {
 
     /** Says that the chunks read this replica of the database. See {@link RunBuilder#replica}. */
     public JobCall replica(DataSource source) {
+        replica = source;
         return with(run -> run.replica(source));
     }
 
@@ -243,7 +245,7 @@ public final class JobCall {
                 new Output(output, kept, own), allowsEmpty, version, after,
                 ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
-                new Coverage(exempt, source(), () -> typesOf(span), () -> queriesOf(span)));
+                new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)));
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
                 client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp),
                 run -> (RunAttempt) run.attempt);

@@ -3,6 +3,7 @@ package leasehold.internal.attempt;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.LocalDateTime;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -72,6 +73,9 @@ public class Attempt {
 
         /** Comes before each query of the work. */
         void beforeRead(Connection connection, String sql);
+
+        /** The work has bound a time without a zone to a statement. */
+        void noteTime(LocalDateTime time);
     }
 
     private static final int CAUSES = 20; // a chain of causes can be a circle

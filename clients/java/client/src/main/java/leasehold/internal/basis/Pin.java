@@ -208,7 +208,7 @@ final class Pin {
                 if (guards.dialect() == Dialect.MYSQL && routine.equals("open_pin")) { // a procedure cannot see it
                     Dialect.query(connection, "SET @lease_guard_database = DATABASE()");
                 }
-                return Dialect.call(connection, "lease_guard." + routine, arguments).get(0);
+                return Dialect.callAlone(connection, "lease_guard." + routine, arguments).get(0);
             };
             boolean isVerdict = routine.equals("close_pin") && !isAbandoned;
             List<String> row = isVerdict ? keeper.callAnew(silenceMs, work) : keeper.call(silenceMs, work);

@@ -14,6 +14,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TimeZone;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Drivers;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.SqlText;
 import leasehold.internal.link.Wire;
@@ -62,13 +63,18 @@ public record Query(String sql, Object[] parameters) {
         return Interceptor.exempt(() -> rows(connection, true)).oldText();
     }
 
+    /** As releases up to 0.5.0 did on MySQL under a driver's wrapper. Null without one. */
+    String readAsWrapped(Connection connection) throws SQLException {
+        return Drivers.isWrapped(connection) ? Interceptor.exempt(() -> rows(connection, true)).text() : null;
+    }
+
     @Override
     public String toString() {
         return '"' + Wire.reason(sql, 100) + '"';
     }
 
     private Digests.Rows rows(Connection connection, boolean isOld) throws SQLException {
-        String driver = connection.getMetaData().getDriverName().split(" ")[0];
+        String driver = Drivers.nameOf(connection);
         try (PreparedStatement query = prepare(connection, driver, isOld)) {
             query.setFetchSize(driver.equals("MySQL") ? Integer.MIN_VALUE : FETCH_ROWS); // else all rows are loaded
             Dialect.bind(query, parameters);

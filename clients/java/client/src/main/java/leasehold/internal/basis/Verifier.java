@@ -50,8 +50,8 @@ public final class Verifier {
     /** For rows in the coordinator's database, which have no pin. */
     String digestRows() {
         try (Borrowed borrowed = database.borrow(true)) {
-            return Dialect.call(borrowed.connection, "lease_guard.digest_rows", attempt.fence(), attempt.claimId())
-                    .get(0).get(0);
+            return Dialect.callAlone(borrowed.connection, "lease_guard.digest_rows", attempt.fence(),
+                    attempt.claimId()).get(0).get(0);
         } catch (SQLException error) {
             throw new LeaseException(attempt + " cannot read its guarded rows: " + error.getMessage(), error);
         }

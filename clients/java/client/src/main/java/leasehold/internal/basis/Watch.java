@@ -46,6 +46,12 @@ public final class Watch {
         return Digests.hash(read(query::read));
     }
 
+    /** Whether an earlier release would store that digest for the present rows, under a driver's wrapper. */
+    public boolean hasWrappedDigest(String digest) {
+        String text = read(query::readAsWrapped);
+        return text != null && Digests.hash(text).equals(digest);
+    }
+
     String first() {
         return first;
     }

@@ -8,7 +8,10 @@ import java.util.Map;
 import leasehold.internal.attempt.Checks;
 import leasehold.internal.link.Link;
 
-/** A connection for the client's own statements. It goes back to its pool with the settings that it came with. */
+/**
+ * A connection for the client's own statements. It goes back to its pool with the settings that it came with. On
+ * PostgreSQL it sets nothing for the session, which a pooler would hand to another client.
+ */
 public final class Borrowed implements Checks.Verdict {
     public interface Work<T> {
         T on(Connection connection) throws SQLException;
@@ -25,14 +28,12 @@ public final class Borrowed implements Checks.Verdict {
         this.connection = connection;
         try {
             boolean wasAutoCommit = connection.getAutoCommit();
-            int isolation = Dialect.of(connection) == Dialect.POSTGRESQL ? connection.getTransactionIsolation() : 0;
             connection.setAutoCommit(true);
-            if (isolation > Connection.TRANSACTION_READ_COMMITTED) {
-                undos.put("isolation", () -> connection.setTransactionIsolation(isolation));
-                connection.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
-            }
             undos.put("autocommit", () -> connection.setAutoCommit(wasAutoCommit));
             connection.setAutoCommit(autoCommit);
+            if (!autoCommit && Dialect.of(connection) == Dialect.POSTGRESQL) {
+                Dialect.query(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED");
+            }
         } catch (SQLException | RuntimeException error) {
             close();
             throw error;

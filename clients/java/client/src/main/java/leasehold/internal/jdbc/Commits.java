@@ -37,7 +37,7 @@ final class Commits {
     /** Whether a statement such as BEGIN or LOCK TABLES may have left a state that a commit of ours would end. */
     private boolean mayHaveState;
     private long writes;
-    /** Whose work first read on this connection. Finding the attempts costs more than reading a row. */
+    /** Whose work this connection first had news of. Finding the attempts costs more than reading a row. */
     private Attempt reader;
 
     Commits(Connection connection, Supplier<List<Attempt>> attempts) {
@@ -62,10 +62,11 @@ final class Commits {
         return writes;
     }
 
-    void beforeRead(Connection intercepted, String sql) {
+    /** Does nothing unless the work is a job's. */
+    void tell(Consumer<Attempt.Pacing> news) {
         reader = reader != null ? reader : attempts.get().stream().findFirst().orElse(null);
-        if (sql != null && reader != null && reader.pacing != null) {
-            reader.pacing.beforeRead(intercepted, sql);
+        if (reader != null && reader.pacing != null) {
+            news.accept(reader.pacing);
         }
     }
 

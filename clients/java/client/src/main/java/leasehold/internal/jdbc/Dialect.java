@@ -30,9 +30,29 @@ public enum Dialect {
     /** Calls a function or procedure, and returns its rows as text. */
     public static List<List<String>> call(Connection connection, String routine, Object... arguments)
             throws SQLException {
-        String marks = String.join(", ", Collections.nCopies(arguments.length, "?"));
-        String verb = of(connection) == MYSQL ? "CALL " : "SELECT * FROM ";
-        return query(connection, verb + routine + "(" + marks + ")", arguments);
+        return query(connection, callOf(connection, routine, arguments.length), arguments);
+    }
+
+    /**
+     * The same in autocommit mode, and under READ COMMITTED on PostgreSQL. The whole transaction is sent at once, so a
+     * client that pauses holds no lock.
+     */
+    public static List<List<String>> callAlone(Connection connection, String routine, Object... arguments)
+            throws SQLException {
+        if (of(connection) != POSTGRESQL) {
+            return call(connection, routine, arguments);
+        }
+        try {
+            return query(connection, "BEGIN ISOLATION LEVEL READ COMMITTED; "
+                    + callOf(connection, routine, arguments.length) + "; COMMIT", arguments);
+        } catch (SQLException error) {
+            try {
+                query(connection, "ROLLBACK");
+            } catch (SQLException broken) {
+                error.addSuppressed(broken);
+            }
+            throw error;
+        }
     }
 
     public static List<List<String>> query(Connection connection, String sql, Object... arguments) throws SQLException {
@@ -67,7 +87,7 @@ public enum Dialect {
 
     /** Equal for connections that were opened alike, also after a failover. It may hold a password. */
     public static String addressOf(Connection connection) throws SQLException {
-        return connection.getMetaData().getUserName() + " " + connection.getMetaData().getURL();
+        return connection.getMetaData().getUserName() + " " + Drivers.urlOf(connection);
     }
 
     /** Where the session looks for a table whose name has no schema. Empty if nowhere. */
@@ -112,11 +132,17 @@ public enum Dialect {
         }
     }
 
+    private static String callOf(Connection connection, String routine, int arguments) throws SQLException {
+        return (of(connection) == MYSQL ? "CALL " : "SELECT * FROM ") + routine + "("
+                + String.join(", ", Collections.nCopies(arguments, "?")) + ")";
+    }
+
     private static List<List<String>> read(Connection connection, String sql, Object[] arguments) throws SQLException {
         List<List<String>> found = new ArrayList<>();
         try (PreparedStatement query = connection.prepareStatement(sql)) {
             bind(query, arguments);
-            ResultSet rows = query.execute() ? query.getResultSet() : null;
+            boolean hasRows = query.execute() || sql.startsWith("BEGIN ") && query.getMoreResults();
+            ResultSet rows = hasRows ? query.getResultSet() : null;
             while (rows != null && rows.next()) {
                 List<String> row = new ArrayList<>();
                 for (int column = 1; column <= rows.getMetaData().getColumnCount(); column++) {

@@ -8,9 +8,14 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.sql.Timestamp;
+import java.time.LocalDateTime;
+import java.util.Calendar;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -39,6 +44,7 @@ public final class Interceptor implements InvocationHandler {
     private final Connection target;
     private final Connection proxy;
     private final Commits commits;
+    private final Set<String> targets = new HashSet<>();
 
     private Interceptor(Connection target, Supplier<List<Attempt>> attempts) {
         this.target = target;
@@ -76,6 +82,11 @@ public final class Interceptor implements InvocationHandler {
         return commitsOf(connection).map(Commits::countWrites).orElse(0L);
     }
 
+    /** On MySQL, the {@link Targets} of the work's statements so far. None if the connection is not intercepted. */
+    public static Set<String> targetsOf(Connection connection) {
+        return of(connection).map(own -> Set.copyOf(own.targets)).orElse(Set.of());
+    }
+
     public static boolean isIntercepted(Connection connection) {
         return commitsOf(connection).isPresent();
     }
@@ -98,9 +109,13 @@ public final class Interceptor implements InvocationHandler {
     }
 
     private static Optional<Commits> commitsOf(Connection connection) {
+        return of(connection).map(own -> own.commits);
+    }
+
+    private static Optional<Interceptor> of(Connection connection) {
         return Proxy.isProxyClass(connection.getClass())
                 && Proxy.getInvocationHandler(connection) instanceof ByIdentity outer
-                && outer.handler instanceof Interceptor own ? Optional.of(own.commits) : Optional.empty();
+                && outer.handler instanceof Interceptor own ? Optional.of(own) : Optional.empty();
     }
 
     @Override
@@ -128,6 +143,7 @@ public final class Interceptor implements InvocationHandler {
 
     private final class CheckedStatement implements InvocationHandler {
         private final Statement statement;
+        private final boolean isPrepared;
         /** Of the prepared text, or the strongest of a batch's. Null before either. */
         private StatementType type;
         /** As {@link #tableDeletedBy} gives it. Empty if a batch has such a statement. */
@@ -139,6 +155,7 @@ public final class Interceptor implements InvocationHandler {
             this.statement = statement;
             this.type = type;
             this.text = text;
+            isPrepared = type != null;
             deleted = tableDeletedBy(text);
         }
 
@@ -151,20 +168,46 @@ public final class Interceptor implements InvocationHandler {
             }
             if (name.equals("addBatch") && arguments != null) {
                 StatementType added = typeOf(arguments[0]);
+                noteTargets(added, textIn(arguments));
                 type = type == null || added.compareTo(type) > 0 ? added : type;
                 deleted = tableDeletedBy(textIn(arguments)) != null ? "" : deleted;
                 text = tableUpdatedBy(textIn(arguments)) != null ? textIn(arguments) : text;
+            }
+            if (name.equals("setTimestamp") || name.equals("setObject")) {
+                noteTime(arguments);
             }
             if (!name.startsWith("execute") || IS_EXEMPT.get()) {
                 return call.run();
             }
             String given = textIn(arguments);
             StatementType executed = given != null ? typeOf(given) : type;
-            if (executed != null && executed.compareTo(StatementType.WRITE) < 0) {
-                commits.beforeRead(proxy, given != null ? given : text);
+            String sql = given != null ? given : text;
+            if (sql != null && executed != null && executed.compareTo(StatementType.WRITE) < 0) {
+                commits.tell(pacing -> pacing.beforeRead(proxy, sql));
+            }
+            if (executed != null && (given != null || isPrepared)) {
+                noteTargets(executed, sql);
             }
             return executed == null ? call.run()
                     : exempt(() -> commits.execute(statement, executed, pacing -> announce(pacing, given), call));
+        }
+
+        private void noteTargets(StatementType executed, String sql) throws SQLException {
+            if (executed != StatementType.READ && !IS_EXEMPT.get() && commits.dialect() == Dialect.MYSQL) {
+                targets.addAll(Targets.of(sql));
+            }
+        }
+
+        /** As the driver will spell it. */
+        private void noteTime(Object[] arguments) {
+            LocalDateTime time = arguments[1] instanceof LocalDateTime local ? local
+                    : arguments[1] instanceof Timestamp stamp && arguments.length > 2
+                            && arguments[2] instanceof Calendar calendar
+                    ? LocalDateTime.ofInstant(stamp.toInstant(), calendar.getTimeZone().toZoneId())
+                    : arguments[1] instanceof Timestamp stamp ? stamp.toLocalDateTime() : null;
+            if (time != null && !IS_EXEMPT.get()) {
+                commits.tell(pacing -> pacing.noteTime(time));
+            }
         }
 
         private void announce(Attempt.Pacing pacing, String given) {

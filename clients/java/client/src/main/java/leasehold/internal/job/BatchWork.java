@@ -224,9 +224,9 @@ public final class BatchWork {
     }
 
     private boolean mayHaveDeletedOutput() {
-        Set<String> output = held.record().sumNotes().touched().writes();
-        return !deleted.isEmpty()
-                && (output.isEmpty() || deleted.contains("") || !Collections.disjoint(deleted, output));
+        Touched output = held.record().sumNotes().touched();
+        return !deleted.isEmpty() && (!output.hasAllWrites() || deleted.contains("")
+                || !Collections.disjoint(deleted, output.writes()));
     }
 
     /** In this attempt or an earlier one, also if that was rolled back. */

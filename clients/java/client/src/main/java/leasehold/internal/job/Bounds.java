@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Instant;
+import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZoneOffset;
@@ -24,27 +25,47 @@ public final class Bounds {
         return parameter instanceof OffsetDateTime || parameter instanceof Instant;
     }
 
-    /** Null if there is none, or if the calendar and the host are both in UTC. */
-    static String findAmbiguous(History history, Declared declared) {
-        if (!declared.hasCalendar() || isUtc(declared.period().start()) && isUtc(declared.period().end())) {
+    /** Whether the time is what a bound of the period is in UTC, and not in its calendar's zone. */
+    static boolean isInUtc(LocalDateTime time, Declared declared) {
+        return declared.hasCalendar() && boundsOf(declared).anyMatch(bound -> bound.getOffset().getTotalSeconds() != 0
+                && time.toEpochSecond(ZoneOffset.UTC) == bound.toEpochSecond());
+    }
+
+    /**
+     * Null if there is none, or if the host, the driver and the job's code all keep to the calendar's zone.
+     *
+     * @param hasBoundInUtc whether the code has passed a bound as {@link #isInUtc} describes
+     */
+    static String findAmbiguous(History history, Declared declared, boolean hasBoundInUtc) {
+        if (!declared.hasCalendar()) {
             return null;
         }
+        boolean mayAgree = !hasBoundInUtc && boundsOf(declared).allMatch(
+                bound -> bound.withZoneSameInstant(ZoneId.systemDefault()).getOffset().equals(bound.getOffset()));
         Coverage coverage = declared.coverage();
         List<Query> timed = coverage.watches().get().stream()
                 .filter(query -> Stream.of(query.parameters()).anyMatch(Bounds::isInstant)).toList();
         List<Query> found = new ArrayList<>();
         for (Query query : timed) {
-            history.in(coverage.database()).transact(null,
-                    open -> found.addAll(dependsOnZone(query, open.connection()) ? List.of(query) : List.of()));
+            history.in(coverage.database()).transact(null, open -> {
+                boolean agrees = mayAgree && keepsZone(declared.period().start(), open.connection());
+                found.addAll(!agrees && dependsOnZone(query, open.connection()) ? List.of(query) : List.of());
+            });
         }
         return found.isEmpty() ? null : "a watched query compares the period's bounds with a column that has no zone, "
                 + "so it may cover other hours than the job pays. Name the zone of that column's values in the "
                 + "calendar's columnZone: " + found.get(0);
     }
 
-    private static boolean isUtc(ZonedDateTime bound) {
-        return bound.getOffset().equals(ZoneOffset.UTC)
-                && bound.withZoneSameInstant(ZoneId.systemDefault()).getOffset().equals(ZoneOffset.UTC);
+    private static Stream<ZonedDateTime> boundsOf(Declared declared) {
+        return Stream.of(declared.period().start(), declared.period().end());
+    }
+
+    /** Whether a column without a zone gets the bound as its own zone spells it. */
+    private static boolean keepsZone(ZonedDateTime bound, Connection connection) throws SQLException {
+        String type = Dialect.of(connection) == Dialect.MYSQL ? "datetime" : "timestamp";
+        String query = "SELECT 1 FROM (SELECT 1) one WHERE CAST(? AS %1$s) = CAST(? AS %1$s)".formatted(type);
+        return Dialect.value(connection, query, bound.toOffsetDateTime(), bound.toLocalDateTime()) != null;
     }
 
     /** No column of MySQL takes an instant. On PostgreSQL, the last reading rules out an edit between the first two. */

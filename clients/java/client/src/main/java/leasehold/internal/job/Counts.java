@@ -23,6 +23,7 @@ final class Counts {
     private final Function<String, RuntimeException> onLoss;
     private final String job;
     private final Map<String, Integer> steps = new HashMap<>();
+    private final boolean isInProcess;
     private volatile boolean canAsk;
     private final long since = Link.now();
     private final AtomicLong spentNanos = new AtomicLong();
@@ -30,7 +31,8 @@ final class Counts {
     /** The function is told of rows that vanish under a part, and returns the error to throw. */
     Counts(History history, Output output, Function<String, RuntimeException> onLoss) {
         job = history.job();
-        canAsk = !history.backend().isInProcess();
+        isInProcess = history.backend().isInProcess();
+        canAsk = !isInProcess;
         this.output = output;
         this.onLoss = onLoss;
     }
@@ -102,6 +104,9 @@ final class Counts {
                     askingNanos.addAndGet(System.nanoTime() - start);
                     canAsk &= found != null;
                     touched = found != null ? found : touched;
+                }
+                if (!canAsk && !isInProcess) {
+                    touched = touched.merge(Touched.ofStatements(connection));
                 }
             }
 

@@ -13,14 +13,16 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Targets;
 
 /**
  * Compares the tables that a period's chunks have used with those that its job protects and discards.
  *
  * @param database that of the guards and watched queries
+ * @param replica on which the watched queries are compared too, or null
  * @param types those of the resources that the period reads
  */
-public record Coverage(List<String> exempt, DataSource database, Supplier<Set<String>> types,
+public record Coverage(List<String> exempt, DataSource database, DataSource replica, Supplier<Set<String>> types,
         Supplier<List<Query>> watches) {
     /** A guard by a fence column does not show its type. */
     private static final String GUARDED_POSTGRESQL = """
@@ -28,6 +30,17 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
               JOIN pg_class c ON c.oid = t.tgrelid WHERE t.tgname ~ '^lease_guard([.]|_edit$)'""";
     private static final String GUARDED_MYSQL =
             "SELECT table_name, SUBSTRING_INDEX(type, '@', 1) FROM lease_guard.node WHERE role <> 'cascade'";
+    private static final String TABLES = "SELECT table_name FROM information_schema.tables WHERE table_schema "
+            + "NOT IN ('information_schema', 'pg_catalog', 'mysql', 'performance_schema', 'sys')";
+    /** The tables with a trigger of the user's, and * if MySQL hides triggers from this login. */
+    private static final String TRIGGERED_MYSQL = """
+            SELECT event_object_table FROM information_schema.triggers
+             WHERE event_object_schema = DATABASE() AND LEFT(trigger_name, 12) <> 'lease_guard_'
+            UNION SELECT '*' FROM dual WHERE LOCATE('MariaDB', VERSION()) = 0 AND NOT EXISTS (
+              SELECT 1 FROM (SELECT grantee, privilege_type FROM information_schema.user_privileges
+                             UNION SELECT grantee, privilege_type FROM information_schema.schema_privileges
+                                    WHERE DATABASE() LIKE table_schema) p
+               WHERE privilege_type = 'TRIGGER' AND REPLACE(grantee, CHAR(39 USING ascii), '') = CURRENT_USER())""";
     /** A view has a lock too, and a write locks the tables at the other end of its foreign keys as if it read them. */
     private static final String SEEMINGLY_READ_MYSQL = """
             SELECT table_name, NULL FROM information_schema.views WHERE table_schema = DATABASE()
@@ -62,7 +75,7 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
     String findUpdatedApart(Set<String> tables, Declared declared, Touched touched) {
         Set<String> left = undeclared(tables, declared);
         left.removeAll(touched.writes());
-        return left.isEmpty() || touched.writes().isEmpty() ? null : "its chunks update " + String.join(", ", left)
+        return left.isEmpty() || !touched.hasAllWrites() ? null : "its chunks update " + String.join(", ", left)
                 + " in another transaction, so a crash can repeat or lose that change. Check those rows, and update "
                 + "them in the chunk's transaction, or list the table in the job's exempt";
     }
@@ -80,10 +93,20 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
                 + "job's exempt";
     }
 
-    /** In the discard's transaction: whether chunks have written, and a server that could tell where has not. */
-    static boolean isBlind(Connection connection, History history, Note note) throws SQLException {
-        return note.wrote() && note.touched().writes().isEmpty() && !history.backend().isInProcess()
-                && Dialect.of(connection) != Dialect.OTHER && Touched.find(connection, history.job()) == null;
+    /**
+     * In the discard's transaction, once that has run: whether a server that could tell what the chunks have written
+     * has not, and their statements leave room for a write that the discard has missed.
+     */
+    boolean isBlind(Connection connection, History history, Declared declared, Note note) throws SQLException {
+        if (!note.wrote() || history.backend().isInProcess() || Dialect.of(connection) == Dialect.OTHER
+                || Touched.find(connection, history.job()) != null) {
+            return false;
+        }
+        Set<String> left = undeclared(note.touched().writes(), declared);
+        left.removeAll(Touched.ofStatements(connection).writes());
+        return !note.touched().hasAllWrites() || !left.isEmpty() || Dialect.of(connection) == Dialect.MYSQL
+                && Dialect.query(connection, TRIGGERED_MYSQL).stream().map(row -> Touched.bare(row.get(0)))
+                        .anyMatch(table -> table.equals("*") || note.touched().writes().contains(table));
     }
 
     /** What to add to the cause when a watched query has changed. Empty if none reads a table that the chunks write. */
@@ -103,6 +126,14 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
         return watches.get().stream().flatMap(query -> wordsOf(query.sql()).stream()).collect(Collectors.toSet());
     }
 
+    /** The tables that a watched query names. */
+    Set<String> findWatched(Connection connection) throws SQLException {
+        Set<String> tables = new TreeSet<>();
+        Dialect.query(connection, TABLES).forEach(row -> tables.add(Touched.bare(row.get(0))));
+        tables.retainAll(watchedWords());
+        return tables;
+    }
+
     /** The tables of the guards of those types. */
     static Set<String> findGuarded(Connection connection, Set<String> types) throws SQLException {
         String query = Dialect.of(connection) == Dialect.MYSQL ? GUARDED_MYSQL : GUARDED_POSTGRESQL;
@@ -114,6 +145,7 @@ public record Coverage(List<String> exempt, DataSource database, Supplier<Set<St
     private Set<String> undeclared(Set<String> tables, Declared declared) {
         Set<String> left = new TreeSet<>(tables);
         left.removeAll(declared.output().tables());
+        left.remove(Targets.UNSEEN);
         exempt.stream().map(Touched::bare).forEach(left::remove);
         return left;
     }

@@ -1,6 +1,7 @@
 package leasehold.internal.job;
 
 import java.sql.Connection;
+import java.time.LocalDateTime;
 import java.util.Collection;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -11,7 +12,12 @@ import leasehold.internal.jdbc.Interceptor;
 /** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
 record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside,
         Consumer<String> onDeleteOutside, BiConsumer<Connection, Supplier<String>> onWrite,
-        BiConsumer<Connection, String> onRead) implements Attempt.Pacing {
+        BiConsumer<Connection, String> onRead, Consumer<LocalDateTime> onTime) implements Attempt.Pacing {
+    @Override
+    public void noteTime(LocalDateTime time) {
+        onTime.accept(time);
+    }
+
     @Override
     public void beforeRead(Connection connection, String sql) {
         onRead.accept(connection, sql);

@@ -68,7 +68,9 @@ public record LateChanges(History history, String after, Watches watches, Report
         List<String> changed = new ArrayList<>();
         for (Query query : watches.of.apply(period)) {
             var watch = new Watch(query, watches.database, null, false);
-            if (digests.has(keyOf(query)) && replace(digests, keyOf(query), watch.digestNow())) {
+            String stored = digests.path(keyOf(query)).textValue();
+            if (stored != null && replace(digests, keyOf(query), watch.digestNow())
+                    && !watch.hasWrappedDigest(stored)) {
                 changed.add("the result of " + watch);
             }
         }

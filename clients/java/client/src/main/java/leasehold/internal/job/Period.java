@@ -72,7 +72,7 @@ public final class Period implements Chunks.Owner {
         closing = new Closing(held, findings, basis);
         batch = new BatchWork(this, held, counts);
         attempt.pacing = new JobCommits(true, this::noteWriteOutside, batch::noteDelete, this::noteWrite,
-                this::noteRead);
+                this::noteRead, warnings::noteTime);
         attempt.pace.isSparing = true;
     }
 
@@ -405,7 +405,7 @@ public final class Period implements Chunks.Owner {
                 throw halts.add(Halt.Kind.BLOCK, "it must start over, but after discarding, " + left, true);
             }
             reset[0] = record.reset(open.connection(), declared, basis.text(),
-                    Coverage.isBlind(open.connection(), history, record.sumNotes()));
+                    declared.coverage().isBlind(open.connection(), history, declared, record.sumNotes()));
             scope.mustCompare = true;
         });
         forget(reset[0]);
@@ -433,6 +433,10 @@ public final class Period implements Chunks.Owner {
 
     private void noteRead(Connection connection, String sql) {
         history.backend().beforeRead(sql);
+        Chunks.Scope scope = Chunks.scope();
+        if (connection != (scope != null ? scope.connection : batch.openConnection())) {
+            warnings.detours.note(connection, sql);
+        }
     }
 
     private void noteWriteOutside(Collection<Connection> used) {

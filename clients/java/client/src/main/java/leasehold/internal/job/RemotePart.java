@@ -30,7 +30,7 @@ public final class RemotePart implements Chunks.Owner {
 
     public <P> void run(Attempt attempt, String part, P start, JobPeriod.Chunk<P> work) {
         attempt.pacing = new JobCommits(false, used -> { }, table -> { }, (connection, updated) -> { },
-                (connection, sql) -> { });
+                (connection, sql) -> { }, time -> { });
         Row first = rows.get(part);
         if (first == null || first.fence() != lease.fence()) {
             throw history.lost(lease.fence());

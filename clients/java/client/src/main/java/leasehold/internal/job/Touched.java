@@ -10,7 +10,10 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.jdbc.Targets;
 import leasehold.internal.link.Link;
 
 /**
@@ -69,6 +72,18 @@ record Touched(Set<String> reads, Set<String> writes) {
             }
         }
         return touched;
+    }
+
+    /** For a server that cannot tell: the writes that the statements on the connection have shown. */
+    static Touched ofStatements(Connection connection) {
+        return new Touched(Set.of(), Interceptor.targetsOf(connection).stream().map(Touched::bare)
+                .filter(table -> isUsers(table) || table.equals(Targets.UNSEEN))
+                .collect(Collectors.toCollection(TreeSet::new)));
+    }
+
+    /** Whether no write may be missing. */
+    boolean hasAllWrites() {
+        return !writes.isEmpty() && !writes.contains(Targets.UNSEEN);
     }
 
     static boolean isUsers(String table) {

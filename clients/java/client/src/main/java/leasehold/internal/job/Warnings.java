@@ -1,5 +1,6 @@
 package leasehold.internal.job;
 
+import java.time.LocalDateTime;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
@@ -9,13 +10,16 @@ import leasehold.internal.link.Link;
 
 /** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
 final class Warnings {
-    enum Kind { UNDISCARDED, REPEAT, APART, READ, ZONE }
+    enum Kind { UNDISCARDED, REPEAT, APART, READ, DETOUR, ZONE }
 
     private final HeldPeriod held;
     private final Reporter reporter;
     /** Each report replaces the last one, so it has them all. */
     private final Map<Kind, String> reported = new LinkedHashMap<>();
     private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
+    final Detours detours = new Detours();
+    /** Whether the code has passed the time that a bound of the period has in UTC, without a zone. */
+    private volatile boolean hasBoundInUtc;
 
     Warnings(HeldPeriod held, Reporter reporter) {
         this.held = held;
@@ -41,6 +45,13 @@ final class Warnings {
         updatedApart.add(table);
     }
 
+    /** The code has passed this time to a statement. */
+    void noteTime(LocalDateTime time) {
+        if (Bounds.isInUtc(time, held.declared())) {
+            hasBoundInUtc = true;
+        }
+    }
+
     /** What an earlier attempt or another process has left in the parts' rows. */
     void addRecorded() {
         add(Kind.REPEAT, held.record().sumNotes().repeat());
@@ -53,7 +64,8 @@ final class Warnings {
         try {
             add(Kind.APART, declared.coverage().findUpdatedApart(updatedApart, declared, touched));
             add(Kind.READ, declared.coverage().findUnprotected(held.history(), declared, touched));
-            add(Kind.ZONE, Bounds.findAmbiguous(held.history(), declared));
+            add(Kind.DETOUR, detours.describe(held.history(), declared.coverage()));
+            add(Kind.ZONE, Bounds.findAmbiguous(held.history(), declared, hasBoundInUtc));
         } catch (LeaseException error) {
             Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", held.run(),
                     error.getMessage());
