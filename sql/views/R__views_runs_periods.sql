@@ -6,6 +6,7 @@ CREATE OR REPLACE VIEW lease.periods AS
       FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC)
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
+              WHEN h.state = 'finished' AND starts_with(r.cause, 'it has finished in the database ') THEN h.state   -- a copy is blocked
               WHEN p.problem IN ('blocked', 'late_change', 'refused') THEN p.problem
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'

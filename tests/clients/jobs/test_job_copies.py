@@ -37,6 +37,7 @@ def test_copy__leaves_a_finished_period_alone_and_a_restore_does_not(callers, sh
     for _ in range(2):
         assert copy.call(name, f"month {JUNE}", ["output"], "-", "new") == "refused"
     assert (copy.observe(run), shops[1].query("SELECT count(*) FROM paid")) == (["finished", None, "blocked"], [(0,)])
+    assert place.database.query("SELECT state FROM lease.periods WHERE lease = %s", [run]) == [("finished",)]
     assert original.call(name, f"month {JUNE}", ["output"], "-", "new") == "already-finished"
 
     shops[0].query("DELETE FROM leasehold_job")

@@ -25,6 +25,7 @@ def find(transactions: Transactions) -> str | None:
 
 
 def explain(own: str, other: str) -> str:
+    """The view lease.periods knows a copy's report by its first words."""
     return (
         f"it has finished in the database {other}, but the job also runs in {own}, which does not show that. If one "
         "is a copy, stop its job or give it its own Leasehold. Only if the second is the real one, as after a restore, "

@@ -35,6 +35,7 @@ final class Place {
         return query == null ? null : Dialect.value(connection, query);
     }
 
+    /** The view lease.periods knows a copy's report by its first words. */
     static String explain(String own, String other) {
         return "it has finished in the database " + other + ", but the job also runs in " + own + ", which does not "
                 + "show that. If one is a copy, stop its job or give it its own Leasehold. Only if the second is the "
