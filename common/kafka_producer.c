@@ -14,7 +14,6 @@ enum {
     PRODUCER_QUEUE_MESSAGES = 20000, /* about a quarter of a second at full rate */
     PRODUCER_QUEUE_KBYTES = 8192,    /* of the coordinator's 64 MB */
     PRODUCER_RECORD_BYTES = 1000000,
-    PRODUCER_TOPICS_MAX = 16, /* handles kept; we write to four topics, a benchmark to a few more */
 };
 
 struct kafka_producer {
@@ -25,7 +24,7 @@ struct kafka_producer {
     size_t in_flight;
     int reports; /* counted by the delivery callback */
     rd_kafka_queue_t *queue;
-    rd_kafka_topic_t *topics[PRODUCER_TOPICS_MAX];
+    rd_kafka_topic_t **topics;
     size_t topic_count;
     bool is_stopped;
     struct error stopped;
@@ -141,6 +140,7 @@ void kafka_producer_free(struct kafka_producer *producer) {
     producer->delivered = NULL;
     for (size_t i = 0; i < producer->topic_count; i++)
         rd_kafka_topic_destroy(producer->topics[i]);
+    free(producer->topics);
     rd_kafka_queue_io_event_enable(producer->queue, -1, NULL, 0); /* the descriptor may soon be another's */
     rd_kafka_queue_destroy(producer->queue);
     kafka_client_end(&producer->client);
@@ -151,15 +151,12 @@ static rd_kafka_topic_t *producer_topic(struct kafka_producer *producer, const c
     for (size_t i = 0; i < producer->topic_count; i++)
         if (strcmp(rd_kafka_topic_name(producer->topics[i]), name) == 0)
             return producer->topics[i];
-    if (producer->topic_count == PRODUCER_TOPICS_MAX) {
-        error_set(error, ERROR_REJECT, "kafka_topics", "a producer writes to %d topics at most", PRODUCER_TOPICS_MAX);
-        return NULL;
-    }
     rd_kafka_topic_t *topic = rd_kafka_topic_new(producer->client.handle, name, NULL);
     if (!topic) {
         kafka_error_set(error, rd_kafka_last_error(), name, NULL);
         return NULL;
     }
+    producer->topics = memory_resize(producer->topics, producer->topic_count + 1, sizeof(rd_kafka_topic_t *));
     producer->topics[producer->topic_count++] = topic;
     return topic;
 }

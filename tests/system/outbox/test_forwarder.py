@@ -33,6 +33,17 @@ def test_rows__run_once_each_through_kills_of_two_forwarders(place, app, kind, c
     assert all(forwarder.stop() and forwarder.returncode() == 0 for forwarder in forwarders)
 
 
+def test_twenty_kinds__are_all_forwarded(request, place, kind):
+    kinds = [f"{kind}-{number}" for number in range(20)]
+    with app_on("postgresql", request, Leasectl.of(place)) as app:
+        for name in kinds:
+            place.ctl("kind", "add", name, "--mode", "pool")
+            app.session().enqueue(name, "a").commit()
+        app.forwarder(place)
+        arrived = "SELECT count(*) FROM lease.leases WHERE kind = ANY (%s)"
+        eventually(lambda: place.database.value(arrived, (kinds,)) == len(kinds), 60)
+
+
 def test_a_finished_bundle__ends_its_rows_without_a_repeat(place, app, kind, client):
     def delete(batch):
         for item in batch.items:
