@@ -115,7 +115,8 @@ struct command_item {
     struct claim_id claim_id;
     bool token_fits; /* false until command_check_token */
     int64_t delay_ms; /* fail, release */
-    const char *why;  /* fail: its reason */
+    const char *why;  /* fail, release: its reason */
+    const char *code; /* fail */
     int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result; request: payload */
     int64_t serial;      /* request; 0 if absent */
@@ -192,7 +193,8 @@ struct command {
     int scheduled;          /* start: 0 or 1; -1 if absent */
     int start_over;         /* cancel, retry: likewise */
     const char *progress;   /* renew, fail */
-    const char *code;       /* fail: as it came; SQL ignores an unknown one. report: its code. cancel: its `close`. announce: its `allow` */
+    const char *code;       /* fail: as it came; SQL ignores an unknown one. report: its code. cancel: its `close`. announce: its `allow`.
+                             * retry: its `accept`. dismiss: its `what` */
     struct command_calendar calendar; /* report; SQL gets it as the payload */
     struct command_outbox outbox;     /* announce; likewise */
     const char **resources;

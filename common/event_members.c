@@ -159,6 +159,22 @@ static bool read_closing(struct reading *reading, const struct member *member, c
     return read_checked(reading, member, value, check_closing, "paid_elsewhere or abandoned");
 }
 
+static enum event_reason check_acceptance(struct slice text) {
+    return check_choice(text, (const char *const[]){"change", NULL});
+}
+
+static bool read_acceptance(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_acceptance, "change");
+}
+
+static enum event_reason check_dismissal(struct slice text) {
+    return check_choice(text, (const char *const[]){"doubts", NULL});
+}
+
+static bool read_dismissal(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_dismissal, "doubts");
+}
+
 static enum event_reason check_report_code(struct slice text) {
     return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", NULL});
 }
@@ -426,7 +442,7 @@ static const struct member fail_members[] = {
     GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
     ROLLED_BACK, PROGRESS, {"code", read_failure, false, AT(code), 0, 0},
 };
-static const struct member release_members[] = {GRANT, ROLLED_BACK, DELAY};
+static const struct member release_members[] = {GRANT, ROLLED_BACK, DELAY, {"reason", read_failure, false, AT(why), 0, 0}};
 /* Who and why are only looked at: they travel with the rest in the payload. */
 static const struct member resolve_members[] = {
     {"actor", read_id, true, AT(payload), 0, 0},
@@ -448,7 +464,8 @@ static const struct member leave_members[] = {HOLDER};
 #define ACTION {"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}
 static const struct member action_members[] = {ACTION};
 #define RESTART ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX}
-static const struct member restart_members[] = {RESTART};
+static const struct member retry_members[] = {RESTART, {"accept", read_acceptance, false, AT(code), 0, 0}};
+static const struct member dismiss_members[] = {ACTION, {"what", read_dismissal, false, AT(code), 0, 0}};
 static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}};
 static const struct member report_members[] = {
     HOLDER,
@@ -517,9 +534,9 @@ static bool finish_report(struct reading *reading) {
     struct command *command = reading->decoder->command;
     const struct command_calendar *calendar = &command->calendar;
     const char *missing = calendar->first == NULL ? "first" : calendar->next == NULL ? "next" : calendar->zone == NULL ? "zone" : NULL;
-    if (calendar->every == NULL)
+    if (calendar->every == NULL && calendar->after == NULL)
         return true;
-    if (missing != NULL)
+    if (calendar->every != NULL && missing != NULL)
         return EVENT_REFUSE(reading->decoder, EVENT_MISSING, missing, "a calendar needs every, first, next and zone");
     struct buf json = BUF_INIT;
     buf_append_byte(&json, '{');
@@ -640,10 +657,10 @@ static const struct members members_of[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_EDIT] = {ROWS(edit_members), finish_edit},
     [LEASE_COMMAND_CANCEL] = {ROWS(close_members), finish_restart},
     [LEASE_COMMAND_LEAVE] = {ROWS(leave_members), NULL},
-    [LEASE_COMMAND_RETRY] = {ROWS(restart_members), finish_restart},
+    [LEASE_COMMAND_RETRY] = {ROWS(retry_members), finish_restart},
     [LEASE_COMMAND_PAUSE] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_RESUME] = {ROWS(action_members), NULL},
-    [LEASE_COMMAND_DISMISS] = {ROWS(action_members), NULL},
+    [LEASE_COMMAND_DISMISS] = {ROWS(dismiss_members), NULL},
     [LEASE_COMMAND_RETIRE] = {ROWS(action_members), NULL},
     [LEASE_COMMAND_REPORT] = {ROWS(report_members), finish_report},
     [LEASE_COMMAND_ANNOUNCE] = {ROWS(announce_members), finish_announce},
@@ -665,12 +682,17 @@ static const struct member request_item[] = {
     {"serial", read_integer, false, ITEM_AT(serial), 1, LEASE_FENCE_MAX},
 };
 static const struct member plain_item[] = {ITEM};
-static const struct member release_item[] = {ITEM, {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX}};
+static const struct member release_item[] = {
+    ITEM,
+    {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX},
+    {"reason", read_failure, false, ITEM_AT(why), 0, 0},
+};
 static const struct member finish_item[] = {ITEM, {"result", read_object, false, ITEM_AT(payload), 0, 0}};
 static const struct member fail_item[] = {
     ITEM,
     {"reason", read_failure, false, ITEM_AT(why), 0, 0},
     {"retry", read_boolean, false, ITEM_AT(retry), 0, 0},
+    {"code", read_failure, false, ITEM_AT(code), 0, 0},
     {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX},
 };
 

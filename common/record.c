@@ -414,6 +414,7 @@ bool record_encode_grant(struct record *record, const struct journal_row *row, i
     member_of_basis(json, row, "earlier_digest");
     member_of_basis(json, row, "unfinished_predecessor");
     member_of_basis(json, row, "reopened");
+    member_of_basis(json, row, "accepted_by");
     member_payload(json, row, "payload");
     close_object(json);
     end_record(record);

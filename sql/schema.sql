@@ -199,6 +199,14 @@ CREATE TABLE lease.fenced_table (
   CONSTRAINT fenced_table_pkey PRIMARY KEY (relation)
 );
 
+-- The jobs that come after another, with or without a calendar. They may have sent money.
+CREATE TABLE lease.follower (
+  kind text COLLATE "C" NOT NULL,
+  job text COLLATE "C" NOT NULL,
+  after text COLLATE "C" NOT NULL,
+  CONSTRAINT follower_pkey PRIMARY KEY (job, kind)
+);
+
 -- Who may edit guarded rows under a live lease. The run is told of each edit when it finishes.
 CREATE TABLE lease.guard_exception (
   no bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -672,9 +680,12 @@ CREATE TABLE lease.period_history (
   worked interval,
   result jsonb,
   is_retired boolean NOT NULL DEFAULT false,
+  doubts_dismissed_by text,   -- the operator who has dismissed the doubts of its present result
   CONSTRAINT period_history_pkey PRIMARY KEY (lease, kind)
 );
+CREATE INDEX period_doubted ON lease.period_history USING btree (changed_at) WHERE result ?& '{seal,doubts}'::text[] AND doubts_dismissed_by IS NULL;
 CREATE INDEX period_history_by_job ON lease.period_history USING btree (job, kind, changed_at);
+CREATE INDEX period_released ON lease.period_history USING btree (changed_at) WHERE result ? 'transfers'::text;
 
 -- What is wrong with a period outside any attempt, until it is granted, ends or is dismissed.
 CREATE TABLE lease.period_report (
@@ -989,7 +1000,8 @@ CREATE TYPE lease.health AS (
   commit_generation integer,
   unfinished_since timestamp with time zone,
   is_reopened boolean,
-  is_replaced boolean
+  is_replaced boolean,
+  accepted_by text
 );
 
 CREATE TYPE lease.input AS (

@@ -167,6 +167,7 @@ static void put_item(struct buf *json, const struct command_item *item) {
     put_number(json, "delay_ms", item->delay_ms);
     put_boolean(json, "retry", item->retry);
     json_text_put_string(json, "why", item->why);
+    json_text_put_string(json, "code", item->code);
 }
 
 void input_append(struct buf *array, const struct command *command) {

@@ -43,6 +43,7 @@ extern const struct cli_command command_dismiss;
 extern const struct cli_command command_retire;
 extern const struct cli_command command_start_over;
 extern const struct cli_command command_close;
+extern const struct cli_command command_transfer_count, command_transfer_ls, command_transfer_resolve;
 extern const struct cli_command command_jobs;
 extern const struct cli_command command_workers;
 extern const struct cli_command command_dlq_show;

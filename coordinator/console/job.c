@@ -15,6 +15,8 @@ enum {
     PLOTS = 6,
     TABLE_PERIODS = 14,
     OPEN_PERIODS = 5,
+    RELEASED_PERIODS = 3, /* counting reads all of their transfers */
+    LISTED_TRANSFERS = 20,
 };
 
 static const struct output_column job_columns[] = {
@@ -145,6 +147,55 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
     buf_append_text(page, "</section>");
 }
 
+/* For a release: the counts of its last periods, and who is not paid in the oldest that is still being sent. */
+static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
+                             const char *job, struct buf *page) {
+    static const char *const count_names[] = {"period",  "waiting", "sent",    "refused", "undecided",
+                                              "differs", "failed",  "dropped", "purged",  NULL};
+    static const char *const names[] = {"id", "state", "since", NULL};
+    const char *values[OUTPUT_COLUMNS_MAX];
+    size_t rows[LISTED_TRANSFERS];
+    struct report_rows counts = {0};
+    struct error error;
+    for (size_t i = 0; i < LISTED_TRANSFERS; i++)
+        rows[i] = i;
+    bool is_ok = console_ask(console, &report_transfer_counts, REPORT_SHORT, (const char *const[]){kind, job},
+                             RELEASED_PERIODS, &counts, &error);
+    if (is_ok && counts.count == 0) {
+        report_release(&counts);
+        return;
+    }
+    buf_append_text(page, "<section id=\"transfers\"><h2>Transfers</h2>");
+    if (is_ok)
+        append_table(&counts, rows, counts.count, count_names, page);
+    for (size_t row = 0, shown = 0; is_ok && row < periods->count && shown < RELEASED_PERIODS; row++) {
+        struct report_rows left = {0};
+        report_read(periods, row, values);
+        if (strcmp(values[rows_column(periods->report, "state")], "sending") != 0)
+            continue;
+        shown++;
+        is_ok = console_ask(console, &report_transfers, REPORT_SHORT,
+                            (const char *const[]){kind, values[rows_column(periods->report, "lease")], "unpaid"},
+                            LISTED_TRANSFERS, &left, &error);
+        if (is_ok && left.count > 0) {
+            buf_append_text(page, "<h3>Not paid in ");
+            html_append(page, values[rows_column(periods->report, "period")]);
+            buf_append_text(page, "</h3>");
+            append_table(&left, rows, left.count, names, page);
+            if (left.is_cut)
+                buf_append_text(page, "<p class=\"quiet\"><code>leasectl transfer ls</code> lists the others.</p>");
+        }
+        report_release(&left);
+    }
+    if (!is_ok) {
+        buf_append_text(page, "<p class=\"nothing\">They could not be read: ");
+        html_append(page, error.message);
+        buf_append_text(page, "</p>");
+    }
+    buf_append_text(page, "</section>");
+    report_release(&counts);
+}
+
 static void append_latest(const struct report_rows *periods, const char *kind, const char *job, struct buf *page) {
     static const char *const names[] = {"period",      "state",   "attempts",    "start_overs",   "due_at", "ended_at",
                                         "duration_ms", "version", "row_summary", "total_summary", NULL};
@@ -206,6 +257,7 @@ void job_append_page(struct console *console, const char *kind, const char *job,
         if (periods.is_cut)
             buf_appendf(page, "<p class=\"quiet\">The grid has the last %d periods.</p>", GRID_PERIODS);
         append_open(&periods, page);
+        append_transfers(console, &periods, kind, job, page);
         append_plots(&figures, page);
         append_latest(&latest, kind, job, page);
     }

@@ -70,7 +70,7 @@ static const struct metric_row rows[ROWS] = {
                       .labels = {"kind"},
                       .help = "Runs that have not succeeded as often as their start said (leasectl jobs)"},
     [RUN_PROBLEM] = {.name = "lease_run_problem", .type = METRIC_GAUGE, .labels = {"run", "problem"},
-                     .help = "1 for a run or job that is failed, unfinished, refused, overdue, blocked, owed or unprotected, or has a late_change or an unknown_zone; up to 100 of each and 500 in all, each job's oldest first"},
+                     .help = "1 for a run or job that is failed, unfinished, refused, overdue, blocked, owed, doubted, unsent or unprotected, or has a late_change or an unknown_zone; up to 100 of each and 500 in all, each job's oldest first"},
     [RUN_PROGRESS] = {.name = "lease_run_progress_info", .type = METRIC_GAUGE, .labels = {"run", "progress"},
                       .help = "1, with what the holder of such a run last said of its progress"},
     [ITEMS_UNCLAIMED_AGE] = {.name = "lease_items_unclaimed_seconds", .type = METRIC_GAUGE, .labels = {"kind"}, .per_unit = MS,

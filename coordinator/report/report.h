@@ -58,6 +58,8 @@ extern const struct report report_leases, report_lease, report_timeline, report_
 extern const struct report report_who, report_can_edit, report_stuck, report_lag, report_stats, report_kinds,
     report_jobs, report_workers;
 extern const struct report report_periods, report_attempts;
+extern const struct report report_transfers, report_transfer_counts; /* transfers.c */
+enum { TRANSFER_ID, TRANSFER_PAYEE, TRANSFER_STATE, TRANSFER_SINCE, TRANSFER_AMOUNT, TRANSFER_RECEIPT, TRANSFER_DETAIL, TRANSFER_COLUMNS };
 extern const struct report *const reports[]; /* all of them; ends with NULL */
 enum {
     STUCK_PROBLEM, STUCK_SUBJECT, STUCK_SINCE, STUCK_AGE, STUCK_DETAIL, STUCK_COMMAND, STUCK_SEVERITY, STUCK_TITLE, STUCK_COUNT,

@@ -443,6 +443,10 @@ static const struct output_column periods_columns[] = {
     {"command", "COMMAND", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
     {"cause", "PROBLEM", OUTPUT_TEXT, OUTPUT_ONLY_TABLE},
     {"choices", "WHAT TO DO", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
+    {"seal", "SEAL", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"doubts", "DOUBTS", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
+    {"doubts_dismissed_by", "DISMISSED BY", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
+    {"accepted", "ACCEPTED", OUTPUT_VALUE, OUTPUT_ONLY_JSON},
 };
 
 const struct report report_periods = {
@@ -531,5 +535,6 @@ const struct report report_start_over = {
 const struct report *const reports[] = {
     &report_leases,       &report_lease, &report_timeline, &report_line,    &report_edits,    &report_cases,
     &report_dead_letters, &report_who,   &report_can_edit, &report_stuck,   &report_lag,      &report_stats,
-    &report_kinds,        &report_jobs,  &report_workers,  &report_periods, &report_attempts, NULL,
+    &report_kinds,        &report_jobs,  &report_workers,  &report_periods, &report_attempts, &report_transfers,
+    &report_transfer_counts, NULL,
 };

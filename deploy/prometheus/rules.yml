@@ -196,6 +196,20 @@ groups:
           summary: '{{ $labels.run }} has changed since it finished'
           description: Rows that the job read for this period have changed, so its total is out of date.
           runbook: 'Settle the difference in a later period and use "leasectl dismiss", or redo the period with "leasectl start-over".'
+      - alert: LeaseholdPeriodDoubted
+        expr: (label_replace(max by (run) (lease_run_problem{problem="doubted"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} is sealed, but in doubt'
+          description: The amounts of a sealed period may be wrong, so none of its money is released.
+          runbook: '"leasectl stuck" names the doubts. Check the amounts, and then dismiss the doubts or redo the period.'
+      - alert: LeaseholdPeriodUnsent
+        expr: (label_replace(max by (run) (lease_run_problem{problem="unsent"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.run }} has unsent transfers'
+          description: A period was released six hours ago, and some of its transfers are still waiting.
+          runbook: '"leasectl transfer ls" lists them. Check the forwarder, the workers and the bank.'
       - alert: LeaseholdJobUnprotected
         expr: (label_replace(max by (run) (lease_run_problem{problem="unprotected"}), "kind", "$1", "run", "([^/]*)/.*") or vector(0)) > 0
         labels: {severity: warning}

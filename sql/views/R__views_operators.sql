@@ -22,9 +22,10 @@ COMMENT ON VIEW lease.refused_starts IS 'Scheduled runs whose start was refused,
 
 CREATE OR REPLACE VIEW lease.errors AS
   SELECT j.number, j.at, j.kind, j.subject AS lease,
-         CASE j.event WHEN 'failed' THEN coalesce(j.reason, 'no reason given') ELSE 'the lease expired' END AS error
-    FROM lease.journal j WHERE j.event IN ('failed', 'dead') AND j.changes_lease;
-COMMENT ON VIEW lease.errors IS 'The failures in the journal, and the expiries that made items dead.';
+         CASE j.event WHEN 'dead' THEN 'the lease expired' ELSE coalesce(j.reason, 'no reason given') END AS error
+    FROM lease.journal j
+   WHERE (j.event IN ('failed', 'dead') OR j.event = 'released' AND j.command = 'release' AND j.reason IS NOT NULL) AND j.changes_lease;
+COMMENT ON VIEW lease.errors IS 'The failures in the journal, the releases that gave a reason, and the expiries that made items dead.';
 
 -- A renewal leaves only its expiry, which is a TTL later.
 CREATE OR REPLACE VIEW lease.workers AS

@@ -16,6 +16,8 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                   WHEN 'record_lost' THEN 'the application''s database has lost its record'
                   WHEN 'outside_chunks' THEN 'it committed outside its chunks'
                   ELSE 'an operator began to start it over, and the command did not complete' END
+                WHEN s.step = 'kept' THEN 'what it has committed can be neither continued nor discarded'
+                WHEN s.step = 'unsendable' THEN 'it releases nothing'
                 WHEN j.state = 'cancelled' THEN 'it was cancelled'
                 WHEN s.step = 'recheck' THEN 'its result is wrong'
                 WHEN j.failures > 0 THEN 'it failed ' || CASE j.failures WHEN 1 THEN 'once' ELSE j.failures || ' times' END
@@ -24,7 +26,8 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                 ELSE 'an attempt that may have committed did not finish' END,
                 ' (' || left(e.error, 300) || ')', '; progress: ' || j.progress,
                 ': ' || CASE s.step
-                  WHEN 'start-over' THEN CASE WHEN j.code = 'basis_changed' AND j.job IS NOT NULL AND c.after IS NULL
+                  WHEN 'start-over' THEN CASE WHEN c.after IS NOT NULL THEN 'it may have sent money, so keep its rows'
+                                              WHEN j.code = 'basis_changed' AND j.job IS NOT NULL
                                               THEN 'give the job a discard that undoes all of its writes, and its next call starts over' END
                   WHEN 'wait' THEN 'a later attempt is running'
                   WHEN 'timer' THEN coalesce('it waits for ' || o.waits_for, 'the job tries again at its next call')
@@ -36,14 +39,18 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                 CASE WHEN (l.health).commit_generation < l.generation AND j.job IS NULL
                   THEN format('. Generation %s did not finish either: check for effects that were made twice',
                               (l.health).commit_generation) END) AS cause,
-         format(CASE WHEN s.step = 'start-over' THEN 'leasectl start-over %s --actor NAME --reason TEXT'
+         format(CASE WHEN s.step = 'start-over' AND c.after IS NULL THEN 'leasectl start-over %s --actor NAME --reason TEXT'
                      WHEN s.step IN ('reopen', 'keep', 'recheck') THEN 'leasectl retry %s --actor NAME --reason TEXT'
                      WHEN s.step = 'run' THEN 'leasectl timeline %s'
                      ELSE 'leasectl show %s' END, lease.shell_word(j.kind || '/' || j.lease)) AS command,
          CASE s.step
-           WHEN 'start-over' THEN CASE WHEN c.after IS NOT NULL THEN '{nothing_sent}'
+           WHEN 'kept' THEN '{change_undone,accept_change,rest_paid}'
+           WHEN 'unsendable' THEN '{rows_back,paid_elsewhere,redo_earlier}'
+           WHEN 'start-over' THEN CASE WHEN c.after IS NOT NULL AND j.code = 'basis_changed' THEN '{accept_change,rest_paid}'
+                                       WHEN c.after IS NOT NULL THEN '{rest_paid}'
                                        WHEN j.job IS NOT NULL AND j.code <> 'basis_changed' THEN '{discard,undone_in_application}'
-                                       WHEN j.job IS NOT NULL OR (l.health).has_pin THEN '{undone_in_application}'
+                                       WHEN j.job IS NOT NULL THEN '{undone_in_application,accept_change}'
+                                       WHEN (l.health).has_pin THEN '{undone_in_application}'
                                        ELSE '{undone}' END
            WHEN 'recheck' THEN '{recheck}'
            WHEN 'reopen' THEN CASE WHEN j.job IS NULL THEN '{go_on,leave}' ELSE '{go_on,paid_elsewhere,abandon}' END
@@ -53,13 +60,15 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            ELSE '{see_progress}' END AS remedy
     FROM lease.jobs j JOIN lease.lease l ON l.kind = j.kind AND l.lease = j.lease
     LEFT JOIN owed o ON o.kind = j.kind AND o.lease = j.lease
-    LEFT JOIN lease.calendar c ON c.kind = j.kind AND c.job = j.job
+    LEFT JOIN lease.follower c ON c.kind = j.kind AND c.job = j.job
    CROSS JOIN LATERAL (SELECT l.state = 'free' AND l.claim_id IS NOT NULL) a (has_expired)
     LEFT JOIN LATERAL (SELECT x.error FROM lease.errors x WHERE j.failures > 0 AND NOT a.has_expired AND x.lease = j.lease AND x.kind = j.kind
                         ORDER BY x.number DESC LIMIT 1) e ON true
    CROSS JOIN LATERAL (
          SELECT CASE WHEN j.code IN ('basis_changed', 'record_lost', 'outside_chunks', 'starting_over') THEN 'start-over'
                      WHEN j.state = 'held' THEN 'wait'
+                     WHEN j.state = 'free' AND j.code = 'must_keep' THEN 'kept'
+                     WHEN j.state = 'free' AND j.code = 'unsendable' THEN 'unsendable'
                      WHEN j.state = 'failed' AND j.code = 'check_failed' THEN 'recheck'
                      WHEN j.state = 'cancelled' OR j.state = 'failed' AND j.job IS NOT NULL THEN 'reopen'
                      WHEN o.lease IS NOT NULL THEN 'timer'
@@ -73,8 +82,10 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                      ELSE r.code END,
          r.kind, r.lease, r.job, coalesce(o.due_at, r.since), NULL, NULL,
          CASE r.code
-           WHEN 'changed' THEN concat('it has finished, but ', coalesce(r.cause, 'what it read has changed'),
-                                      CASE WHEN c.after IS NOT NULL
+           WHEN 'changed' THEN concat(CASE WHEN h.is_closed THEN 'it was closed, but ' ELSE 'it has finished, but ' END,
+                                      coalesce(r.cause, 'what it read has changed'),
+                                      CASE WHEN h.is_closed THEN '. This job sends nothing for it: settle whatever is owed in a later period'
+                                           WHEN c.after IS NOT NULL
                                            THEN '. Whatever it has sent still has the old amounts: settle the difference in a later period' END)
            WHEN 'foreign' THEN coalesce(r.cause, 'its output has rows that the job did not write')
            WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
@@ -98,7 +109,9 @@ CREATE OR REPLACE VIEW lease.run_problems AS
           WHERE x.lease >= g.job || CASE g.code WHEN 'unprotected' THEN '' ELSE '/' END AND x.lease < g.job || '0'
             AND (x.kind, x.job, x.code) = (g.kind, g.job, g.code) ORDER BY x.lease LIMIT 10000) r
     LEFT JOIN owed o ON o.kind = r.kind AND o.lease = r.lease
-    LEFT JOIN lease.calendar c ON c.kind = r.kind AND c.job = r.job
+    LEFT JOIN lease.follower c ON c.kind = r.kind AND c.job = r.job
+    LEFT JOIN LATERAL (SELECT x.state = 'cancelled' FROM lease.period_history x
+                        WHERE r.code = 'changed' AND x.lease = r.lease AND x.kind = r.kind LIMIT 1) h (is_closed) ON true
    WHERE r.code <> 'waiting' OR coalesce(o.is_late, r.since < statement_timestamp() - interval '12 hours')),
   late AS (
   SELECT 'owed', o.kind, o.lease, o.job, o.due_at, NULL, CASE s.step WHEN 'wait' THEN o.waits_for END,
@@ -118,6 +131,12 @@ CREATE OR REPLACE VIEW lease.run_problems AS
    WHERE o.is_late AND NOT EXISTS (SELECT FROM lease.period_report r WHERE r.lease = o.lease AND r.kind = o.kind)
      AND NOT EXISTS (SELECT FROM lease.refused_start r WHERE r.lease = o.lease AND r.kind = o.kind)
      AND (o.state IS NULL OR NOT EXISTS (SELECT FROM attempts a WHERE a.lease = o.lease AND a.kind = o.kind))),
+  doubted AS (
+  SELECT 'doubted', h.kind, h.lease, h.job, h.changed_at, NULL, NULL,
+         'it has finished, but no money is released, because '
+           || (SELECT left(string_agg(d.doubt, '. Also, '), 1000) FROM jsonb_array_elements_text(h.result -> 'doubts') d (doubt)),
+         'leasectl jobs ' || lease.shell_word(h.kind || '/' || h.job), '{amounts_right,redo}'
+    FROM lease.period_history h WHERE h.result ?& '{seal,doubts}' AND h.doubts_dismissed_by IS NULL),
   zones AS (
   SELECT 'unknown_zone', c.kind, c.job, c.job, c.reported_at, NULL, NULL,
          'its calls are refused, and its late periods are not found, because ' || lease.lacking_zone_text(c.zone),
@@ -140,10 +159,10 @@ CREATE OR REPLACE VIEW lease.run_problems AS
   SELECT p.problem, p.kind, p.lease, p.since, lease.advice_text(p.cause, p.command, r.choices) COLLATE "default" AS advice,
          p.command COLLATE "C", p.progress, p.job COLLATE "C", p.cause COLLATE "default", r.choices, p.waits_for COLLATE "C",
          p.remedy::text[]
-    FROM (TABLE attempts UNION ALL TABLE reports UNION ALL TABLE late UNION ALL TABLE zones UNION ALL TABLE refused
-          UNION ALL TABLE overdue) p,
+    FROM (TABLE attempts UNION ALL TABLE reports UNION ALL TABLE late UNION ALL TABLE doubted UNION ALL TABLE zones
+          UNION ALL TABLE refused UNION ALL TABLE overdue) p,
          LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command)) r (choices);
-COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, periods that are blocked, owed or changed, and jobs that are unprotected or whose zone is unknown, with advice.';
+COMMENT ON VIEW lease.run_problems IS 'Runs that are failed, unfinished, refused or overdue, periods that are blocked, owed, doubted or changed, and jobs that are unprotected or whose zone is unknown, with advice.';
 
 -- `fences`: of the attempts that may have written the present output, as far as the journal goes back. Those are all
 -- attempts of a period, and otherwise those of the last generation that had any.

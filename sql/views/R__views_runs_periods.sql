@@ -6,8 +6,9 @@ CREATE OR REPLACE VIEW lease.periods AS
       FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC)
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
-              WHEN h.state = 'finished' AND starts_with(r.cause, 'it has finished in the database ') THEN h.state   -- a copy is blocked
-              WHEN p.problem IN ('blocked', 'late_change', 'refused') THEN p.problem
+              WHEN p.problem IN ('blocked', 'late_change', 'doubted', 'refused')   -- unless it is a copy that is blocked
+               AND (h.state = 'finished' AND starts_with(r.cause, 'it has finished in the database ')) IS NOT TRUE THEN p.problem
+              WHEN h.result ? 'transfers' AND lease.transfers_left(h.kind, h.lease) IS NOT NULL THEN 'sending'
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
               WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.state
@@ -22,7 +23,8 @@ CREATE OR REPLACE VIEW lease.periods AS
          CASE WHEN h.state = 'held' THEN l.holder END AS holder, l.progress, k.due_at,
          coalesce(lease.advice_text(p.cause, p.command, a.choices), a.cause) COLLATE "default" AS advice,
          coalesce(p.command, CASE WHEN k.is_late THEN 'leasectl jobs --kind ' || k.kind END) AS command, a.cause COLLATE "default",
-         CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN a.choices END AS choices
+         CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN a.choices END AS choices,
+         h.result ->> 'seal' AS seal, h.result -> 'doubts' AS doubts, h.doubts_dismissed_by, h.result -> 'accepted' AS accepted
     FROM (SELECT kind, lease, job, min(due_at) AS due_at, bool_or(is_late) AS is_late, min(waits_for) AS waits_for
             FROM (SELECT kind, lease, job, due_at, is_late, waits_for FROM lease.owed_periods   -- read only for the job that is asked for
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_history

@@ -20,7 +20,8 @@ CREATE OR REPLACE VIEW lease.watched_state AS
     SELECT * FROM (SELECT kind || '/' || lease AS run, problem, progress, row_number() OVER (PARTITION BY problem ORDER BY of_job, since) AS no
                      FROM (SELECT kind, lease, problem, progress, since,
                                   row_number() OVER (PARTITION BY problem, kind, coalesce(job, lease) ORDER BY since) AS of_job
-                             FROM lease.run_problems) r) p
+                             FROM (SELECT kind, lease, job, problem, progress, since FROM lease.run_problems
+                                   UNION ALL SELECT kind, lease, NULL, 'unsent', NULL, since FROM lease.unsent_periods) every) r) p
      WHERE no <= 100 ORDER BY no LIMIT 500
   )
   SELECT 'lease_journal_unpublished_rows' AS metric, NULL::text AS first_label, NULL::text AS second_label,

@@ -12,10 +12,8 @@ static bool is_missing_table(const struct error *error) {
     return strcmp(error->code, "42P01") == 0 || strcmp(error->code, "3D000") == 0;
 }
 
-/* Runs a statement with the login's own search path, in which the client has created the table. A policy that would
- * hide rows raises an error instead. A long lock may be a paused holder's, so it is not awaited. */
-static bool query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
-                  const struct app_reader *reader, struct error *error) {
+bool app_job_query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
+                   const struct app_reader *reader, struct error *error) {
     static const char settings[] =
         "SET LOCAL search_path TO DEFAULT; SET LOCAL row_security = off; SET LOCAL lock_timeout = '1s'";
     struct db *postgresql = app_db_get_postgresql(db);
@@ -74,7 +72,7 @@ static void keep_part(void *context, const struct app_row *row) {
 bool app_job_read(struct app_db *db, const char *run, struct app_job *ret_job, struct error *error) {
     *ret_job = (struct app_job){0};
     ret_job->has_table =
-        query(db, embedded_query("job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
+        app_job_query(db, embedded_query("job_record"), &run, 1, &(struct app_reader){keep_part, ret_job}, error);
     if (ret_job->row_count > 0)
         buf_append_byte(&ret_job->json, ']');
     if (!ret_job->has_table && strcmp(error->code, "42501") == 0) /* MySQL also says so if the table does not exist */
@@ -91,14 +89,14 @@ void app_job_release(struct app_job *job) {
 bool app_job_delete(struct app_db *db, const char *run, int64_t fence, struct error *error) {
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return query(db, embedded_query("job_delete"), (const char *const[]){run, number}, 2, NULL, error);
+    return app_job_query(db, embedded_query("job_delete"), (const char *const[]){run, number}, 2, NULL, error);
 }
 
 bool app_job_mark_mixed(struct app_db *db, const char *run, bool has_record, int64_t fence, struct error *error) {
     const char *sql = embedded_query(has_record ? "job_mark" : "job_insert_mark");
     char number[24];
     snprintf(number, sizeof number, "%" PRId64, fence);
-    return query(db, sql, (const char *const[]){run, number}, 2, NULL, error);
+    return app_job_query(db, sql, (const char *const[]){run, number}, 2, NULL, error);
 }
 
 /* ---- the jobs that come after one ---- */
@@ -144,8 +142,8 @@ bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_j
     append_literally(&pattern, run, search.kind_size);
     buf_append_byte(&pattern, '%');
     append_literally(&pattern, search.period, strlen(search.period));
-    bool is_ok = query(db, embedded_query("job_followers"), (const char *const[]){buf_text(&pattern)}, 1,
-                       &(struct app_reader){keep_follower, &search}, error);
+    bool is_ok = app_job_query(db, embedded_query("job_followers"), (const char *const[]){buf_text(&pattern)}, 1,
+                               &(struct app_reader){keep_follower, &search}, error);
     buf_release(&pattern);
     return is_ok;
 }
@@ -172,8 +170,8 @@ bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_pe
     struct buf pattern = BUF_INIT;
     append_literally(&pattern, run, later.prefix_size);
     buf_append_byte(&pattern, '%');
-    bool is_ok = query(db, embedded_query("job_later_periods"), (const char *const[]){buf_text(&pattern), run}, 2,
-                       &(struct app_reader){keep_later, &later}, error);
+    bool is_ok = app_job_query(db, embedded_query("job_later_periods"), (const char *const[]){buf_text(&pattern), run},
+                               2, &(struct app_reader){keep_later, &later}, error);
     buf_release(&pattern);
     return is_ok;
 }
@@ -203,7 +201,7 @@ static bool check_table(struct app_db *db, const char *table, const char *column
                         struct error *error) {
     struct buf sql = BUF_INIT, found = BUF_INIT;
     buf_appendf(&sql, "SELECT %s FROM %s WHERE %s IN (%s) LIMIT 1", column, table, column, fences);
-    bool is_ok = query(db, buf_text(&sql), NULL, 0, &(struct app_reader){keep_fence, &found}, error) ||
+    bool is_ok = app_job_query(db, buf_text(&sql), NULL, 0, &(struct app_reader){keep_fence, &found}, error) ||
                  error_prefix(error, "the fenced table %s could not be checked", table);
     if (is_ok && found.size > 0)
         is_ok = error_set(error, ERROR_REJECT, "has_output", "the fenced table %s still has its rows, such as %s = %s",
@@ -215,10 +213,10 @@ static bool check_table(struct app_db *db, const char *table, const char *column
 
 bool app_job_check_discarded(struct cli *cli, struct app_db *db, const char *fences, struct error *error) {
     struct buf tables = BUF_INIT;
-    bool is_ok =
-        fences[0] == '\0' ||
-        query(db, table_queries[app_db_dialect(db)], NULL, 0, &(struct app_reader){keep_table, &tables}, error) ||
-        is_missing_table(error);
+    bool is_ok = fences[0] == '\0' ||
+                 app_job_query(db, table_queries[app_db_dialect(db)], NULL, 0,
+                               &(struct app_reader){keep_table, &tables}, error) ||
+                 is_missing_table(error);
     for (size_t at = 0; is_ok && at < tables.size;) {
         const char *table = tables.data + at, *column = strchr(table, '\0') + 1, *is_here = strchr(column, '\0') + 1;
         at = (size_t)(strchr(is_here, '\0') + 1 - tables.data);

@@ -38,4 +38,9 @@ bool app_job_find_later(struct app_db *db, const char *run, app_period_fn *on_pe
 /* Fails with the code has_output if a fenced table has a row with one of `fences`, which are digits and commas. */
 bool app_job_check_discarded(struct cli *cli, struct app_db *db, const char *fences, struct error *error) MUST_USE;
 
+/* Runs a statement with the login's own search path, in which the client has created the table. A policy that would
+ * hide rows raises an error instead. A long lock may be a paused holder's, so it is not awaited. */
+bool app_job_query(struct app_db *db, const char *sql, const char *const *parameters, size_t parameter_count,
+                   const struct app_reader *reader, struct error *error) MUST_USE;
+
 #endif

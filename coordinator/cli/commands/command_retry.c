@@ -11,22 +11,21 @@
 /* The names are read once and kept in memory, so an item that dies again meanwhile is not retried twice. */
 enum { SELECTION_MAX = 1000000 };
 
-static const struct argument_option options[] = {
-    {"kind", 'k', "KIND", "act on the matching leases of this kind"},
-    {"state", 's', "STATE", "only leases in this state"},
-    {"prefix", 0, "TEXT", "only names that start with this text"},
-    {"limit", 'n', "N", "act on at most this many (1000000)"},
-    {"dry-run", 0, NULL, "list and count the matches; change nothing"},
-    WORD_WHO("recorded in the journal"),
-    WORD_WAIT,
-    {0},
-};
+#define OPTIONS                                                                                                        \
+    {"kind", 'k', "KIND", "act on the matching leases of this kind"},                                                  \
+        {"state", 's', "STATE", "only leases in this state"},                                                          \
+        {"prefix", 0, "TEXT", "only names that start with this text"},                                                 \
+        {"limit", 'n', "N", "act on at most this many (1000000)"},                                                     \
+        {"dry-run", 0, NULL, "list and count the matches; change nothing"}, WORD_WHO("recorded in the journal"),       \
+        WORD_WAIT
 
 struct action {
     enum lease_command command;
     const char *default_states;
     const char *states[4]; /* that --state may name; ends with NULL */
     const char *wording;   /* of those */
+    const char *flag;      /* an option for one period of a job, or NULL; it sets `member` to `value` */
+    const char *member, *value;
 };
 
 static bool check_filter(const struct arguments *arguments, const struct action *action, struct error *error) {
@@ -165,31 +164,52 @@ static enum cli_exit run_filter(struct cli *cli, const struct action *action) {
     return code;
 }
 
+static bool compose_one(struct compose *compose, const struct arguments *arguments, const void *context,
+                        struct error *error) {
+    const struct action *action = context;
+    return word_compose_who(compose, arguments, NULL, error) &&
+           (action->flag == NULL || !arguments_has(arguments, action->flag) ||
+            document_set_json(compose->data, action->member, action->value, error));
+}
+
 static enum cli_exit run(struct cli *cli, const struct action *action) {
     static const char *const filters[] = {"kind", "state", "prefix", "limit", "dry-run"};
+    if (cli->arguments.word_count == 0 && action->flag != NULL && arguments_has(&cli->arguments, action->flag))
+        return cli_fail(cli, CLI_USAGE, "give KIND/JOB/PERIOD", "--%s is for one period of a job", action->flag);
     if (cli->arguments.word_count == 0)
         return run_filter(cli, action);
     for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++)
         if (arguments_has(&cli->arguments, filters[i]))
             return cli_fail(cli, CLI_USAGE, "give KIND/NAME for one lease, or --kind KIND for many",
                             "--%s cannot be used with a lease name", filters[i]);
-    return word_send_command(cli, action->command, word_compose_who, NULL);
+    return word_send_command(cli, action->command, compose_one, action);
 }
 
 static enum cli_exit run_retry(struct cli *cli) {
-    return run(cli,
-               &(struct action){
-                   LEASE_COMMAND_RETRY, "dead,failed", {"dead", "failed", "cancelled"}, "dead, failed or cancelled"});
+    return run(cli, &(struct action){LEASE_COMMAND_RETRY,
+                                     "dead,failed",
+                                     {"dead", "failed", "cancelled"},
+                                     "dead, failed or cancelled",
+                                     "accept-change",
+                                     "accept",
+                                     "\"change\""});
 }
 
 static enum cli_exit run_cancel(struct cli *cli) {
-    return run(cli,
-               &(struct action){LEASE_COMMAND_CANCEL, "ready,free", {"ready", "free", "held"}, "ready, free or held"});
+    return run(
+        cli,
+        &(struct action){
+            LEASE_COMMAND_CANCEL, "ready,free", {"ready", "free", "held"}, "ready, free or held", NULL, NULL, NULL});
 }
 
 static enum cli_exit run_dismiss(struct cli *cli) {
-    return run(cli, &(struct action){
-                        LEASE_COMMAND_DISMISS, "dead,failed", {"dead", "failed", "free"}, "dead, failed or free"});
+    return run(cli, &(struct action){LEASE_COMMAND_DISMISS,
+                                     "dead,failed",
+                                     {"dead", "failed", "free"},
+                                     "dead, failed or free",
+                                     "doubts",
+                                     "what",
+                                     "\"doubts\""});
 }
 
 static enum cli_exit run_retire(struct cli *cli) {
@@ -206,16 +226,22 @@ const struct cli_command command_retry = {
     .name = "retry",
     .usage = USAGE,
     .summary = "reopen dead, failed or cancelled work",
-    .help = "Makes an item ready, or a run free, with fresh attempts. Its payload and generation are kept.\n"
-            "After a crash, it makes a recurring run's next start continue the generation instead of repeating its\n"
-            "effects. A run that needs 'leasectl start-over' is refused.\n"
-            "--kind selects dead and failed leases that were not dismissed. Add --state cancelled to undo a cancel.\n"
-            "\n" FILTER_HELP,
+    .help =
+        "Makes an item ready, or a run free, with fresh attempts. Its payload and generation are kept.\n"
+        "After a crash, it makes a recurring run's next start continue the generation instead of repeating its\n"
+        "effects. A run that needs 'leasectl start-over' is refused.\n"
+        "With --accept-change, a period that a change has blocked keeps its output, and computes the rest from the\n"
+        "changed data or version. Its result then names the change and the actor.\n"
+        "--kind selects dead and failed leases that were not dismissed. Add --state cancelled to undo a cancel.\n"
+        "\n" FILTER_HELP,
     .examples = "$ leasectl retry cleanup/file-18 --actor ann --reason 'the disk is mounted again'\n"
                 "  retries one item\n"
                 "$ leasectl retry --kind cleanup --prefix logs/ --dry-run\n"
                 "  lists the dead items that would be retried\n",
-    .options = options,
+    .options = (const struct argument_option[]){OPTIONS,
+                                                {"accept-change", 0, NULL,
+                                                 "let a period continue although its basis or version has changed"},
+                                                {0}},
     .words_most = 1,
     .run = run_retry,
 };
@@ -234,7 +260,7 @@ const struct cli_command command_cancel = {
                 "  cancels one item\n"
                 "$ leasectl cancel --kind cleanup --prefix logs/ --actor ann --reason 'wrong retention date'\n"
                 "  cancels all waiting items whose names start with logs/\n",
-    .options = options,
+    .options = (const struct argument_option[]){OPTIONS, {0}},
     .words_most = 1,
     .run = run_cancel,
 };
@@ -250,7 +276,11 @@ const struct cli_command command_dismiss = {
             "\n" FILTER_HELP,
     .examples = "$ leasectl dismiss cleanup/file-18 --actor ann --reason 'deleted by hand'\n"
                 "  accepts that the item is dead\n",
-    .options = options,
+    .options =
+        (const struct argument_option[]){
+            OPTIONS,
+            {"doubts", 0, NULL, "confirm that a sealed period's amounts are right, so that it can be released"},
+            {0}},
     .words_most = 1,
     .run = run_dismiss,
 };

@@ -8,6 +8,7 @@
 #include "coordinator/cli/messages/word.h"
 #include "coordinator/cli/outbox/outbox_action.h"
 #include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/cli/appdb/transfer_record.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -39,6 +40,7 @@ struct restore {
     struct db_result *items;
     enum fate *fates;
     size_t first, end; /* the items of the call in progress */
+    size_t transfers;  /* how many of those that ran are transfers */
 };
 
 static bool read_facts(struct restore *restore, struct buf *live_name, struct error *error) {
@@ -74,6 +76,21 @@ static void note_row(void *context, const struct app_row *row) {
             restore->fates[i] = AGAIN;
 }
 
+/* The restore has lost the record of the transfers among the keys. Without one, a Sender would send them again. */
+static bool mark_transfers(struct restore *restore, const char *keys, struct error *error) {
+    struct outbox_action *action = restore->action;
+    struct db_result *any = NULL, *amounts = NULL;
+    bool is_ok = outbox_action_ask(action, "transfer_any", keys, NULL, &any, error) &&
+                 (db_rows(any) == 0 || outbox_action_ask(action, "transfer_amounts", keys, NULL, &amounts, error));
+    if (is_ok && amounts != NULL) {
+        is_ok = action->is_dry || transfer_record_mark_begun(action->sender.db, amounts, error);
+        restore->transfers += db_rows(amounts);
+    }
+    db_result_free(any);
+    db_result_free(amounts);
+    return is_ok;
+}
+
 /* Of the items that ran, those with a row become AGAIN. */
 static bool rerun(struct restore *restore, struct error *error) {
     struct outbox_action *action = restore->action;
@@ -90,8 +107,9 @@ static bool rerun(struct restore *restore, struct error *error) {
         }
         buf_append_byte(&keys, ']');
         const char *const parameters[] = {action->source.kind, buf_text(&keys), action->is_dry ? "1" : "0", NULL};
-        is_ok = keys.size == 1 ||
-                outbox_db_call(action->sender.db, "rerun", parameters, &(struct app_reader){note_row, restore}, error);
+        is_ok = keys.size == 1 || (mark_transfers(restore, buf_text(&keys), error) &&
+                                   outbox_db_call(action->sender.db, "rerun", parameters,
+                                                  &(struct app_reader){note_row, restore}, error));
     }
     buf_release(&keys);
     return is_ok;
@@ -144,7 +162,12 @@ static void print(const struct restore *restore) {
         "since %s: %zu ran and run again, %zu ran and have no row here, and %zu that had not begun are cancelled%s",
         clock_format(restore->since_us, since), counts[AGAIN], counts[NO_ROW], counts[CANCELLED],
         restore->action->is_dry ? "; nothing was changed" : "");
-    if (counts[NO_ROW] > 0)
+    if (restore->transfers > 0)
+        cli_note(cli,
+                 "%zu of them are transfers, which count as begun: a Sender asks the bank about each, or lists it as "
+                 "undecided. Those without a row follow when their period is released again",
+                 restore->transfers);
+    else if (counts[NO_ROW] > 0)
         cli_note(
             cli,
             "warning: the no_row files may be gone, although the database refers to them; a worker may also have "
@@ -156,7 +179,8 @@ static void print(const struct restore *restore) {
                  "were not cancelled. A worker that does not check for references will delete their files");
     if (restore->since_us < restore->facts[KEPT_FROM])
         cli_note(cli, "warning: the dump is older than the kind's --keep, so the list lacks files that were deleted "
-                      "earlier: compare the database with the store");
+                      "earlier: compare the database with the store. It also lacks earlier transfers, which a Sender "
+                      "without a lookup would send again: close their periods before the application starts");
 }
 
 static bool reconcile(struct restore *restore, struct error *error) {

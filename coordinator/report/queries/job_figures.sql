@@ -1,7 +1,7 @@
 -- $1 kind, $2 job, $3 limit. What the job's page plots: title, period and value, by plot and then by period.
 -- Of the last 1500 finished periods: the duration in ms, and the first five totals and row counts that are numbers.
 WITH last AS (
-  SELECT * FROM lease.periods WHERE kind = $1::text AND job = $2::text AND state IN ('finished', 'late_change')
+  SELECT * FROM lease.periods WHERE kind = $1::text AND job = $2::text AND state IN ('finished', 'sending', 'doubted', 'late_change')
    ORDER BY period DESC LIMIT 1500),
 figure (place, title, period, value) AS (
   SELECT 0, 'Duration', period, floor(extract(epoch FROM duration) * 1000)::text FROM last

@@ -4,7 +4,8 @@ SELECT kind || '/' || lease, kind, lease, job, period, state, attempts, nullif(s
        to_char(began_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        to_char(ended_at AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        floor(extract(epoch FROM duration) * 1000)::bigint, version,
-       lease.figures_text(rows), rows, lease.figures_text(totals), totals, holder, progress, advice, command, cause, choices
+       lease.figures_text(rows), rows, lease.figures_text(totals), totals, holder, progress, advice, command, cause, choices,
+       seal, doubts, doubts_dismissed_by, accepted
   FROM (SELECT * FROM lease.periods
          WHERE ($1::text IS NULL OR kind = $1) AND job = coalesce($2::text, split_part($3::text, '/', 1))
            AND ($3 IS NULL OR lease = $3) AND ($4::text IS NULL OR period < $4)

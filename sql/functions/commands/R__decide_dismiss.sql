@@ -31,4 +31,22 @@ BEGIN
 END
 $$;
 
+-- A dismiss of `doubts`, which lets the release of a finished period go on. The period's history has them, so its lease may
+-- have been purged. Outcomes in order: out_of_step, unless it has finished; dismissed.
+CREATE OR REPLACE FUNCTION lease.decide_doubts(l lease.lease, c lease.input) RETURNS lease.decision
+LANGUAGE plpgsql AS $$
+DECLARE
+  r lease.result := lease.unapplied(l, c, 'out_of_step');
+BEGIN
+  UPDATE lease.period_history h SET doubts_dismissed_by = coalesce(c.holder, c.source)
+   WHERE h.lease = l.lease AND h.kind = l.kind AND h.state = 'finished' AND l.state IN ('finished', 'absent');
+  IF FOUND THEN
+    r.outcome := 'dismissed';
+    r.payload := lease.operator_of(c);
+  END IF;
+  r.holder := NULL;
+  RETURN (l, r);
+END
+$$;
+
 RESET ROLE;

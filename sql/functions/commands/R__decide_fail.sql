@@ -3,7 +3,7 @@ SET LOCAL ROLE lease_owner;
 -- A run's fail has a known code or none. Older clients send only the sentence.
 CREATE OR REPLACE FUNCTION lease.code_of(c lease.input) RETURNS text
 LANGUAGE sql IMMUTABLE AS $$
-  SELECT CASE WHEN c.code IN ('basis_changed', 'blocked', 'record_lost', 'outside_chunks', 'check_failed') THEN c.code
+  SELECT CASE WHEN c.code IN ('basis_changed', 'blocked', 'record_lost', 'outside_chunks', 'check_failed', 'must_keep', 'unsendable') THEN c.code
               WHEN c.why LIKE '%discard that output, then start it afresh' THEN 'basis_changed' END
 $$;
 
@@ -28,6 +28,9 @@ BEGIN
     l := lease.in_state(l, 'cancelled', p_at);
   ELSIF c.retry IS FALSE OR l.attempt >= k.attempts_max THEN
     l := lease.in_state(l, 'dead', p_at);
+    IF c.code IN ('refused', 'undecided', 'differs') THEN   -- of a transfer
+      l.health.code := c.code;
+    END IF;
   ELSE
     l := lease.in_state(l, 'ready', p_at, p_at + coalesce(c.delay_ms, lease.backoff_ms(k, l.attempt)) * interval '1 ms');
   END IF;

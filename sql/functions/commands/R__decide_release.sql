@@ -9,7 +9,7 @@ BEGIN
   END IF;
   l.attempt := l.attempt - 1;
   l := lease.in_state(l, CASE k.mode WHEN 'pool' THEN 'ready' ELSE 'free' END, p_at, p_at + c.delay_ms * interval '1 ms');
-  RETURN lease.end_grant(l, 'released');
+  RETURN lease.end_grant(l, 'released', c.why);
 END
 $$;
 

@@ -31,6 +31,12 @@ BEGIN
   IF v_calendar.every IS NOT NULL THEN
     PERFORM lease.note_calendar(c.kind, v_calendar, p_at);
   END IF;
+  IF v_calendar.after IS NOT NULL THEN
+    INSERT INTO lease.follower AS x VALUES (c.kind, v_calendar.job, v_calendar.after)
+    ON CONFLICT (job, kind) DO UPDATE SET after = EXCLUDED.after WHERE x.after <> EXCLUDED.after;
+  ELSIF v_calendar.every IS NOT NULL THEN
+    DELETE FROM lease.follower x WHERE x.job = v_calendar.job AND x.kind = c.kind;
+  END IF;
   IF v_calendar.every IS NOT NULL AND coalesce(c.code, '') NOT IN ('changed', 'unprotected') THEN   -- one period at a time holds up the job
     DELETE FROM lease.period_report x
      WHERE x.kind = c.kind AND x.job = v_calendar.job AND x.code IN ('waiting', 'foreign', 'blocked') AND x.lease <> c.subject;
@@ -45,7 +51,8 @@ BEGIN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');
   END IF;
   r.reason := c.why;
-  r.basis := CASE WHEN (l.health).code IS NOT NULL THEN jsonb_build_object('code', (l.health).code) END;
+  r.basis := nullif(jsonb_strip_nulls(jsonb_build_object('code', (l.health).code, 'doubts_dismissed_by',
+    (SELECT h.doubts_dismissed_by FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind))), '{}');
   RETURN r;
 END
 $$;

@@ -34,4 +34,16 @@ BEGIN
 END
 $$;
 
+-- A job whose period was closed does nothing about the new output of the job that it comes after.
+CREATE OR REPLACE FUNCTION lease.note_closed_followers(l lease.lease, p_at timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO lease.period_report (kind, lease, job, code, since, cause)
+  SELECT h.kind, h.lease, h.job, 'changed', p_at, format('an operator has since reopened this period of the job %s', f.after)
+    FROM lease.follower f JOIN lease.period_history h ON h.kind = f.kind AND h.lease = f.job || substr(l.lease, length(f.after) + 1)
+   WHERE f.kind = l.kind AND f.after = (l.health).job AND lease.is_closed(h.code)
+  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause;
+END
+$$;
+
 RESET ROLE;

@@ -101,6 +101,9 @@ BEGIN
   IF (l.health).is_reopened THEN
     v_basis := coalesce(v_basis, '{}') || '{"reopened": true}';
   END IF;
+  IF (l.health).accepted_by IS NOT NULL AND l.attempt = 1 THEN
+    v_basis := coalesce(v_basis, '{}') || jsonb_build_object('accepted_by', (l.health).accepted_by);
+  END IF;
   RETURN lease.with_unguarded(v_basis, l.unguarded_types);
 END
 $$;

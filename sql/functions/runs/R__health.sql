@@ -28,6 +28,7 @@ LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
   h.progress := NULL;
   h.code := NULL;
+  h.accepted_by := NULL;
   h.commit_fence := NULL;
   h.commit_generation := NULL;
   h.unfinished_since := NULL;
@@ -45,6 +46,7 @@ BEGIN
   END IF;
   h.unfinished_since := coalesce(h.unfinished_since, p_at);
   h.code := NULL;
+  h.accepted_by := NULL;
   RETURN h;
 END
 $$;

@@ -7,11 +7,14 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE FUNCTION lease.period_result(p_payload text) RETURNS jsonb
 LANGUAGE plpgsql IMMUTABLE AS $$
 DECLARE
-  bytes_max constant int := 16384;
+  bytes_max constant int := 65536;
 BEGIN
   RETURN (SELECT jsonb_object_agg(f.key, f.value)
             FROM jsonb_each(CASE WHEN octet_length(p_payload) <= bytes_max THEN p_payload END::jsonb) f
            WHERE f.key IN ('rows', 'totals') AND jsonb_typeof(f.value) = 'object'
+              OR f.key IN ('doubts', 'accepted') AND jsonb_typeof(f.value) = 'array' AND f.value <> '[]'
+              OR f.key = 'seal' AND f.value::text ~ '^"[0-9a-f]{64}"$'
+              OR f.key = 'transfers' AND f.value ->> 'count' ~ '^[0-9]{1,18}$' AND f.value ->> 'prefix' LIKE '%/'
               OR f.key = 'version' AND f.value::text ~ '^-?[0-9]{1,18}$');
 EXCEPTION WHEN data_exception OR statement_too_complex THEN
   RETURN NULL;
@@ -76,7 +79,7 @@ BEGIN
   END IF;
   UPDATE lease.period_history h
      SET state = j.state, code = j.basis ->> 'code', attempts = p.attempts, start_overs = p.start_overs, began_at = p.began_at,
-         worked = p.worked, result = p.result, is_retired = p.is_retired
+         worked = p.worked, result = p.result, is_retired = p.is_retired, doubts_dismissed_by = NULL
    WHERE h.lease = j.subject AND h.kind = j.kind;
   DELETE FROM lease.period_attempt a
    WHERE a.lease = j.subject AND a.kind = j.kind AND a.result IS NULL

@@ -2,17 +2,22 @@ SET LOCAL ROLE lease_owner;
 
 -- The choices of a row of lease.run_problems, whose `remedy` names them in order. Reports call it only for the rows that
 -- they show. In a command, %1$s is the run, %2$s its job, %3$s the row's safe command, and %4$s the operator and the reason.
+-- For a job that comes after another, %5$s is that one's run, and %6$s its own name. Such a job is never told to discard.
 CREATE OR REPLACE FUNCTION lease.run_choices(p_remedy text[], p_kind text, p_lease text, p_job text, p_command text) RETURNS jsonb
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
   output constant text := 'the period''s output, at the job''s next call';
   progress constant text := 'the record of what it has done, so whatever you left is done twice';
   undone constant text := 'once you have discarded its output and undone its other writes';
   v_run constant text := lease.shell_word(p_kind || '/' || p_lease);
   v_job constant text := lease.shell_word(p_kind || '/' || coalesce(p_job, p_lease));
+  v_earlier constant text := CASE WHEN 'redo_earlier' = ANY (p_remedy) THEN (
+    SELECT lease.shell_word(p_kind || '/' || f.after || substr(p_lease, length(p_job) + 1))
+      FROM lease.follower f WHERE f.job = p_job AND f.kind = p_kind) END;
 BEGIN
   RETURN (
-    SELECT jsonb_agg(lease.choice(c.condition, format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT'), c.destroys) -> 0
+    SELECT jsonb_agg(lease.choice(c.condition, format(c.command, v_run, v_job, p_command, '--actor NAME --reason TEXT', v_earlier,
+                                                      lease.shell_word(p_job)), c.destroys) -> 0
                      ORDER BY array_position(p_remedy, c.name))
       FROM (VALUES
         ('see_progress', 'to see how far it came', '%3$s', NULL),
@@ -39,8 +44,15 @@ BEGIN
         ('discard', 'if the job can discard its output itself', 'leasectl start-over %1$s --discard --app-database URL %4$s', output),
         ('undone', undone, 'leasectl start-over %1$s --output-discarded %4$s', progress),
         ('undone_in_application', undone, 'leasectl start-over %1$s --output-discarded --app-database URL %4$s', progress),
-        ('nothing_sent', 'if it has sent nothing that you cannot take back, once you have undone all of its writes',
-         'leasectl start-over %1$s --output-discarded --app-database URL %4$s', progress)
+        ('change_undone', 'once you have undone the change, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
+        ('accept_change', 'if its output must stay, and the rest may be computed from the changed data or version',
+         'leasectl retry %1$s --accept-change %4$s', NULL),
+        ('rest_paid', 'once you have checked who was paid, and have paid the others by other means',
+         'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
+        ('amounts_right', 'once you have checked that its amounts are right', 'leasectl dismiss %1$s --doubts %4$s', NULL),
+        ('rows_back', 'once you have put changed rows back as they were sealed, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
+        ('redo_earlier', 'if no other code has sent it, to compute and seal the period again',
+         'leasectl start-over %5$s --discard --despite %6$s --app-database URL %4$s', 'the earlier job''s output for the period, at its next call')
       ) c (name, condition, command, destroys)
      WHERE c.name = ANY (p_remedy));
 END

@@ -15,6 +15,7 @@ COMMANDS = [
     "dlq ls", "dlq show", "dlq replay", "dlq drop",
     "guard add", "guard fence", "guard grant", "guard ls", "guard check", "guard convert", "guard remove",
     "outbox install", "outbox forward", "outbox withdraw", "outbox restored", "outbox allow",
+    "transfer count", "transfer ls", "transfer resolve",
     "migrate", "topics", "kind add", "kind ls", "kind set", "config show", "completion",
     "accept", "restore", "jump",
 ]

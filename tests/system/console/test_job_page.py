@@ -25,6 +25,7 @@ from waiting import eventually
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 JOB = "/job?kind=settlement&job=royalties"
+RELEASE = "/job?kind=settlement&job=send"
 TODAY = datetime.datetime.now(datetime.UTC).replace(hour=0, minute=0, second=0, microsecond=0)
 DAYS = [TODAY - datetime.timedelta(days=ago) for ago in range(1092, 0, -1)]
 NAMES = [f"{day:%Y-%m-%d}" for day in DAYS]
@@ -70,6 +71,17 @@ def settle_the_past(lane):
     lane.commit()
 
 
+def release_april(lane):
+    prefix = "settlement/fees/2026-04/"
+    grant = lane.grant_of(rules.start("send/2026-04", job="send"))
+    transfers = {"kind": "delivery", "prefix": prefix, "count": 4, "last": "3"}
+    lane.decide(grant.says("finish", payload=json.dumps({"transfers": transfers})))
+    for payee, code in (("1", None), ("2", "refused"), (HOSTILE, "undecided")):
+        lane.decide(rules.request(prefix + payee, kind="delivery", payload='{"amount": "7654", "seal": "s"}'))
+        grant = lane.claim_one(prefix + payee, kind="delivery")
+        lane.decide(grant.fails(retry=False, code=code) if code else grant.says("finish"))
+
+
 @pytest.fixture(scope="module")
 def stage(request, postgres, kafka, build):
     place = harness.Place(postgres, kafka, build, folder_of(request, build))
@@ -90,6 +102,7 @@ def stage(request, postgres, kafka, build):
         for job, fields in (("fees", {"expect_every_ms": 1}), (HOSTILE, {})):
             grant = lane.grant_of(rules.start(f"{job}/2026-04", job=job, **fields))
             lane.decide(grant.says("finish", payload=json.dumps({"totals": {HOSTILE: "-1", "note": HOSTILE}})))
+        release_april(lane)
         lane.commit()
     stage = Stage(place, lanes=1, console=f"127.0.0.1:{harness.free_port()}")
     start = {"holder": "billing-1.5d02c7e19b44a6f3", "job": "royalties", "ttl_ms": 3_600_000}
@@ -136,6 +149,7 @@ def test_leasectl_and_the_api__give_the_same_periods_and_attempts(stage, console
     assert {row["lease"] for row in stage.place.ctl_json("jobs") if row["state"] == "job"} == {
         "royalties",
         "fees",
+        "send",
         HOSTILE,
     }
     assert console.ask("/job?kind=settlement&job=nobody").status == 404
@@ -157,6 +171,7 @@ def test_a_period_without_a_lease__is_called_missing_only_if_nothing_is_known(co
 def test_pages__fit_can_be_read_and_break_no_word(browser, console):
     period = f"/lease?kind=settlement&lease=royalties/{NAMES[REDONE[0]]}"
     pages = {"job": JOB, "fees": "/job?kind=settlement&job=fees", "period": period, "jobs": "/jobs", "overview": "/"}
+    pages["release"] = RELEASE
     for look, (size, is_dark) in LOOKS.items():
         for name, path in pages.items():
             browser.look(size, is_dark)
@@ -193,6 +208,16 @@ def test_job_page__has_every_day_and_follows_progress(browser, console, stage):
     browser.driver.switch_to.active_element.click()
     browser.wait_text("main", "what it reads has changed")
     assert "the connection was reset" in browser.text("main")
+
+
+def test_page_of_a_release__counts_its_transfers_and_names_the_unpaid(browser, console):
+    browser.look()
+    browser.open(console.url(RELEASE))
+    cells = "return [...document.querySelectorAll('#transfers td')].map(cell => [cell.dataset.name, cell.innerText])"
+    shown = browser.run(cells)
+    assert {name: text for name, text in shown if text == "1"}.keys() == {"waiting", "sent", "refused", "undecided"}
+    assert {text.rpartition("/")[2] for name, text in shown if name == "id"} == {"2", HOSTILE}
+    assert "7654" not in browser.text("main") and not browser.open(console.url(JOB)).all("#transfers")
 
 
 def test_every_kind_of_link__leads_to_a_page(browser, console):

@@ -68,6 +68,8 @@ ALERTS = {
     "LeaseholdPeriodBlocked": (problem("blocked"), problem("owed")),
     "LeaseholdPeriodOwed": (problem("owed"), problem("failed")),
     "LeaseholdPeriodChanged": (problem("late_change"), problem("owed")),
+    "LeaseholdPeriodDoubted": (problem("doubted"), problem("owed")),
+    "LeaseholdPeriodUnsent": (problem("unsent"), problem("owed")),
     "LeaseholdJobUnprotected": (problem("unprotected"), problem("owed")),
     "LeaseholdZoneUnknown": (problem("unknown_zone"), problem("owed")),
     "LeaseholdItemsDie": ({'lease_items_dead{kind="cleanup"}': steady(1), 'lease_items_died{kind="cleanup"}': steady(0)},

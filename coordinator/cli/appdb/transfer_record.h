@@ -1,0 +1,24 @@
+/* The table leasehold_transfer in the application's database. docs/reference/transfer-record.md describes it. */
+#ifndef LEASE_CLI_TRANSFER_RECORD_H
+#define LEASE_CLI_TRANSFER_RECORD_H
+
+#include "coordinator/cli/appdb/app_db.h"
+
+/* What is known of one transfer. A text is empty if there is none. */
+struct transfer_record {
+    struct buf state, amount, due, receipt, detail;
+};
+
+/* `reference` is the item's name: KIND/JOB/PERIOD/PAYEE. It replaces what `record` had. */
+bool transfer_record_read(struct app_db *db, const char *reference, struct transfer_record *record, struct error *error)
+    MUST_USE;
+void transfer_record_release(struct transfer_record *record);
+
+/* Stores an operator's verdict, if the transfer is undecided. `receipt` may be NULL. */
+bool transfer_record_resolve(struct app_db *db, const char *reference, bool was_sent, const char *receipt,
+                             const char *who, struct error *error) MUST_USE;
+
+/* Records that each may have been sent, unless it is known to be. The rows have a run, a payee and an amount. */
+bool transfer_record_mark_begun(struct app_db *db, const struct db_result *transfers, struct error *error) MUST_USE;
+
+#endif

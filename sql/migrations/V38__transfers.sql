@@ -1,0 +1,22 @@
+-- What sealed periods, their releases and accepted changes need.
+SET LOCAL ROLE lease_owner;
+
+ALTER TYPE lease.health ADD ATTRIBUTE accepted_by text;
+
+ALTER TABLE lease.period_history ADD COLUMN doubts_dismissed_by text;
+COMMENT ON COLUMN lease.period_history.doubts_dismissed_by IS 'the operator who has dismissed the doubts of its present result';
+CREATE INDEX period_doubted ON lease.period_history (changed_at) WHERE result ?& '{seal,doubts}' AND doubts_dismissed_by IS NULL;
+CREATE INDEX period_released ON lease.period_history (changed_at) WHERE result ? 'transfers';
+
+CREATE TABLE lease.follower (
+  kind  text COLLATE "C",
+  job   text COLLATE "C",
+  after text COLLATE "C" NOT NULL,
+  PRIMARY KEY (job, kind)
+);
+COMMENT ON TABLE lease.follower IS 'The jobs that come after another, with or without a calendar. They may have sent money.';
+INSERT INTO lease.follower SELECT c.kind, c.job, c.after FROM lease.calendar c WHERE c.after IS NOT NULL;
+
+UPDATE lease.setting SET schema_version = 38;
+
+RESET ROLE;

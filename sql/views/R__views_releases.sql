@@ -1,0 +1,90 @@
+SET LOCAL ROLE lease_owner;
+
+-- A release is a period whose result has `transfers`. Each transfer is an item of the kind `sends`, and its name is the
+-- prefix and the payee. No view here shows an amount, which is application data.
+
+CREATE OR REPLACE VIEW lease.transfers AS
+  SELECT l.kind, l.lease,
+         CASE WHEN l.state = 'finished' THEN 'sent'
+              WHEN l.state = 'cancelled' OR l.dismissed_at IS NOT NULL THEN 'dropped'
+              WHEN l.state = 'dead' THEN coalesce((l.health).code, 'failed')
+              ELSE 'waiting' END COLLATE "C" AS state,
+         coalesce(l.ended_at, l.since) AS since, l.payload ->> 'amount' <> '0' AS is_owed
+    FROM lease.lease l WHERE l.payload ->> 'seal' IS NOT NULL AND l.payload ->> 'amount' IS NOT NULL;
+COMMENT ON VIEW lease.transfers IS 'The items that releases have enqueued. Select them by kind and by a range of names.';
+
+-- From the last result of each, so that a period which is being released again still shows its transfers.
+CREATE OR REPLACE VIEW lease.releases AS
+  SELECT h.kind, h.lease, h.job, a.transfers ->> 'kind' COLLATE "C" AS sends, a.transfers ->> 'prefix' COLLATE "C" AS prefix,
+         (left(a.transfers ->> 'prefix', -1) || '0') COLLATE "C" AS prefix_end,   -- the character after the slash
+         (a.transfers ->> 'count')::bigint AS released, a.transfers ->> 'last' COLLATE "C" AS last, a.began_at, a.ended_at,
+         (a.ended_at < statement_timestamp() - k.keep_final) IS TRUE AS may_be_purged
+    FROM lease.period_history h
+   CROSS JOIN LATERAL (SELECT x.result -> 'transfers' AS transfers, x.began_at, x.ended_at FROM lease.period_attempt x
+                        WHERE x.lease = h.lease AND x.kind = h.kind AND x.result IS NOT NULL ORDER BY x.number DESC LIMIT 1) a
+    LEFT JOIN lease.kind k ON k.kind = a.transfers ->> 'kind'
+   WHERE a.transfers IS NOT NULL;
+COMMENT ON VIEW lease.releases IS 'The periods that have released transfers, and where their items are.';
+
+-- 'waiting' while a transfer is in the outbox or in progress, 'dead' if only some for an operator are left, or NULL. The
+-- outbox is forwarded in order, so none is left there once the last has arrived. It reads a few index entries.
+CREATE OR REPLACE FUNCTION lease.transfers_left(p_kind text, p_lease text) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  r lease.releases;
+  v_state text;
+BEGIN
+  SELECT * INTO r FROM lease.releases x WHERE x.lease = p_lease AND x.kind = p_kind;
+  IF r.last IS NOT NULL AND NOT r.may_be_purged AND NOT EXISTS (
+       SELECT FROM lease.lease l WHERE l.lease = r.prefix || r.last AND l.kind = r.sends
+                                   AND (l.ended_at IS NULL OR l.ended_at >= r.began_at OR l.state = 'dead')) THEN
+    RETURN 'waiting';
+  END IF;
+  FOREACH v_state IN ARRAY '{ready,held,dead}'::text[] LOOP
+    PERFORM FROM lease.lease l WHERE l.state = v_state AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end
+                                 AND l.dismissed_at IS NULL ORDER BY l.state, l.kind, l.lease LIMIT 1;
+    IF FOUND THEN
+      RETURN CASE v_state WHEN 'dead' THEN 'dead' ELSE 'waiting' END;
+    END IF;
+  END LOOP;
+  RETURN NULL;
+END
+$$;
+
+-- A transfer that has no item is still in the outbox, or was purged after its end.
+CREATE OR REPLACE VIEW lease.transfer_counts AS
+  SELECT r.kind, r.lease, r.job, r.released, n.waiting + CASE WHEN r.may_be_purged THEN 0 ELSE n.absent END AS waiting, n.sent,
+         n.refused, n.undecided, n.differs, n.failed, n.dropped, CASE WHEN r.may_be_purged THEN n.absent ELSE 0 END AS purged
+    FROM lease.releases r CROSS JOIN LATERAL (
+      SELECT greatest(r.released - count(*) FILTER (WHERE t.is_owed), 0) AS absent,
+             count(*) FILTER (WHERE t.state = 'waiting' AND t.is_owed) AS waiting,
+             count(*) FILTER (WHERE t.state = 'sent' AND t.is_owed) AS sent, count(*) FILTER (WHERE t.state = 'refused') AS refused,
+             count(*) FILTER (WHERE t.state = 'undecided') AS undecided, count(*) FILTER (WHERE t.state = 'differs') AS differs,
+             count(*) FILTER (WHERE t.state = 'failed') AS failed, count(*) FILTER (WHERE t.state = 'dropped') AS dropped
+        FROM lease.transfers t WHERE t.kind = r.sends AND t.lease >= r.prefix AND t.lease < r.prefix_end) n;
+COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released period stand. Select one period: it reads all of its items.';
+
+CREATE OR REPLACE VIEW lease.dead_transfers AS
+  SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since FROM lease.lease l
+   WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
+COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, undecided, or sent with an amount that differs.';
+
+CREATE OR REPLACE VIEW lease.unsent_periods AS
+  SELECT h.kind, h.lease, h.result #>> '{transfers,kind}' AS sends, h.changed_at AS since FROM lease.period_history h
+   WHERE h.result ? 'transfers' AND h.changed_at < statement_timestamp() - interval '6 hours'
+     AND lease.transfers_left(h.kind, h.lease) = 'waiting';
+COMMENT ON VIEW lease.unsent_periods IS 'The periods that were released six hours ago or earlier, and still have waiting transfers.';
+
+-- For `leasectl outbox restored`: those of the items, a JSON array, that are transfers. It shows amounts, so lease_reader may
+-- not call it.
+CREATE OR REPLACE FUNCTION lease.transfer_amounts(p_kind text, p_keys json) RETURNS TABLE (lease text, amount text)
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  SELECT k.key, p.payload ->> 'amount' FROM json_array_elements_text(p_keys) k (key), lease.read_payload(p_kind, k.key) p
+   WHERE p.payload ->> 'seal' IS NOT NULL AND p.payload ->> 'amount' <> '0'
+$$;
+
+GRANT EXECUTE ON FUNCTION lease.transfers_left TO lease_coordinator, lease_reader;
+GRANT EXECUTE ON FUNCTION lease.transfer_amounts TO lease_operator;
+GRANT SELECT ON lease.transfers, lease.releases, lease.transfer_counts, lease.dead_transfers, lease.unsent_periods
+  TO lease_coordinator, lease_reader;
+RESET ROLE;
