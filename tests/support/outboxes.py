@@ -109,12 +109,19 @@ class App:
             self._postgresql("psql", "-X", "-vON_ERROR_STOP=1", given=dump)
 
     def forwarder(self, place, **settings):
-        """Started, with no access to the coordinator's database."""
-        settings = {"app_database": self.url, "forwarder_http": "127.0.0.1:0", "database": None} | settings
-        forwarder = Forwarder(place, place.environment(**settings))
-        self.ending.callback(forwarder.kill)
+        return self.ending.enter_context(forwarding(place, self.url, **settings))
+
+
+@contextlib.contextmanager
+def forwarding(place, url, **settings):
+    """A started forwarder, with no access to the coordinator's database."""
+    settings = {"app_database": url, "forwarder_http": "127.0.0.1:0", "database": None} | settings
+    forwarder = Forwarder(place, place.environment(**settings))
+    try:
         forwarder.start()
-        return forwarder
+        yield forwarder
+    finally:
+        forwarder.kill()
 
 
 class Forwarder(Child):

@@ -82,7 +82,7 @@ def test_periods(answers, moment, facts, action, cause):
 @pytest.mark.parametrize(("facts", "record", "ending", "code"), rows("failures", 4))
 def test_failures(answers, facts, record, ending, code):
     expected = {"ending": ending.upper().replace("-", "_"), "code": code.strip("-") or None}
-    assert {"code": None} | answers["failure", facts] == expected | {"spoils": record == "mixed"}
+    assert {"code": None} | answers["failure", facts] == expected | {"mark": record.upper()}
 
 
 @pytest.mark.parametrize("row", rows("offsets", 6), ids=" ".join)

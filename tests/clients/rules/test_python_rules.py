@@ -64,7 +64,11 @@ def test_offset(offset, last, record, epoch, rebuild, skipped):
 def test_failure(facts, record, ending, code):
     rules = leasehold._job.failure
     found = rules.of({rules.Fact[one.upper()] for one in words(facts)})
-    assert found == (record == "mixed", rules.Ending[ending.upper().replace("-", "_")], code.strip("-") or None)
+    assert found == (
+        rules.Mark[record.upper()],
+        rules.Ending[ending.upper().replace("-", "_")],
+        code.strip("-") or None,
+    )
 
 
 @pytest.mark.parametrize(("every", "first", "zone", "hours", "time", "due", "start", "end"), rows("calendars", 8))
@@ -252,4 +256,6 @@ def test_kit__replaces_only_the_backend():
 @pytest.mark.parametrize("server", SERVERS)
 def test_job__creates_the_manuals_table(server, monkeypatch):
     monkeypatch.setattr(sql, "dialect", lambda _: DIALECTS[server][0])
-    assert leasehold._job.record.definition(None, None).split() == job_table(server)
+    assert leasehold._job.record._definition(
+        None, None, "leasehold_job", leasehold._job.record._COLUMNS
+    ).split() == job_table(server)

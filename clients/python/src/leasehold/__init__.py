@@ -16,21 +16,26 @@ from ._errors import (
     Refused,
     TooLate,
     Unanswered,
+    Unsendable,
 )
 from ._item import Item
 from ._job.calendar import Calendar, Period
 from ._job.call import Outcome
 from ._job.chunks import DONE, Chunk, Part
+from ._job.result import PeriodResult
+from ._job.seal import Seal
 from ._lease import Lease
 from ._outbox import Outbox
 from ._permit import Permit
 from ._results import Position, Result, Results
 from ._row_leased import RowLeased
 from ._run import Run
+from ._sender import BankUnavailable, Sender, Transfer, TransferRefused
 from ._worker import Worker
 
 __all__ = [
     "DONE",
+    "BankUnavailable",
     "BasisChanged",
     "Batch",
     "Calendar",
@@ -50,6 +55,7 @@ __all__ = [
     "Outcome",
     "Part",
     "Period",
+    "PeriodResult",
     "Permit",
     "Position",
     "Refused",
@@ -57,8 +63,13 @@ __all__ = [
     "Results",
     "RowLeased",
     "Run",
+    "Seal",
+    "Sender",
     "TooLate",
+    "Transfer",
+    "TransferRefused",
     "Unanswered",
+    "Unsendable",
     "Watch",
     "Worker",
     "aenqueue",

@@ -24,6 +24,9 @@ from ._job.catch_up import CatchUp
 from ._job.chunks import Part, Work, position_text
 from ._job.entries import entries_of
 from ._job.job import NAME_BYTES, Job, checks_of, for_period, steps_of
+from ._job.release import Release
+from ._job.result import PeriodResult, read_result
+from ._job.seal import Seal
 from ._job.stopping import Calls
 from ._job.transactions import Transactions
 from ._link.kafka import Kafka, log
@@ -36,6 +39,8 @@ from ._worker import Worker, WorkerOptions
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
+
+RELEASE_TIMEOUT_S = 3600  # without a chunk; the copy of all amounts is one
 
 
 class Client:
@@ -153,6 +158,7 @@ class Client:
         reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]],
         watch: Any = None,
         output: Any = None,
+        seal: Seal | None = None,
         keep: str | Iterable[str] = (),
         allow_empty: bool = False,
         exempt: str | Iterable[str] = (),
@@ -180,6 +186,7 @@ class Client:
         position is `start`. A dict of such functions is a sequence of steps. `reads` are the guarded resources; it
         and `watch` may be functions of a Period. `output` has each table that the job fills: its period's column,
         a condition on the period, or its foreign key to an earlier one. `keep` names rows that block a start-over.
+        `seal` names the output's payees and amounts, which `release` can then send.
         If what it reads or `version` has changed after a failed attempt, it deletes the period's output first, or
         calls `discard`. It waits until `ready` returns true and the job `after` has finished the same period, and
         finishes only if `check` returns true. `totals` returns a dict of numbers for the published result. Those
@@ -188,16 +195,13 @@ class Client:
         A step's `parts` run on threads, unless `dispatch` has other processes run them and waits for that.
         `database` has the output, and also the guarded rows unless they are in `guard_database`.
         """
-        source = database or self._database or _frameworks.default_database()
-        if not source:
-            raise ValueError("a job needs the database of its output: pass database= to the client or the job")
-        if not isinstance(period, str | Calendar):
-            raise TypeError(f"a job's period is a leasehold.Calendar or a name, not {type(period).__name__}")
+        source, calendar = self._database_of_job(database), _calendar_of(period)
         steps, counts = steps_of(work, parts)
+        entries = entries_of(output, calendar)
         job = Job(
             kind=kind,
             name=check_name(name, NAME_BYTES),
-            calendar=period if isinstance(period, Calendar) else None,
+            calendar=calendar,
             steps=steps,
             counts=counts,
             start=position_text(start),
@@ -205,7 +209,7 @@ class Client:
             dispatch=dispatch,
             watch=watch,
             guard_database=guard_database or source,
-            output=entries_of(output, period if isinstance(period, Calendar) else None),
+            output=entries,
             keep=tuple(_listed(keep)),
             allow_empty=allow_empty,
             exempt=tuple(_listed(exempt)),
@@ -214,25 +218,91 @@ class Client:
             ready=ready,
             version=version,
             after=after,
+            sealing=seal._describe(entries) if seal else None,
         )
-        data = fields(job=name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
-        terms, declared = Terms(ttl, timeout, None), reads if callable(reads) else _listed(reads)
+        return self._call(job, period, source, reads, Terms(ttl, timeout, None), wait, expect_every)
+
+    def release(
+        self,
+        name: str,
+        period: str | Calendar,
+        *,
+        after: str,
+        to: str,
+        approved: Callable[[PeriodResult], bool] | None = None,
+        database: Source = None,
+        kind: str = "settlement",
+        ttl: float = 30,
+    ) -> Outcome:
+        """A job that enqueues a transfer for each payee that the job `after` has sealed. Call it on a timer.
+
+        `to` is the kind of the transfers, whose worker has a Sender. A period waits until it is finished, has no
+        doubt that is not dismissed, and `approved` returns true for its result. It raises Unsendable, and enqueues
+        nothing, if the rows differ from the seal. A period that is redone is released again, after a new approval.
+        """
+        source, calendar = self._database_of_job(database), _calendar_of(period)
+        if not calendar and "/" in str(period):
+            raise ValueError(f"invalid period {period!r}: the name of a period that is released has no slash")
+        release = Release(
+            kind, check_name(name, NAME_BYTES), after, to, approved, functools.partial(self._report, kind)
+        )
+        job = Job(
+            kind=kind,
+            name=name,
+            calendar=calendar,
+            steps={"copy": release.copy, "enqueue": release.enqueue},
+            counts={"copy": 1, "enqueue": 1},
+            start=position_text(""),
+            discard=lambda _: None,  # a transfer that is enqueued twice is sent once
+            guard_database=source,
+            ready=release.is_ready,
+            after=check_name(after, NAME_BYTES),
+            conclude=release.conclude,
+        )
+        return self._call(job, period, source, [], Terms(ttl, RELEASE_TIMEOUT_S, None), 60, None, release.prepare)
+
+    def result_of(
+        self, name: str, period: str, *, database: Source = None, kind: str = "settlement"
+    ) -> PeriodResult | None:
+        """What the job has recorded of that period, for an approval. None unless it has finished. Needs no Kafka."""
+        return read_result(self._database_of_job(database), f"{kind}/{name}", period)
+
+    def _database_of_job(self, database: Source) -> Source:
+        if not (source := database or self._database or _frameworks.default_database()):
+            raise ValueError("a job needs the database of its output: pass database= to the client or the job")
+        return source
+
+    def _report(self, kind: str, lease: str, data: Json) -> Json:
+        return self._connect().link.call(kind, "report", lease, data | {"holder": self.holder}, "reported")
+
+    def _call(
+        self,
+        job: Job,
+        period: str | Calendar,
+        source: Source,
+        reads: Any,
+        terms: Terms,
+        wait: float,
+        expect_every: float | None,
+        prepare: Callable[[Transactions], None] = lambda _: None,
+    ) -> Outcome:
+        data = fields(job=job.name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
+        declared = reads if callable(reads) else _listed(reads)
 
         def begin(one: Period, more: Json, gives_up: Callable[[Json], bool]) -> Run:
-            basis_of = functools.partial(_backend.current.basis or RunBasis, job.guard_database, for_period(watch, one))
-            label, resources = f"{name}/{one}", _listed(for_period(declared, one))
+            basis = _backend.current.basis or RunBasis
+            basis_of = functools.partial(basis, job.guard_database, for_period(job.watch, one))
+            label, resources = f"{job.name}/{one}", _listed(for_period(declared, one))
             return start_run(
-                self._connect(), kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
-            )
-
-        def report(one: str, more: Json) -> Json:
-            return self._connect().link.call(
-                kind, "report", f"{name}/{one}", more | {"holder": self.holder}, "reported"
+                self._connect(), job.kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
             )
 
         _frameworks.drop_unusable()
         with self._calls.running() as stop, contextlib.closing(Transactions(source)) as transactions:
-            host = Host(lambda: self.holder, begin, report, stop)
+            prepare(transactions)
+            host = Host(
+                lambda: self.holder, begin, lambda one, more: self._report(job.kind, f"{job.name}/{one}", more), stop
+            )
             if isinstance(period, Calendar):
                 return CatchUp(job, period, host, transactions).settle()
             return Call(job, Period(check_name(period, NAME_BYTES)), host, transactions).settle()
@@ -380,3 +450,9 @@ class Client:
 
 def _listed(names: str | Iterable[str]) -> list[str]:
     return [names] if isinstance(names, str) else list(names)
+
+
+def _calendar_of(period: object) -> Calendar | None:
+    if not isinstance(period, str | Calendar):
+        raise TypeError(f"a job's period is a leasehold.Calendar or a name, not {type(period).__name__}")
+    return period if isinstance(period, Calendar) else None

@@ -25,6 +25,10 @@ class TooLate(LeaseError):
     """An outbox's key cannot be withdrawn or referenced, because its work may have begun or ended. Roll back."""
 
 
+class Unsendable(LeaseError):
+    """A release has found rows that differ from their seal, or that cannot be sent. It has enqueued none of them."""
+
+
 class Rollback(Exception):
     """Ends a handler that gave up an item after `once`, so that the gate's record is not committed alone."""
 

@@ -70,11 +70,14 @@ class Item(Lease):
         """Returns the item to the pool without using an attempt."""
         self._give_up("release", {})
 
-    def later(self, delay: float) -> NoReturn:
-        """Ends the handler by raising, and returns the item for that many seconds without using an attempt."""
+    def later(self, delay: float, reason: str | None = None) -> NoReturn:
+        """Ends the handler by raising, and returns the item for that many seconds without using an attempt.
+
+        Operators see the reason as they see a failure's.
+        """
         if not 0 < delay <= DELAY_MAX_S:
             raise ValueError(f"delay must be above 0 and at most {DELAY_MAX_S} seconds, not {delay}")
-        self._verdict = "release", {"delay_ms": millis(delay) or 1}
+        self._verdict = "release", fields(delay_ms=millis(delay) or 1, reason=reason and reason_of(reason))
         self._attempt.ledger.give_up()
         raise Rollback(f"{self.name} was put off")
 

@@ -78,6 +78,7 @@ class Run(Lease):
         self._has_earlier_commits = bool(grant.get("earlier_commits"))
         self._warns_of_once = bool(grant.get("unfinished_predecessor"))
         self._is_reopened, self._has_digest = bool(grant.get("reopened")), False
+        self._accepted_by: str | None = grant.get("accepted_by")
         self._verdict: Json | None = None
         self._own_effects: set[str] | None = set() if "afresh" in start else None
         self._undo: list[Callable[[], None]] = []

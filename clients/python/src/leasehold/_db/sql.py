@@ -104,6 +104,22 @@ def rows(connection: Connection, query: str, parameters: Any = None) -> list[tup
     return found
 
 
+def mark_of(driver: Any) -> str:
+    return "?" if is_from(driver, "sqlite3") else "%s"
+
+
+def texts(driver: Any, query: str, *values: object) -> list[list[Any]]:
+    """Runs a statement on one of Leasehold's tables, also on SQLite."""
+    return [list(map(text_of, row)) for row in rows(driver, query.replace("%s", mark_of(driver)), values)]
+
+
+def change(driver: Any, statement: str, *values: object) -> int:
+    """The same, and returns the number of changed rows."""
+    with contextlib.closing(driver.cursor()) as cursor:
+        cursor.execute(statement.replace("%s", mark_of(driver)), values)
+        return int(cursor.rowcount)
+
+
 def values_of(row: Any) -> tuple[Any, ...]:
     return tuple(row.values() if isinstance(row, dict) else row)
 

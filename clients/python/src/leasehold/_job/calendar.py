@@ -6,6 +6,8 @@ import zoneinfo
 from datetime import date, datetime, time, timedelta, timezone, tzinfo
 from typing import Literal
 
+from .._wire import Json
+
 YEAR_MIN = 2000
 FAR = timedelta(days=366)
 _RECENT = {"day": 7, "week": 4, "month": 3}
@@ -162,3 +164,11 @@ def _duration(name: str, value: float | timedelta) -> timedelta:
     if not 0 <= seconds <= FAR.total_seconds():
         raise ValueError(f"invalid calendar: {name} must be from 0 to {FAR.days} days, not {seconds} seconds")
     return timedelta(seconds=seconds)
+
+
+def period_in(plan: Json, name: str) -> Period:
+    """With the bounds that its plan has."""
+    if "zone" not in plan:
+        return Period(name)
+    start, end = (datetime.fromisoformat(plan[key]).astimezone(zone_of(plan["zone"])) for key in ("start", "end"))
+    return Period(name, (start, end))

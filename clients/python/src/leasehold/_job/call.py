@@ -15,7 +15,7 @@ from .decision import Action
 from .findings import Findings
 from .job import Job
 from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
-from .settlement import Closed, Foreign, Settlement, Waiting
+from .settlement import Blocked, Closed, Foreign, Settlement, Waiting
 from .stopping import Stop, Stopped
 from .transactions import Transactions
 
@@ -100,6 +100,9 @@ class Call:
                 "close --paid-elsewhere; if in part, first pay the rest in the same way. Delete them only if none was "
                 "paid, because the job then pays everybody"
             ) from None
+        except Blocked as blocked:
+            self._warn(str(blocked), "blocked")
+            raise LeaseError(f"{self._label} did not begin: {blocked}") from None
         except Closed:
             return self._logged(Outcome.STOPPED)
         except Stopped:
@@ -112,7 +115,7 @@ class Call:
         findings.add_readiness(self._transactions)
         action, cause = decision.at_beginning(findings)
         reason = findings.explain(cause) if cause and action is Action.WAIT else None
-        if not (reason or self._job.calendar):
+        if not (reason or self._job.calendar or self._job.after):
             return None
         answer = self._report(reason and "waiting", reason)
         if answer.get("state") == "cancelled":
@@ -159,13 +162,18 @@ class Call:
                 return self._logged(Outcome.ALREADY_FINISHED)
             if state != "finished" and not is_trial:
                 raise LeaseError(f"{self._label} has failed and needs an operator: see leasectl stuck") from refusal
+            if self._job.is_release:  # it has been reopened, or a restore has lost its record
+                return self._finish(start(again=True), False)
             if here and (there := refusal.result.get("place", here)) != here:
                 self._leave_alone(place.explain(here, there))
             settlement = start(again=True)
             if not is_trial:
                 settlement.disown("has finished")
             log.warning("%s had ended, but its SQLite file is new, so it begins again", self._label)
-        settlement.settle(is_table_new and not is_trial)
+        return self._finish(settlement, is_table_new and not is_trial and not self._job.is_release)
+
+    def _finish(self, settlement: Settlement, is_table_new: bool) -> Outcome:
+        settlement.settle(is_table_new)
         if settlement.doubts:
             self._warn(". Also, ".join(settlement.doubts), "changed")
         return self._logged(Outcome.FINISHED)
@@ -177,7 +185,8 @@ class Call:
         raise LeaseError(f"{self._label} did not begin: {reason}") from None
 
     def _report(self, code: str | None, reason: str | None) -> Json:
-        return self._host.report(self._period.name, fields(code=code, reason=reason and reason_of(reason)))
+        data = fields(code=code, reason=reason and reason_of(reason), after=self._job.after)
+        return self._host.report(self._period.name, data)
 
     def _warn(self, reason: str, code: str = "unprotected") -> None:
         log.warning("%s: %s", self._label, reason)

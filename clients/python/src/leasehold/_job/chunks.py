@@ -22,7 +22,7 @@ from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommi
 from .._frameworks import hooks
 from .._link.kafka import log
 from .._wire import Json, encode
-from .calendar import Period, zone_of
+from .calendar import Period, period_in
 from .notes import Note, Sampler
 from .output import Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
@@ -233,12 +233,7 @@ class _Loop:
 
     def __init__(self, part: Part, attempt: Attempt, transactions: Transactions, plan: Json) -> None:
         self._part, self._attempt, self._transactions, self._record = part, attempt, transactions, part._record
-        self._period = Period(part.period)
-        if "zone" in plan:
-            start, end = (
-                datetime.fromisoformat(plan[key]).astimezone(zone_of(plan["zone"])) for key in ("start", "end")
-            )
-            self._period = Period(part.period, (start, end))
+        self._period = period_in(plan, part.period)
         self._sampler = Sampler(part.name.partition("/")[0], Output(plan.get("output", ()), self._period))
         self._positions, self._is_strict = {hash(part.start)}, "strict" in plan
         self._has_written = self._is_torn = self._is_spoiled = False

@@ -7,9 +7,9 @@ from typing import NamedTuple
 Fact = enum.Enum(
     "Fact",
     "MIXED COMPLETE FINISHED SOME ALL UNTRUSTED NEWER OLDER STEPS CHANGED REOPENED UNREADY FUNCTION BUILT_IN "
-    "ROWS KEPT GONE UNSEEN EMPTY REFUTED",
+    "ROWS KEPT GONE UNSEEN EMPTY REFUTED ACCEPTED OUTDATED",
 )
-Action = enum.Enum("Action", "BEGIN CONTINUE START_OVER FINISH WAIT BLOCK")
+Action = enum.Enum("Action", "BEGIN CONTINUE START_OVER FINISH WAIT BLOCK ACCEPT")
 Cause = enum.Enum(
     "Cause", "UNREADY SUPERSEDED EMPTY FOREIGN MIXED UNTRUSTED GONE VERSION STEPS BASIS UNSEEN KEPT CHECK"
 )
@@ -32,6 +32,8 @@ def at_beginning(facts: Collection[Fact]) -> Decision:
         return Decision(Action.BLOCK, Cause.FOREIGN) if Fact.ROWS in facts else Decision(Action.BEGIN)
     if Fact.OLDER in facts:
         return Decision(Action.WAIT, Cause.SUPERSEDED)
+    if objection and Fact.ACCEPTED in facts and _is_only_change(facts):
+        return Decision(Action.ACCEPT, objection)
     return _redo(facts, objection) if objection else Decision(Action.CONTINUE)
 
 
@@ -61,6 +63,12 @@ def _objection(facts: Collection[Fact]) -> Cause | None:
         Cause.BASIS: is_open and Fact.CHANGED in facts and (is_reopened or Fact.ALL not in facts),
     }
     return next(filter(applies.get, applies), None)
+
+
+def _is_only_change(facts: Collection[Fact]) -> bool:
+    """Whether the output is whole, and its positions say how far it has come."""
+    is_damaged = any(fact in facts for fact in (Fact.UNTRUSTED, Fact.GONE, Fact.STEPS))
+    return not is_damaged and (Fact.MIXED not in facts or Fact.OUTDATED in facts)
 
 
 def _redo(facts: Collection[Fact], cause: Cause) -> Decision:

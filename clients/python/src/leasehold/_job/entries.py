@@ -11,6 +11,7 @@ from .tables import bare
 _NAME = re.compile(r'[^\W\d][\w$]*|"[^"`]+"|`[^"`]+`')
 _PATH = rf"(?:(?:{_NAME.pattern})\.){{0,2}}(?:{_NAME.pattern})"
 _ENTRY = re.compile(rf"(?is)({_PATH})(?:\s+WHERE\s+(\S.*)|\s+REFERENCES\s+({_PATH}))?")
+_QUALIFIER = re.compile(rf"({_NAME.pattern})\.")
 _VALUES = ("period", "year", "month", "day", "first_day", "last_day", "start", "end")
 _QUOTED_OR_VALUE = re.compile(rf"""'[^']*'|"[^"]*"|`[^`]*`|(?<![:\w\]]):({"|".join(_VALUES)})\b""")
 
@@ -69,7 +70,7 @@ def _parse_one(entry: str, earlier: Iterable[Entry]) -> Entry:
         further = [" AND (", *condition, "\n)"] if found[2] else []
         return Entry(table, column, [column, " = ", Value("period"), *further])
     key = _NAME.findall(found[3])
-    if not (parents := _rows_in(earlier, "".join(key[-2:-1]))):
+    if not (parents := rows_in(earlier, "".join(key[-2:-1]))[1]):
         raise ValueError(f"invalid output {entry!r}: it must refer to table.column of an earlier entry's table")
     return Entry(table, None, [column, " IN (SELECT ", Name(key), " FROM ", Name(key[:-1]), " WHERE ", *parents, ")"])
 
@@ -77,16 +78,28 @@ def _parse_one(entry: str, earlier: Iterable[Entry]) -> Entry:
 def parse_kept(entries: Sequence[str], kept: str) -> tuple[Name, Condition, str]:
     """Returns its table, the period's rows there, and the condition for keeping one."""
     found = _ENTRY.fullmatch(kept)
-    names = _NAME.findall(found[1]) if found and found[2] else [""]
-    if not (found and (rows := _rows_in(parse(entries).values(), names[-1]))):
+    names = _NAME.findall(found[1]) if found and not found[3] else [""]
+    if not (found and (rows := rows_in(parse(entries).values(), names[-1])[1])):
         raise ValueError(f"invalid keep {kept!r}: name a table of the output, as in payout WHERE status = 'PAID'")
-    return Name(names), rows, found[2]
+    return Name(names), rows, found[2] or "1 = 1"
 
 
-def _rows_in(entries: Iterable[Entry], table: str) -> Condition:
-    """Those of all entries of that table. Empty if it has none."""
+def rows_in(entries: Iterable[Entry], table: str) -> tuple[Name, Condition]:
+    """That table as they spell it, and the rows of all its entries. Empty if it has none."""
     own = [one for one in entries if bare(one.table.parts[-1:]) == bare([table])]
-    return [piece for one in own for piece in (" OR ", "(", *one.condition, ")")][1:]
+    rows: Condition = [piece for one in own for piece in (" OR ", "(", *one.condition, ")")]
+    return own[0].table if own else Name([]), rows[1:]
+
+
+def table_in(entries: Sequence[str], columns: str) -> str:
+    """The table by which the columns are qualified, or else the first one."""
+    named, tables = bare(_QUALIFIER.findall(columns)), [one.table.parts[-1] for one in parse(entries).values()]
+    return next(iter(bare([next((one for one in tables if bare([one]) <= named), tables[0])])))
+
+
+def expression_of(text: str) -> str | Name:
+    """A column gets each server's own quotes."""
+    return Name(_NAME.findall(text)) if re.fullmatch(_PATH, text) else text
 
 
 def tables_of(entries: Sequence[str]) -> frozenset[str]:
@@ -131,6 +144,15 @@ def _text_of(one: Any, earlier: list[str]) -> str:
         if parents and not any(parent and bare(parent.parts[-1:]) == bare([name]) for parent in parents):
             return f"{text} REFERENCES {target}"
     return text
+
+
+def column_text(one: Any) -> str:
+    """Of a Django model's field or a SQLAlchemy column."""
+    if hasattr(field := getattr(one, "field", None), "model"):
+        return _of_field(field)
+    if hasattr(column := getattr(one, "expression", None), "table"):
+        return _of_column(column)
+    raise TypeError(f"invalid column {one!r}: give it as Payout.amount or 'amount'")
 
 
 def _of_field(field: Any) -> str:

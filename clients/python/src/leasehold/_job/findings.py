@@ -28,6 +28,10 @@ _REASONS = {
 }
 
 
+class Unready(Exception):
+    """A readiness function of the client's own says why the period must wait."""
+
+
 def hash_of(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()
 
@@ -56,6 +60,8 @@ class Findings(dict[Fact, str]):
             self[Fact.BUILT_IN if job.deletes_output else Fact.FUNCTION] = ""
         if isinstance(self._row.state, PeriodState) and self._row.state in _STATES:
             self[_STATES[self._row.state]] = "an operator or an earlier attempt has marked its output to be discarded"
+        if Fact.MIXED in self and "outdated" in self._row.plan:
+            self[Fact.OUTDATED] = self[Fact.MIXED] = "what it reads changed while its chunks ran"
         self._add_parts()
         self._add_version()
 
@@ -73,8 +79,11 @@ class Findings(dict[Fact, str]):
             part = Part(job.kind, f"{job.name}/{self._period}", self._period.name, 0, "", False, "", 0, 1, "")
             if Fact.UNREADY in self or not job.ready:
                 return
-            if not _answer(ask(job.ready, Chunk(part, None, opened.connection, self._period)), "ready"):
-                self[Fact.UNREADY] = "its readiness function says no"
+            try:
+                if not answer_of(ask(job.ready, Chunk(part, None, opened.connection, self._period)), "ready"):
+                    self[Fact.UNREADY] = "its readiness function says no"
+            except Unready as unready:
+                self[Fact.UNREADY] = str(unready)
 
     def add_earlier(self, driver: Any, expected: str | None = None) -> None:
         """`expected` is the digest from which this attempt has worked."""
@@ -106,7 +115,8 @@ class Findings(dict[Fact, str]):
         by_step = [Note.highest(notes[key] for key in keys if key in notes).rows for keys in self._keys]
         every = Note.highest(notes.values())
         expected = self._row.plan.get("rows") or next(filter(None, reversed(by_step)), every.rows)
-        if filled := next((entry for entry, count in counts.items() if count), None):
+        booked = self._row.plan.get("reversed", {})
+        if filled := next((entry for entry, count in counts.items() if count > booked.get(entry, 0)), None):
             rows = f"{counts[filled]} row{'s' * (counts[filled] != 1)}"
             self[Fact.ROWS] = f"its output {label_of(filled)} has {rows} of this period, which the job did not write"
         elif counts and every.wrote and not any(every.rows.values()):
@@ -116,13 +126,13 @@ class Findings(dict[Fact, str]):
             )
         if loss := find_loss(expected, counts):
             self[Fact.GONE] = loss
-        if counts and not counts[first := self._job.output[0]] and not self._job.allow_empty:
+        if counts and counts[first := self._job.output[0]] <= booked.get(first, 0) and not self._job.allow_empty:
             self[Fact.EMPTY] = f"its output {label_of(first)} ended empty, which only allow_empty permits"
 
     def add_check(self, name: str, check: Work, chunk: Chunk) -> None:
         label = f"its check {name}".strip()
         try:
-            if not _answer(ask(check, chunk), "check"):
+            if not answer_of(ask(check, chunk), "check"):
                 self[Fact.REFUTED] = f"{label} returned false"
         except AssertionError as error:
             self[Fact.REFUTED] = f"{label} failed: {error}".removesuffix(": ")
@@ -157,7 +167,7 @@ def _list(steps: Any) -> str:
     return ", ".join(name if count == 1 else f"{name} in {count} parts" for name, count in steps or ())
 
 
-def _answer(result: object, function: str) -> bool:
+def answer_of(result: object, function: str) -> bool:
     """A forgotten `return` must neither pass nor fail a period, and a row of a query is true whatever it holds."""
     if isinstance(result, int):
         return bool(result)

@@ -7,7 +7,7 @@ from typing import Any
 from .._db.database import Source
 from .._wire import Json, check_name, fields
 from .calendar import Calendar, Period
-from .chunks import Part, Work
+from .chunks import Chunk, Part, Work
 from .entries import parse_kept
 
 NAME_BYTES = 100
@@ -24,18 +24,22 @@ class Job:
     counts: Mapping[str, int]
     start: str
     discard: Work | None
-    dispatch: Callable[[list[Part]], object] | None
-    watch: Any
     guard_database: Source
-    output: tuple[str, ...]
-    keep: tuple[str, ...]
-    allow_empty: bool
-    exempt: tuple[str, ...]
-    checks: Mapping[str, Work]
-    totals: Work | None
     ready: Work | None
-    version: int
     after: str | None
+    dispatch: Callable[[list[Part]], object] | None = None
+    watch: Any = None
+    output: tuple[str, ...] = ()
+    keep: tuple[str, ...] = ()
+    allow_empty: bool = False
+    exempt: tuple[str, ...] = ()
+    checks: Mapping[str, Work] = dataclasses.field(default_factory=dict)
+    totals: Work | None = None
+    version: int = 0
+    sealing: Json | None = None
+    """The columns of its seal."""
+    conclude: Callable[[Chunk], Json] | None = None
+    """That of a release."""
 
     def __post_init__(self) -> None:
         for name in filter(None, (self.name, self.after)):
@@ -60,6 +64,10 @@ class Job:
         return self.discard is not None or self.deletes_output
 
     @property
+    def is_release(self) -> bool:
+        return self.conclude is not None
+
+    @property
     def is_strict(self) -> bool:
         """Whether it declares more than a job of release 0.4.0 could. Others get a report where this one is refused."""
         planned = self.calendar or self.output or self.version or self.after or self.ready
@@ -74,8 +82,7 @@ class Job:
         plan = fields(
             version=self.version, steps=steps, sealed=True, output=list(self.output) or None, after=self.after
         )
-        if self.is_strict:
-            plan["strict"] = True
+        plan |= fields(strict=self.is_strict or None, sealing=self.sealing, release=self.is_release or None)
         if self.calendar:
             zone = self.calendar.column_zone or self.calendar.zone
             plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": zone}

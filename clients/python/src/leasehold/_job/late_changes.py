@@ -24,7 +24,7 @@ def choose(job: Job, period: Period, keys: list[str], basis: str | None) -> dict
     digests = digests_in(basis)
     if not job.calendar or len(digests) != 1 + len(keys) + bool(job.after):
         return {}
-    chosen = {_AFTER: digests[-1]} if job.after else {}
+    chosen = {_AFTER: digests[-1]} if job.after and not job.is_release else {}
     if keys and callable(job.watch):
         following = job.calendar._period((job.calendar._number(period.name) or 0) + 1)
         with contextlib.closing(Watchers(job.guard_database)) as watchers:

@@ -46,7 +46,8 @@ class Output:
             if count := int(self._execute(driver, [head, table, " WHERE ", *rows, f"{lock}) marked"])[0][0]):
                 return (
                     f"it must start over, but {count} of its rows must be kept: {label_of(text)}. Do not delete them. "
-                    "Use leasectl close --paid-elsewhere, and settle the difference in a later period"
+                    "Undo the change, or accept it with leasectl retry --accept-change. Or use leasectl close "
+                    "--paid-elsewhere, and settle the difference in a later period"
                 )
         return None
 
@@ -86,5 +87,4 @@ class Output:
         return next((text for _, code, text in warnings if code in _CONVERSIONS), None)
 
     def _execute(self, driver: Any, pieces: Condition) -> list[tuple[Any, ...]]:
-        mark = "?" if sql.is_from(driver, "sqlite3") else "%s"
-        return sql.rows(driver, *self.render(pieces, sql.dialect(driver), mark))
+        return sql.rows(driver, *self.render(pieces, sql.dialect(driver), sql.mark_of(driver)))

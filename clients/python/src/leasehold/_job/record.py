@@ -3,7 +3,6 @@
 Each write names the fence that it expects, so the database refuses an attempt that has a successor.
 """
 
-import contextlib
 import enum
 import json
 import re
@@ -84,12 +83,41 @@ class Row(NamedTuple):
         return stored if self.fences and str(stored.get("since")) == self.fences.partition(",")[0] else {}
 
 
-def definition(driver: Any, source: object) -> str:
-    table = _backend.current.job_table
+def create_table(transactions: Transactions, table: str, columns: str, user: str) -> bool:
+    """Returns whether it was missing. {} in `columns` marks a text that may be long. `user` is for the error."""
+
+    def probe() -> None:
+        with transactions.begin() as (_, driver, _):
+            sql.rows(driver, f"SELECT 1 FROM {table} LIMIT 0")
+
+    try:
+        probe()
+        return False
+    except Exception as error:
+        if not is_missing(error):
+            raise
+    statement = cause = ""
+    try:
+        with transactions.begin() as (_, driver, _):
+            sql.rows(driver, statement := _definition(driver, transactions.source, table, columns))
+    except Exception as error:  # another host may have been faster, and MySQL has committed by itself
+        cause = sql.message_of(error).splitlines()[0]
+    try:
+        probe()
+    except Exception as error:
+        remedy = "Run 'leasectl guard grant' for this login, or create" if table.endswith("job") else "Create"
+        raise LeaseError(
+            f"{user} cannot use the table {table}: {cause or sql.message_of(error)}. {remedy} the table and grant "
+            f"SELECT, INSERT, UPDATE and DELETE on it: {statement}"
+        ) from error
+    return True
+
+
+def _definition(driver: Any, source: object, table: str, columns: str) -> str:
     if sql.dialect(driver) != sql.MYSQL:
-        return f"CREATE TABLE IF NOT EXISTS {table} ({_COLUMNS.format('')})"
+        return f"CREATE TABLE IF NOT EXISTS {table} ({columns.format('')})"
     kind = "TEMPORARY TABLE" if is_in_test(source, driver) else "TABLE"  # any other would commit
-    return f"CREATE {kind} IF NOT EXISTS {table} ({_COLUMNS.format('medium')}) ENGINE = InnoDB COLLATE = utf8mb4_bin"
+    return f"CREATE {kind} IF NOT EXISTS {table} ({columns.format('medium')}) ENGINE = InnoDB COLLATE = utf8mb4_bin"
 
 
 class Record:
@@ -104,16 +132,30 @@ class Record:
             return self.read_in(driver)
 
     def read_in(self, driver: Any) -> dict[str, Row]:
-        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {self._table} WHERE run = %s"
+        return self._read_where(driver, "run = %s")
+
+    def read_period(self, driver: Any) -> Row | None:
+        return self._read_where(driver, "run = %s AND part = ''").get(PERIOD)
+
+    def read_finished(self, driver: Any) -> dict[str, Row]:
+        """For a job's own record: the fence and the basis of each finished period."""
+        query = f"SELECT run, basis, fence FROM {self._table} WHERE part = '' AND state = 'finished' AND {_OF_JOB}"
+        return {
+            run.removeprefix(f"{self._key}/"): Row(state=PeriodState.FINISHED, basis=basis, fence=fence)
+            for run, basis, fence in sql.texts(driver, query, self._pattern)
+        }
+
+    def _read_where(self, driver: Any, condition: str) -> dict[str, Row]:
+        query = f"SELECT part, commits, state, last_position, basis, fences, fence FROM {self._table} WHERE {condition}"
         return {
             part: Row(commits, (PartState if part else PeriodState)(state), *rest)
-            for part, commits, state, *rest in _select(driver, query, self._key)
+            for part, commits, state, *rest in sql.texts(driver, query, self._key)
         }
 
     def read_states(self, transactions: Transactions) -> dict[str, PeriodState]:
         """For a job's own record: the state of each of its periods."""
         with transactions.begin() as (_, driver, _):
-            found = _select(
+            found = sql.texts(
                 driver, f"SELECT run, state FROM {self._table} WHERE part = '' AND {_OF_JOB}", self._pattern
             )
         prefix = f"{self._key}/"  # SQLite's LIKE ignores case
@@ -124,24 +166,10 @@ class Record:
         try:
             return self.read(transactions)
         except Exception as error:
-            if not _is_missing(error):
+            if not is_missing(error):
                 raise
-        statement = ""
-        try:
-            with transactions.begin() as (_, driver, _):
-                sql.rows(driver, statement := definition(driver, transactions.source))
-        except Exception as error:  # another host may have been faster, and MySQL has committed by itself
-            cause = sql.message_of(error).splitlines()[0]
-        else:
-            cause = ""
-        try:
-            return self.read(transactions) or None
-        except Exception as error:
-            raise LeaseError(
-                f"{self._run} cannot use the table {self._table}: {cause or sql.message_of(error)}. Run 'leasectl "
-                "guard grant' for this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: "
-                f"{statement}"
-            ) from error
+        create_table(transactions, self._table, _COLUMNS, self._run)
+        return self.read(transactions) or None
 
     def find_leftovers(self, transactions: Transactions, of_periods: bool = False) -> list[str]:
         """A dump that is older than this table replaces all the others, and leaves this one ahead of the output.
@@ -155,7 +183,7 @@ class Record:
                 f"SELECT run FROM {self._table}, ({_AGES.format(tables)}) a WHERE part = '' AND own_table = a.own "
                 f"AND newest_table < a.oldest AND {_OF_JOB if of_periods else 'run = %s'}"
             )
-            found = _select(driver, query, self._pattern if of_periods else self._key)
+            found = sql.texts(driver, query, self._pattern if of_periods else self._key)
         return [run.removeprefix(f"{self._key}/") for (run,) in found]
 
     def take_over(self, transactions: Transactions) -> dict[str, Row]:
@@ -166,12 +194,12 @@ class Record:
             if is_new:
                 self._insert(driver, PERIOD)
             else:
-                self._require(_change(driver, claim, self._fence, self._key, PERIOD, self._fence))
+                self._require(sql.change(driver, claim, self._fence, self._key, PERIOD, self._fence))
             self._note_tables(driver)
         parts = self.read(transactions).keys() - {PERIOD}
         with transactions.begin() as (_, driver, _):
             for part in sorted(parts):  # by key, because a range would wait for a paused holder's open chunk
-                _change(driver, claim, self._fence, self._key, part, self._fence)
+                sql.change(driver, claim, self._fence, self._key, part, self._fence)
         rows = self.read(transactions)
         self._require(PERIOD in rows and all(row.fence == self._fence for row in rows.values()))
         return rows
@@ -181,6 +209,14 @@ class Record:
     ) -> None:
         values = {"state": state and state.value, "last_position": plan and json.dumps(plan, ensure_ascii=False)}
         self._update(driver, PERIOD, {column: value for column, value in values.items() if value} | more, "")
+
+    def mix(self, driver: Any, is_outdated: bool) -> None:
+        """`is_outdated`: only a change of the basis is the cause, which an operator may accept."""
+        row = self.read_period(driver) if is_outdated else None
+        plan = (
+            row.plan | {"outdated": True} if row and row.plan and row.state is not PeriodState.MUST_START_OVER else None
+        )
+        self.update_period(driver, PeriodState.MUST_START_OVER, plan)
 
     def replace(self, transactions: Transactions, last: Row | None, state: PeriodState, text: str | None) -> None:
         """Writes the period's row without a lease, unless another has changed it since it was `last`."""
@@ -192,7 +228,9 @@ class Record:
             with transactions.begin() as (_, driver, _):
                 if last is None:
                     self._insert(driver, PERIOD)
-                _change(driver, update, state.value, text, self._key, *((last.commits, last.fence) if last else (0, 0)))
+                sql.change(
+                    driver, update, state.value, text, self._key, *((last.commits, last.fence) if last else (0, 0))
+                )
         except Exception:
             if last is not None or PERIOD not in self.read(transactions):
                 raise
@@ -222,7 +260,7 @@ class Record:
     def annotate(self, driver: Any, part: str, note: str) -> None:
         """Does nothing if there is a successor."""
         update = f"UPDATE {self._table} SET basis = %s WHERE run = %s AND part = %s AND fence = %s"
-        _change(driver, update, note, self._key, part, self._fence)
+        sql.change(driver, update, note, self._key, part, self._fence)
 
     def reset(self, driver: Any, basis: str, plan: Json, parts: Iterable[str]) -> None:
         plan = plan | {"since": self._fence}
@@ -234,7 +272,7 @@ class Record:
         """Under any fence, because the coordinator has finished the run."""
         with transactions.begin() as (_, driver, _):
             mark = f"UPDATE {self._table} SET state = 'finished' WHERE run = %s AND part = '' AND state = 'complete'"
-            _change(driver, mark, self._key)
+            sql.change(driver, mark, self._key)
 
     @property
     def _pattern(self) -> str:
@@ -244,22 +282,22 @@ class Record:
         if tables := _TABLES.get(sql.dialect(driver)):
             ((own, _, newest),) = sql.rows(driver, _AGES.format(tables))
             note = f"UPDATE {self._table} SET own_table = %s, newest_table = %s WHERE run = %s AND part = ''"
-            _change(driver, note, own, newest, self._key)
+            sql.change(driver, note, own, newest, self._key)
 
     def _mark_of(self, part: str, last: Row) -> str:
         return f"{part} @{self._fence}.{last.commits}"
 
     def _insert(self, driver: Any, part: str, commits: int = 0, state: PartState = PartState.WORKING) -> None:
         insert = f"INSERT INTO {self._table} (run, part, fence, commits, state) VALUES (%s, %s, %s, %s, %s)"
-        _change(driver, insert, self._key, part, self._fence, commits, state.value)
+        sql.change(driver, insert, self._key, part, self._fence, commits, state.value)
 
     def _delete(self, driver: Any, part: str) -> int:
-        return _change(driver, f"DELETE FROM {self._table} WHERE run = %s AND part = %s", self._key, part)
+        return sql.change(driver, f"DELETE FROM {self._table} WHERE run = %s AND part = %s", self._key, part)
 
     def _update(self, driver: Any, part: str, values: dict[str, Any], condition: str) -> None:
         changes = "".join(f", {column} = %s" for column in values)
         update = f"UPDATE {self._table} SET commits = commits + 1{changes} WHERE run = %s AND part = %s AND fence = %s"
-        self._require(_change(driver, update + condition, *values.values(), self._key, part, self._fence))
+        self._require(sql.change(driver, update + condition, *values.values(), self._key, part, self._fence))
 
     def _require(self, count: int) -> None:
         if count != 1:
@@ -268,7 +306,7 @@ class Record:
             )
 
 
-def _is_missing(error: Exception) -> bool:
+def is_missing(error: Exception) -> bool:
     return (
         sql.sqlstate(error) in ("42P01", "42501")
         or sql.number_of(error) in (1142, 1146)
@@ -276,17 +314,3 @@ def _is_missing(error: Exception) -> bool:
             "no such table" in str(error)  # SQLite has no code for it
         )
     )
-
-
-def _marked(driver: Any, statement: str) -> str:
-    return statement.replace("%s", "?") if sql.is_from(driver, "sqlite3") else statement
-
-
-def _select(driver: Any, query: str, *values: object) -> list[list[Any]]:
-    return [list(map(sql.text_of, row)) for row in sql.rows(driver, _marked(driver, query), values)]
-
-
-def _change(driver: Any, statement: str, *values: object) -> int:
-    with contextlib.closing(driver.cursor()) as cursor:
-        cursor.execute(_marked(driver, statement), values)
-        return int(cursor.rowcount)

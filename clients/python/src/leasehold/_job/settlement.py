@@ -9,41 +9,40 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import NoReturn
 
 from .. import _backend, _frameworks
-from .._attempt.checks import Check
-from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted
+from .._attempt.checks import Check, ChunkScope
+from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsendable
 from .._link.kafka import log
 from .._link.link import clock
 from .._run import Run
 from .._wire import Json, fields, reason_of
-from . import chunks, coverage, decision, failure, late_changes
+from . import chunks, coverage, decision, doubts, failure, late_changes
 from .calendar import Period
 from .chunks import Chunk, Part, Work
 from .decision import Action, Cause, Fact
 from .detours import Detours
 from .entries import label_of
-from .failure import Ending
+from .failure import Ending, Mark
 from .findings import Findings, digests_in, hash_of
 from .job import Job
 from .notes import Note
-from .output import Output
+from .output import Counts, Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .result import result_of, totals_of
+from .seal import Sealed
 from .stopping import Stop, Stopped
-from .transactions import Transactions
+from .transactions import Open, Transactions
 
 REPORT_S = 5
 PROGRESS_CHARACTERS = 200
+_DECLARED = ("output", "after", "strict", "sealing", "seal")  # in a plan, only while the job declares them
 _ADVICE = (
     ". The next call starts over if the job can then discard all that it wrote. Otherwise undo all of that yourself, "
     "and use leasectl start-over"
 )
-_UNCOMPARED = (
-    "its guarded rows changed before it had finished, and it could not compare all of them after its last chunk. Its "
-    "amounts are right unless that change fired no trigger, as by replication, and came while chunks ran"
-)
-_BLIND = (
-    "it started over, and could not see which tables its chunks had written. Whatever its discard has left, such as "
-    "a balance, was written twice: check that. Its log says how to let the job see that on this server"
+_FOLLOWERS_ADVICE = ". It may have sent money, so keep its rows, and see leasectl stuck"
+_SENT_BEFORE = (
+    "earlier code of this job has begun to send it, and a release would pay those payees again. Finish the period with "
+    "that code. Or pay the rest by other means, and use leasectl close --paid-elsewhere"
 )
 
 
@@ -53,6 +52,10 @@ class Waiting(Exception):
 
 class Closed(Exception):
     """The record says that an operator has closed the period, and its lease was released."""
+
+
+class Blocked(Exception):
+    """The job must not begin the period, and its lease was released. The text says why."""
 
 
 class Foreign(Exception):
@@ -76,7 +79,8 @@ class Settlement(chunks.Progress):
         self.doubts: list[str] = []
         """What operators must check once the period has finished."""
         self._report_at, self._has_failed = 0.0, threading.Event()
-        self._is_mixed = self._is_blocked = False
+        self._is_mixed = self._is_unchecked = False
+        self._block: Cause | None = None
         self._detours = Detours()
         self._attempt.before_read = self._detours.note
         must_compare = self._attempt.basis.compares_at_close and (job.is_strict or job.can_discard)
@@ -112,7 +116,9 @@ class Settlement(chunks.Progress):
             raise
         self._run._finish_checked(result_of(self._plan))
         self._record.mark_finished(self._transactions)
-        self.doubts += [_BLIND] * ("blind" in self._plan)
+        self.doubts += [doubts.BLIND] * ("blind" in self._plan) + self._plan.get("input", [])
+        if "seal" in self._plan:  # they are listed as its doubts
+            self.doubts = []
 
     def check(self) -> None:
         if self._stop.is_asked or self._has_failed.is_set():
@@ -138,6 +144,8 @@ class Settlement(chunks.Progress):
         rows = self._record.take_over(self._transactions)
         if rows[PERIOD].state is PeriodState.CLOSED:  # since the call read it
             raise Closed
+        if self._job.is_release and "release" not in rows[PERIOD].plan and (rows[PERIOD].plan or len(rows) > 1):
+            raise Blocked(_SENT_BEFORE)
         for is_last in (False, True):
             if has_work := self._begin(rows):
                 self._add_parts()
@@ -156,9 +164,9 @@ class Settlement(chunks.Progress):
         if isinstance(error, BasisChanged) and not error.has_finished:
             hint = coverage.find_own_change(self._attempt.written, self._attempt.basis)
             error.args = error.args[0], error.args[1] + hint
-        spoils, ending, code = failure.of(self._find_failure_facts(error))
-        if spoils:
-            self._spoil()
+        mark, ending, code = failure.of(self._find_failure_facts(error))
+        if mark is not Mark.KEEP:
+            self._spoil(mark is Mark.OUTDATED)
         if ending is Ending.RELEASE:
             self._run.release()
         else:
@@ -169,11 +177,13 @@ class Settlement(chunks.Progress):
 
     def _find_failure_facts(self, error: BaseException) -> set[failure.Fact]:
         """A part's loop has recorded its own damage, because it may run in another process."""
-        basis, is_changed = self._attempt.basis, isinstance(error, BasisChanged) and not self._is_blocked
+        basis, is_changed = self._attempt.basis, isinstance(error, BasisChanged) and not self._block
         holds = {
-            failure.Fact.STOP: isinstance(error, Waiting | Closed | Foreign | Stopped),
+            failure.Fact.STOP: isinstance(error, Waiting | Closed | Blocked | Foreign | Stopped),
             failure.Fact.LOSS: is_changed and self._is_mixed,
-            failure.Fact.BLOCK: self._is_blocked,
+            failure.Fact.BLOCK: self._block not in (None, Cause.KEPT),
+            failure.Fact.KEEP: self._block is Cause.KEPT,
+            failure.Fact.UNSENDABLE: isinstance(error, Unsendable),
             failure.Fact.REFUTE: isinstance(error, CheckFailed),
             failure.Fact.CHANGED: is_changed,
             failure.Fact.DEFERRED: self._attempt.pace.has_deferred,
@@ -209,6 +219,8 @@ class Settlement(chunks.Progress):
             findings.pop(Fact.ALL, None)
         if self._run._is_reopened:
             findings[Fact.REOPENED] = ""
+        if self._run._accepted_by:
+            findings[Fact.ACCEPTED] = ""
         if job.output:
             with self._transactions.begin() as (_, driver, _):
                 findings.add_counts(self._output.check(driver))
@@ -216,17 +228,21 @@ class Settlement(chunks.Progress):
                     findings[Fact.KEPT] = kept
         action, cause = decision.at_beginning(findings)
         basis = " ".join([digest for _, digest in sources] + [f"v{job.version}"] * bool(job.version))
+        if cause and action is Action.ACCEPT:
+            self._accept(period, findings.explain(cause), basis)
+            return self._begin(self._record.read(self._transactions))
         if action is Action.BEGIN:
+            carried = fields(reversed=period.plan.get("reversed"), input=self._check_input(frozenset()))
             with self._transactions.begin() as (_, driver, _):
-                self._record.reset(driver, basis, job.describe(self._period), self._rows)
+                self._record.reset(driver, basis, job.describe(self._period) | carried, self._rows)
             self._rows = {}
         elif action is Action.CONTINUE:
             log.info("%s continues after %s", self._run, self._describe())
             if self._attempt.basis.compares_at_close and sources[0][1] not in digests_in(period.basis):
-                self.doubts.append(_UNCOMPARED)
+                self.doubts.append(doubts.UNCOMPARED)
             self._warn_of(repeat=Note.highest(row.note for row in rows.values()).repeat)
             fences = f"{period.fences},{self._run.fence}"
-            earlier = {key: value for key, value in period.plan.items() if key not in ("output", "after", "strict")}
+            earlier = {key: value for key, value in period.plan.items() if key not in _DECLARED}
             plan = earlier | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
             with self._transactions.begin() as (_, driver, _):
                 self._record.update_period(driver, plan=plan, fences=fences)
@@ -243,8 +259,31 @@ class Settlement(chunks.Progress):
                 raise Waiting(findings[Fact.UNREADY])
         return action is not Action.FINISH
 
+    def _accept(self, period: Row, change: str, basis: str) -> None:
+        """The committed chunks count as those of the present basis and version."""
+        actor, self._run._accepted_by = self._run._accepted_by, None
+        log.warning("%s goes on, because %s has accepted that %s", self._run, actor, change)
+        accepted = [*period.plan.get("accepted", ()), {"actor": actor, "change": f"{change}, after {self._describe()}"}]
+        plan = {key: value for key, value in period.plan.items() if key != "outdated"}
+        plan |= {"version": self._job.version, "accepted": accepted, "since": int(f"{period.fences}".partition(",")[0])}
+        with self._transactions.begin() as (_, driver, _):
+            self._record.update_period(driver, PeriodState.WORKING, plan, basis=basis)
+
+    def _check_input(self, own_writes: frozenset[str]) -> list[str] | None:
+        """A failure only warns, because the job may have no privilege on all of the earlier job's output."""
+        try:
+            with self._transactions.begin() as (_, driver, _):
+                change = doubts.find_changed_input(self._job, self._period.name, driver, own_writes)
+        except Exception as error:
+            log.warning("%s cannot count the output of the job %s: %s", self._run, self._job.after, error)
+            return None
+        self._warn_of(input=change)
+        return [change] if change else None
+
     def _complete(self) -> str | None:
         """Checks the result, and returns why it must start over. The commit compares the basis, whatever was found."""
+        writes = Note.highest(row.note for row in self._rows.values()).touched.writes
+        changed_input = self._check_input(writes) if self._job.after and writes else None
         with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
             rows = self._record.read_in(opened.driver)
             findings, counts = Findings(self._job, self._period, rows), self._output.count(opened.driver)
@@ -252,21 +291,30 @@ class Settlement(chunks.Progress):
             findings.add_basis(self._sources())
             findings.add_counts(counts)
             chunk = functools.partial(Chunk, self._parts[0], None, opened.connection, self._period)
+            period = rows.get(PERIOD, Row())
+            # Before the checks and totals, so that no edit which they have missed is sealed.
+            seal = self._job.sealing and Sealed(self._job.run_of(self._period.name), period.plan, self._period).digest(
+                opened.driver
+            )
             for name, check in self._job.checks.items():
                 if decision.at_end(findings).action is Action.FINISH:
                     findings.add_check(name, check, chunk())
             action, cause = decision.at_end(findings)
-            period = rows.get(PERIOD, Row())
             if action is Action.FINISH:
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
                 totals = totals_of(chunks.ask(self._job.totals, chunk())) if self._job.totals else None
                 self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
+                self._plan |= fields(seal=seal, input=changed_input)
+                self._plan |= self._job.conclude(chunk()) if self._job.conclude else {}
+                self._plan |= fields(doubts=self._list_doubts(self._plan) or None)
                 is_confirmed = not self._attempt.basis.compares_at_close
                 self._record.update_period(opened.driver, PeriodState.COMPLETE if is_confirmed else None, self._plan)
             elif cause is Cause.EMPTY and not any(row.note.wrote for row in self._rows.values()):
                 self._record.reset(opened.driver, period.basis or "", period.plan, self._rows)
+            elif cause is Cause.CHECK:
+                self._record.update_period(opened.driver)
             else:
-                self._record.update_period(opened.driver, None if cause is Cause.CHECK else PeriodState.MUST_START_OVER)
+                self._record.mix(opened.driver, is_outdated=cause is Cause.BASIS)
             scope.is_deferred = False
         if self._attempt.basis.compares_at_close and (action is Action.FINISH or cause is Cause.CHECK):
             self._confirm(PeriodState.COMPLETE if action is Action.FINISH else None)
@@ -274,12 +322,17 @@ class Settlement(chunks.Progress):
             self._refuse(action, cause, findings.explain(cause))
         return findings.explain(cause) if cause else None
 
+    def _list_doubts(self, plan: Json) -> list[str]:
+        found = [*plan.get("doubts", ()), *plan.get("input", ()), *self._warnings.values(), *self.doubts]
+        found += [doubts.BLIND] * ("blind" in plan) + [doubts.UNCHECKED] * self._is_unchecked
+        return list(dict.fromkeys(map(reason_of, found)))
+
     def _confirm(self, state: PeriodState | None) -> None:
         """Closes the pin, which compares all of its rows. Until then, no part counts as having compared them."""
         with self._attempt.reporting("checking its rows before the finish"):
             verdict = self._attempt.basis.verdict([Check.CLOSE])
         if verdict == "changed":
-            self._set_mixed()
+            self._set_mixed(is_outdated=True)
             raise BasisChanged.of(self._run, "its guarded rows have changed without a trigger, as by replication")
         if verdict is None:
             raise NotCommitted(f"{self._run} has not finished: its guarded rows could not be compared")
@@ -293,38 +346,54 @@ class Settlement(chunks.Progress):
             raise Foreign(reason)
         if cause is Cause.CHECK:
             raise CheckFailed(self._job.run_of(self._period.name), reason)
-        self._is_blocked = True
+        self._block, advice = cause, _FOLLOWERS_ADVICE if self._job.after else _ADVICE
         raise BasisChanged.of(
-            self._run, reason if cause is Cause.KEPT else f"{reason}, after {self._describe()}{_ADVICE}"
+            self._run, reason if cause is Cause.KEPT else f"{reason}, after {self._describe()}{advice}"
         )
 
     def _start_over(self, cause: str, basis: str) -> None:
+        """A discard that is refused, or fails, changes nothing, so the period can go on once the change is undone."""
         log.warning("%s starts over after %s: %s", self._run, self._describe(), cause)
+        before = self._record.read(self._transactions)[PERIOD]
         self._set_mixed()  # in case the function commits a part of its work
+        marked, scope = self._record.read(self._transactions)[PERIOD], None
         self._run._announce_discard(cause)
-        with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
-            if kept := self._output.find_kept(opened.driver, locks=True):
-                self._refuse(Action.BLOCK, Cause.KEPT, kept)
-            if self._job.discard:
-                chunk = Chunk(self._parts[0], None, opened.connection, self._period)
-                chunks.call(self._job.discard, chunk, self._attempt, scope)
-            else:
-                self._output.delete(opened.driver)
-            for entry, count in self._output.count(opened.driver).items():
-                if count:
-                    reason = f"its discard has left {count} rows of this period in {label_of(entry)}"
-                    self._refuse(Action.BLOCK, Cause.MIXED, reason)
-            blind = fields(
-                blind=coverage.is_blind(self._job, self._rows.values(), opened.driver, scope.targets) or None
-            )
-            self._record.reset(opened.driver, basis, self._job.describe(self._period) | blind, self._rows)
-            if left := coverage.find_undiscarded(self._job, self._rows.values(), opened.driver):
-                if self._job.output:
-                    self._refuse(Action.BLOCK, Cause.MIXED, left)
-                self._warn_of(undiscarded=left)
-            scope.is_deferred = False
+        try:
+            with chunks.transaction(self._transactions, self._attempt) as (opened, scope):
+                self._record.update_period(opened.driver)  # which shows if it commits this transaction
+                self._discard(opened, scope, basis, before.plan.get("reversed", {}))
+                scope.is_deferred = False
+        except Exception:
+            if scope and not scope.other_commits and isinstance(before.state, PeriodState):
+                self._record.replace(self._transactions, marked, before.state, before.position)
+                self._is_mixed = before.state is PeriodState.MUST_START_OVER
+            raise
         self._rows, self._is_mixed = {}, False
         _backend.current.note_discard()
+
+    def _discard(self, opened: Open, scope: ChunkScope, basis: str, booked: Counts) -> None:
+        """A function that adds rows to a table has booked reversals there. `booked` has the rows of earlier ones."""
+        job, driver, rows = self._job, opened.driver, self._rows.values()
+        if kept := self._output.find_kept(driver, locks=True):
+            self._refuse(Action.BLOCK, Cause.KEPT, kept)
+        before = self._output.count(driver) if job.discard else {}
+        if job.discard:
+            chunks.call(job.discard, Chunk(self._parts[0], None, opened.connection, self._period), self._attempt, scope)
+        else:
+            self._output.delete(driver)
+        left = {entry: count for entry, count in self._output.count(driver).items() if count}
+        for entry, count in left.items():
+            if booked.get(entry, 0) < count <= before.get(entry, count):
+                self._refuse(
+                    Action.BLOCK, Cause.MIXED, f"its discard has left {count} rows of this period in {label_of(entry)}"
+                )
+        is_blind = not job.is_release and coverage.is_blind(job, rows, driver, scope.targets)
+        plan = job.describe(self._period) | fields(blind=is_blind or None, reversed=left or None)
+        self._record.reset(driver, basis, plan, self._rows)
+        if undiscarded := coverage.find_undiscarded(job, rows, driver):
+            if job.output:
+                self._refuse(Action.BLOCK, Cause.MIXED, undiscarded)
+            self._warn_of(undiscarded=undiscarded)
 
     def _report_tables(self) -> None:
         rows, basis = self._rows.values(), self._attempt.basis
@@ -335,6 +404,7 @@ class Settlement(chunks.Progress):
             self._warn_of(apart=apart, read=read, zone=coverage.find_misread_bounds(self._job, self._period, basis))
             self._warn_of(detour=self._detours.describe(self._job, basis, self._transactions))
         except Exception as error:  # a report must not keep a period from finishing
+            self._is_unchecked = True
             log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
 
     def _warn_of(self, **reasons: str | None) -> None:
@@ -395,15 +465,15 @@ class Settlement(chunks.Progress):
         if errors:
             raise min(errors, key=lambda one: (isinstance(one, Stopped), not isinstance(one, BasisChanged)))
 
-    def _set_mixed(self) -> None:
+    def _set_mixed(self, is_outdated: bool = False) -> None:
         with self._transactions.begin() as (_, driver, _):
-            self._record.update_period(driver, PeriodState.MUST_START_OVER)
+            self._record.mix(driver, is_outdated)
         self._is_mixed = True
 
-    def _spoil(self) -> None:
+    def _spoil(self, is_outdated: bool) -> None:
         """Chunks may have committed since the change, so undoing it must not let the work continue."""
         try:
-            self._set_mixed()
+            self._set_mixed(is_outdated)
         except Exception as error:
             log.warning("could not record that %s must start over: %s", self._run, error)
 
@@ -420,5 +490,5 @@ class Settlement(chunks.Progress):
 def _cause_of(error: BaseException) -> str | BaseException:
     """Without the exception's advice, because reports give their own."""
     if isinstance(error, BasisChanged):
-        return str(error.args[1]).partition(_ADVICE)[0]
-    return error.reason if isinstance(error, CheckFailed) else error
+        return str(error.args[1]).partition(_ADVICE)[0].partition(_FOLLOWERS_ADVICE)[0]
+    return error.reason if isinstance(error, CheckFailed) else str(error) if isinstance(error, Unsendable) else error

@@ -72,6 +72,17 @@ class Transactions:
         return self._of_sqlalchemy(attempt) if hasattr(self.source, "raw_connection") else self._of_driver(attempt)
 
     @contextlib.contextmanager
+    def reading(self) -> Iterator[Any]:
+        """Yields a driver. Unlike `begin`, it may be nested in a Django transaction."""
+        if not isinstance(self.source, str):
+            with self.begin() as opened:
+                yield opened.driver
+            return
+        db = sys.modules["django.db"].connections[self.source]
+        with sys.modules["django.db.transaction"].atomic(using=self.source), db.wrap_database_errors:
+            yield sql.driver_of(db)
+
+    @contextlib.contextmanager
     def _of_django(self, attempt: Attempt | None) -> Iterator[Open]:
         db = sys.modules["django.db"].connections[self.source]
         if _frameworks.is_in_transaction(db):

@@ -52,6 +52,8 @@ class Record:
     _attempts: dict[int, bool] = field(default_factory=dict, repr=False)  # those that count, and if they committed
     _is_changed: bool = field(default=False, repr=False)
     _is_reopened: bool = field(default=False, repr=False)
+    _accepted_by: str | None = field(default=None, repr=False)
+    _dismissed_by: str | None = field(default=None, repr=False)  # its doubts
     _code: str | None = field(default=None, repr=False)  # of its last failure, or of an operator's close
 
 
@@ -177,7 +179,7 @@ class Coordinator:
             return self._request(kind, name, record, data)
         if verb == "leave":
             return {"outcome": "left" if self._queue.pop((name, data["holder"]), None) else "unknown"}
-        if verb in ("report", "retry") or "close" in data:
+        if verb in ("report", "retry") or "close" in data or "what" in data:
             return self._of_period(kind, verb, name, record, data)
         if verb not in ("cancel", "renew", "cover", "begin", "advance", "finish", "fail", "release"):
             return {"outcome": "malformed", "detail": f"the test kit has no command {verb}"}
@@ -197,7 +199,17 @@ class Coordinator:
     def _of_period(self, kind: str, verb: str, name: str, record: Record | None, data: Json) -> Json:
         if verb == "report":
             self._note_report((kind, name), record.state if record else "free", data)
-            return fields(outcome="reported", state=record and record.state, code=record and record._code)
+            known = (
+                fields(state=record.state, code=record._code, doubts_dismissed_by=record._dismissed_by)
+                if record
+                else {}
+            )
+            return known | {"outcome": "reported"}
+        if verb == "dismiss":
+            if not record or record.state != "finished":
+                return {"outcome": "out_of_step"}
+            record._dismissed_by = data["actor"]
+            return {"outcome": "dismissed"}
         if record and record.state == "finished":
             return {"outcome": "final", "state": record.state}
         if verb == "cancel":
@@ -205,7 +217,13 @@ class Coordinator:
             record.state, record._code = "cancelled", data["close"]
             self.reports.pop((kind, name), None)
             return {"outcome": "cancelled"}
-        if not record or record.is_item or record.state not in FINAL or record._code == CLOSED:
+        if record and "accept" in data and record.state == "free" and record._code in ("basis_changed", "must_keep"):
+            record._accepted_by, record._code, record.attempt = data["actor"], None, 0
+            return {"outcome": "retried"}
+        if record and record.is_item and record.state in FINAL and "accept" not in data:
+            record.state, record._grant, record.attempt, record._due = "ready", {}, 0, -math.inf
+            return {"outcome": "retried"}
+        if not record or "accept" in data or record.state not in FINAL or record._code == CLOSED:
             return {"outcome": "out_of_step", "state": record.state} if record else {"outcome": "unknown"}
         record.state, record._grant, record._is_reopened = "free", {}, True
         return {"outcome": "retried"}
@@ -277,7 +295,8 @@ class Coordinator:
         self._cover(record, {"resources": resources})
         grant |= self._basis(record) if record._attempts and (resources or record._is_changed) else {}
         grant |= fields(reopened=record._is_reopened and "job" in data or None)
-        record._attempts[grant["fence"]] = False
+        grant |= fields(accepted_by=record._accepted_by)
+        record._attempts[grant["fence"]], record._accepted_by = False, None
         self.reports.pop((start.kind, start.subject), None)
         self._publish(True, grant | {"command": start.command})
         return grant | {"outcome": "granted"}
@@ -342,6 +361,7 @@ class Coordinator:
 
     def _release(self, record: Record, data: Json) -> Json:
         record.attempt -= 1
+        record.reason = data.get("reason", record.reason)
         self._give_up(record, data, has_failed=False)
         record._due += data.get("delay_ms", 0) / 1000
         return {"outcome": "released"}

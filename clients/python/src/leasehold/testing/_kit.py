@@ -100,8 +100,16 @@ class Kit:
         self._lose(kind, name)
 
     def retry(self, kind: str, name: str) -> None:
-        """Reopens a run that was cancelled or has failed, as `leasectl retry` would."""
+        """Reopens a run or an item that was cancelled, has failed or is dead, as `leasectl retry` would."""
         self._apply(kind, "retry", name, {}, "retried")
+
+    def accept_change(self, kind: str, name: str, actor: str = "test") -> None:
+        """Lets a period that a change has blocked go on, as `leasectl retry --accept-change` would."""
+        self._apply(kind, "retry", name, {"accept": "change", "actor": actor}, "retried")
+
+    def dismiss_doubts(self, kind: str, name: str) -> None:
+        """Lets a finished period be released despite its doubts, as `leasectl dismiss --doubts` would."""
+        self._apply(kind, "dismiss", name, {"what": "doubts", "actor": "test"}, "dismissed")
 
     def close_period(self, kind: str, name: str) -> None:
         """Tells a job that it no longer owes the period, named job/period, as `leasectl close` would."""

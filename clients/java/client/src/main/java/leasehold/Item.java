@@ -78,8 +78,16 @@ public final class Item extends Lease {
 
     /** Ends the handler by throwing, and returns the item for that long without using an attempt. */
     public void later(Duration delay) {
+        later(delay, null);
+    }
+
+    /** The same, with a reason that operators see as they see a failure's. It may be null. */
+    public void later(Duration delay, String reason) {
         long delayMs = Wire.checkRange("delay in milliseconds", delay.toMillis(), 1, TimeUnit.DAYS.toMillis(30));
         verdict = new Verdict("release", Wire.object().put("delay_ms", delayMs));
+        if (reason != null) {
+            verdict.data.put("reason", Wire.reason(reason, Wire.REASON_CHARACTERS));
+        }
         attempt.ledger.giveUp(null);
         throw new Rollback(name(), "was put off");
     }

@@ -11,6 +11,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -31,7 +32,9 @@ import leasehold.internal.job.Entry;
 import leasehold.internal.job.History;
 import leasehold.internal.job.LateChanges;
 import leasehold.internal.job.Output;
+import leasehold.internal.job.Release;
 import leasehold.internal.job.Reporter;
+import leasehold.internal.job.Sealed;
 import leasehold.internal.job.Span;
 import leasehold.internal.link.Wire;
 
@@ -58,6 +61,8 @@ public final class JobCall {
     private int version;
     private String after;
     private Predicate<CalendarPeriod> ready;
+    /** The payee, the amount and any others. Null without a seal. */
+    private List<String> sealed;
 
     JobCall(Leasehold client, String job, String period, JobCalendar calendar) {
         this.client = client;
@@ -122,6 +127,17 @@ public final class JobCall {
     }
 
     /**
+     * Names the output's payees and amounts, which a {@link #release} can then send. Each is a column or SQL, of the
+     * first table unless it names another. The payee identifies a row within the period, and must not be an account
+     * number, because it appears in Kafka. The amount may be {@code SUM(amount)} if a payee has several rows.
+     * {@code also} has further columns that must not change.
+     */
+    public JobCall seal(String payee, String amount, String... also) {
+        sealed = Stream.concat(Stream.of(payee, amount), Stream.of(also)).toList();
+        return this;
+    }
+
+    /**
      * Adds tables that the chunks may read although nothing protects them, or write although starting over leaves them,
      * such as a list of countries or a log. The job reports any other.
      */
@@ -150,7 +166,7 @@ public final class JobCall {
 
     /**
      * Waits until that job, of the same kind and in the same database, has finished the same period. This job then
-     * never deletes its output by itself, so it is the place to send money.
+     * never deletes its output by itself. To send money, make it a {@link #release}.
      */
     public JobCall after(String earlierJob) {
         if (checkJobName(earlierJob).equals(job)) {
@@ -209,6 +225,39 @@ public final class JobCall {
         if (reads.isEmpty() && watches.isEmpty()) {
             throw new IllegalStateException("the job " + job + " must say what it depends on, with reads or watch");
         }
+        return execute(code, null);
+    }
+
+    /**
+     * Runs the job that enqueues a transfer for each payee that the job {@link #after} has sealed. {@code to} is the
+     * kind of the transfers, whose worker has a {@link Sender}. A period waits until it is finished, has no doubt that
+     * is not dismissed, and is approved. A period that is redone is released again, after a new approval.
+     *
+     * @throws UnsendableException if the rows differ from the seal; nothing is enqueued then
+     */
+    public JobOutcome release(String to, Predicate<PeriodResult> approved) {
+        if (after == null || period != null && period.contains("/")) {
+            throw new IllegalStateException("the release " + job + " needs after, and a period without a slash");
+        }
+        if (!(reads.isEmpty() && watches.isEmpty() && output.isEmpty() && ready == null && sealed == null)) {
+            throw new IllegalStateException("the release " + job + " reads only the sealed rows, so it takes no reads, "
+                    + "watch, output, readiness or seal");
+        }
+        var release = new Release(historyOf(client, application, database, kind, job),
+                historyOf(client, application, database, kind, after), to, client.outbox(to),
+                Objects.requireNonNull(approved), (name, data) -> send(after + "/" + name, data));
+        return execute(release::work, release);
+    }
+
+    /** What the job has recorded of this period, for an approval. Empty unless it has finished. Needs no Kafka. */
+    public Optional<PeriodResult> result() {
+        if (period == null) {
+            throw new IllegalStateException("a result is that of one period: name it in place of the calendar");
+        }
+        return Optional.ofNullable(historyOf(client, new Application() { }, source(), kind, job).readResult(period));
+    }
+
+    private <E extends Exception> JobOutcome execute(Handler<JobPeriod, E> code, Release release) throws E {
         if (Frameworks.manage(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("a job commits its own chunks, so call it outside a transaction");
         }
@@ -217,12 +266,15 @@ public final class JobCall {
         History history = historyOf(client, application, database, kind, job);
         client.stopping.enter();
         try {
+            if (release != null) {
+                release.prepare();
+            }
             if (calendar == null) {
-                return settle(history, new Span(period, null, null), this::report, code);
+                return settle(history, new Span(period, null, null), this::report, code, release);
             }
             var terms = new CalendarCall.Terms(calendar.periods, calendar.lateAfter, calendar.catchUp, after);
             return new CalendarCall(history, terms, () -> client.backend.now(client.clock), this::report)
-                    .execute((span, reporter) -> settle(history, span, reporter, code), watches());
+                    .execute((span, reporter) -> settle(history, span, reporter, code, release), watches());
         } finally {
             client.stopping.leave();
         }
@@ -239,13 +291,14 @@ public final class JobCall {
     }
 
     private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
-            Handler<JobPeriod, E> code) throws E {
+            Handler<JobPeriod, E> code, Release release) throws E {
         Span own = span.in(columnZone());
         var declared = new Declared(kind, own, calendar == null ? Duration.ZERO : calendar.periods.delay,
                 new Output(output, kept, own), allowsEmpty, version, after,
                 ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
-                new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)));
+                new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
+                sealed == null ? null : Sealed.describe(output, sealed), release);
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
                 client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp),
                 run -> (RunAttempt) run.attempt);
@@ -266,7 +319,11 @@ public final class JobCall {
     }
 
     private JsonNode report(String name, ObjectNode data) {
-        return client.link().call(kind, "report", job + "/" + name, data.put("holder", client.holder()), "reported");
+        return send(job + "/" + name, after == null ? data : data.put("after", after));
+    }
+
+    private JsonNode send(String lease, ObjectNode report) {
+        return client.link().call(kind, "report", lease, report.put("holder", client.holder()), "reported");
     }
 
     private LateChanges.Watches watches() {

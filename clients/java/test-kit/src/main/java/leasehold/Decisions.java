@@ -151,8 +151,11 @@ final class Decisions {
         } else if (mayWait || !List.of("waiting", "foreign").contains(code)) {
             reports.put(label, code + ": " + data.path("reason").asText());
         }
-        return row == null ? answer(kind, subject, "reported")
-                : row.code == null ? row.answer("reported") : row.answer("reported").put("code", row.code);
+        if (row == null) {
+            return answer(kind, subject, "reported");
+        }
+        ObjectNode answer = row.code == null ? row.answer("reported") : row.answer("reported").put("code", row.code);
+        return row.dismissedBy == null ? answer : answer.put("doubts_dismissed_by", row.dismissedBy);
     }
 
     private ObjectNode start(LeaseRow row, JsonNode data, Command command) {
@@ -182,6 +185,11 @@ final class Decisions {
         ObjectNode grant = grant(row, data.get("holder").asText(), data.get("ttl_ms").asLong());
         grant.putObject("command").put("id", command.id);
         Wire.flag(grant, "reopened", row.isReopened);
+        if (row.acceptedBy != null) {
+            grant.put("accepted_by", row.acceptedBy);
+        }
+        row.acceptedBy = null;
+        row.dismissedBy = null;
         reports.remove(row.kind + "/" + row.name);
         row.code = null;
         if (row.earlier.digest() != null) {

@@ -29,6 +29,7 @@ import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.ChunkEnd;
 import leasehold.internal.job.Outline;
 import leasehold.internal.job.Table;
+import leasehold.internal.job.TransferTables;
 import leasehold.internal.job.Transactions;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
@@ -49,6 +50,7 @@ final class InProcess implements Backend {
     volatile Play play;
     final MemoryOutbox outbox = new MemoryOutbox(this);
     final MemoryTable jobs = new MemoryTable();
+    final MemoryTransfers transfers = new MemoryTransfers(jobs);
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
     final Map<String, Integer> edits = new ConcurrentHashMap<>();
     final Map<String, AtomicInteger> crashes = new ConcurrentHashMap<>();
@@ -159,6 +161,11 @@ final class InProcess implements Backend {
     }
 
     @Override
+    public TransferTables transferTables() {
+        return transfers;
+    }
+
+    @Override
     public Table jobTable() {
         return jobs;
     }
@@ -225,6 +232,7 @@ final class InProcess implements Backend {
         gated.clear();
         effects.clear();
         jobs.clear();
+        transfers.clear();
         outbox.clear();
         edits.clear();
         crashes.clear();

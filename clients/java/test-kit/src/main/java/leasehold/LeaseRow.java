@@ -32,6 +32,9 @@ final class LeaseRow {
     String code;
     /** Whether an operator has retried it since it was last finished. */
     boolean isReopened;
+    /** The operators who have accepted a change for its next attempt, and dismissed its doubts. */
+    String acceptedBy;
+    String dismissedBy;
     String traceparent;
     Basis earlier = Basis.NONE;
     Basis current = Basis.NONE;

@@ -24,6 +24,11 @@ final class MemoryTable extends Table {
         runs.clear();
     }
 
+    /** For other rows of this thread's transaction. */
+    void onRollback(Runnable undo) {
+        undos.get().push(undo);
+    }
+
     /** As {@code leasectl start-over --discard}. */
     synchronized void spoil(String run) {
         rowsOf(run).computeIfPresent("", (key, row) -> new Row(row.fence(), row.commits() + 1,
@@ -47,6 +52,13 @@ final class MemoryTable extends Table {
     @Override
     public synchronized Map<String, Row> readStates(Connection connection, String prefix) {
         return withoutPrefix(prefix, readPeriods(connection, List.copyOf(runs.keySet())));
+    }
+
+    @Override
+    public synchronized Map<String, Row> readFinished(Connection connection, String prefix) {
+        Map<String, Row> rows = readStates(connection, prefix);
+        rows.values().removeIf(row -> !row.is(State.Whole.FINISHED));
+        return rows;
     }
 
     @Override

@@ -171,6 +171,28 @@ public final class TestLeasehold implements AutoCloseable {
         }
     }
 
+    /** As {@code leasectl retry --accept-change}, for a period that a change has blocked. */
+    public void acceptChange(String kind, String name, String actor) {
+        synchronized (backend) {
+            LeaseRow row = row(kind, name);
+            if (!"basis_changed".equals(row.code) && !"must_keep".equals(row.code)) {
+                throw new IllegalStateException(kind + "/" + name + " is not blocked by a change");
+            }
+            row.code = null;
+            row.acceptedBy = actor;
+        }
+    }
+
+    /** As {@code leasectl dismiss --doubts}, for a finished period. */
+    public void dismissDoubts(String kind, String name) {
+        synchronized (backend) {
+            if (!row(kind, name).is("finished")) {
+                throw new IllegalStateException(kind + "/" + name + " has not finished");
+            }
+            row(kind, name).dismissedBy = "test";
+        }
+    }
+
     /** Sets the time by which calendar jobs find their periods due, until the next reset. Leases ignore it. */
     public void setTime(Instant time) {
         backend.time = time;

@@ -12,6 +12,7 @@ import leasehold.JobCall;
 import leasehold.Leasehold;
 import leasehold.internal.basis.Query;
 import leasehold.internal.job.Entry;
+import leasehold.internal.job.Sealed;
 import leasehold.internal.link.Wire;
 import org.aopalliance.intercept.MethodInvocation;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -53,6 +54,8 @@ final class JobAttributes {
             }
             Entry.check(resolve(job.output()), resolve(job.keep()), hasCalendar(),
                     !beans.resolveEmbeddedValue(job.columnZone()).isEmpty());
+            Wire.checkRange("the number of seals", job.seal().length, 0, 1);
+            Stream.of(job.seal()).forEach(seal -> Sealed.describe(resolve(job.output()), columnsOf(seal)));
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
             if (!job.ready().isEmpty() && !isExpression(job.ready())) {
                 toBoolean(beans.resolveEmbeddedValue(job.ready()));
@@ -77,6 +80,8 @@ final class JobAttributes {
                 .timeout(attributes.duration(job.timeout())).version(job.version());
         Stream.of(job.watch()).forEach(query -> options.watch(period -> toQuery(of.apply(period), query)));
         resolve(job.output()).forEach(options::output);
+        Stream.of(job.seal()).map(this::columnsOf).forEach(columns -> options.seal(columns.get(0), columns.get(1),
+                columns.stream().skip(2).toArray(String[]::new)));
         resolve(job.keep()).forEach(options::keep);
         resolve(job.exempt()).forEach(options::exempt);
         if (job.allowEmpty()) {
@@ -99,6 +104,11 @@ final class JobAttributes {
 
     private List<String> resolve(String[] attribute) {
         return Stream.of(attribute).map(beans::resolveEmbeddedValue).toList();
+    }
+
+    private List<String> columnsOf(Seal seal) {
+        return Stream.concat(Stream.of(seal.payee(), seal.amount()), Stream.of(seal.also()))
+                .map(beans::resolveEmbeddedValue).toList();
     }
 
     private boolean hasCalendar() {

@@ -49,6 +49,9 @@ public @interface LeasedJob {
     /** The tables that it writes, such as {@code payout.period}. See {@link leasehold.JobCall#output}. */
     String[] output() default {};
 
+    /** The payees and amounts that a release may send. It takes at most one. */
+    Seal[] seal() default {};
+
     /** Rows of the output that must never be discarded. See {@link leasehold.JobCall#keep}. */
     String[] keep() default {};
 

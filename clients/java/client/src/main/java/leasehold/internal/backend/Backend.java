@@ -6,7 +6,6 @@ import java.sql.SQLException;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Predicate;
-import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.JobHooks;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Transport;
@@ -29,9 +28,5 @@ public interface Backend extends Transport, JobHooks {
     /** Runs the action when the thread's transaction has committed. */
     default void afterCommit(Runnable action) {
         throw new UnsupportedOperationException();
-    }
-
-    default OutboxTable outboxTable() {
-        return new OutboxTable();
     }
 }

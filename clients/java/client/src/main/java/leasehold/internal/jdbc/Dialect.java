@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.Types;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -69,6 +70,8 @@ public enum Dialect {
         for (int i = 0; i < arguments.length; i++) {
             if (arguments[i] instanceof ColumnTime time) {
                 time.bind(query, i + 1);
+            } else if (arguments[i] instanceof UntypedText text) {
+                query.setObject(i + 1, text.value(), Types.OTHER);
             } else {
                 query.setObject(i + 1, arguments[i]);
             }

@@ -90,7 +90,11 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
                 }
                 return isStopped(refusal.result()) ? JobOutcome.STOPPED : JobOutcome.ELSEWHERE;
             } catch (FinalException refusal) {
-                return afterEnd(refusal, place);
+                if (declared.release() == null || !refusal.result().path("state").asText().equals("finished")
+                        || history.markFinished()) {
+                    return afterEnd(refusal, place);
+                }
+                attempt = start(true, place); // it has been reopened, or a restore has lost its record
             }
             outcome = attempt.execute(code, rows == null, earlier);
             if (outcome != null) {
@@ -125,12 +129,13 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
             // Patience does not help a period that has ended, as when a restore has lost its record and its input.
             return List.of("finished", "failed").contains(answer.path("state").asText()) ? null : outcomeOf(answer);
         }
-        if (!declared.hasCalendar()) {
+        if (!declared.hasCalendar() && declared.after() == null) {
             return null;
         }
         JsonNode answer = reporter.report(declared.period().name(), null, null);
         return Reporter.isCancelled(answer) ? JobOutcome.STOPPED
-                : answer.has("time") ? awaitEnd(OffsetDateTime.parse(answer.get("time").asText())) : null;
+                : answer.has("time") && declared.hasCalendar()
+                ? awaitEnd(OffsetDateTime.parse(answer.get("time").asText())) : null;
     }
 
     /** Null once the coordinator's clock agrees that the period is due. */

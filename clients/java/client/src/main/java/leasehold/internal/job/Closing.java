@@ -7,10 +7,12 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
 import leasehold.BasisChangedException;
 import leasehold.Lease;
 import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Fact;
+import leasehold.internal.link.Wire;
 
 /** The transaction that makes a period complete, if its output is there and its checks pass. Its rows are frozen. */
 final class Closing {
@@ -51,11 +53,14 @@ final class Closing {
     }
 
     /** The period has the state {@code passed} if this returns FINISH. */
-    Decision decide(Map<String, Long> latest, State.Whole passed) {
+    Decision decide(Map<String, Long> latest, State.Whole passed, List<String> doubts) {
         Row[] complete = {null};
         try {
             Chunks.transact(history, lease, (open, scope) -> {
                 Map<String, Long> counts = inspect(open.connection(), latest);
+                // Before the checks and totals, so that no edit which they have missed is sealed.
+                String seal = declared.sealing() == null ? null
+                        : new Sealed(history.run(), declared.sealing(), declared.output()).digest(open.connection());
                 for (int i = 0; i < checks.size() && mayFinish(); i++) {
                     findings.note(Fact.REFUTED, findFailure(checks.get(i)));
                 }
@@ -65,7 +70,11 @@ final class Closing {
                 Map<String, String> sums = totals.compute();
                 open.flush();
                 Plan plan = record.plan().with("rows", counts).with("totals", sums)
-                        .with("watched", basis.toCompareLater(record.period.basis()));
+                        .with("watched", basis.toCompareLater(record.period.basis())).withAny("seal", seal);
+                plan = plan.withAny("doubts", listDoubts(plan, doubts));
+                if (declared.release() != null) {
+                    plan.json().setAll(declared.release().conclude(open.connection(), declared.period().name()));
+                }
                 complete[0] = history.replace(open.connection(), History.PERIOD, record.period,
                         record.period.next(passed, plan.text()));
                 scope.mustCompare = true;
@@ -79,6 +88,12 @@ final class Closing {
         return Decision.atEnd(findings.facts);
     }
 
+    private static List<String> listDoubts(Plan plan, List<String> found) {
+        return Stream.of(plan.texts("doubts"), plan.texts("input"), found,
+                plan.isBlind() ? List.of(Doubts.BLIND) : List.<String>of()).flatMap(List::stream)
+                .map(doubt -> Wire.reason(doubt, Wire.REASON_CHARACTERS)).distinct().toList();
+    }
+
     private boolean mayFinish() {
         return Decision.atEnd(findings.facts).is(Action.FINISH);
     }
@@ -87,7 +102,8 @@ final class Closing {
         Map<String, Long> counts = declared.output().count(connection);
         findings.noteCounts(record.sumNotes(), latest, counts);
         String first = counts.keySet().stream().findFirst().orElse(null);
-        if (first != null && counts.get(first) == 0 && !declared.allowsEmpty()) {
+        if (first != null && counts.get(first) <= record.plan().reversed().getOrDefault(first, 0L)
+                && !declared.allowsEmpty()) {
             findings.note(Fact.EMPTY, "it ended without a row in " + first + "; if that is right, set allowEmpty or "
                     + "close the period");
         }

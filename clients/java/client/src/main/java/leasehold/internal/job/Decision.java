@@ -5,7 +5,7 @@ import java.util.Set;
 
 /** What an attempt at a period does, and why, as tests/clients/rules/periods.txt decides. */
 public record Decision(Action action, Cause cause) {
-    public enum Action { BEGIN, CONTINUE, START_OVER, FINISH, WAIT, BLOCK }
+    public enum Action { BEGIN, CONTINUE, START_OVER, FINISH, WAIT, BLOCK, ACCEPT }
 
     public enum Cause {
         NONE, UNREADY, SUPERSEDED, EMPTY, FOREIGN, MIXED, UNTRUSTED, GONE, VERSION, STEPS, BASIS, UNSEEN, KEPT, CHECK
@@ -15,7 +15,7 @@ public record Decision(Action action, Cause cause) {
     public enum Fact {
         MIXED, COMPLETE, FINISHED, SOME, ALL, UNTRUSTED,
         NEWER, OLDER, STEPS, CHANGED, REOPENED, UNREADY, FUNCTION, BUILT_IN,
-        ROWS, KEPT, GONE, UNSEEN, EMPTY, REFUTED
+        ROWS, KEPT, GONE, UNSEEN, EMPTY, REFUTED, ACCEPTED, OUTDATED
     }
 
     private static final Set<Fact> BEGUN = Set.of(Fact.MIXED, Fact.COMPLETE, Fact.SOME, Fact.ALL, Fact.UNTRUSTED);
@@ -35,6 +35,9 @@ public record Decision(Action action, Cause cause) {
         }
         if (facts.contains(Fact.OLDER)) {
             return new Decision(Action.WAIT, Cause.SUPERSEDED);
+        }
+        if (objection != Cause.NONE && facts.contains(Fact.ACCEPTED) && isOnlyChange(facts)) {
+            return new Decision(Action.ACCEPT, objection);
         }
         return objection == Cause.NONE ? new Decision(Action.CONTINUE, Cause.NONE) : redo(facts, objection);
     }
@@ -84,6 +87,12 @@ public record Decision(Action action, Cause cause) {
             return Cause.STEPS;
         }
         return facts.contains(Fact.CHANGED) && (isReopened || !facts.contains(Fact.ALL)) ? Cause.BASIS : Cause.NONE;
+    }
+
+    /** Whether the output is whole, and its positions say how far it has come. */
+    private static boolean isOnlyChange(Set<Fact> facts) {
+        return Collections.disjoint(facts, Set.of(Fact.UNTRUSTED, Fact.GONE, Fact.STEPS))
+                && (!facts.contains(Fact.MIXED) || facts.contains(Fact.OUTDATED));
     }
 
     private static Decision redo(Set<Fact> facts, Cause cause) {

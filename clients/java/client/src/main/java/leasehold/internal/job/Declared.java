@@ -1,5 +1,6 @@
 package leasehold.internal.job;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -13,9 +14,12 @@ import java.util.function.Supplier;
  * @param after the job that must have finished the same period, or null
  * @param ready null if the period is always ready
  * @param watchKeys for each watched query, its key in the plan if only this period has it, and otherwise null
+ * @param sealing the columns of its seal, or null
+ * @param release null unless it is one
  */
 public record Declared(String kind, Span period, Duration delay, Output output, boolean allowsEmpty, int version,
-        String after, BooleanSupplier ready, Supplier<List<String>> watchKeys, Coverage coverage) {
+        String after, BooleanSupplier ready, Supplier<List<String>> watchKeys, Coverage coverage,
+        JsonNode sealing, Release release) {
     boolean hasCalendar() {
         return period.start() != null;
     }

@@ -63,14 +63,14 @@ final class Digested {
             List<String> keys = declared.watchKeys().get();
             IntStream.range(0, keys.size()).filter(i -> keys.get(i) != null)
                     .forEach(i -> digests.put(keys.get(i), old.get(i + 1)));
-            if (afterDigest != null) {
+            if (afterDigest != null && declared.release() == null) {
                 digests.put(AFTER, afterDigest);
             }
         }
         return digests;
     }
 
-    private static List<String> digestsIn(String stored) {
+    static List<String> digestsIn(String stored) {
         return Stream.of(Objects.toString(stored, "").split(" ")).filter(word -> !word.startsWith("v")).toList();
     }
 }

@@ -21,6 +21,7 @@ public record Entry(String table, String column, String condition, List<String> 
     private static final String PATH = "(?:(?:%1$s)\\.){0,2}(?:%1$s)".formatted(NAME);
     private static final Pattern ENTRY =
             Pattern.compile("(?is)(%1$s)(?:\\s+WHERE\\s+(\\S.*)|\\s+REFERENCES\\s+(%1$s))?".formatted(PATH));
+    private static final Pattern QUALIFIER = Pattern.compile("(" + NAME + ")\\.");
     private static final List<String> VALUES =
             List.of("period", "year", "month", "day", "first_day", "last_day", "start", "end");
     private static final Pattern QUOTED_OR_VALUE =
@@ -65,13 +66,32 @@ public record Entry(String table, String column, String condition, List<String> 
     /** The period's rows in the table of {@code kept}. Its column is an expression, which is null for a free row. */
     static Entry ofKept(List<String> entries, String kept, String quote) {
         Matcher parts = ENTRY.matcher(kept);
-        Entry rows = !parts.matches() || parts.group(2) == null ? null
+        Entry rows = !parts.matches() || parts.group(3) != null ? null
                 : rowsIn(parse(entries, quote), String.join(".", namesIn(parts.group(1), quote)));
         if (rows == null || rows.values.isEmpty()) {
             throw new IllegalArgumentException("invalid keep \"" + kept + "\": name a table of the output, as in "
                     + "payout WHERE status = 'PAID'");
         }
-        return new Entry(rows.table, "CASE WHEN (" + parts.group(2) + "\n) THEN 1 END", rows.condition, rows.values);
+        String isKept = parts.group(2) == null ? "1" : "CASE WHEN (" + parts.group(2) + "\n) THEN 1 END";
+        return new Entry(rows.table, isKept, rows.condition, rows.values);
+    }
+
+    /** The rows of all entries of a table, which has no schema and is in lower case. */
+    static Entry rowsOf(List<Entry> entries, String table) {
+        return rowsIn(entries, entries.stream().map(Entry::table).filter(one -> Touched.bare(one).equals(table))
+                .findFirst().orElseThrow());
+    }
+
+    /** The table by which the columns are qualified, or else the first one. */
+    static String tableIn(List<String> entries, String columns) {
+        List<String> named = QUALIFIER.matcher(columns).results().map(found -> Touched.bare(found.group(1))).toList();
+        List<String> tables = parse(entries, "").stream().map(entry -> Touched.bare(entry.table)).toList();
+        return tables.stream().filter(named::contains).findFirst().orElse(tables.get(0));
+    }
+
+    /** A column gets each server's own quotes. */
+    static String expressionOf(String text, String quote) {
+        return text.matches(PATH) ? String.join(".", namesIn(text, quote)) : text;
     }
 
     /** Throws unless each is valid for a job with such a calendar. */

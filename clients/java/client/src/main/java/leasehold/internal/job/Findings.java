@@ -4,6 +4,8 @@ import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
 import leasehold.internal.job.Decision.Cause;
 import leasehold.internal.job.Decision.Fact;
 
@@ -13,11 +15,17 @@ final class Findings {
     private final Map<Fact, String> details = new EnumMap<>(Fact.class);
     private final int version;
     private int storedVersion;
+    /** The rows that are reversed already, and so are no output. */
+    private final Supplier<Map<String, Long>> reversed;
 
     Findings(PeriodRecord record, Declared declared) {
         version = declared.version();
         storedVersion = record.plan().version();
+        reversed = () -> record.plan().reversed();
         facts.addAll(record.facts(version));
+        if (facts.contains(Fact.OUTDATED)) {
+            details.put(Fact.MIXED, "what it reads changed while its chunks ran");
+        }
         if (declared.output().isDeclared() && declared.after() == null) {
             facts.add(Fact.BUILT_IN);
         }
@@ -33,18 +41,19 @@ final class Findings {
 
     /** Compares the output's present counts with the sum of the parts' notes, and with the counts to expect. */
     void noteCounts(Note noted, Map<String, Long> expected, Map<String, Long> counts) {
-        note(Fact.ROWS, describeRows(counts));
+        note(Fact.ROWS, describeRows(counts, entry -> counts.get(entry) > reversed.get().getOrDefault(entry, 0L)));
         note(Fact.GONE, Counts.findLoss(expected, counts));
         facts.remove(Fact.UNSEEN);
-        if (!counts.isEmpty() && noted.wrote() && !noted.hasRows() && describeRows(counts) == null) {
+        if (!counts.isEmpty() && noted.wrote() && !noted.hasRows()
+                && counts.values().stream().allMatch(one -> one == 0)) {
             note(Fact.UNSEEN, "its chunks have changed rows, but its output " + String.join(", ", counts.keySet())
                     + " has none of this period; the declared output may be wrong");
         }
     }
 
-    /** Names the first table that has any. Null if none has. */
-    static String describeRows(Map<String, Long> counts) {
-        return counts.keySet().stream().filter(entry -> counts.get(entry) > 0).findFirst()
+    /** Names the first entry that passes the test. Null if none does. */
+    static String describeRows(Map<String, Long> counts, Predicate<String> test) {
+        return counts.keySet().stream().filter(test).findFirst()
                 .map(entry -> "its output " + entry + " has " + counts.get(entry) + " rows of this period")
                 .orElse(null);
     }

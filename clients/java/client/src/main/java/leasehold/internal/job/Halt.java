@@ -31,14 +31,16 @@ record Halt(Kind kind, String reason, boolean spoils) {
         }
     }
 
-    LeaseException toException(Object run, String progress) {
+    LeaseException toException(Object run, String progress, boolean isFollower) {
         String failure = run + " has not finished: " + reason + ", after " + progress + ". ";
         return switch (kind) {
             case REPEAT -> new NotCommittedException(run + " starts over, so its code will be called again", null);
             case STOP -> new NotCommittedException(run + " stops, because the application is shutting down", null);
             case LOSS -> new BasisChangedException(failure + "The next call starts over", null);
-            case BLOCK -> new BasisChangedException(failure + "The next call starts over if the job can then discard "
-                    + "all that it wrote. Otherwise undo all of that yourself, and use leasectl start-over", null);
+            case BLOCK -> new BasisChangedException(failure + (isFollower
+                    ? "It may have sent money, so keep its rows, and see leasectl stuck"
+                    : "The next call starts over if the job can then discard all that it wrote. Otherwise undo all of "
+                            + "that yourself, and use leasectl start-over"), null);
             case KEEP -> new BasisChangedException(run + " has not finished: " + reason, null);
             case REFUTE -> new CheckFailedException(failure + "Correct the code or the data, and then use leasectl "
                     + "retry, or leasectl start-over to redo the period");

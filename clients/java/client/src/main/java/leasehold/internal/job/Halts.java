@@ -29,7 +29,7 @@ final class Halts {
 
     void throwIfAny() {
         if (get() != null) {
-            throw get().toException(held.run(), held.record().describe());
+            throw get().toException(held.run(), held.record().describe(), held.declared().after() != null);
         }
     }
 
@@ -37,6 +37,6 @@ final class Halts {
     LeaseException add(Halt.Kind kind, String reason, boolean spoils) {
         var next = new Halt(kind, reason, spoils);
         return current.updateAndGet(first -> first == null || spoils && !first.spoils() ? next : first)
-                .toException(held.run(), held.record().describe());
+                .toException(held.run(), held.record().describe(), held.declared().after() != null);
     }
 }

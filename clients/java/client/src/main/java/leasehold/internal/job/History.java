@@ -10,6 +10,7 @@ import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.LeaseScope;
+import leasehold.PeriodResult;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
@@ -87,23 +88,52 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
                 throw error;
             }
         }
+        createTable(Table.NAME, Table.COLUMNS);
+        Map<String, Row> rows = read();
+        return rows.isEmpty() ? null : rows;
+    }
+
+    /** Unless it exists. */
+    void createTable(String name, String columns) {
+        Runnable probe = () -> transact(null,
+                open -> Dialect.query(open.connection(), "SELECT 1 FROM " + name + " LIMIT 0"));
+        try {
+            probe.run();
+            return;
+        } catch (LeaseException error) {
+            if (!Table.isMissing(error.getCause())) {
+                throw error;
+            }
+        }
         var statement = new StringBuilder();
         Throwable refusal = null;
         try {
             transact(null, open -> Dialect.query(open.connection(),
-                    statement.append(Table.definition(Dialect.of(open.connection()))).toString()));
+                    statement.append(Table.definition(name, columns, Dialect.of(open.connection()))).toString()));
         } catch (LeaseException error) { // another host may have been faster
             Link.LOG.debug("{}", error.getMessage());
             refusal = error.getCause();
         }
         try {
-            Map<String, Row> rows = read();
-            return rows.isEmpty() ? null : rows;
+            probe.run();
         } catch (LeaseException error) {
-            throw new LeaseException(run + " cannot use the table " + Table.NAME + ": "
-                    + (refusal != null ? refusal : error.getCause()).getMessage() + ". Run 'leasectl guard grant' for "
-                    + "this login, or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: " + statement,
-                    error.getCause());
+            throw new LeaseException(run + " cannot use the table " + name + ": "
+                    + (refusal != null ? refusal : error.getCause()).getMessage()
+                    + (name.equals(Table.NAME) ? ". Run 'leasectl guard grant' for this login, or create" : ". Create")
+                    + " the table and grant SELECT, INSERT, UPDATE and DELETE on it: " + statement, error.getCause());
+        }
+    }
+
+    /** Null unless the period has finished. */
+    public PeriodResult readResult(String period) {
+        try {
+            Row row = of(run + "/" + period).readPeriod();
+            return row != null && row.is(State.Whole.FINISHED) ? Plan.of(row).toResult(period) : null;
+        } catch (LeaseException error) {
+            if (!Table.isMissing(error.getCause())) {
+                throw error;
+            }
+            return null;
         }
     }
 

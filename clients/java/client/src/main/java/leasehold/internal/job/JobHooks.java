@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Clock;
 import java.time.Instant;
+import leasehold.internal.jdbc.OutboxTable;
 
 /** What the test kit replaces or observes in a job. */
 public interface JobHooks {
@@ -13,6 +14,14 @@ public interface JobHooks {
 
     default Table jobTable() {
         return new Table();
+    }
+
+    default OutboxTable outboxTable() {
+        return new OutboxTable();
+    }
+
+    default TransferTables transferTables() {
+        return new TransferTables();
     }
 
     /** The time that decides which periods are due. */

@@ -4,13 +4,13 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Types;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import leasehold.internal.jdbc.ColumnTime;
+import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.jdbc.UntypedText;
 
 /**
  * The statements on the tables that a job declares as its output, for the rows of one period.
@@ -61,7 +61,8 @@ public record Output(List<String> entries, List<String> kept, Span period) {
             long count = execute(connection, query, Entry.ofKept(entries, text, quoteOf(dialect)), text);
             if (count > 0) {
                 return "it must start over, but " + count + " of its rows must be kept: " + text + ". Do not delete "
-                        + "them. Use leasectl close --paid-elsewhere, and settle the difference in a later period";
+                        + "them. Undo the change, or accept it with leasectl retry --accept-change. Or use leasectl "
+                        + "close --paid-elsewhere, and settle the difference in a later period";
             }
         }
         return null;
@@ -72,6 +73,13 @@ public record Output(List<String> entries, List<String> kept, Span period) {
         for (int at = entries.size() - 1; at >= 0; at--) {
             execute(connection, "DELETE FROM %s WHERE %s", at);
         }
+    }
+
+    /** A query for the period's rows in one of its tables. {@code rest} follows the condition. */
+    Query select(String columns, String table, String rest, Dialect dialect) {
+        Entry rows = Entry.rowsOf(Entry.parse(entries, quoteOf(dialect)), table);
+        return new Query("SELECT " + columns + " FROM " + rows.table() + " WHERE " + rows.condition() + rest,
+                parametersOf(rows, dialect));
     }
 
     /** A number that grows when the session changes a row of any table. Null if the server has none. */
@@ -95,7 +103,7 @@ public record Output(List<String> entries, List<String> kept, Span period) {
         String sql = template.formatted(entry.table(), entry.condition(), entry.column());
         return Interceptor.exempt(() -> {
             try (PreparedStatement statement = connection.prepareStatement(sql)) {
-                bind(statement, entry.parameters(period), dialect);
+                Dialect.bind(statement, parametersOf(entry, dialect));
                 ResultSet result = statement.execute() ? statement.getResultSet() : null;
                 long count = result != null && result.next() ? result.getLong(1) : 0;
                 SQLException warning = dialect == Dialect.MYSQL ? statement.getWarnings() : null;
@@ -110,20 +118,12 @@ public record Output(List<String> entries, List<String> kept, Span period) {
         });
     }
 
-    /** Without a type, PostgreSQL converts text to the column's. */
-    private static void bind(PreparedStatement statement, List<Object> values, Dialect dialect) throws SQLException {
-        for (int i = 0; i < values.size(); i++) {
-            if (values.get(i) instanceof ColumnTime time) {
-                time.bind(statement, i + 1);
-            } else if (values.get(i) instanceof String text) {
-                statement.setObject(i + 1, text, dialect == Dialect.POSTGRESQL ? Types.OTHER : Types.VARCHAR);
-            } else {
-                statement.setObject(i + 1, values.get(i));
-            }
-        }
+    private Object[] parametersOf(Entry entry, Dialect dialect) {
+        return entry.parameters(period).stream().map(value -> dialect == Dialect.POSTGRESQL
+                && value instanceof String text ? new UntypedText(text) : value).toArray();
     }
 
-    private static String quoteOf(Dialect dialect) {
+    static String quoteOf(Dialect dialect) {
         return dialect == Dialect.MYSQL ? "`" : "\"";
     }
 }

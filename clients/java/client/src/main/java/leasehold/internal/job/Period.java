@@ -7,6 +7,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
@@ -36,6 +37,7 @@ public final class Period implements Chunks.Owner {
     private static final int PART_BYTES = 120;
     private static final Map<Lease, Period> WORKING = new ConcurrentHashMap<>();
 
+    private final HeldPeriod held;
     private final Run run;
     private final History history;
     private final Declared declared;
@@ -57,6 +59,7 @@ public final class Period implements Chunks.Owner {
 
     Period(HeldPeriod held, RunAttempt attempt, Findings findings, Digested basis, Halts halts, Progress progress,
             Warnings warnings) {
+        this.held = held;
         run = held.run();
         history = held.history();
         declared = held.declared();
@@ -254,10 +257,12 @@ public final class Period implements Chunks.Owner {
     }
 
     /** Records the steps, and checks the result. The period has the state {@code passed} if this returns FINISH. */
-    Decision close(State.Whole passed) {
-        Plan plan = record.plan().declaring(declared, record.period.fences()).sealing(steps.named);
+    Decision close(State.Whole passed, List<String> doubts) {
+        Set<String> writes = record.sumNotes().touched().merge(batch.touched()).writes();
+        Plan plan = record.plan().declaring(declared, record.period.fences()).sealing(steps.named)
+                .withAny("input", writes.isEmpty() ? null : warnings.addChangedInput(writes));
         record.update(record.period.next(State.Whole.WORKING, plan.text()));
-        return closing.decide(counts.latest, passed);
+        return closing.decide(counts.latest, passed, doubts);
     }
 
     /** Comes before a Batch job, whose steps are not known yet. */
@@ -297,20 +302,26 @@ public final class Period implements Chunks.Owner {
                     progress.lastCommitted() != null || progress.hasHandedOut());
         }
         if (decision.is(Action.START_OVER)) {
-            record.spoil(); // also in case the function commits a part of its work
             if (!isBeforeCode) {
-                throw halts.add(Halt.Kind.REPEAT, reason, true);
+                boolean isFoundAgain = Set.of(Decision.Cause.BASIS, Decision.Cause.VERSION).contains(decision.cause())
+                        && !record.areAllDone() && !hasWorked();
+                if (!isFoundAgain) {
+                    record.spoil();
+                }
+                throw halts.add(Halt.Kind.REPEAT, reason, !isFoundAgain);
             }
             Link.LOG.warn("{} starts over after {}: {}", run, record.describe(), reason);
             attempt.announceDiscard(reason);
-            discard();
+            forget(new Discarding(held, halts, warnings).run(discard, basis.text()));
         }
     }
 
     /** Leaves a record without chunks. */
     synchronized void reset() {
         Row[] reset = {null};
-        history.transact(null, open -> reset[0] = record.reset(open.connection(), declared, basis.text(), false));
+        Plan carried = Plan.of(null).withAny("reversed", record.plan().reversed())
+                .withAny("input", warnings.addChangedInput(Set.of()));
+        history.transact(null, open -> reset[0] = record.reset(open.connection(), declared, basis.text(), carried));
         forget(reset[0]);
     }
 
@@ -379,37 +390,6 @@ public final class Period implements Chunks.Owner {
         if (Counts.findLoss(expected, found.get(0)) != null) {
             findings.note(Fact.GONE, Counts.findLoss(firstCounts, found.get(0)));
         }
-    }
-
-    private void discard() {
-        Row[] reset = {null};
-        String[] undiscarded = {null};
-        Chunks.transact(history, run, (open, scope) -> {
-            String kept = declared.output().findKept(open.connection(), true);
-            if (kept != null) {
-                throw halts.add(Halt.Kind.KEEP, kept, true);
-            }
-            if (discard != null) {
-                discard.run();
-            } else {
-                declared.output().delete(open.connection());
-            }
-            open.flush();
-            undiscarded[0] = declared.coverage().findUndiscarded(open.connection(), history.job(), declared,
-                    record.sumNotes().touched());
-            if (undiscarded[0] != null && declared.output().isDeclared()) {
-                throw halts.add(Halt.Kind.BLOCK, "it must start over, but " + undiscarded[0], true);
-            }
-            String left = Findings.describeRows(declared.output().count(open.connection()));
-            if (left != null) {
-                throw halts.add(Halt.Kind.BLOCK, "it must start over, but after discarding, " + left, true);
-            }
-            reset[0] = record.reset(open.connection(), declared, basis.text(),
-                    declared.coverage().isBlind(open.connection(), history, declared, record.sumNotes()));
-            scope.mustCompare = true;
-        });
-        forget(reset[0]);
-        warnings.add(Warnings.Kind.UNDISCARDED, undiscarded[0]);
     }
 
     private void forget(Row reset) {

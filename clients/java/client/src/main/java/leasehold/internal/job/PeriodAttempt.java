@@ -8,12 +8,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.stream.Stream;
 import leasehold.BasisChangedException;
 import leasehold.Handler;
 import leasehold.JobOutcome;
 import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.Run;
+import leasehold.UnsendableException;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Moment;
 import leasehold.internal.attempt.RunAttempt;
@@ -28,12 +30,9 @@ final class PeriodAttempt {
     private static final String NO_CHUNK = "it committed writes but no chunk, so a later call could repeat them. Write "
             + "the output in inChunks or step, and write nothing before an early return. Then see leasectl stuck";
 
-    private static final String UNCOMPARED = "its guarded rows changed before it had finished, and it could not "
-            + "compare all of them after its last chunk. Its amounts are right unless that change fired no trigger, as "
-            + "by replication, and came while chunks ran";
-    private static final String BLIND = "it started over, and could not see which tables its chunks had written. "
-            + "Whatever its discard has left, such as a balance, was written twice: check that. Its log says how to "
-            + "let the job see that on this server";
+    private static final String SENT_BEFORE = "earlier code of this job has begun to send it, and a release would pay "
+            + "those payees again. Finish the period with that code. Or pay the rest by other means, and use leasectl "
+            + "close --paid-elsewhere";
 
     private final Call call;
     private final Run run;
@@ -64,7 +63,7 @@ final class PeriodAttempt {
     <E extends Exception> JobOutcome execute(Handler<Period, E> code, boolean hasNewTable, PeriodAttempt earlier)
             throws E {
         try {
-            if (hasNewTable && run.attempt() > 1 && history.read().isEmpty()) {
+            if (hasNewTable && call.declared().release() == null && run.attempt() > 1 && history.read().isEmpty()) {
                 throw disown("has had an attempt");
             }
             JobOutcome early = begin();
@@ -110,8 +109,17 @@ final class PeriodAttempt {
             run.release();
             return JobOutcome.STOPPED;
         }
+        if (call.declared().release() != null && !record.plan().isRelease()
+                && !(record.plan().json().isEmpty() && record.parts.isEmpty())) {
+            run.release();
+            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.BLOCKED, SENT_BEFORE);
+            throw new LeaseException(run + " did not begin: " + SENT_BEFORE);
+        }
         Readiness earlierJob = Readiness.ofEarlierJob(history, call.declared());
         inspect(earlierJob);
+        if (attempt.grant.has("accepted_by") && earlierJob.obstacle() == null) {
+            accept(attempt.grant.get("accepted_by").asText(), earlierJob);
+        }
         if (Decision.atBeginning(findings.facts).is(Action.FINISH)) {
             addWarnings();
             return finish(new ArrayList<>());
@@ -147,6 +155,21 @@ final class PeriodAttempt {
         return null;
     }
 
+    private void accept(String actor, Readiness earlierJob) {
+        Set<Fact> facts = EnumSet.of(Fact.ACCEPTED);
+        facts.addAll(findings.facts);
+        Decision decision = Decision.atBeginning(facts);
+        if (decision.is(Action.ACCEPT)) {
+            String change = findings.explain(decision.cause());
+            Link.LOG.warn("{} goes on, because {} has accepted that {}", run, actor, change);
+            Plan plan = record.plan().accepting(actor, change + ", after " + record.describe(),
+                    call.declared().version(), record.period.fences());
+            record.update(record.period.next(State.Whole.WORKING, plan.text())
+                    .over(basis.text(), record.period.fences()));
+            inspect(earlierJob);
+        }
+    }
+
     private void inspect(Readiness earlierJob) {
         var held = new HeldPeriod(run, history, call.declared(), record);
         basis = new Digested(attempt.checks.sources(), call.declared(), earlierJob.afterDigest());
@@ -163,7 +186,7 @@ final class PeriodAttempt {
             findings.facts.add(Fact.REOPENED);
             if (findings.facts.contains(Fact.CHANGED) && !findings.facts.contains(Fact.FINISHED)
                     && !Collections.disjoint(findings.facts, Set.of(Fact.ALL, Fact.COMPLETE))) {
-                record.spoil(); // a later attempt must not finish it either
+                record.outdate(); // a later attempt must not finish it either
             }
         }
         period.countAtFirst();
@@ -178,13 +201,21 @@ final class PeriodAttempt {
         period.requireAllWork();
         addWarnings();
         boolean mustConfirm = attempt.checks.compareAtClose();
-        Decision decision = period.close(mustConfirm ? State.Whole.WORKING : State.Whole.COMPLETE);
+        List<String> doubts = new ArrayList<>(period.batch().describeDoubts());
+        if (mustConfirm && !basis.hasSameRows(record.period.basis())) {
+            doubts.add(Doubts.UNCOMPARED);
+        }
+        Decision decision = period.close(mustConfirm ? State.Whole.WORKING : State.Whole.COMPLETE,
+                Stream.concat(warnings.toDoubts().stream(), doubts.stream()).toList());
         if (mustConfirm && (decision.is(Action.FINISH) || decision.cause() == Cause.CHECK)) {
             confirm(decision.is(Action.FINISH));
         }
+        if (decision.cause() == Cause.BASIS || findings.facts.contains(Fact.UNREADY)) {
+            record.outdate();
+        }
         String reason = findings.explain(decision.cause());
         return switch (decision.action()) {
-            case FINISH -> finishWork();
+            case FINISH -> finish(doubts);
             case WAIT -> endEmpty(reason);
             case START_OVER -> throw halts.add(Halt.Kind.REPEAT, reason, true);
             default -> throw halts.add(Halt.Kind.ofBlock(decision.cause()), reason,
@@ -197,6 +228,7 @@ final class PeriodAttempt {
         String verdict = attempt.activity.reporting("checking its rows before the finish",
                 () -> attempt.checks.conclude(Set.of(Moment.Fact.ENCLOSED)));
         if ("changed".equals(verdict)) {
+            record.outdate();
             throw halts.add(Halt.Kind.LOSS, "its guarded rows changed without a trigger, as by replication", true);
         }
         if (verdict == null) {
@@ -212,23 +244,17 @@ final class PeriodAttempt {
         warnings.addTables(period.batch().touched());
     }
 
-    private JobOutcome finishWork() {
-        List<String> doubts = new ArrayList<>(period.batch().describeDoubts());
-        if (attempt.checks.compareAtClose() && !basis.hasSameRows(record.period.basis())) {
-            doubts.add(UNCOMPARED);
-        }
-        return finish(doubts);
-    }
-
     /** Adds to the doubts. */
     private JobOutcome finish(List<String> doubts) {
         attempt.checks.confirmPrimary();
         attempt.finishChecked(record.plan().result());
         history.markFinished();
         if (record.plan().isBlind()) {
-            doubts.add(BLIND);
+            doubts.add(Doubts.BLIND);
         }
-        if (!doubts.isEmpty()) { // like a late sale, they are listed until someone has made up for them
+        doubts.addAll(record.plan().texts("input"));
+        // Like a late sale, they are listed until someone has made up for them. A sealed result lists them itself.
+        if (!doubts.isEmpty() && record.plan().seal() == null) {
             String reason = String.join(". Also, ", doubts);
             Link.LOG.warn("{} has finished, but {}", run, reason);
             call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, reason);
@@ -275,10 +301,12 @@ final class PeriodAttempt {
     /** Ends the run after an exception. Returns whether it was released, so that the exception is no failure. */
     private boolean endAfter(Throwable error) {
         Halt halt = period == null ? null : halts.get();
-        Failure failure = Failure.of(period == null ? Set.of() : findFailureFacts(halt));
+        Failure failure = Failure.of(period == null ? Set.of() : findFailureFacts(halt, error));
         try {
-            if (failure.spoils()) {
+            if (failure.mark() == Failure.Mark.MIXED) {
                 record.spoil();
+            } else if (failure.mark() == Failure.Mark.OUTDATED) {
+                record.outdate();
             } else if (progress.lastCommitted() != null && call.declared().output().isDeclared()) {
                 storeExactCounts(progress.lastCommitted());
             }
@@ -307,13 +335,14 @@ final class PeriodAttempt {
     }
 
     /** The halt may be null. */
-    private Set<Failure.Fact> findFailureFacts(Halt halt) {
+    private Set<Failure.Fact> findFailureFacts(Halt halt, Throwable error) {
         boolean isOutside = period.hasOutputElsewhere()
                 || !period.hasWorked() && progress.commitsOutside() > Chunks.AUDIT_COMMITS;
         Set<Failure.Fact> facts = EnumSet.noneOf(Failure.Fact.class);
         Map.of(Failure.Fact.OUTSIDE, halt == null && isOutside,
                 Failure.Fact.SPOILED, halt != null && halt.spoils() || period.batch().isTorn(),
                 Failure.Fact.CHANGED, attempt.checks.haveChanged(),
+                Failure.Fact.UNSENDABLE, error instanceof UnsendableException,
                 Failure.Fact.DEFERRED, attempt.pace.hasDeferred,
                 Failure.Fact.UNCOMPARED, attempt.checks.compareAtClose() && !attempt.checks.haveChangedWatch(),
                 Failure.Fact.SOME, record.hasOutput(),
@@ -321,7 +350,7 @@ final class PeriodAttempt {
                 Failure.Fact.DISCARDS, findings.canDiscard())
                 .forEach((fact, holds) -> facts.addAll(holds ? Set.of(fact) : Set.of()));
         if (halt != null) {
-            facts.add(halt.kind() == Halt.Kind.KEEP ? Failure.Fact.BLOCK : Failure.Fact.valueOf(halt.kind().name()));
+            facts.add(Failure.Fact.valueOf(halt.kind().name()));
         }
         return facts;
     }
@@ -342,7 +371,8 @@ final class PeriodAttempt {
     /** Code that has seen its Batch job fail may throw an error of its own, which says less. */
     private String describe(Throwable error) {
         Throwable ofBatch = period == null ? null : period.batch().findFailure();
-        return ofBatch == null ? error.toString() : ofBatch.getMessage().replace(run + " has not finished: ", "");
+        return error instanceof UnsendableException ? error.getMessage() : ofBatch == null ? error.toString()
+                : ofBatch.getMessage().replace(run + " has not finished: ", "");
     }
 
     /** The last chunks may not have counted. A lower count is not stored: the next attempt must see the loss. */

@@ -47,6 +47,9 @@ final class PeriodRecord {
         Set<Fact> facts = EnumSet.noneOf(Fact.class);
         Map.of(State.Whole.MUST_START_OVER, Fact.MIXED, State.Whole.COMPLETE, Fact.COMPLETE, State.Whole.FINISHED,
                 Fact.FINISHED).forEach((state, fact) -> facts.addAll(is(state) ? Set.of(fact) : Set.of()));
+        if (is(State.Whole.MUST_START_OVER) && plan().json().has("outdated")) {
+            facts.add(Fact.OUTDATED);
+        }
         if (hasOutput()) {
             boolean isUntrusted = parts.values().stream().anyMatch(Row::isUntrusted);
             facts.add(isUntrusted ? Fact.UNTRUSTED : areAllDone() ? Fact.ALL : Fact.SOME);
@@ -91,11 +94,17 @@ final class PeriodRecord {
         }
     }
 
-    /** Writes a period without chunks. Pass the result to {@link #forget} after the commit. */
-    Row reset(Connection connection, Declared declared, String basis, boolean isBlind) throws SQLException {
+    /** The same if only a change of the basis is the cause, which an operator may accept. */
+    void outdate() {
+        if (!is(State.Whole.MUST_START_OVER)) {
+            update(period.next(State.Whole.MUST_START_OVER, plan().with("outdated", true).text()));
+        }
+    }
+
+    /** Writes a period without chunks, whose plan begins as {@code carried}. Pass the result to {@link #forget}. */
+    Row reset(Connection connection, Declared declared, String basis, Plan carried) throws SQLException {
         String fences = Long.toString(period.fence());
-        Plan empty = isBlind ? Plan.of(null).with("blind", true) : Plan.of(null);
-        String plan = empty.declaring(declared, fences).text();
+        String plan = carried.declaring(declared, fences).text();
         Row next = history.replace(connection, History.PERIOD, period,
                 period.next(State.Whole.WORKING, plan).over(basis, fences));
         for (String part : parts.keySet()) {

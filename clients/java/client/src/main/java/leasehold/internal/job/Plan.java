@@ -3,6 +3,7 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.math.BigDecimal;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
@@ -11,6 +12,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import leasehold.PeriodResult;
 import leasehold.internal.link.Wire;
 
 /** The JSON object in a period's row that says how the period is being settled. It keeps keys that it does not know. */
@@ -52,9 +54,7 @@ record Plan(ObjectNode json) {
     }
 
     Output output(String period) {
-        List<String> entries = new ArrayList<>();
-        json.path("output").forEach(entry -> entries.add(entry.asText()));
-        return new Output(entries, List.of(), span(period));
+        return new Output(texts("output"), List.of(), span(period));
     }
 
     Span span(String period) {
@@ -71,7 +71,56 @@ record Plan(ObjectNode json) {
         ObjectNode result = Wire.object().put("version", version());
         json.path("rows").fieldNames().forEachRemaining(
                 entry -> result.withObject("/rows").set(entry.replace("\"", ""), json.get("rows").get(entry)));
-        return json.path("totals").isEmpty() ? result : result.set("totals", json.get("totals"));
+        for (String key : List.of("totals", "seal", "doubts", "accepted", "transfers")) {
+            if (json.path(key).isTextual() || !json.path(key).isEmpty()) {
+                result.set(key, json.get(key));
+            }
+        }
+        return result;
+    }
+
+    PeriodResult toResult(String period) {
+        Map<String, BigDecimal> totals = new LinkedHashMap<>();
+        json.path("totals").fieldNames()
+                .forEachRemaining(name -> totals.put(name, new BigDecimal(json.get("totals").get(name).asText())));
+        List<PeriodResult.Accepted> accepted = new ArrayList<>();
+        json.path("accepted").forEach(
+                one -> accepted.add(new PeriodResult.Accepted(one.path("actor").asText(),
+                        one.path("change").asText())));
+        return new PeriodResult(period, seal(), version(), Note.countsIn(result().path("rows")), totals,
+                texts("doubts"), accepted);
+    }
+
+    /** Null if it has none. */
+    String seal() {
+        return json.path("seal").textValue();
+    }
+
+    Sealed sealed(String run, String period) {
+        return new Sealed(run, json.path("sealing"), output(period));
+    }
+
+    boolean isRelease() {
+        return json.path("release").asBoolean();
+    }
+
+    /** The rows that were left when a discard function had booked reversals. */
+    Map<String, Long> reversed() {
+        return Note.countsIn(json.path("reversed"));
+    }
+
+    List<String> texts(String key) {
+        List<String> texts = new ArrayList<>();
+        json.path(key).forEach(text -> texts.add(text.asText()));
+        return texts;
+    }
+
+    /** The committed chunks count as those of this version. */
+    Plan accepting(String actor, String change, int version, String fences) {
+        ObjectNode next = json.deepCopy().remove(List.of("outdated"));
+        next.put("version", version).put("since", Long.parseLong(fences.split(",")[0]));
+        next.withArray("accepted").addObject().put("actor", actor).put("change", change);
+        return new Plan(next);
     }
 
     JsonNode watched() {
@@ -79,7 +128,7 @@ record Plan(ObjectNode json) {
     }
 
     Plan declaring(Declared declared, String fences) {
-        ObjectNode next = json.deepCopy().remove(List.of("output", "after", "strict"));
+        ObjectNode next = json.deepCopy().remove(List.of("output", "after", "strict", "sealing", "seal"));
         next.put("since", Long.parseLong(fences.split(",")[0])).put("version", declared.version());
         if (declared.output().isDeclared()) {
             declared.output().entries().forEach(next.putArray("output")::add);
@@ -88,6 +137,10 @@ record Plan(ObjectNode json) {
             next.put("after", declared.after());
         }
         Wire.flag(next, "strict", declared.isStrict());
+        Wire.flag(next, "release", declared.release() != null);
+        if (declared.sealing() != null) {
+            next.set("sealing", declared.sealing());
+        }
         if (declared.hasCalendar()) {
             Span period = declared.period();
             next.put("start", TIME.format(period.start())).put("end", TIME.format(period.end()));
@@ -105,6 +158,12 @@ record Plan(ObjectNode json) {
 
     Plan with(String key, Object value) {
         return new Plan(json.deepCopy().set(key, Wire.JSON.valueToTree(value)));
+    }
+
+    /** Unchanged if the value is null, false or empty. */
+    Plan withAny(String key, Object value) {
+        JsonNode tree = Wire.JSON.valueToTree(value);
+        return value != null && (tree.isTextual() || tree.asBoolean() || !tree.isEmpty()) ? with(key, value) : this;
     }
 
     String text() {

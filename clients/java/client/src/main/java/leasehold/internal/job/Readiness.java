@@ -14,6 +14,9 @@ record Readiness(String obstacle, String afterDigest) {
     /** Calls the user's function, outside any transaction of the job. */
     static Readiness find(History history, Declared declared) {
         Readiness earlier = ofEarlierJob(history, declared);
+        if (earlier.obstacle == null && declared.release() != null) {
+            return new Readiness(declared.release().findObstacle(declared.period().name()), earlier.afterDigest);
+        }
         return earlier.obstacle != null || declared.ready() == null || declared.ready().getAsBoolean() ? earlier
                 : new Readiness("its readiness function says no", earlier.afterDigest);
     }

@@ -14,7 +14,7 @@ import leasehold.internal.jdbc.Interceptor;
 /** The statements on leasehold_job, which job-record.md describes. The test kit keeps the rows in memory. */
 public class Table {
     static final String NAME = "leasehold_job";
-    private static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
+    static final String COLUMNS = "run varchar(300), part varchar(160), fence bigint NOT NULL, "
             + "commits bigint NOT NULL, state varchar(10) NOT NULL, last_position text, basis text, fences %stext, "
             + "own_table bigint, newest_table bigint, PRIMARY KEY (run, part)";
     /** Numbers that grow with each table that is created: this one's, the application's lowest, and the highest. */
@@ -46,6 +46,12 @@ public class Table {
     public Map<String, Row> readStates(Connection connection, String prefix) throws SQLException {
         return withoutPrefix(prefix,
                 select(connection, "run, " + STATE, "part = '' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
+    }
+
+    /** The same for those that have finished, with their fences and bases. */
+    public Map<String, Row> readFinished(Connection connection, String prefix) throws SQLException {
+        return withoutPrefix(prefix, select(connection, "run, fence, commits, state, NULL, basis, NULL",
+                "part = '' AND state = 'finished' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
     public void insert(Connection connection, String run, String part, Row row) throws SQLException {
@@ -113,8 +119,13 @@ public class Table {
     public void ended(boolean hasCommitted) {}
 
     public static String definition(Dialect dialect) {
+        return definition(NAME, COLUMNS, dialect);
+    }
+
+    /** %s in the columns marks a text that may be long. */
+    public static String definition(String name, String columns, Dialect dialect) {
         boolean isMysql = dialect == Dialect.MYSQL;
-        return "CREATE TABLE IF NOT EXISTS " + NAME + " (" + COLUMNS.formatted(isMysql ? "medium" : "") + ")"
+        return "CREATE TABLE IF NOT EXISTS " + name + " (" + columns.formatted(isMysql ? "medium" : "") + ")"
                 + (isMysql ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
     }
 

@@ -2,15 +2,17 @@ package leasehold.internal.job;
 
 import java.time.LocalDateTime;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.link.Link;
 
 /** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
 final class Warnings {
-    enum Kind { UNDISCARDED, REPEAT, APART, READ, DETOUR, ZONE }
+    enum Kind { UNDISCARDED, REPEAT, APART, READ, DETOUR, ZONE, INPUT }
 
     private final HeldPeriod held;
     private final Reporter reporter;
@@ -20,6 +22,7 @@ final class Warnings {
     final Detours detours = new Detours();
     /** Whether the code has passed the time that a bound of the period has in UTC, without a zone. */
     private volatile boolean hasBoundInUtc;
+    private volatile boolean isUnchecked;
 
     Warnings(HeldPeriod held, Reporter reporter) {
         this.held = held;
@@ -38,6 +41,20 @@ final class Warnings {
                         String.join(". Also, ", reported.values()));
             }
         }
+    }
+
+    List<String> toDoubts() {
+        synchronized (reported) {
+            return Stream.concat(reported.values().stream(), isUnchecked ? Stream.of(Doubts.UNCHECKED) : Stream.empty())
+                    .toList();
+        }
+    }
+
+    /** Returns what it has found, if anything. */
+    List<String> addChangedInput(Set<String> ownWrites) {
+        String change = Doubts.findChangedInput(held.history(), held.declared(), ownWrites);
+        add(Kind.INPUT, change);
+        return Stream.ofNullable(change).toList();
     }
 
     /** The code of a chunk has updated the table in another transaction. */
@@ -67,6 +84,7 @@ final class Warnings {
             add(Kind.DETOUR, detours.describe(held.history(), declared.coverage()));
             add(Kind.ZONE, Bounds.findAmbiguous(held.history(), declared, hasBoundInUtc));
         } catch (LeaseException error) {
+            isUnchecked = true;
             Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", held.run(),
                     error.getMessage());
         }

@@ -1,0 +1,8 @@
+package leasehold;
+
+/** A {@link Sender}'s {@code send} throws it if the request certainly was not carried out, and may succeed later. */
+public final class BankUnavailableException extends RuntimeException {
+    public BankUnavailableException(String message) {
+        super(message);
+    }
+}

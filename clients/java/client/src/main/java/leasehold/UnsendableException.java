@@ -1,0 +1,8 @@
+package leasehold;
+
+/** A release has found rows that differ from their seal, or that cannot be sent. It has enqueued none of them. */
+public final class UnsendableException extends LeaseException {
+    public UnsendableException(String message) {
+        super(message);
+    }
+}

@@ -1,0 +1,92 @@
+package leasehold.internal.job;
+
+import java.sql.Connection;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import leasehold.JobPeriod;
+import leasehold.LeaseException;
+
+/** The transaction that starts a period over. If it is refused or fails, the period can go on as before. */
+final class Discarding {
+    private final HeldPeriod held;
+    private final Halts halts;
+    private final Warnings warnings;
+    private final PeriodRecord record;
+    private Chunks.Scope scope;
+    private Row reset;
+    private String undiscarded;
+
+    Discarding(HeldPeriod held, Halts halts, Warnings warnings) {
+        this.held = held;
+        this.halts = halts;
+        this.warnings = warnings;
+        record = held.record();
+    }
+
+    /** The function may be null. Returns the period's new row. */
+    Row run(JobPeriod.Action function, String basis) {
+        Row before = record.period;
+        record.spoil(); // in case the function commits a part of its work
+        Row marked = record.period;
+        try {
+            Chunks.transact(held.history(), held.run(), (open, its) -> {
+                scope = its;
+                record.period = held.history().replace(open.connection(), History.PERIOD, marked,
+                        marked.next(State.Whole.MUST_START_OVER)); // which shows if it commits this transaction
+                discard(open, function, basis);
+                scope.mustCompare = true;
+            });
+        } catch (RuntimeException error) {
+            record.period = marked;
+            unmark(before, error);
+            throw error;
+        }
+        warnings.add(Warnings.Kind.UNDISCARDED, undiscarded);
+        return reset;
+    }
+
+    private void unmark(Row before, RuntimeException failure) {
+        try {
+            if (scope != null && scope.otherCommits == 0) {
+                record.update(new Row(before.fence(), record.period.commits() + 1, before.state(), before.position(),
+                        before.basis(), before.fences()));
+            }
+        } catch (LeaseException error) {
+            failure.addSuppressed(error);
+        }
+    }
+
+    /** A function that adds rows to a table has booked reversals there. */
+    private void discard(Transactions.Open open, JobPeriod.Action function, String basis) throws Exception {
+        Declared declared = held.declared();
+        Connection connection = open.connection();
+        String kept = declared.output().findKept(connection, true);
+        if (kept != null) {
+            throw halts.add(Halt.Kind.KEEP, kept, false);
+        }
+        Map<String, Long> before = function == null ? Map.of() : declared.output().count(connection);
+        if (function != null) {
+            function.run();
+        } else {
+            declared.output().delete(connection);
+        }
+        open.flush();
+        undiscarded = declared.coverage().findUndiscarded(connection, held.history().job(), declared,
+                record.sumNotes().touched());
+        if (undiscarded != null && declared.output().isDeclared()) {
+            throw halts.add(Halt.Kind.BLOCK, "it must start over, but " + undiscarded, false);
+        }
+        Map<String, Long> left = new LinkedHashMap<>(declared.output().count(connection));
+        left.values().removeIf(count -> count == 0);
+        Map<String, Long> booked = record.plan().reversed();
+        String remains = Findings.describeRows(left, entry -> left.get(entry) > booked.getOrDefault(entry, 0L)
+                && left.get(entry) <= before.getOrDefault(entry, Long.MAX_VALUE));
+        if (remains != null) {
+            throw halts.add(Halt.Kind.BLOCK, "it must start over, but after discarding, " + remains, false);
+        }
+        boolean isBlind = declared.release() == null
+                && declared.coverage().isBlind(connection, held.history(), declared, record.sumNotes());
+        reset = record.reset(connection, declared, basis,
+                Plan.of(null).withAny("blind", isBlind).withAny("reversed", left));
+    }
+}

@@ -1,0 +1,228 @@
+package leasehold.internal.job;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Predicate;
+import java.util.regex.Pattern;
+import leasehold.JobPeriod;
+import leasehold.LeaseException;
+import leasehold.NotCommittedException;
+import leasehold.Outbox;
+import leasehold.PeriodResult;
+import leasehold.UnsendableException;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.TransferTables.Due;
+import leasehold.internal.link.Wire;
+
+/**
+ * The job that copies another's sealed amounts, and enqueues one transfer for each payee.
+ *
+ * @param own the history of {@code kind/job}
+ * @param earlier that of the sealed job
+ * @param to the kind of the transfers, which is that of the outbox
+ * @param aboutEarlier reports on the sealed job's periods
+ */
+public record Release(History own, History earlier, String to, Outbox outbox, Predicate<PeriodResult> approved,
+        Reporter aboutEarlier) {
+    private static final int PAYEE_BYTES = 200;
+    private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]{1,18})?");
+    private static final Pattern PAYEE = Pattern.compile("(?! )[^\\x00-\\x1f\\x7f-\\x9f]+(?<! )");
+    private static final String FAULTY = "SELECT sealed_payee, count(*), min(sealed_amount) FROM (%s) sealed GROUP BY "
+            + "sealed_payee HAVING sealed_payee IS NULL OR count(*) > 1 OR count(sealed_amount) = 0 "
+            + "OR sealed_payee = '' OR length(sealed_payee) > 200 OR length(min(sealed_amount)) > 50 LIMIT 1";
+    private static final String HELD = "releases nothing, because this outbox is held as a copy or a restore. Stop the "
+            + "job in a copy. After a restore, run 'leasectl outbox restored %1$s'. If the database has only moved, "
+            + "run 'leasectl outbox allow %1$s --move'";
+
+    private interface Pages {
+        void take(List<Due> page) throws SQLException;
+    }
+
+    /** Throws in a copy of the database, whose outbox is held, before the coordinator hears of it. */
+    public void prepare() {
+        try {
+            own.transact(null, open -> own.backend().outboxTable().lockSent(open.connection(), to, List.of()));
+        } catch (LeaseException error) {
+            throw !error.getMessage().contains("this outbox is held") ? error
+                    : new LeaseException(own.run() + " " + HELD.formatted(to), error);
+        }
+        tables().definitions().forEach(own::createTable);
+        if (own.readOrCreate() != null) {
+            reopenRedone();
+        }
+    }
+
+    public void work(JobPeriod job) {
+        job.onStartOver(() -> { }); // a transfer that is enqueued twice is sent once
+        job.step("copy", () -> copy(job.connection(), job.period()));
+        job.inChunks("enqueue", "", after -> enqueue(job.connection(), job.period(), after));
+    }
+
+    /** Why the period must wait, or null. One without a seal is ready to fail. */
+    String findObstacle(String period) {
+        Plan plan = Plan.of(earlier.of(runOf(period)).readPeriod());
+        if (plan.seal() == null) {
+            return null;
+        }
+        PeriodResult result = plan.toResult(period);
+        if (!result.doubts().isEmpty() && !aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
+            return runOf(period) + " has doubts, which no operator has dismissed with leasectl dismiss --doubts";
+        }
+        return approved.test(result) ? null
+                : "the result of " + runOf(period) + " is not approved; its seal is " + plan.seal();
+    }
+
+    /** The members of the period's plan that its result publishes. */
+    ObjectNode conclude(Connection connection, String period) throws SQLException {
+        ObjectNode transfers = Wire.object().put("kind", to).put("prefix", runOf(period) + "/");
+        long[] count = {0};
+        BigDecimal[] total = {BigDecimal.ZERO};
+        forEachPage(connection, runOf(period), requireEarlier(connection, period).seal(), page -> {
+            List<BigDecimal> amounts = page.stream().map(due -> new BigDecimal(due.amount()))
+                    .filter(amount -> amount.signum() != 0).toList();
+            count[0] += amounts.size();
+            total[0] = amounts.stream().reduce(total[0], BigDecimal::add);
+            transfers.put("last", page.get(page.size() - 1).payee());
+        });
+        ObjectNode members = Wire.object().set("transfers", transfers.put("count", count[0]));
+        return members.set("totals", Wire.object().put("amount", total[0].toPlainString()));
+    }
+
+    /** Makes each released period owed again whose sealed job has finished it anew. */
+    private void reopenRedone() {
+        Map<String, Row> released = new LinkedHashMap<>();
+        Map<String, Row> sealed = new LinkedHashMap<>();
+        own.transact(null, open -> {
+            released.putAll(own.table().readFinished(open.connection(), own.run() + "/"));
+            sealed.putAll(own.table().readFinished(open.connection(), earlier.run() + "/"));
+        });
+        released.forEach((period, seen) -> {
+            if (sealed.containsKey(period) && !follows(seen, sealed.get(period))) {
+                History history = own.of(own.run() + "/" + period);
+                Row row = history.readPeriod();
+                if (Plan.of(row).isRelease() && row.is(State.Whole.FINISHED) && row.fence() == seen.fence()) {
+                    history.writeUnleased(row, row.next(State.Whole.MUST_START_OVER));
+                }
+            }
+        });
+    }
+
+    /** The copy is checked, not the output, so no edit can come between the check and a transfer. */
+    private void copy(Connection connection, String period) throws SQLException {
+        String run = runOf(period);
+        Plan plan = requireEarlier(connection, period);
+        if (plan.seal() == null) {
+            throw new UnsendableException(run + " finished without a seal: declare one in that job");
+        }
+        List<String> seals = tables().seals(connection, run);
+        if (!seals.contains(plan.seal())) {
+            Sealed sealed = plan.sealed(run, period);
+            Query amounts = sealed.amounts(Dialect.of(connection));
+            for (List<String> row : Dialect.query(connection, FAULTY.formatted(amounts.sql()), amounts.parameters())) {
+                check(run, row.get(0), Long.parseLong(row.get(1)), row.get(2));
+            }
+            if (!sealed.digest(connection, tables().copy(connection, run, plan.seal(), amounts)).equals(plan.seal())) {
+                throw new UnsendableException("the rows of " + run + " in " + sealed.table() + " have changed since "
+                        + "they were sealed");
+            }
+            forEachPage(connection, run, plan.seal(),
+                    page -> page.forEach(due -> check(run, due.payee(), 1, due.amount())));
+        }
+        replaceEarlier(connection, run, plan.seal(), seals);
+    }
+
+    /** A payee whom only an earlier release knew is due 0, so that a Sender finds out whether it was paid. */
+    private void replaceEarlier(Connection connection, String run, String seal, List<String> seals)
+            throws SQLException {
+        for (String other : seals.stream().filter(one -> !one.equals(seal)).toList()) {
+            forEachPage(connection, run, other,
+                    page -> tables().addMissing(connection, run, seal, page.stream().map(Due::payee).toList()));
+            tables().deleteCopy(connection, run, other);
+        }
+        for (List<String> page = tables().recorded(connection, run, ""); !page.isEmpty();
+                page = tables().recorded(connection, run, page.get(page.size() - 1))) {
+            tables().addMissing(connection, run, seal, page);
+        }
+    }
+
+    /** The last payee comes last and alone, so that its arrival shows that the outbox has sent them all. */
+    private String enqueue(Connection connection, String period, String after) throws SQLException {
+        String seal = requireEarlier(connection, period).seal();
+        List<Due> page = tables().page(connection, runOf(period), seal, after);
+        if (page.isEmpty()) {
+            return null;
+        }
+        Due last = page.get(page.size() - 1);
+        Map<String, List<String>> byAmount = new LinkedHashMap<>();
+        page.subList(0, page.size() - 1).forEach(due -> byAmount.computeIfAbsent(due.amount(), any -> new ArrayList<>())
+                .add(runOf(period) + "/" + due.payee()));
+        for (Map.Entry<String, List<String>> group : byAmount.entrySet()) {
+            outbox.enqueueAll(connection, group.getValue(), payloadOf(group.getKey(), seal), Duration.ZERO);
+        }
+        outbox.enqueue(connection, runOf(period) + "/" + last.payee(), payloadOf(last.amount(), seal), Duration.ZERO);
+        return last.payee();
+    }
+
+    private static ObjectNode payloadOf(String amount, String seal) {
+        return Wire.object().put("amount", new BigDecimal(amount).signum() == 0 ? "0" : amount).put("seal", seal);
+    }
+
+    private void forEachPage(Connection connection, String run, String seal, Pages pages) throws SQLException {
+        for (List<Due> page = tables().page(connection, run, seal, ""); !page.isEmpty();
+                page = tables().page(connection, run, seal, page.get(page.size() - 1).payee())) {
+            pages.take(page);
+        }
+    }
+
+    /** The plan of the result that this attempt has found to be ready. */
+    private Plan requireEarlier(Connection connection, String period) throws SQLException {
+        String ownRun = own.run() + "/" + period;
+        Map<String, Row> rows = own.table().readPeriods(connection, List.of(ownRun, runOf(period)));
+        if (!follows(rows.get(ownRun), rows.get(runOf(period)))) {
+            throw new NotCommittedException(runOf(period) + " was started over during its release", null);
+        }
+        return Plan.of(rows.get(runOf(period)));
+    }
+
+    private static boolean follows(Row release, Row sealed) {
+        String digest = Readiness.of("", sealed).afterDigest();
+        return release != null && digest != null && Digested.digestsIn(release.basis()).contains(digest);
+    }
+
+    private static void check(String run, String payee, long count, String amount) {
+        String fault = null;
+        if (payee == null || payee.isEmpty()) {
+            fault = "has a row without a payee, or with one that is no text; its amount is " + amount;
+        } else if (!PAYEE.matcher(payee).matches() || Wire.utf8(payee).length > PAYEE_BYTES) {
+            fault = "has the unusable payee '" + Wire.reason(payee, 60) + "': a payee has at most " + PAYEE_BYTES
+                    + " bytes, no control character, and no space at either end";
+        } else if (count > 1) {
+            fault = "has " + count + " rows for the payee '" + payee + "': seal SUM(amount), or a column that is "
+                    + "unique";
+        } else if (amount == null) {
+            fault = "has no amount for the payee '" + payee + "'";
+        } else if (!AMOUNT.matcher(amount).matches()) {
+            fault = "has the amount '" + Wire.reason(amount, 60) + "' for the payee '" + payee + "', which is no plain "
+                    + "decimal number";
+        }
+        if (fault != null) {
+            throw new UnsendableException(run + " " + fault);
+        }
+    }
+
+    private String runOf(String period) {
+        return earlier.run() + "/" + period;
+    }
+
+    private TransferTables tables() {
+        return own.backend().transferTables();
+    }
+}

@@ -1,0 +1,108 @@
+package leasehold;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.TransferTables;
+
+/** Takes the place of leasehold_due and leasehold_transfer. Its rows roll back with those of the jobs' table. */
+final class MemoryTransfers extends TransferTables {
+    private final MemoryTable jobs;
+    /** By run, seal and payee. */
+    private final Map<String, Map<String, NavigableMap<String, String>>> copies = new HashMap<>();
+    private final Map<String, NavigableMap<String, Row>> records = new HashMap<>();
+
+    MemoryTransfers(MemoryTable jobs) {
+        this.jobs = jobs;
+    }
+
+    synchronized void clear() {
+        copies.clear();
+        records.clear();
+    }
+
+    @Override
+    public Map<String, String> definitions() {
+        return Map.of();
+    }
+
+    @Override
+    public synchronized Query copy(Connection connection, String run, String seal, Query amounts) throws SQLException {
+        NavigableMap<String, String> copy = new TreeMap<>();
+        Dialect.query(connection, amounts.sql(), amounts.parameters()).forEach(row -> copy.put(row.get(0), row.get(1)));
+        put(copiesOf(run), seal, copy);
+        return amounts;
+    }
+
+    @Override
+    public synchronized List<String> seals(Connection connection, String run) {
+        return List.copyOf(copiesOf(run).keySet());
+    }
+
+    @Override
+    public synchronized List<Due> page(Connection connection, String run, String seal, String after) {
+        return copiesOf(run).get(seal).tailMap(after, false).entrySet().stream().limit(PAGE)
+                .map(due -> new Due(due.getKey(), due.getValue())).toList();
+    }
+
+    @Override
+    public synchronized List<String> recorded(Connection connection, String run, String after) {
+        return List.copyOf(recordsOf(run).tailMap(after, false).keySet());
+    }
+
+    @Override
+    public synchronized void addMissing(Connection connection, String run, String seal, List<String> payees) {
+        Map<String, String> copy = copiesOf(run).get(seal);
+        payees.forEach(payee -> put(copy, payee, copy.getOrDefault(payee, "0")));
+    }
+
+    @Override
+    public synchronized void deleteCopy(Connection connection, String run, String seal) {
+        put(copiesOf(run), seal, null);
+    }
+
+    @Override
+    public synchronized String due(Connection connection, String run, String seal, String payee) {
+        return copiesOf(run).getOrDefault(seal, new TreeMap<>()).get(payee);
+    }
+
+    @Override
+    public synchronized Row read(Connection connection, String run, String payee) {
+        return recordsOf(run).get(payee);
+    }
+
+    @Override
+    public synchronized boolean write(Connection connection, String run, String payee, Row last, Row row) {
+        boolean isCurrent = Objects.equals(last, read(connection, run, payee));
+        if (isCurrent) {
+            put(recordsOf(run), payee, row);
+        }
+        return isCurrent;
+    }
+
+    /** A null value removes the key. */
+    private <V> void put(Map<String, V> rows, String key, V value) {
+        V before = rows.get(key);
+        jobs.onRollback(() -> {
+            synchronized (this) {
+                rows.compute(key, (same, now) -> before);
+            }
+        });
+        rows.compute(key, (same, now) -> value);
+    }
+
+    private Map<String, NavigableMap<String, String>> copiesOf(String run) {
+        return copies.computeIfAbsent(run, key -> new HashMap<>());
+    }
+
+    private NavigableMap<String, Row> recordsOf(String run) {
+        return records.computeIfAbsent(run, key -> new TreeMap<>());
+    }
+}

@@ -1,0 +1,155 @@
+"""A release: the job that copies another's sealed amounts, and enqueues one transfer for each payee."""
+
+import re
+from collections import defaultdict
+from collections.abc import Callable
+from decimal import Decimal, localcontext
+from typing import Any
+
+from .._db import outbox, sql, transfers
+from .._db.transfers import Transfers
+from .._errors import LeaseError, NotCommitted, Unsendable
+from .._outbox import Outbox
+from .._wire import Json, fields
+from .calendar import period_in
+from .chunks import DONE, Chunk
+from .findings import Unready, answer_of, digest_of_earlier, digests_in
+from .record import PERIOD, PeriodState, Record, Row, create_table
+from .result import PeriodResult
+from .seal import Sealed
+from .transactions import Transactions
+
+_AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]{1,18})?")
+_PAYEE = re.compile(r"[^\x00-\x20\x7f-\x9f]([^\x00-\x1f\x7f-\x9f]*[^\x00-\x20\x7f-\x9f])?")
+_FAULTY = f"""SELECT sealed_payee, count(*), min(sealed_amount) FROM ({{}}) sealed GROUP BY sealed_payee
+    HAVING sealed_payee IS NULL OR count(*) > 1 OR count(sealed_amount) = 0 OR sealed_payee = ''
+        OR length(sealed_payee) > {transfers.PAYEE_BYTES} OR length(min(sealed_amount)) > {transfers.AMOUNT_CHARACTERS}
+    LIMIT 1"""
+_HELD = (
+    "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run "
+    "'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
+)
+
+
+class Release:
+    def __init__(
+        self,
+        kind: str,
+        name: str,
+        after: str,
+        to: str,
+        approved: Callable[[PeriodResult], bool] | None,
+        report: Callable[[str, Json], Json],
+    ) -> None:
+        """`report` takes the name of any period's lease."""
+        self._kind, self._name, self._after, self._outbox = kind, name, after, Outbox(to)
+        self._approved, self._report = approved, report
+
+    def prepare(self, transactions: Transactions) -> None:
+        """Raises in a copy of the database, whose outbox is held, before the coordinator hears of it."""
+        try:
+            with transactions.begin() as opened:
+                outbox.current().lock_sent(opened.connection, self._outbox.kind, [])
+        except Exception as error:
+            if "this outbox is held" not in str(error):
+                raise
+            raise LeaseError(f"{self._kind}/{self._name} {_HELD.format(self._outbox.kind)}") from error
+        for table, columns in transfers.COLUMNS.items():
+            create_table(transactions, transfers.name_of(table), columns, f"{self._kind}/{self._name}")
+        if Record(f"{self._kind}/{self._name}").read_or_create(transactions) is not None:
+            self._reopen_redone(transactions)
+
+    def _reopen_redone(self, transactions: Transactions) -> None:
+        """Makes each released period owed again whose sealed job has finished it anew."""
+        with transactions.begin() as (_, driver, _):
+            own, earlier = (Record(f"{self._kind}/{job}").read_finished(driver) for job in (self._name, self._after))
+        for period in own.keys() & earlier.keys():
+            if digest_of_earlier(earlier[period]) not in digests_in(own[period].basis):
+                record = Record(f"{self._kind}/{self._name}/{period}")
+                row = record.read(transactions).get(PERIOD, Row())
+                if row.state is PeriodState.FINISHED and row.fence == own[period].fence and "release" in row.plan:
+                    record.replace(transactions, row, PeriodState.MUST_START_OVER, row.position)
+
+    def is_ready(self, chunk: Chunk) -> bool:
+        """A period without a seal is ready to fail."""
+        run, plan = self._run_of(chunk), self._read_earlier(chunk).plan
+        if "seal" not in plan:
+            return True
+        if plan.get("doubts") and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
+            raise Unready(f"{run} has doubts, which no operator has dismissed with leasectl dismiss --doubts")
+        if self._approved and not answer_of(self._approved(PeriodResult._of(chunk.period, plan)), "approved"):
+            raise Unready(f"the result of {run} is not approved; its seal is {plan['seal']}")
+        return True
+
+    def copy(self, chunk: Chunk) -> object:
+        """The copy is checked, not the output, so no edit can come between the check and a transfer."""
+        driver, run, plan = sql.driver_of(chunk.connection), self._run_of(chunk), self._require_earlier(chunk)
+        if "seal" not in plan:
+            raise Unsendable(f"{run} finished without a seal: declare one in the job {self._after}")
+        table, seal = Transfers(driver, run), plan["seal"]
+        if not table.has_copy(seal):
+            sealed = Sealed(run, plan, period_in(plan, chunk.period))
+            query, parameters = sealed.amounts(driver)
+            for payee, count, amount in sql.rows(driver, _FAULTY.format(query), parameters):
+                raise Unsendable(f"{run} {_describe_fault(sql.text_of(payee), count, sql.text_of(amount))}")
+            if sealed.digest(driver, table.copy(seal, query, parameters)) != seal:
+                raise Unsendable(f"the rows of {run} in {plan['sealing']['table']} have changed since they were sealed")
+            for page in table.pages(seal):
+                for payee, amount in page:
+                    if fault := _describe_fault(payee, 1, amount):
+                        raise Unsendable(f"{run} {fault}")
+        table.replace_earlier(seal)
+        return DONE
+
+    def enqueue(self, chunk: Chunk) -> object:
+        """The last payee comes last and alone, so that its arrival shows that the outbox has sent them all."""
+        run, seal = self._run_of(chunk), self._require_earlier(chunk)["seal"]
+        if not (page := Transfers(sql.driver_of(chunk.connection), run).page(seal, chunk.position)):
+            return DONE
+        by_amount = defaultdict(list)
+        for payee, amount in page[:-1]:
+            by_amount[amount].append(payee)
+        for amount, payees in (*by_amount.items(), (page[-1][1], page[-1][:1])):
+            payload = {"amount": amount if Decimal(amount) else "0", "seal": seal}
+            self._outbox.enqueue_all(chunk.connection, [f"{run}/{payee}" for payee in payees], payload)
+        return page[-1][0]
+
+    def conclude(self, chunk: Chunk) -> Json:
+        """The members of the period's plan that its result publishes."""
+        run, seal = self._run_of(chunk), self._require_earlier(chunk)["seal"]
+        count, total, last = 0, Decimal(), None
+        with localcontext() as exact:
+            exact.prec = 2 * transfers.AMOUNT_CHARACTERS
+            for page in Transfers(sql.driver_of(chunk.connection), run).pages(seal):
+                amounts = list(filter(None, (Decimal(amount) for _, amount in page)))
+                count, total, last = count + len(amounts), sum(amounts, total), page[-1][0]
+        released = fields(kind=self._outbox.kind, prefix=f"{run}/", count=count, last=last)
+        return {"transfers": released, "totals": {"amount": f"{total:f}"}}
+
+    def _run_of(self, chunk: Chunk) -> str:
+        return f"{self._kind}/{self._after}/{chunk.period}"
+
+    def _read_earlier(self, chunk: Chunk) -> Row:
+        return Record(self._run_of(chunk)).read_in(sql.driver_of(chunk.connection)).get(PERIOD, Row())
+
+    def _require_earlier(self, chunk: Chunk) -> Json:
+        """The plan of the result that this attempt has found to be ready."""
+        own = Record(f"{self._kind}/{self._name}/{chunk.period}").read_in(sql.driver_of(chunk.connection))
+        if digest_of_earlier(earlier := self._read_earlier(chunk)) not in digests_in(own.get(PERIOD, Row()).basis):
+            raise NotCommitted(f"{self._run_of(chunk)} was started over during its release")
+        return earlier.plan
+
+
+def _describe_fault(payee: str | None, count: int, amount: Any) -> str | None:
+    if not payee:
+        return f"has a row without a payee, or with one that is no text; its amount is {amount}"
+    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > transfers.PAYEE_BYTES:
+        rule = f"at most {transfers.PAYEE_BYTES} bytes, no control character, and no space at either end"
+        return f"has the unusable payee {payee[:60]!r}: a payee has {rule}"
+    if count > 1:
+        return f"has {count} rows for the payee {payee!r}: seal SUM(amount), or a column that is unique"
+    if amount is None:
+        return f"has no amount for the payee {payee!r}"
+    if not _AMOUNT.fullmatch(amount):
+        return f"has the amount {amount[:60]!r} for the payee {payee!r}, which is no plain decimal number"
+    return None

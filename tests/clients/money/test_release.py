@@ -1,0 +1,209 @@
+# ctest: LABEL clients TIMEOUT 1800 TAKES 300
+"""A seal, its release and its transfers, in both clients and on each server. The operator does what `stuck` says."""
+
+import pytest
+
+from bank import ACCOUNT
+from payers import KIND, payer_of
+from services import result_of
+from waiting import eventually
+
+PAYEES = {"ann": 70, "이영희/1 %s'😀": "80.50", "cy": 0, "di": 90, "Di": 91}
+PAID = {payee: [pytest.approx(float(amount))] for payee, amount in PAYEES.items() if amount}
+WHO = ("--actor", "ann", "--reason", "a test")
+
+
+def received(month):
+    return {payee: list(map(float, amounts)) for payee, amounts in month.received().items()}
+
+
+def enqueued(month):
+    in_outbox = month.app.keys(f"kind = '{month.kind}'")
+    return in_outbox + month.place.database.query("SELECT lease FROM lease.leases WHERE kind = %s", [month.kind])
+
+
+def sealed(month, rows=PAYEES, **options):
+    month.earn(rows)
+    assert month.compute(**options) == "finished"
+    return month.result()["seal"]
+
+
+def test_payee_whose_account_is_closed__holds_up_nobody_and_is_paid_after_a_retry(month):
+    assert (month.result(), month.release()) == (None, "not_ready")
+    seal = sealed(month)
+    assert (month.release("another"), enqueued(month)) == ("not_ready", [])
+    assert [month.release(seal), month.release(seal)] == ["finished", "already_finished"]
+    assert (month.counts(), month.state()) == ({"waiting": 4}, "sending")
+    month.bank.fate = lambda reference: "refused" if reference.endswith("/di") else "ok"
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=3, refused=1)
+    (listed,) = month.ctl("transfer", "ls", f"{KIND}/{month.release_job}/2026-06", "-s", "unpaid", "-o", "json").json
+    assert (listed["payee"], listed["amount"], ACCOUNT in listed["detail"]) == ("di", "90", True)
+    assert (month.state(), month.problems("dead")) == ("sending", [])
+
+    month.bank.fate = lambda _: "ok"
+    month.follow(*month.problems("transfer_refused"), "retry")
+    month.await_counts(sent=4)
+    assert (received(month), len(month.app.query("SELECT * FROM booked"))) == (PAID, 4)
+    eventually(lambda: month.state() == "finished")
+    published = result_of(month.place, f"{month.job}/2026-06", "finished")["result"]
+    assert published == {"version": 0, "rows": {"royalty.period": 5}, "totals": {"payees": "5"}, "seal": seal}
+    assert result_of(month.place, f"{month.release_job}/2026-06", "finished")["result"]["totals"] == {
+        "amount": "331.50"
+    }
+
+
+def test_seal__is_the_same_in_the_other_client(month, app, bank, place, tmp_path, request):
+    other = "sqlalchemy" if "java" in request.node.name else "java"
+    seal = sealed(month, seal=["royalty.payee", "amount", "cents"])
+    app.query("UPDATE royalty SET status = 'approved'")
+    with payer_of(other, app.shop, bank, place, tmp_path) as month.payer:
+        assert (month.result()["seal"], month.release(seal)) == (seal, "finished")
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        "DELETE FROM royalty WHERE payee = 'di'",
+        "UPDATE royalty SET amount = '7000' WHERE payee = 'ann'",
+        "UPDATE royalty SET cents = 1 WHERE payee = 'ann'",
+        "INSERT INTO royalty VALUES ('2026-06', 'eve', '1', 1, 'new')",
+    ],
+    ids=["deleted", "amount", "also", "added"],
+)
+def test_rows_that_differ_from_their_seal__are_not_released(month, edit):
+    seal = sealed(month, seal=["payee", "amount", "cents"])
+    month.app.query(edit)
+    assert "have changed since they were sealed" in month.release(seal) and enqueued(month) == []
+    (problem,) = month.problems("failed")
+    month.follow(problem, "start-over")
+    month.compute_again(seal=["payee", "amount", "cents"])
+    assert month.release(seal) == "finished"
+    month.payer.work(month.kind, "yes")
+    month.await_counts(sent=4)
+    assert received(month) == PAID
+
+
+@pytest.mark.parametrize(
+    ("row", "fault"),
+    [
+        (("zed", None), "has no amount for the payee 'zed'"),
+        (("ann", 1), "has 2 rows for the payee 'ann'"),
+        ((None, 17), "has a row without a payee, or with one that is no text; its amount is 17"),
+        (("zed\n", 1), "has the unusable payee 'zed"),
+        (("한" * 70, 1), "has the unusable payee '한"),
+        (("zed", "1e9"), "has the amount '1e9' for the payee 'zed'"),
+    ],
+    ids=["amount", "twice", "payee", "control", "long", "number"],
+)
+def test_row_that_cannot_be_sent__is_named_before_anything_is_enqueued(month, row, fault):
+    sealed(month, [*PAYEES.items(), row])
+    assert month.release().startswith(f"Unsendable: {month.run} {fault}") and enqueued(month) == []
+    assert fault in month.problems("failed")[0]["cause"]
+
+
+def test_sum__pays_a_payee_of_several_rows_once(month):
+    sealed(month, [("ann", 1), ("bo", 2), ("ann", 30)], seal=["payee", "SUM(cents)"])
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2)
+    assert month.received() == {"ann": [31], "bo": [2]}
+
+
+def test_doubt__holds_the_release_until_it_is_dismissed(month):
+    if month.is_blind:
+        pytest.skip("the server does not say which tables a chunk reads")
+    sealed(month, unprotected=True)
+    assert "exchange" in result_of(month.place, f"{month.job}/2026-06", "finished")["result"]["doubts"][0]
+    month.ctl("dismiss", f"{KIND}/{month.job}", *WHO).check(0)
+    month.period = "2026-07"
+    sealed(month)
+    month.period = "2026-06"
+    assert (month.release(), enqueued(month)) == ("not_ready", [])
+    (problem,) = month.problems("doubted")
+    month.follow(problem, "--doubts")
+    assert (month.problems("doubted"), month.release()) == ([], "finished")
+
+    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(0)
+    assert (month.compute(unprotected=True), month.release()) == ("finished", "not_ready")
+
+
+@pytest.mark.parametrize("period", ["2026-06", "month 2026-06"])
+def test_redo_after_the_release__needs_a_new_approval_and_pays_nobody_again(month, period):
+    period = period.replace("2026-06", month.use_last_month())
+    first = sealed(month, {"same": 1, "more": 2, "gone": 3, "late": 4, "late-gone": 5})
+    month.bank.fate = lambda reference: "unavailable" if "late" in reference else "ok"
+    assert month.release(first, period) == "finished"
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=3, waiting=2)
+    month.payer.stop()
+    month.redo({"same": 1, "more": 20, "late": 40, "new": 6})
+    month.bank.fate = lambda _: "ok"
+    month.payer.work(month.kind, "no")
+    errors = "SELECT 1 FROM lease.errors WHERE kind = %s AND error LIKE '%%is being redone%%'"
+    eventually(lambda: month.place.database.query(errors, [month.kind]), 60)
+    assert month.release(first, period) == "not_ready" and len(month.received()) == 3
+    assert month.release(month.result()["seal"], period) == "finished"
+    month.await_counts(sent=3, differs=2)
+    assert month.received() == {"same": [1], "more": [2], "gone": [3], "late": [40], "new": [6]}
+    for problem in month.problems("transfer_differs"):
+        month.follow(problem, "dismiss")
+    eventually(lambda: month.state() == "finished")
+
+
+def test_unknown_result_without_a_lookup__waits_for_a_person(month):
+    sealed(month, {"unanswered": 1, "lost": 2, "error": 3})
+    month.bank.fate, month.bank.forgets = lambda reference: reference.rpartition("/")[2], True
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "no")
+    month.await_counts(undecided=3)
+    month.bank.fate = lambda _: "ok"
+    month.ctl("retry", "--kind", month.kind, *WHO).check(0)
+    month.await_counts(undecided=3)
+    for problem in month.problems("transfer_undecided"):
+        month.follow(problem, "--sent" if problem["subject"].rpartition("/")[2] in month.received() else "--not-sent")
+    month.await_counts(sent=3)
+    assert month.received() == {"unanswered": [1], "lost": [2], "error": [3]}
+    who = month.app.query("SELECT DISTINCT resolved_by FROM leasehold_transfer WHERE run = %s", month.run)
+    assert (who, len(month.app.query("SELECT * FROM booked"))) == ([("NAME: TEXT",)], 3)
+    again = month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/lost", "--not-sent", *WHO)
+    assert (again.code, "is not undecided" in again.err) == (1, True)
+
+
+@pytest.mark.parametrize("lookup", ["yes", "no"])
+def test_bank_that_is_down__brakes_the_kind_and_kills_no_transfer(month, lookup):
+    month.ctl("kind", "set", month.kind, "--brake-after", "3", "--attempts", "1").check(0)
+    sealed(month)
+    month.bank.is_down = True
+    assert month.release() == "finished"
+    month.payer.work(month.kind, lookup)
+    (problem,) = eventually(lambda: month.problems("braked"), 60, every=0.2)
+    assert "BankUnavailable" in problem["cause"] and ACCOUNT not in problem["cause"]
+    month.bank.is_down = False
+    month.await_counts(sent=4)
+    assert received(month) == PAID
+
+
+def test_period_that_earlier_code_has_begun_to_send__is_not_released(month):
+    sealed(month)
+    old = {"follow": month.job, "crash": True}
+    assert month.payer.compute(month.release_job, month.period, old) not in ("finished", "not_ready")
+    assert "earlier code of this job has begun to send it" in month.release() and enqueued(month) == []
+    assert month.payer.compute(month.release_job, month.period, {"follow": month.job}) == "finished"
+    month.redo(PAYEES | {"ann": 1})
+    assert (month.release(), enqueued(month)) == ("already_finished", [])
+
+
+def test_period_without_a_seal__is_not_released(month):
+    sealed(month, seal=[])
+    assert "finished without a seal" in month.release() and enqueued(month) == []
+
+
+def test_transfers_that_wait_for_six_hours__are_listed(month):
+    sealed(month)
+    assert (month.release(), month.problems("unsent")) == ("finished", [])
+    aging = "UPDATE lease.period_history SET changed_at = changed_at - interval '6 hours' WHERE job = %s"
+    month.place.database.query(aging, [month.release_job])
+    month.follow(*month.problems("unsent"), "ls")
+    month.payer.work(month.kind, "no")
+    eventually(lambda: month.problems("unsent") == [], 60, every=0.2)

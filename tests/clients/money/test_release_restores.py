@@ -1,0 +1,91 @@
+# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 300
+"""A release and its transfers after a restore of the application's database, and in a copy of it."""
+
+import pytest
+
+from outboxes import SERVERS, app_on
+from payers import application, payer_of
+from shops import mysql_shop, postgresql_shop
+from waiting import eventually
+
+WHO = ("--actor", "ann", "--reason", "a test")
+PAYEES = {"ann": 1, "bo": 2, "cy": 3}
+
+
+@pytest.fixture(params=SERVERS)
+def app(request, place):
+    with application(request, place) as app:
+        yield app
+
+
+@pytest.fixture(params=["django", "java"])
+def payer(request, app, bank, place, tmp_path):
+    with payer_of(request.param, app.shop, bank, place, tmp_path) as payer:
+        yield payer
+
+
+@pytest.mark.parametrize(("moment", "lookup"), [("sealed", "no"), ("released", "no"), ("released", "yes")])
+def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(month, moment, lookup):
+    month.earn(PAYEES)
+    month.bank.forgets = True
+    assert month.release() == "not_ready" and month.compute() == "finished"
+    assert moment == "sealed" or month.release() == "finished"
+    dump = month.app.dump()
+    month.release()
+    month.payer.work(month.kind, lookup)
+    month.await_counts(sent=3)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    month.payer.stop()
+
+    month.app.forwarding.kill()
+    month.app.load(dump)
+    month.app.forwarding = month.app.forwarder(month.place)
+    month.release()
+    (problem,) = eventually(lambda: month.problems("outbox_held"), 45, every=0.5)
+    month.follow(problem, "restored")
+    eventually(lambda: month.release() in ("finished", "already_finished"), 60, every=0.5)
+    month.payer.work(month.kind, lookup)
+    if lookup == "no":
+        month.await_counts(undecided=3)
+        for problem in month.problems("transfer_undecided"):
+            month.follow(problem, "--sent")
+    eventually(lambda: len(month.app.query("SELECT * FROM booked")) == 3, 60, every=0.2)
+    month.await_counts(sent=3)
+    assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}
+
+
+def test_copy__releases_nothing_and_sends_nothing(month, request, tmp_path):
+    month.earn(PAYEES)
+    assert month.release() == "not_ready" and month.compute() == "finished"
+    original, server = month.payer, request.node.callspec.params["app"]
+    with app_on(server, request) as copy:
+        copy.load(month.app.dump())
+        shop = (mysql_shop if copy.is_mysql else postgresql_shop)(copy.database)
+        with payer_of(request.node.callspec.params["payer"], shop, month.bank, month.place, tmp_path) as month.payer:
+            assert "this outbox is held" in month.release()
+            assert original.release(month.release_job, month.period, month.job, month.kind, "*") == "finished"
+            month.payer.work(month.kind, "no")
+            errors = "SELECT 1 FROM lease.errors WHERE kind = %s AND error LIKE '%%this outbox is held%%'"
+            eventually(lambda: month.place.database.query(errors, [month.kind]), 60)
+            month.payer.stop()
+    assert month.received() == {}
+    original.work(month.kind, "no")
+    month.await_counts(sent=3)
+
+
+def test_database_that_has_moved__releases_once_it_is_allowed(month, request, tmp_path):
+    month.earn(PAYEES)
+    assert month.compute() == "finished"
+    month.app.forwarding.kill()
+    with app_on(request.node.callspec.params["app"], request) as moved:
+        moved.load(month.app.dump())
+        moved.forwarder(month.place)
+        shop = (mysql_shop if moved.is_mysql else postgresql_shop)(moved.database)
+        with payer_of(request.node.callspec.params["payer"], shop, month.bank, month.place, tmp_path) as month.payer:
+            assert f"'leasectl outbox allow {month.kind} --move'" in month.release()
+            month.place.ctl("outbox", "allow", month.kind, "--move", *WHO, app_database=moved.url)
+            eventually(lambda: month.release() == "finished", 30, every=0.5)
+            month.payer.work(month.kind, "no")
+            month.await_counts(sent=3)
+            month.payer.stop()
+        month.payer = request.getfixturevalue("payer")

@@ -1,0 +1,97 @@
+"""A bank on loopback. It stores its answer to each idempotency key, and replays it until it forgets the key.
+
+POST /transfers?reference=&key=&amount= answers 200 with a receipt, 402 for a refusal, 503 if it did nothing, and 500
+for an error that says nothing about the money. GET /transfers?reference= answers 200 with the receipt, or 404.
+"""
+
+import collections
+import contextlib
+import decimal
+import http.server
+import socket
+import threading
+import urllib.parse
+
+from waiting import eventually
+
+ACCOUNT = "110-222-333333"  # which its errors name, and which must stay out of Kafka and the logs
+
+
+class Bank(http.server.ThreadingHTTPServer):
+    request_queue_size = 128
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.answer(self.server.transfer)
+
+        def do_GET(self):
+            self.answer(self.server.look_up)
+
+        def answer(self, call):
+            status, text = call(**dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(self.path).query)))
+            if status is None:  # the caller's time-out
+                return
+            body = (text or f"the account {ACCOUNT} has a problem").encode()
+            with contextlib.suppress(ConnectionError):  # of a worker that was killed
+                self.send_response(status)
+                self.send_header("Content-Length", str(len(body)))
+                self.end_headers()
+                self.wfile.write(body)
+
+        def log_message(self, *_):
+            pass
+
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), self.Handler)
+        self.url, self.lock = f"http://127.0.0.1:{self.server_port}/transfers", threading.RLock()
+        self.paid = collections.defaultdict(list)
+        """The amounts that have left, by reference."""
+        self.calls, self.answers = collections.defaultdict(list), {}
+        self.is_down, self.forgets, self.connections = False, False, set()
+        self.fate = lambda reference: "ok"
+        """ok, refused, unavailable, error, or a time-out before or after paying: lost or unanswered."""
+        self.lookup = lambda reference: "found" if self.paid.get(reference) else "none"
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def __exit__(self, *more):
+        self.shutdown()
+        super().__exit__(*more)
+
+    def process_request(self, request, address):
+        self.connections.add(request)
+        super().process_request(request, address)
+
+    def shutdown_request(self, request):
+        super().shutdown_request(request)
+        self.connections.discard(request)
+
+    def drain(self):
+        """Returns once every request that has been sent until now is carried out."""
+        with socket.create_connection(self.server_address) as last:
+            last.sendall(b"GET /transfers?reference=- HTTP/1.0\r\n\r\n")
+            last.recv(1)
+        earlier = set(self.connections)
+        eventually(lambda: not earlier & self.connections)
+
+    def transfer(self, reference, key, amount):
+        fate = "unavailable" if self.is_down else self.fate(reference)
+        with self.lock:
+            self.calls[reference].append(key)
+            if fate in ("unavailable", "lost"):
+                return (503 if fate == "unavailable" else None), None
+            if self.forgets or key not in self.answers:
+                self.answers[key] = {"refused": (402, None), "error": (500, None)}.get(fate, (200, f"r-{key}"))
+                if self.answers[key][0] == 200:
+                    self.paid[reference].append(decimal.Decimal(amount))
+            return (None, None) if fate == "unanswered" else self.answers[key]
+
+    def look_up(self, reference):
+        with self.lock:
+            self.calls[reference].append("find")
+            found = "error" if self.is_down else self.lookup(reference)
+            return {"found": (200, "r-found"), "none": (404, None), "error": (503, None)}[found]
+
+    def received(self, prefix):
+        """By payee."""
+        with self.lock:
+            return {key.removeprefix(prefix): list(paid) for key, paid in self.paid.items() if key.startswith(prefix)}
