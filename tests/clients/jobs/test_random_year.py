@@ -1,46 +1,48 @@
-# ctest: LABEL mysql,slow TIMEOUT 3600 TAKES 1200
-"""A year of two jobs on two hosts, under random faults and deployments. The operator does only what `stuck` says.
+# ctest: LABEL mysql,slow TIMEOUT 5400 TAKES 2000
+"""A year of a job, its release and its Senders on two hosts, under random faults and deployments.
 
-The hosts' clock is a table, and reaches the real time with the last month. The checker reads the tables and the bank.
+The operator does only what `stuck` says. The bank has a lookup for odd payees, and none for even ones. The hosts' clock
+is a table, and reaches the real time with the last month. The checker reads the tables and the bank.
 """
 
-import collections
 import contextlib
 import datetime
-import http.server
 import json
+import os
 import random
 import re
 import secrets
 import shlex
+import signal
 import subprocess
-import threading
+import time
 from pathlib import Path
 
 import pytest
 
 from applications import python
+from bank import Bank
 from java_client import JAVA
 from kafka import JVM_QUICK
 from leasectl import YES, Leasectl
 from mysql import MARIADB, MYSQL
 from mysql_fixtures import running_server
-from mysql_guard import run_client
-from postgres import Postgres, program_folder
+from outboxes import App
+from postgres import Postgres
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 from system import temporary_folder
-from test_random_jobs import LIMIT_S, SEED, Site
+from test_random_jobs import LIMIT_S, SEED, TTL_S, Site
 from waiting import eventually
 
 HERE = Path(__file__).with_name("year")
-CONTRACTS, MONTHS = 60, 13
+CONTRACTS, MONTHS = 60, 16
 TABLES = [
     "CREATE TABLE clock (seconds bigint)",
     "INSERT INTO clock VALUES (0)",
     "CREATE TABLE sale (period varchar(7), contract_id int, amount int)",
     "CREATE TABLE imported (period varchar(7))",
-    "CREATE TABLE approved (period varchar(7))",
+    "CREATE TABLE approved (period varchar(7), seal varchar(64), contract_id int, amount int)",
     "CREATE TABLE royalty (period varchar(7), contract_id int, amount int, rate int, formula int)",
     "CREATE TABLE summary (period varchar(7), total bigint)",
     "CREATE TABLE transfer (period varchar(7), contract_id int)",
@@ -53,34 +55,31 @@ def beginning(number):
     return datetime.datetime(year, index + 1, 1, tzinfo=datetime.UTC)
 
 
-class Bank(http.server.ThreadingHTTPServer):
-    """It pays once for a key, which is the path. Some of its answers are errors, although it has paid."""
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_POST(self):
-            self.server.requests[self.path].append(int(self.rfile.read(int(self.headers["Content-Length"]))))
-            self.send_response(503 if self.server.random.random() < 0.02 else 200)
-            self.send_header("Content-Length", "0")
-            self.end_headers()
-
-        def log_message(self, *_):
-            pass
-
-    def __init__(self):
-        super().__init__(("127.0.0.1", 0), self.Handler)
-        self.requests, self.random = collections.defaultdict(list), random.Random(SEED)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-
 class Year(Site):
     version, loops = 1, 2
 
-    def __init__(self, place, database, command, environment, folder):
+    def __init__(self, place, database, bank, framework, folder):
         self.job, self.database, self.contracts = f"royalties-{secrets.token_hex(3)}", database, CONTRACTS
         self.ctl, self.rates, self.advice = Leasectl.of(place, app_database=database.shop.url), {}, set()
-        environment = environment | {"JOB": self.job, "FIRST": f"{beginning(0):%Y-%m}"} | place.environment()
+        self.bank, self.framework, self.chance = bank, framework, random.Random(SEED)
+        self.closed, self.withheld, self.listed = set(), set(), set()
+        bank.fate = self.fate
+        self.ctl("kind", "add", self.job, "--mode", "pool", "--brake-after", "10", "--ttl", f"{TTL_S}s").check(YES)
+        self.ctl("outbox", "install").check(YES)
+        self.forwarder = database.app.forwarder(place)
+        command, address = host_of(framework, database.shop)
+        environment = {"JOB": self.job, "FIRST": f"{beginning(0):%Y-%m}", "DATABASE": address, "BANK": bank.url}
         database.shop.query(f"UPDATE clock SET seconds = {beginning(0).timestamp():.0f}")
-        super().__init__(place, database.shop, database.restart, command, environment, folder)
+        super().__init__(place, database.shop, database.restart, command, environment | place.environment(), folder)
+
+    def fate(self, reference):
+        time.sleep(0.05)
+        if int(reference.rpartition("/")[2]) in self.closed:
+            return "refused"
+        return self.chance.choices(["ok", "lost", "unanswered", "error"], [94, 2, 2, 2])[0]
+
+    def received(self, month):
+        return self.bank.received(f"settlement/{self.job}/{month}/")
 
     def arguments(self):
         return [*super().arguments(), str(self.version), str(self.loops)]
@@ -92,18 +91,31 @@ class Year(Site):
         rows = ", ".join(f"('{month}', {one}, {self.random.randint(1, 99)})" for one in contracts)
         self.shop.query(f"INSERT INTO sale VALUES {rows}")
 
-    def end_month(self, *flags):
+    def end_month(self, is_imported=True):
         self.months.append(month := f"{beginning(len(self.months)):%Y-%m}")
-        self.sell(month, range(1, (self.contracts if "imported" in flags else 20) + 1))
-        for table in flags:
-            self.shop.query(f"INSERT INTO {table} VALUES ('{month}')")
+        self.closed.add(self.random.randint(1, CONTRACTS))
+        self.sell(month, range(1, (self.contracts if is_imported else 20) + 1))
+        if is_imported:
+            self.shop.query(f"INSERT INTO imported VALUES ('{month}')")
         self.shop.query(f"UPDATE clock SET seconds = {beginning(len(self.months)).timestamp():.0f}")
         return month
 
     def reach_middle(self):
-        month, least = self.end_month("imported", "approved"), self.random.randint(1, CONTRACTS // 3)
+        month, least = self.end_month(), self.random.randint(1, CONTRACTS // 3)
         eventually(lambda: self.count("royalty", month) >= least, LIMIT_S, f"{month} is begun", every=0.02)
         return month
+
+    def reach_sending(self):
+        month, least = self.end_month(), self.random.randint(1, CONTRACTS // 6)
+        self.operate_until(lambda _: self.count("approved", month), f"{month} is approved")
+        eventually(lambda: len(self.received(month)) >= least, LIMIT_S, f"{month} is being sent", every=0.02)
+        return month
+
+    def replace_host(self, at):
+        self.hosts[at].kill()
+        self.hosts[at].wait()
+        self.bank.drain()
+        self.hosts[at] = self.start()
 
     def stop_hosts(self):
         for host in self.hosts:
@@ -125,62 +137,86 @@ class Year(Site):
     # ---- the operator ----
 
     def problems(self):
-        return [one for one in self.ctl("stuck", "-o", "json").json if f"/{self.job}" in one["subject"]]
+        return [one for one in self.ctl("stuck", "-o", "json").json if self.job in one["subject"]]
+
+    def seal_of(self, month):
+        run = f"settlement/{self.job}/{month}"
+        rows = self.shop.query(f"SELECT last_position FROM leasehold_job WHERE run = '{run}' AND state = 'finished'")
+        return json.loads(rows[0][0])["seal"] if rows else None
+
+    def approve(self, month, shop=None):
+        """An approval keeps the amounts that were shown, for the checker."""
+        shop, seal = shop or self.shop, self.seal_of(month)
+        if seal and not shop.query(f"SELECT 1 FROM approved WHERE seal = '{seal}'"):
+            rows = f"SELECT period, '{seal}', contract_id, amount FROM royalty WHERE period = '{month}'"
+            shop.query(f"INSERT INTO approved {rows}")
 
     def follow(self, problem):
         """Takes the choice whose condition holds. The other problems need only patience."""
-        cause, subject = problem["cause"], problem["subject"]
-        is_sender = "-transfers/" in subject
+        code, cause, subject = problem["problem"], problem["cause"], problem["subject"]
         offered = {word: one["command"] for one in problem["choices"] for word in one["command"].split()}
-        if "have paid the period" in problem["detail"] or "close this one too" in cause:
+        if code == "transfer_refused":
+            self.closed.discard(int(subject.rpartition("/")[2]))
+            taken = "retry"
+        elif code == "transfer_undecided":
+            taken = "--sent" if self.bank.paid.get(subject.partition("/")[2]) else "--not-sent"
+        elif code == "transfer_differs":
+            self.listed.add(tuple(subject.split("/")[-2:]))
+            taken = "dismiss"
+        elif code == "outbox_held":
+            taken = "restored"
+        elif "could not see which tables" in cause:  # MariaDB's default
+            taken = "--doubts" if code == "doubted" else "dismiss"
+        elif "have paid the period" in problem["detail"] or "close this one too" in cause:
             assert subject.endswith(self.months[0]), problem
             taken = "--paid-elsewhere"
-        elif problem["problem"] == "late_change" and is_sender:
-            taken = "dismiss"
         elif "--discard" in offered:
-            assert not is_sender, problem
+            assert "-transfers/" not in subject, problem
             taken = "--discard"
-        elif "--output-discarded" in offered and is_sender:
-            self.shop.query(f"DELETE FROM transfer WHERE period = '{subject[-7:]}'")
-            taken = "--output-discarded"
         elif cause.startswith("it was cancelled"):
             taken = "retry"
         else:
-            assert problem["command"].split()[1] in ("show", "jobs", "close", "cases"), problem
+            assert code == "braked" or problem["command"].split()[1] in ("show", "jobs", "close", "cases"), problem
             return
         words = [self.shop.url if word == "URL" else word for word in shlex.split(offered[taken])[1:]]
         done = self.ctl(*words)
         if despite := re.search(r"add (--despite \S+),", done.err):
             done = self.ctl(*words, *despite[1].split())
         if done.code == YES:
-            self.advice.add(words[0])
+            self.advice |= {words[0], taken}
 
     def operate_until(self, is_done, what):
         def step():
+            self.bank.answers.clear()  # it forgets its keys
+            for month in set(self.months[-3:]) - self.withheld:
+                self.approve(month)
             for problem in (problems := self.problems()):
                 self.follow(problem)
             return is_done(problems)
 
         eventually(step, LIMIT_S, what, every=0.5)
 
-    def catch_up(self, job="-transfers"):
+    def catch_up(self):
         """The coordinator's clock is ahead, so it lists the months to come."""
-        run = (
-            f"SELECT state FROM leasehold_job WHERE run = 'settlement/{self.job}{job}/{self.months[-1]}' AND part = ''"
-        )
 
         def is_done(problems):
-            is_quiet = not job or all(one["subject"][-7:] > self.months[-1] for one in problems)
-            return is_quiet and self.shop.query(run) in ([("finished",)], [("closed",)])
+            is_quiet = all(re.fullmatch(r".*/\d+-\d+", one["subject"]) for one in problems)
+            is_quiet = is_quiet and all(one["subject"][-7:] > self.months[-1] for one in problems)
+            periods = self.ctl("jobs", f"settlement/{self.job}-transfers", "-o", "json").json
+            states = {one["state"] for one in periods if one["period"] <= self.months[-1]}
+            is_booked = len(self.months) == 1 or self.count("transfer", self.months[-1]) == self.count(
+                "sale", self.months[-1]
+            )
+            return is_quiet and states and states <= {"finished", "closed"} and is_booked
 
-        self.operate_until(is_done, f"{self.months[-1]} is settled")
+        self.operate_until(is_done, f"{self.months[-1]} is paid")
 
     # ---- what happens in a month ----
 
     def first_deployment(self):
         month = f"{beginning(0):%Y-%m}"
         self.shop.query(f"INSERT INTO royalty SELECT '{month}', id, 1, rate, 0 FROM contract")
-        self.end_month("imported", "approved")
+        self.end_month()
         eventually(self.problems, LIMIT_S, "the jobs have reported their calendars", every=0.5)
 
     def fault(self):
@@ -192,11 +228,11 @@ class Year(Site):
         self.reach_middle()
         self.stop_hosts()
         for _ in range(2):
-            self.end_month("imported", "approved")
+            self.end_month()
         self.start_hosts()
 
     def late_import(self):
-        month = self.end_month("approved")
+        month = self.end_month(is_imported=False)
         is_told = lambda problems: any("readiness" in one["detail"] for one in problems)  # noqa: E731
         self.operate_until(is_told, "stuck names the import")
         self.sell(month, range(21, self.contracts + 1))
@@ -218,49 +254,95 @@ class Year(Site):
         eventually(self.try_edit, LIMIT_S, "the rows thaw")
         self.rates[month] = self.rate
 
-    def redo(self):
-        older = self.end_month("imported")
-        self.end_month("imported", "approved")
-        self.catch_up("")
+    def start_over(self, month):
         eventually(self.try_edit, LIMIT_S, "the rows thaw")
-        self.rates[older] = self.rate
-        words = (f"settlement/{self.job}/{older}", "--discard", "--actor", "ann", "--reason", "wrong rates")
-        self.ctl("start-over", *words).check(YES)
-        self.shop.query(f"INSERT INTO approved VALUES ('{older}')")
+        self.rates[month], seal = self.rate, self.seal_of(month)
+        words = ("--discard", "--despite", f"{self.job}-transfers", "--actor", "ann", "--reason", "wrong rates")
+        self.ctl("start-over", f"settlement/{self.job}/{month}", *words).check(YES)
+        return seal
+
+    def redo_before_the_release(self):
+        self.withheld = {older := self.end_month()}
+        later = self.end_month()
+        self.operate_until(lambda _: self.count("approved", later), f"{later} is approved")
+        seal = self.start_over(older)
+        self.shop.query(f"INSERT INTO approved (seal) VALUES ('{seal}')")  # of the result that was withdrawn
+        is_told = lambda problems: any(f"its seal is {self.seal_of(older)}" in one["detail"] for one in problems)  # noqa: E731
+        self.operate_until(is_told, "stuck names the new seal")
+        assert self.received(older) == {}
+        self.withheld = set()
+
+    def redo_after_the_release(self):
+        month = self.reach_sending()
+        run = (
+            f"SELECT 1 FROM leasehold_job WHERE run = 'settlement/{self.job}-transfers/{month}' AND state = 'finished'"
+        )
+        eventually(lambda: self.shop.query(run), LIMIT_S, f"{month} is released", every=0.02)
+        seal = self.start_over(month)
+        self.operate_until(lambda _: self.seal_of(month) not in (None, seal), f"{month} is sealed again")
+        self.operate_until(lambda _: self.listed, "a payee is listed")
 
     def restore(self):
         self.reach_middle()
-        dump = self.database.dump()
+        dump = self.database.app.dump()
         self.catch_up()
         self.stop_hosts()
-        self.database.restore(dump)
+        self.forwarder.kill()
+        self.database.app.load(dump)
+        self.forwarder = self.database.app.forwarder(self.place)
         self.start_hosts()
 
-    def new_contract_while_sending(self):
-        month = self.end_month("imported", "approved")
-        eventually(lambda: self.count("transfer", month), LIMIT_S, f"{month} is being sent", every=0.02)
+    def killed_and_paused_senders(self):
+        self.reach_sending()
         self.contracts += 1
         self.shop.query(f"INSERT INTO contract (id, rate) VALUES ({self.contracts}, {self.rate})")
-        self.kill()
+        self.replace_host(0)
+        self.hosts[1].send_signal(signal.SIGSTOP)
+        time.sleep(3 * TTL_S)
+        self.hosts[1].send_signal(signal.SIGCONT)
+        time.sleep(self.random.random())
+        self.replace_host(1)  # as the choice --not-sent demands
+
+    def bank_outage(self):
+        self.reach_sending()
+        self.bank.is_down = True
+        self.operate_until(lambda problems: any(one["problem"] == "braked" for one in problems), "the kind is braked")
+        self.bank.is_down = False
+
+    def staging_copy(self):
+        self.withheld = {month := self.end_month()}
+        self.operate_until(lambda _: self.seal_of(month), f"{month} is sealed")
+        app, shop = self.database.add()
+        app.load(self.database.app.dump())
+        self.approve(month, shop)
+        environment = os.environ | self.environment | {"DATABASE": host_of(self.framework, shop)[1]}
+        with subprocess.Popen([*self.command, *self.arguments()], env=environment, stdout=subprocess.PIPE) as copy:
+            try:
+                assert any(b"releases nothing" in line for line in copy.stdout) and self.received(month) == {}
+                self.withheld = set()
+                self.operate_until(lambda _: len(self.received(month)) > CONTRACTS // 2, f"{month} is half sent")
+            finally:
+                copy.kill()
+        assert shop.query(f"SELECT 1 FROM transfer WHERE period = '{month}'") == []
 
 
 def live(year):
     print(f"seed {SEED} (LEASE_TEST_SEED)")
     events = [year.fault, year.outage, year.late_import, year.new_formula, year.more_loops, year.wrong_rates]
-    events += [year.redo, year.restore, year.new_contract_while_sending]
+    events += [year.redo_before_the_release, year.redo_after_the_release, year.restore, year.staging_copy]
+    events += [year.killed_and_paused_senders, year.bank_outage]
     year.random.shuffle(events)
     for event in (year.first_deployment, *events):
         print(event.__name__, flush=True)
         event()
         year.catch_up()
     assert len(year.months) == MONTHS and year.problems() == []
-    assert {"close", "retry", "start-over"} <= year.advice
+    assert {"close", "retry", "start-over", "--sent", "--not-sent", "restored"} <= year.advice
 
 
-def check(year, bank):
+def check(year):
     query, old = year.shop.query, year.months[0]
     assert query(f"SELECT count(*), sum(amount) FROM royalty WHERE period = '{old}'") == [(CONTRACTS, CONTRACTS)]
-    owed = {}
     for month in year.months[1:]:
         paid = query(f"SELECT contract_id, amount, rate, formula FROM royalty WHERE period = '{month}' ORDER BY 1")
         sales = query(f"SELECT contract_id, amount FROM sale WHERE period = '{month}' ORDER BY 1")
@@ -268,43 +350,33 @@ def check(year, bank):
         assert paid == [(contract, amount * rate + formula, rate, formula) for contract, amount in sales], month
         assert query(f"SELECT total FROM summary WHERE period = '{month}'") == [(sum(row[1] for row in paid),)], month
         assert year.count("transfer", month) == len(paid), month
-        owed |= {f"/{month}/{contract}": {amount} for contract, amount, *_ in paid}
-    assert {key: set(amounts) for key, amounts in bank.requests.items()} == owed
-    assert any(len(amounts) > 1 for amounts in bank.requests.values()), "no transfer was repeated"
+        approved = set(query(f"SELECT contract_id, amount FROM approved WHERE period = '{month}'"))
+        received = year.received(month)
+        assert len(received) == len(paid) and {row[:2] for row in paid} <= approved, month
+        for contract, amount, *_ in paid:
+            (sent,) = received[str(contract)]
+            assert sent == amount or ((month, str(contract)) in year.listed and (contract, sent) in approved), month
+    assert year.received(old) == {}
 
 
-class OnPostgresql:
-    def __init__(self, stopping):
-        self.server = Postgres(f"{stopping.enter_context(temporary_folder(in_memory=True))}/postgres").start()
-        stopping.callback(self.server.stop)
-        self.shop = postgresql_shop(self.server.create_database())
-
-    def restart(self):
-        self.server.crash()
-        self.server.start()
-
-    def dump(self):
-        return subprocess.check_output([f"{program_folder()}/pg_dump", "--clean", "--if-exists", self.shop.url])
-
-    def restore(self, dump):
-        command = [f"{program_folder()}/psql", "-qX", "-v", "ON_ERROR_STOP=1", self.shop.url]
-        subprocess.run(command, input=dump, capture_output=True, check=True)
-
-
-class OnMysql:
+class Database:
     def __init__(self, stopping, flavor):
-        self.server = stopping.enter_context(running_server(flavor))
-        self.shop = mysql_shop(self.server.create_database())
+        self.stopping, self.flavor = stopping, flavor
+        if flavor:
+            self.server = stopping.enter_context(running_server(flavor))
+        else:
+            self.server = Postgres(f"{stopping.enter_context(temporary_folder(in_memory=True))}/postgres").start()
+            stopping.callback(self.server.stop)
+        self.app, self.shop = self.add()
+
+    def add(self):
+        app = App(self.server.create_database(), bool(self.flavor))
+        self.stopping.enter_context(app.ending)
+        return app, (mysql_shop if self.flavor else postgresql_shop)(app.database)
 
     def restart(self):
-        self.server.kill()
+        (self.server.kill if self.flavor else self.server.crash)()
         self.server.start()
-
-    def dump(self):
-        return run_client(self.server, "mysqldump", "--single-transaction", self.shop.login["database"])
-
-    def restore(self, dump):
-        run_client(self.server, "mysql", self.shop.login["database"], given=dump)
 
 
 def host_of(framework, shop):
@@ -323,16 +395,12 @@ def host_of(framework, shop):
 @pytest.mark.parametrize("framework", ["django", "spring"])
 def test_year(place, folder, framework, server):
     with contextlib.ExitStack() as stopping:
-        flavor = {"mysql": MYSQL, "mariadb": MARIADB}.get(server)
-        database = OnMysql(stopping, flavor) if flavor else OnPostgresql(stopping)
+        database = Database(stopping, {"mysql": MYSQL, "mariadb": MARIADB}.get(server))
         shop, bank = database.shop.create(), stopping.enter_context(Bank())
-        stopping.callback(bank.shutdown)
         contracts = ", ".join(f"({number + 1}, 70)" for number in range(CONTRACTS))
         for statement in (*TABLES, f"INSERT INTO contract (id, rate) VALUES {contracts}"):
             shop.query(statement)
         shop.guard(place)
-        command, address = host_of(framework, shop)
-        environment = {"DATABASE": address, "BANK": f"http://127.0.0.1:{bank.server_port}"}
-        with contextlib.closing(Year(place, database, command, environment, Path(folder))) as year:
+        with contextlib.closing(Year(place, database, bank, framework, Path(folder))) as year:
             live(year)
-        check(year, bank)
+        check(year)

@@ -1,26 +1,37 @@
 package year;
 
+import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Clock;
+import java.time.Duration;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.time.ZoneOffset;
 import java.util.List;
 import java.util.Random;
+import leasehold.BankUnavailableException;
 import leasehold.Every;
+import leasehold.Item;
+import leasehold.JobCalendar;
 import leasehold.JobPeriod;
+import leasehold.Leasehold;
+import leasehold.Sender;
+import leasehold.Transfer;
+import leasehold.TransferRefusedException;
 import leasehold.spring.CurrentJob;
+import leasehold.spring.ItemHandler;
 import leasehold.spring.LeasedJob;
+import leasehold.spring.Seal;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
 
-/** A host of test_random_year.py in Spring. On a timer, it settles the months that are owed and sends their payouts. */
+/** A host of test_random_year.py in Spring. On a timer, it settles and releases months. Its worker sends them. */
 @SpringBootConfiguration
 @EnableAutoConfiguration
 public class Host {
@@ -43,37 +54,46 @@ public class Host {
 
         @LeasedJob(name = "${JOB}", every = Every.MONTH, first = "${FIRST}", zone = "UTC", lateAfter = "0s",
                 reads = "contract/*", watch = SALES, output = {"royalty.period", "summary.period"}, ready = IS_IMPORTED,
-                ttl = "4s", waitUpTo = "5s", version = 1)
+                seal = @Seal(payee = "contract_id", amount = "amount"), ttl = "4s", waitUpTo = "5s", version = 1)
         public void settleOld(int loops, Random random) {
             settle(1, loops, random);
         }
 
         @LeasedJob(name = "${JOB}", every = Every.MONTH, first = "${FIRST}", zone = "UTC", lateAfter = "0s",
                 reads = "contract/*", watch = SALES, output = {"royalty.period", "summary.period"}, ready = IS_IMPORTED,
-                ttl = "4s", waitUpTo = "5s", version = 2)
+                seal = @Seal(payee = "contract_id", amount = "amount"), ttl = "4s", waitUpTo = "5s", version = 2)
         public void settleNew(int loops, Random random) {
             settle(2, loops, random);
         }
 
-        @LeasedJob(name = "${JOB}-transfers", every = Every.MONTH, first = "${FIRST}", zone = "UTC", lateAfter = "0s",
-                after = "${JOB}", reads = {}, output = "transfer.period",
-                ready = "#{@jobs.count('approved', #period) > 0}", ttl = "4s", waitUpTo = "5s")
-        public void send() {
-            JobPeriod job = CurrentJob.get();
-            job.inChunks(0, after -> {
-                List<Line> page = lines("SELECT contract_id, amount, rate FROM royalty WHERE period = ?"
-                        + " AND contract_id > ? ORDER BY contract_id LIMIT 10", job.period(), after);
-                for (Line line : page) {
-                    URI key = URI.create(System.getenv("BANK") + "/" + job.period() + "/" + line.contract);
-                    var amount = HttpRequest.BodyPublishers.ofString(Integer.toString(line.amount));
-                    var request = HttpRequest.newBuilder(key).POST(amount);
-                    if (http.send(request.build(), HttpResponse.BodyHandlers.discarding()).statusCode() != 200) {
-                        throw new IllegalStateException("the bank has failed");
-                    }
-                    jdbc.update("INSERT INTO transfer VALUES (?, ?)", job.period(), line.contract);
-                }
-                return page.isEmpty() ? null : page.get(page.size() - 1).contract;
-            });
+        public void release(Leasehold leasehold) {
+            String name = System.getenv("JOB");
+            var months = JobCalendar.of(Every.MONTH, System.getenv("FIRST"), "UTC").lateAfter(Duration.ZERO);
+            leasehold.job(name + "-transfers", months).after(name).ttl(Duration.ofSeconds(4)).release(name,
+                    result -> !jdbc.queryForList("SELECT 1 FROM approved WHERE seal = ?", result.seal()).isEmpty());
+        }
+
+        @ItemHandler(kind = "${JOB}", concurrency = "2")
+        public void send(Item item) {
+            Sender sender = new Sender(transfer -> callBank(transfer, "POST")).record((connection, transfer, receipt) ->
+                    jdbc.update("INSERT INTO transfer VALUES (?, ?)", transfer.period(),
+                            Long.valueOf(transfer.payee())));
+            boolean hasLookup = item.name().charAt(item.name().length() - 1) % 2 == 1;
+            (hasLookup ? sender.find(transfer -> callBank(transfer, "GET")) : sender).handle(item);
+        }
+
+        private String callBank(Transfer transfer, String method) throws IOException, InterruptedException {
+            URI address = URI.create(System.getenv("BANK") + "?reference=" + transfer.reference()
+                    + (method.equals("POST") ? "&key=" + transfer.key() + "&amount=" + transfer.amount() : ""));
+            var request = HttpRequest.newBuilder(address).method(method, HttpRequest.BodyPublishers.noBody());
+            HttpResponse<String> answer = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+            return switch (answer.statusCode()) {
+                case 200 -> answer.body();
+                case 404 -> null;
+                case 402 -> throw new TransferRefusedException(answer.body());
+                case 503 -> throw new BankUnavailableException(answer.body());
+                default -> throw new IOException(answer.body());
+            };
         }
 
         private void settle(int formula, int loops, Random random) {
@@ -117,13 +137,14 @@ public class Host {
     public static void main(String[] arguments) throws InterruptedException {
         var random = new Random(Long.parseLong(arguments[0]));
         int loops = Integer.parseInt(arguments[2]);
-        Jobs jobs = SpringApplication.run(Host.class, "--spring.datasource.url=" + System.getenv("DATABASE"),
+        var beans = SpringApplication.run(Host.class, "--spring.datasource.url=" + System.getenv("DATABASE"),
                 "--spring.datasource.hikari.connection-timeout=2000", "--leasehold.answer-timeout=90s",
-                "--logging.level.root=WARN").getBean(Jobs.class);
+                "--logging.level.root=WARN");
+        Jobs jobs = beans.getBean(Jobs.class);
         Runnable settle =
                 arguments[1].equals("1") ? () -> jobs.settleOld(loops, random) : () -> jobs.settleNew(loops, random);
         while (true) {
-            for (Runnable job : List.of(settle, jobs::send)) {
+            for (Runnable job : List.of(settle, () -> jobs.release(beans.getBean(Leasehold.class)))) {
                 try {
                     job.run();
                 } catch (RuntimeException error) {

@@ -1,10 +1,12 @@
-"""A host of test_random_year.py in Django. On a timer, it settles the months that are owed and sends their payouts."""
+"""A host of test_random_year.py in Django. On a timer, it settles and releases months. Its worker sends the payouts."""
 
 import json
 import os
 import random
 import sys
 import time
+import urllib.error
+import urllib.parse
 import urllib.request
 from datetime import UTC, datetime
 
@@ -54,15 +56,26 @@ def summarize(chunk):
     return leasehold.DONE
 
 
-def send(chunk):
-    page = query(
-        "SELECT contract_id, amount FROM royalty WHERE period = %s AND contract_id > %s ORDER BY contract_id LIMIT 10",
-        *(chunk.period, chunk.position),
-    )
-    for contract, amount in page:
-        urllib.request.urlopen(f"{os.environ['BANK']}/{chunk.period}/{contract}", b"%d" % amount, timeout=30).close()
-        query("INSERT INTO transfer VALUES (%s, %s)", chunk.period, contract)
-    return page[-1][0] if page else leasehold.DONE
+def call_bank(transfer, method):
+    fields = {"reference": transfer.reference}
+    fields |= {"key": transfer.key, "amount": transfer.amount} if method == "POST" else {}
+    request = urllib.request.Request(f"{os.environ['BANK']}?{urllib.parse.urlencode(fields)}", method=method)
+    try:
+        with urllib.request.urlopen(request, timeout=30) as answer:
+            return answer.read().decode()
+    except urllib.error.HTTPError as error:
+        if error.code == 404:
+            return None
+        raise {402: leasehold.TransferRefused, 503: leasehold.BankUnavailable}.get(error.code, OSError)(error) from None
+
+
+def record(_, transfer, receipt):
+    query("INSERT INTO transfer VALUES (%s, %s)", transfer.period, transfer.payee)
+
+
+def send(item):
+    find = (lambda transfer: call_bank(transfer, "GET")) if int(item.name[-1]) % 2 else None
+    return leasehold.Sender(lambda transfer: call_bank(transfer, "POST"), find=find, record=record)(item)
 
 
 def settle_royalties():
@@ -76,29 +89,29 @@ def settle_royalties():
         output=["royalty.period", "summary.period"],
         ready=lambda chunk: count("imported", chunk) > 0,
         check=lambda chunk: count("royalty", chunk) == count("sale", chunk),
+        seal=leasehold.Seal(payee="contract_id", amount="amount"),
         version=VERSION,
         **LIMITS,
     )
 
 
-def send_royalties():
-    client.settle(
+def release_royalties():
+    client.release(
         f"{os.environ['JOB']}-transfers",
         MONTHS,
-        send,
         after=os.environ["JOB"],
-        reads=[],
-        output="transfer.period",
-        ready=lambda chunk: count("approved", chunk) > 0,
-        **LIMITS,
+        to=os.environ["JOB"],
+        approved=lambda result: bool(query("SELECT 1 FROM approved WHERE seal = %s", result.seal)),
+        ttl=LIMITS["ttl"],
     )
 
 
 leasehold._backend.current.now = lambda: datetime.fromtimestamp(query("SELECT seconds FROM clock")[0][0], UTC)
 client = leasehold.Client()
+client.worker(os.environ["JOB"], send, concurrency=2)
 random.seed(SEED)
 while True:
-    for job in (settle_royalties, send_royalties):
+    for job in (settle_royalties, release_royalties):
         try:
             job()
         except Exception as error:
