@@ -18,6 +18,7 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../cli
 
 import job_costs
 import release
+import transfer_costs
 from kafka import GivenKafka
 from place import Place
 from postgres import GivenPostgres
@@ -41,6 +42,9 @@ ROWS = [
     ("settlement_10x_vs_1x", 12, "lower", "the job over ten times the contracts, also with a partitioned table"),
     ("fenced_bulk_vs_none", 2.5, "lower", "1,000 rows into a fenced table: the worse of PostgreSQL and MySQL"),
     ("busy_start_s", 5, "lower", "what 50 edits a second add to a start over 20,000 rows"),
+    ("transfers_vs_none", 1.5, "lower", "10,000 transfers to a bank that answers in 50 ms, on 32 threads, against a plain loop"),
+    ("release_10x_vs_1x", 12, "lower", "releasing 10^6 payouts against 10^5"),
+    ("release_rss_10x_vs_1x", 1.2, "lower", "the largest resident memory of the process that does so"),
     ("outbox_vs_peer", 0.7, "higher", "committed outbox rows → finished bundled items, against graphile-worker's enqueue and work"),
     ("outbox_mysql_vs_postgres", 0.5, "higher", "the same from MySQL, against PostgreSQL"),
     ("outbox_latency_p50_ms", 250, "lower", "an outbox row committed → its handler begun"),
@@ -296,8 +300,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox} | job_costs.PARTS
-BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", *job_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox} | job_costs.PARTS | transfer_costs.PARTS
+BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
 
 
 def show(found):

@@ -65,18 +65,18 @@ def fill(shop, place, contracts, is_partitioned=False, more_tables=0):
     return shop
 
 
-def spring(shop):
+def spring(shop, program="Settlement"):
     needed = starter() + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
-    classes = compile_java("bench", [PROGRAMS / "Settlement.java"], needed)
-    return [*JAVA, "-Xmx256m", "-cp", join([classes, *needed]), "shop.Settlement"], {
+    classes = compile_java(f"bench-{program}", [PROGRAMS / f"{program}.java"], needed)
+    return [*JAVA, "-Xmx256m", "-cp", join([classes, *needed]), f"shop.{program}"], {
         "SPRING_DATASOURCE_URL": shop.jdbc_url
     }
 
 
-def django(shop):
+def django(shop, program="settlement.py"):
     settings = {key.upper(): value for key, value in shop.login.items()} | {"NAME": shop.login["database"]}
     settings["ENGINE"] = f"django.db.backends.{shop.dialect}"
-    return [*python(), PROGRAMS / "settlement.py"], {"DATABASE": json.dumps(settings)}
+    return [*python(), PROGRAMS / program], {"DATABASE": json.dumps(settings)}
 
 
 class Pass(NamedTuple):
