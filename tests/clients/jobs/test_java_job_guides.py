@@ -6,6 +6,7 @@ from pathlib import Path
 from java_client import JAVA
 from kafka import JVM_QUICK
 from maven import snippets
+from outboxes import forwarding
 from processes import run
 from shops import shop_on
 from spring_builds import compile_java, join, kit, libraries, run_junit, starter
@@ -14,7 +15,7 @@ CONTRACTS = 1100
 SPRING = """beans.factory.annotation context.annotation jdbc.core scheduling.annotation stereotype transaction
 batch.core.job batch.core.job.builder batch.core.job.parameters batch.core.launch batch.core.repository batch.core.step
 batch.core.step.builder batch.infrastructure.item boot.test.context"""
-IMPORTS = ["java.sql", "java.time", "java.util", "org.junit.jupiter.api"]
+IMPORTS = ["java.io", "java.net", "java.sql", "java.time", "java.util", "org.junit.jupiter.api"]
 IMPORTS += ["javax.sql", "leasehold", "leasehold.spring", "static shop.Guided"]
 IMPORTS += [f"org.springframework.{name}" for name in SPRING.split()]
 
@@ -25,6 +26,8 @@ def write_pages(folder):
     for page in ("spring", "money-spring", "spring-batch", "java"):
         name = '"royalties"' if page.endswith("spring") else f'"{page}"'
         programs += [code.replace('"royalties"', name) for code in snippets(f"job-{page}.md", "java")]
+    seal = snippets("job-money-spring.md", "text")[0].replace('= "amount"', '= "rate"')
+    programs[0] = programs[0].replace("output =", f"{seal} output =")
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
     return [Path(__file__).parent / "guides/Guided.java", folder / "Pages.java"]
@@ -38,18 +41,23 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
         shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int)")
         shop.query(snippets("job-spring.md", "sql")[0])
         shop.query(snippets("job-money-spring.md", "sql")[0])
+        shop.query("CREATE TABLE receipt (period varchar(20), payee varchar(20), number varchar(100))")
+        for command in snippets("money.md", "text")[1].splitlines()[:2]:
+            place.ctl(*command.replace("URL", shop.url).split()[1:])
         shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
         place.ctl(*snippets("job-spring.md", "text")[0].split()[1:-3], "--app-database", shop.url)
         settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
         settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
         command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]
-        said = run(command, env=place.environment())
-        assert shop.query("SELECT count(*) FROM transfer") == [(2 * CONTRACTS,)]
+        with forwarding(place, shop.url):
+            said = run(command, env=place.environment())
+        assert shop.query("SELECT count(*) FROM receipt") == [(2 * CONTRACTS - 2,)]
     for page in ("spring", "batch", "plain"):
         assert f"{page} [2026-06 {CONTRACTS}, 2026-07 {CONTRACTS}]" in said
-    assert "early 0" in said and f"sent {2 * CONTRACTS} in {2 * CONTRACTS + 5} calls" in said
+    assert "unapproved 0" in said and f"sent {2 * CONTRACTS - 2} in {2 * CONTRACTS} calls" in said
     warnings = [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
-    assert all("cannot see which tables" in line for line in warnings)  # MariaDB's default
+    warnings = [line for line in warnings if "cannot see which tables" not in line]  # MariaDB's default
+    assert len(warnings) == 4 and not any("account-" in line for line in warnings)
 
 
 def test_pages__pass_their_rehearsals(tmp_path):

@@ -15,6 +15,7 @@ import pytest
 from applications import python
 from frameworks import client_of, leasehold, stack_of, url_of
 from maven import snippets
+from outboxes import forwarding
 from processes import run
 from royalties import execute
 from shops import shop_on
@@ -28,22 +29,33 @@ from django.db import models
 
 class Contract(models.Model):
     rate = models.IntegerField()
+    account = property(lambda self: f"account-{self.id}")
 
 class Share(models.Model):
     contract = models.ForeignKey(Contract, models.CASCADE)
 
-class Transfer(models.Model):
-    period, contract_id = models.CharField(max_length=10), models.BigIntegerField()
+class Receipt(models.Model):
+    period, contract_id, number = models.CharField(max_length=10), models.BigIntegerField(), models.TextField()
 """
 BANK = """
-import pathlib
+paid, calls = {}, []
 
-def transfer(payee, amount, idempotency_key):
-    with pathlib.Path("bank.txt").open("a") as received:
-        print(idempotency_key, amount, file=received)
-    if payee == 150 and not pathlib.Path("failed").exists():
-        pathlib.Path("failed").touch()
-        raise TimeoutError("the bank does not answer")
+class Rejected(Exception):
+    pass
+
+def pay(account, amount, reference, key):
+    calls.append(account)
+    if account == "account-7":
+        raise Rejected("closed")
+    if account == "account-8" and calls.count(account) == 1:
+        raise ConnectionRefusedError
+    paid[reference] = amount
+    if account == "account-9":
+        raise TimeoutError
+    return key
+
+def find(reference):
+    return "found" if reference in paid else None
 """
 TABLES = """
 import os, sqlalchemy.ext.automap
@@ -71,15 +83,16 @@ def for_today(program, name):
 def project(shop, tmp_path):
     """A Django project with the models and the jobs of the pages."""
     model, jobs, _ = snippets("job-django.md", "python")
+    seal, approval, transfers = snippets("job-money.md", "python")
     with stack_of(shop, "django") as stack:
         database = stack.connection.settings_dict
     files = {
         "settings.py": f"DATABASES = {{'default': {database!r}}}\nINSTALLED_APPS = ['shop']\n",
         "shop/__init__.py": "",
-        "shop/models.py": MODELS + model,
+        "shop/models.py": MODELS + model + approval,
         "shop/bank.py": BANK,
-        "shop/jobs.py": jobs,
-        "shop/transfers.py": snippets("job-money.md", "python")[0],
+        "shop/jobs.py": "from django.db.models import Sum\n" + jobs.replace("check=", f"{seal}check="),
+        "shop/transfers.py": transfers,
         "test_jobs.py": snippets("rehearsal.md", "python")[0],
     }
     (tmp_path / "shop").mkdir()
@@ -100,19 +113,40 @@ def test_django__settles_and_then_sends(place, shop, project):
     place.ctl(
         "guard", "add", "shop_contract", "--type", "contract", "--child", "shop_share", "--app-database", shop.url
     )
-    calls = """
-import contextlib
+    for command in snippets("money.md", "text")[1].splitlines()[:2]:
+        place.ctl(*command.replace("URL", shop.url).split()[1:])
+    calls = f"""
+import os, signal, threading, time, leasehold
+from shop import bank
 from shop.jobs import settle_royalties
-from shop.transfers import send_royalties
-for job in (send_royalties, settle_royalties, settle_royalties, send_royalties, send_royalties):
-    with contextlib.suppress(TimeoutError):
-        print("outcome", job().name)
+from shop.models import Approval, Receipt
+from shop.transfers import release_royalties, serve
+
+def approve():
+    result = leasehold.Client().result_of("royalties", "{LAST_MONTH}")
+    Approval.objects.create(seal=result.seal, approver="ann")
+    return release_royalties()
+
+def stop():
+    until = time.monotonic() + 300
+    while Receipt.objects.count() < {CONTRACTS - 1} and time.monotonic() < until:
+        time.sleep(0.2)
+    os.kill(os.getpid(), signal.SIGTERM)
+
+for job in (release_royalties, settle_royalties, release_royalties, approve, release_royalties):
+    print("outcome", job().name)
+threading.Thread(target=stop).start()
+serve()
+print("sent", sum(bank.paid.values()), "in", len(bank.calls), "calls")
 """
-    outcomes = re.findall(r"outcome (\w+)", manage("shell", "-c", calls))
-    assert outcomes == ["NOT_READY", "FINISHED", "ALREADY_FINISHED", "FINISHED"]
-    received = (project / "bank.txt").read_text().splitlines()
-    assert set(received) == {f"royalties/{LAST_MONTH}/{number + 1} 70" for number in range(CONTRACTS)}
-    assert len(received) == CONTRACTS + 50 and "royalties" not in place.ctl("stuck", "-o", "jsonl")
+    with forwarding(place, shop.url):
+        (project / "calls.py").write_text(calls)
+        said = manage("shell", "-c", "import calls")
+    outcomes = re.findall(r"outcome (\w+)", said)
+    assert outcomes == ["NOT_READY", "FINISHED", "NOT_READY", "FINISHED", "ALREADY_FINISHED"]
+    assert f"sent {70 * (CONTRACTS - 1)} in {CONTRACTS + 1} calls" in said
+    problems = [one["subject"] for one in place.ctl_json("stuck", ok=(0, 1)) if "royalties" in one["subject"]]
+    assert problems == [f"transfers/settlement/royalties/{LAST_MONTH}/7"]
 
 
 def test_rehearsal__passes_for_the_pages_job(project):

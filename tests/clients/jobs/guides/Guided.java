@@ -5,6 +5,8 @@ import jakarta.persistence.EntityManagerFactory;
 import jakarta.persistence.GeneratedValue;
 import jakarta.persistence.GenerationType;
 import jakarta.persistence.Id;
+import java.io.IOException;
+import java.math.BigDecimal;
 import java.sql.Connection;
 import java.time.Clock;
 import java.time.Instant;
@@ -72,18 +74,22 @@ class Guided {
             var jdbc = beans.getBean(JdbcTemplate.class);
             Transfers transfers = beans.getBean(Transfers.class);
             Bank bank = beans.getBean(Bank.class);
-            transfers.send();
-            System.out.println("early " + bank.calls);
             callTwice("batch", jdbc, beans.getBean(Launcher.class)::settle);
             callTwice("plain", jdbc, () -> Settlement.settle(client, beans.getBean(DataSource.class)));
             callTwice("spring", jdbc, beans.getBean(Royalties.class)::settle);
-            try {
-                transfers.send();
-            } catch (IllegalStateException outage) {
-                transfers.send();
+            transfers.release();
+            System.out.println("unapproved " + jdbc.queryForObject("SELECT count(*) FROM leasehold_due", int.class));
+            for (String month : List.of("2026-06", "2026-07")) {
+                String seal = beans.getBean(Leasehold.class).job("royalties", month).result().orElseThrow().seal();
+                jdbc.update("INSERT INTO approval VALUES (?, 'ann')", seal);
             }
-            transfers.send();
-            System.out.println("sent " + bank.keys.size() + " in " + bank.calls + " calls");
+            transfers.release();
+            String left = "SELECT (SELECT count(*) FROM payout) - count(*) FROM leasehold_transfer "
+                    + "WHERE state IN ('sent', 'refused')";
+            for (int i = 0; i < 1500 && jdbc.queryForObject(left, int.class) > 0; i++) {
+                Thread.sleep(200);
+            }
+            System.out.println("sent " + bank.paid.size() + " in " + bank.calls + " calls");
         }
     }
 
@@ -96,17 +102,31 @@ class Guided {
     }
 }
 
-/** Its answer to the 25th call is lost. */
+/** One account is closed, and its answers about another are lost. */
 class Bank {
-    final Set<String> keys = new HashSet<>();
+    final Set<String> paid = new HashSet<>();
     int calls;
 
-    String transfer(String key, Payout payout) {
-        keys.add(key);
-        if (++calls == 25) {
-            throw new IllegalStateException("timeout");
+    static class Rejected extends RuntimeException {
+        Rejected(String account) {
+            super(account + " is closed");
         }
-        return "receipt " + key;
+    }
+
+    synchronized String pay(String account, BigDecimal amount, String reference, String key) throws IOException {
+        calls++;
+        if (account.equals("account-7")) {
+            throw new Rejected(account);
+        }
+        paid.add(reference);
+        if (account.equals("account-9")) {
+            throw new IOException("no answer about " + account);
+        }
+        return key;
+    }
+
+    synchronized String find(String reference) {
+        return paid.contains(reference) ? "found" : null;
     }
 }
 
@@ -117,6 +137,10 @@ class Contract {
 
     long getId() {
         return id;
+    }
+
+    String getAccount() {
+        return "account-" + id;
     }
 }
 
@@ -134,10 +158,6 @@ class Payout {
         contractId = contract.id;
         rate = contract.rate;
     }
-
-    long getContractId() {
-        return contractId;
-    }
 }
 
 interface Contracts extends JpaRepository<Contract, Long> {
@@ -146,6 +166,4 @@ interface Contracts extends JpaRepository<Contract, Long> {
 
 interface Payouts extends JpaRepository<Payout, Long> {
     long countByPeriod(String period);
-
-    List<Payout> findTop20ByPeriodAndContractIdGreaterThanOrderByContractId(String period, long after);
 }
