@@ -52,6 +52,11 @@ def work(lane, at=0):
     return done
 
 
+def generation_of(lane, name):
+    bundle = lane.query("SELECT bundle FROM lease.bundled_item WHERE lease = %s AND bundle IS NOT NULL", (name,))
+    return lane.lease(KIND, bundle[0][0] if bundle else name)["generation"]
+
+
 def test_a_repeat__begins_nothing_and_learns_of_the_end(pool):
     pool.decide(forwarded(pool, {"a": 1}), forwarded(pool, {"a": 1, "b": 1}), at=0)
     assert send(pool, {"a": 1, "b": 1}) == {}
@@ -66,9 +71,33 @@ def test_a_higher_serial__is_new_work_and_a_late_lower_one_is_not(pool):
     assert send(pool, {"a": 2}) == {}
     assert send(pool, {"a": 1}) == {"a": "superseded"}
     assert work(pool) == {"a": 2}
-    assert pool.lease(KIND, "a")["generation"] == 2
+    assert generation_of(pool, "a") == 2
     assert (send(pool, {"a": 1}), send(pool, {"a": 2, "b": 1})) == ({"a": "superseded"}, {"a": "final", "b": "final"})
     assert work(pool) == {}
+
+
+@pytest.mark.parametrize("pool", ["bundled", "rerun"], indirect=True)
+def test_names_that_are_sent_again__share_a_bundle_of_a_later_generation(pool):
+    names = [f"file-{number}" for number in range(60)]
+    send(pool, dict.fromkeys(names, 1))
+    pool.decide(*(command(KIND, "cancel", name) for name in names[:20]), at=0)
+    work(pool)
+    for serial in 2, 3:
+        assert send(pool, dict.fromkeys(names, serial)) == {}
+        assert pool.query("SELECT items FROM lease.lease WHERE state = 'ready'") == [(60,)]
+        assert {generation_of(pool, name) for name in names} == {serial}
+        assert send(pool, dict.fromkeys(names, serial)) == {} and work(pool) == dict.fromkeys(names, serial)
+        assert set(send(pool, dict.fromkeys(names, serial)).values()) == {"final"}
+    assert pool.value("SELECT sum(items - moved_out) FROM lease.lease WHERE state = 'finished'") == 60
+
+
+def test_names_that_are_sent_again__share_a_request_with_new_and_failed_ones(pool):
+    send(pool, {"failed": 1})
+    pool.decide(take(pool)[0].fails(), at=0)
+    send(pool, {"a": 1, "b": 1})
+    work(pool, at=3600)
+    serials = {"a": 2, "new": 2, "failed": 2, "b": 2}
+    assert send(pool, serials, at=3600, verbatim=True) == {} and work(pool, at=3600) == serials
 
 
 @pytest.mark.parametrize("shares_the_batch", [False, True])

@@ -33,10 +33,11 @@ END
 $$;
 
 -- Puts the new names, except p_skip, into bundles. The newest bundle is filled up first, unless it has been granted or
--- comes from a split. Returns the positions of the names that it took.
+-- comes from a split. Returns the positions of the names that it took. With p_generation, the names come from lease.repack_items.
 DROP FUNCTION IF EXISTS lease.pack_items(lease.kind, text[], text[], text[], timestamptz);
+DROP FUNCTION IF EXISTS lease.pack_items(lease.kind, text[], text[], text[], timestamptz, boolean);
 CREATE OR REPLACE FUNCTION lease.pack_items(k lease.kind, p_names text[], p_payloads text[], p_skip text[], p_at timestamptz,
-  p_is_verbatim boolean DEFAULT false, OUT taken int[], OUT events lease.decision[])
+  p_is_verbatim boolean DEFAULT false, p_generation int DEFAULT NULL, OUT taken int[], OUT events lease.decision[])
 LANGUAGE plpgsql AS $$
 DECLARE
   bytes_max constant int := 190000;   -- with the item that crosses it, a bundle stays below 256 KiB
@@ -50,7 +51,7 @@ BEGIN
   taken := '{}';
   k.bundle_max := least(k.bundle_max, lease.size_max(k));
   v_like.kind := k.kind;
-  v_like.generation := (SELECT p.generation + 1 FROM lease.purged_generation p WHERE p.kind = k.kind);
+  v_like.generation := greatest(p_generation, (SELECT p.generation + 1 FROM lease.purged_generation p WHERE p.kind = k.kind));
   SELECT * INTO v_open
     FROM (SELECT * FROM lease.lease l
            WHERE l.kind = k.kind AND l.state = 'ready' AND l.ready_at BETWEEN (SELECT lease.scan_from(k.kind)) AND p_at
@@ -63,8 +64,8 @@ BEGIN
            SELECT DISTINCT ON (1) u.name COLLATE "C" AS name, u.no::int,
                   concat('{"lease":', to_json(u.name), ',"payload":' || u.payload, '}') AS item
              FROM unnest(p_names, p_payloads) WITH ORDINALITY u (name, payload, no)
-            WHERE lease.is_new_name(u.name, true, p_is_verbatim) AND u.name <> ALL (p_skip)
-              AND (SELECT true FROM lease.bundled_item b WHERE b.lease = u.name AND b.kind = k.kind) IS NULL
+            WHERE u.name IS NOT NULL AND lease.is_new_name(u.name, true, p_is_verbatim) AND u.name <> ALL (p_skip)
+              AND (p_generation IS NOT NULL OR (SELECT true FROM lease.bundled_item b WHERE b.lease = u.name AND b.kind = k.kind) IS NULL)
               AND (SELECT true FROM lease.lease l WHERE l.lease = u.name AND l.kind = k.kind) IS NULL
             ORDER BY 1, 2),
          placed AS (
@@ -83,9 +84,50 @@ BEGIN
       events := events || d;
       v_bundle := (d.lease).lease;
     END IF;
-    INSERT INTO lease.bundled_item (kind, lease, bundle) SELECT k.kind, unnest(part.names), v_bundle;
+    IF p_generation IS NULL THEN
+      INSERT INTO lease.bundled_item (kind, lease, bundle) SELECT k.kind, unnest(part.names), v_bundle;
+    ELSE
+      INSERT INTO lease.bundled_item AS b (kind, lease, bundle) SELECT k.kind, unnest(part.names), v_bundle
+      ON CONFLICT (lease, kind) DO UPDATE SET bundle = v_bundle, earlier = array_remove(b.bundle || b.earlier[:19], NULL);
+    END IF;
     taken := taken || part.nos;
   END LOOP;
+END
+$$;
+
+-- Puts the names that an outbox sends again into bundles of a later generation: those whose bundle has finished, and those that
+-- were cancelled before any grant, whose leases it removes as a purge would. Any other keeps its lease, and so does a name of
+-- which a restore has lost the history. Locks: the former bundles, and the cancelled leases.
+CREATE OR REPLACE FUNCTION lease.repack_items(k lease.kind, c lease.input, p_skip text[], p_at timestamptz,
+  OUT taken int[], OUT events lease.decision[])
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_names text[];   -- by position; NULL for the others
+  v_former text[];
+  v_generation int;
+BEGIN
+  SELECT array_agg(CASE WHEN l.lease IS NOT NULL THEN u.name END ORDER BY u.no), array_agg(l.lease ORDER BY u.no),
+         max(coalesce(l.generation, 1)) FILTER (WHERE l.lease IS NOT NULL) + 1
+    INTO v_names, v_former, v_generation
+    FROM unnest(c.names, c.serials) WITH ORDINALITY u (name, serial, no)
+    LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = u.name AND x.kind = k.kind LIMIT 1) b ON true
+    LEFT JOIN LATERAL (
+         SELECT x.lease, x.generation FROM lease.lease x
+          WHERE x.lease = coalesce(b.bundle, u.name) AND x.kind = k.kind AND u.serial IS NOT NULL AND u.name <> ALL (p_skip)
+            AND CASE WHEN b.bundle IS NULL THEN x.state = 'cancelled' AND x.since IS NULL AND x.fence IS NULL ELSE x.state = 'finished' END
+            AND lease.is_new_name(u.name, true, c.verbatim)
+            AND (SELECT true FROM lease.recovered r WHERE r.lease = u.name AND r.kind = k.kind) IS NULL
+          LIMIT 1 FOR NO KEY UPDATE) l ON true;
+  IF v_generation IS NULL THEN
+    RETURN;
+  END IF;
+  UPDATE lease.lease x SET moved_out = coalesce(x.moved_out, 0) + q.count
+    FROM (SELECT u.former, count(DISTINCT u.name)::int FROM unnest(v_former, v_names) u (former, name) WHERE u.former <> u.name GROUP BY 1) q
+   WHERE x.kind = k.kind AND x.lease = ANY (v_former) AND x.lease = q.former;
+  WITH gone AS (DELETE FROM lease.lease x WHERE x.kind = k.kind AND x.lease = ANY (v_names) RETURNING x.lease)
+  INSERT INTO lease.purged_name (kind, lease, fence, is_finished) SELECT k.kind, g.lease, (SELECT lease.last_fence()), false FROM gone g
+  ON CONFLICT (lease, kind) DO UPDATE SET fence = EXCLUDED.fence, is_finished = false;
+  SELECT * INTO taken, events FROM lease.pack_items(k, v_names, c.payloads, p_skip, p_at, c.verbatim, v_generation);
 END
 $$;
 
@@ -104,6 +146,7 @@ DECLARE
   v_names text[];
   v_payloads text[];
   packed record;
+  repacked record;
   i int := 0;
 BEGIN
   FOREACH c IN ARRAY inputs LOOP
@@ -125,6 +168,11 @@ BEGIN
     c := inputs[i];
     packed := lease.pack_items(k, c.names, c.payloads, v_skip, p_at, c.verbatim);
     events := events || packed.events;
+    IF c.serials IS NOT NULL AND cardinality(packed.taken) < cardinality(c.names) THEN
+      repacked := lease.repack_items(k, c, v_skip, p_at);
+      events := events || repacked.events;
+      packed.taken := packed.taken || repacked.taken;
+    END IF;
     c.bundled := cardinality(packed.taken);
     PERFORM lease.note_serials(array_agg(k.kind), array_agg(u.name), array_agg(u.serial))
        FROM unnest(c.names, c.serials) WITH ORDINALITY u (name, serial, no)

@@ -58,7 +58,7 @@ final class LeaseBook extends Book {
 
     /** The item was granted or finished as part of the row's bundle. */
     void bundled(String item, Row row) throws IOException {
-        of(row.kind, item, row.number, BUNDLED).number(row.at).flag(row.isGrant);
+        of(row.kind, item, row.number, BUNDLED).number(row.at).flag(row.isGrant).number(row.generation);
         add();
     }
 
@@ -67,6 +67,7 @@ final class LeaseBook extends Book {
         row.number = number;
         row.at = in.number();
         row.isGrant = in.flag();
+        row.generation = in.number();
         row.event = row.isGrant ? "granted in a bundle" : "finished";
         report.judged(Report.Invariant.I2);
         if (finalNumber != Fact.NONE) {
@@ -75,7 +76,7 @@ final class LeaseBook extends Book {
             report.broken(Report.Invariant.I2, number, "%s is in a bundle at number %d, although it has its own lease since number %d", name(), number, last.number);
         }
         last = null;
-        generation = 1;
+        generation = row.generation;
         if (!row.isGrant) {
             finalNumber = number;
             finalAt = row.at;
