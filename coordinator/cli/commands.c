@@ -10,6 +10,7 @@ const struct cli_command *const cli_commands[] = {
     &command_dlq_ls, &command_dlq_show, &command_dlq_replay, &command_dlq_drop,
     &command_guard_add, &command_guard_fence, &command_guard_grant, &command_guard_ls, &command_guard_check, &command_guard_convert, &command_guard_remove,
     &command_outbox_install, &command_outbox_forward, &command_outbox_withdraw, &command_outbox_restored, &command_outbox_allow,
+    &command_outbox_fate,
     &command_transfer_count, &command_transfer_ls, &command_transfer_resolve,
     &command_migrate, &command_topics, &command_kind_add, &command_kind_ls, &command_kind_set, &command_config_show, &command_completion,
     &command_accept, &command_restore, &command_jump,

@@ -35,6 +35,7 @@ extern const struct cli_command command_outbox_forward;
 extern const struct cli_command command_outbox_withdraw;
 extern const struct cli_command command_outbox_restored;
 extern const struct cli_command command_outbox_allow;
+extern const struct cli_command command_outbox_fate;
 extern const struct cli_command command_retry;
 extern const struct cli_command command_cancel;
 extern const struct cli_command command_pause;

@@ -1,4 +1,4 @@
--- The outbox's functions for forwarders and operators, and the privileges of all. It follows outbox.sql.
+-- The outbox's functions for forwarders and operators, and the privileges of all. It follows outbox.sql and fates.sql.
 
 -- Each kind that has rows, with its earliest waiting row and its earliest repeat. It reads two index entries for each.
 CREATE OR REPLACE FUNCTION lease_outbox.kinds() RETURNS TABLE (kind text, waiting_at timestamptz, repeat_at timestamptz)
@@ -86,9 +86,10 @@ BEGIN
 END
 $$;
 
--- A forwarder's heartbeat if p_kind is ''; otherwise why it cannot send the kind's rows.
+-- A forwarder's heartbeat if p_kind is ''; otherwise why it cannot send the kind's rows. A heartbeat also forgets old fates.
 CREATE OR REPLACE FUNCTION lease_outbox.report(p_kind text, p_refusal text) RETURNS void
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  SELECT lease_outbox.forget_fates() WHERE p_kind = '';
   INSERT INTO lease_outbox.forwarder VALUES (p_kind, clock_timestamp(), p_refusal)
   ON CONFLICT (kind) DO UPDATE SET seen_at = EXCLUDED.seen_at, refusal = EXCLUDED.refusal
 $$;
@@ -228,10 +229,11 @@ DECLARE
   v_keeper text := coalesce(nullif(current_setting('lease_gate.keeper', true), ''), 'lease_gate_keeper');
 BEGIN
   EXECUTE format('GRANT USAGE ON SCHEMA lease_outbox TO %I, %I', v_user, v_keeper);
-  EXECUTE format('GRANT SELECT ON lease_outbox.item TO %I, %I', v_user, v_keeper);
+  EXECUTE format('GRANT SELECT ON lease_outbox.item, lease_outbox.fate TO %I, %I', v_user, v_keeper);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.version, lease_outbox.status TO %I, %I', v_user, v_keeper);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.enqueue, lease_outbox.enqueue_all, lease_outbox.withdraw, '
-                 'lease_outbox.reference, lease_outbox.lock_sent, lease_outbox.begin_work TO %I', v_user);
+                 'lease_outbox.reference, lease_outbox.lock_sent, lease_outbox.begin_work, lease_outbox.confirm, '
+                 'lease_outbox.remember TO %I', v_user);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.due, lease_outbox.take, lease_outbox.settle, lease_outbox.report, '
                  'lease_outbox.resolve, lease_outbox.identify, lease_outbox.forwarded, lease_outbox.shift, '
                  'lease_outbox.rerun, lease_outbox.raise_mark, lease_outbox.adopt TO %I', v_keeper);

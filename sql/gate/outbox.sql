@@ -1,5 +1,5 @@
 -- The outbox for an application's PostgreSQL 14 or later. See docs/files/cleanup.md; 'leasectl outbox install' loads it after the gate,
--- and then forwarding.sql.
+-- and then fates.sql and forwarding.sql.
 --
 -- A key has one row. It waits until due_at, and can be replaced or withdrawn. Then a forwarder gives it a serial, commits,
 -- and only then sends it. It repeats that request at each due_at, until the coordinator answers that the item has ended.
@@ -17,15 +17,15 @@ BEGIN
   END IF;
   IF to_regprocedure('lease_outbox.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_outbox.version()' INTO v_loaded;
-    IF v_loaded > 2 THEN
-      RAISE EXCEPTION 'this file is version 2 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 3 THEN
+      RAISE EXCEPTION 'this file is version 3 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
   END IF;
 END $$;
 
 CREATE SCHEMA IF NOT EXISTS lease_outbox;
 
-CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
+CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 3';
 
 CREATE TABLE IF NOT EXISTS lease_outbox.item (
   kind         text COLLATE "C",
@@ -125,7 +125,8 @@ DECLARE
 BEGIN
   PERFORM lease_outbox.check_arguments(kind, key, NULL, NULL);
   INSERT INTO lease_outbox.item AS i (kind, name) VALUES (kind, key) ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET serial = NULL WHERE false;
-  DELETE FROM lease_outbox.item i WHERE i.kind = withdraw.kind AND i.name = key AND (i.serial IS NULL) IS TRUE RETURNING i.due_at INTO v_due;
+  DELETE FROM lease_outbox.item i WHERE i.kind = withdraw.kind AND i.name = key AND (i.serial IS NULL) IS TRUE
+     AND (i.due_at IS NULL OR NOT lease_outbox.is_quarantined(i.kind, i.name)) RETURNING i.due_at INTO v_due;
   RETURN CASE WHEN NOT FOUND THEN 'too_late' WHEN v_due IS NULL THEN 'none' ELSE 'withdrawn' END;
 END
 $$;
@@ -152,6 +153,7 @@ $$;
 
 -- For the transaction that adds a reference to the key. As withdraw, except that a row which was sent is 'sent' until
 -- begin_work: a worker that calls lock_sent will see the reference. The update makes that worker's older snapshot fail.
+-- The purge of a quarantined file becomes a check that is due now, so that a worker brings the file back.
 CREATE OR REPLACE FUNCTION lease_outbox.reference(kind text, key text) RETURNS text
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -162,6 +164,9 @@ BEGIN
   ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET has_begun = i.has_begun RETURNING i.* INTO v_row;
   IF v_row.serial IS NOT NULL THEN
     RETURN CASE WHEN v_row.has_begun THEN 'too_late' ELSE 'sent' END;
+  ELSIF v_row.due_at IS NOT NULL AND lease_outbox.is_quarantined(kind, key) THEN
+    UPDATE lease_outbox.item i SET payload = NULL, due_at = clock_timestamp() WHERE i.kind = reference.kind AND i.name = key;
+    RETURN 'sent';
   END IF;
   DELETE FROM lease_outbox.item i WHERE i.kind = reference.kind AND i.name = key;
   RETURN CASE WHEN v_row.due_at IS NULL THEN 'none' ELSE 'withdrawn' END;

@@ -99,7 +99,7 @@ BEGIN
 END //
 
 -- The first statement removes what has ended, which is usually all. The second finds its new values in the derived table,
--- because a join assigns them in any order.
+-- because a join assigns them in any order. A waiting purge gets the serial 0; see fates.sql.
 DROP PROCEDURE IF EXISTS leasehold_outbox_settle //
 CREATE PROCEDURE leasehold_outbox_settle(
   p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_answers longtext CHARSET utf8mb4) SQL SECURITY INVOKER
@@ -124,17 +124,24 @@ BEGIN
       'UPDATE (SELECT x.name, a.ended = ''true'' AS ended, a.refusal, IF(x.next_due_at IS NULL, x.payload, x.next_payload) AS payload,',
       ' COALESCE(x.next_due_at, UTC_TIMESTAMP(6) + INTERVAL 1826250 DAY) AS due_at', v_answered, ' AND NOT ', v_is_done, v_join,
       ' SET o.refusal = IF(d.ended, NULL, d.refusal), o.payload = IF(d.ended, d.payload, o.payload),',
-      ' o.due_at = IF(d.ended, d.due_at, o.due_at), o.is_sent = NOT d.ended, o.serial = IF(d.ended, NULL, o.serial),',
+      ' o.due_at = IF(d.ended, d.due_at, o.due_at), o.is_sent = NOT d.ended,',
+      ' o.serial = IF(d.ended, IF(INSTR(d.payload, ''"leasehold.purge"''), 0, NULL), o.serial),',
       ' o.has_begun = o.has_begun AND NOT d.ended, o.next_payload = IF(d.ended, NULL, o.next_payload),',
       ' o.next_due_at = IF(d.ended, NULL, o.next_due_at)'));
   END IF;
   COMMIT;
 END //
 
+DROP PROCEDURE IF EXISTS leasehold_outbox_report //
 CREATE PROCEDURE leasehold_outbox_report(p_kind varchar(32) CHARSET ascii, p_refusal text CHARSET utf8mb4)
 SQL SECURITY INVOKER
+BEGIN
   INSERT INTO leasehold_forwarder VALUES (p_kind, UTC_TIMESTAMP(6), p_refusal)
-  ON DUPLICATE KEY UPDATE seen_at = UTC_TIMESTAMP(6), refusal = p_refusal //
+  ON DUPLICATE KEY UPDATE seen_at = UTC_TIMESTAMP(6), refusal = p_refusal;
+  IF p_kind = '' THEN
+    CALL leasehold_outbox_forget_fates();
+  END IF;
+END //
 
 DROP PROCEDURE IF EXISTS leasehold_outbox_resolve //
 CREATE PROCEDURE leasehold_outbox_resolve(

@@ -1,5 +1,5 @@
 -- The outbox for MySQL and MariaDB. It works as ../gate/outbox.sql does, which describes the columns and calls.
--- 'leasectl outbox install' loads it, creates the procedures that are missing, and then loads forwarding.sql.
+-- 'leasectl outbox install' loads it, creates the procedures that are missing, and then loads fates.sql and forwarding.sql.
 --
 -- It is in the application's own database, and not beside the gate: the databases of one server must not share an outbox, and
 -- a dump must have it. The procedures run with the caller's privileges, so a restore needs no definer.

@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/cli/outbox/outbox_marks.h"
 #include "coordinator/report/problems.h"
 
 #include <assert.h>
@@ -81,7 +82,8 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
         !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
         add_problem(problems, &(struct app_problem){"not_visible", "app_database", error.message,
                                                     .choices = {{"to check the guard", "leasectl guard check"}}});
-    if (db != NULL && !outbox_db_find_problems(db, add_problem, problems, &error))
+    if (db != NULL && !(outbox_db_find_problems(db, add_problem, problems, &error) &&
+                        outbox_marks_find_restores(cli, db, add_problem, problems, &error)))
         add_problem(problems, &(struct app_problem){
                                   "not_visible", "outbox", error.message,
                                   .choices = {{"to see which privileges it needs", "leasectl outbox install --help"}}});

@@ -30,15 +30,15 @@ static bool append_postgresql(struct buf *sql, struct db *db, struct error *erro
     bool has_gate = false;
     if (db != NULL && !guard_sql_has_gate(db, &has_gate, error))
         return false;
-    buf_appendf(sql, "%s\n%s\n%s\n%s", embedded_query("gate_roles"), has_gate ? "" : sql_file("gate/gate.sql"),
-                sql_file("gate/outbox.sql"), sql_file("gate/forwarding.sql"));
+    buf_appendf(sql, "%s\n%s\n%s\n%s\n%s", embedded_query("gate_roles"), has_gate ? "" : sql_file("gate/gate.sql"),
+                sql_file("gate/outbox.sql"), sql_file("gate/fates.sql"), sql_file("gate/forwarding.sql"));
     return true;
 }
 
 static bool install_postgresql(struct cli *cli, struct app_db *db, struct buf *sql, struct error *error) {
     struct db *postgresql = app_db_get_postgresql(db);
     bool is_installed = false;
-    return outbox_db_is_named(db, &is_installed, error) &&
+    return outbox_db_has_fates(db, &is_installed, error) &&
            (is_installed || replicas_mind_subscribers(cli, postgresql, true, error)) &&
            append_postgresql(sql, postgresql, error) && db_begin(postgresql, error) &&
            db_execute(postgresql, buf_text(sql), error) && db_commit(postgresql, error) == COMMIT_DONE;

@@ -47,14 +47,22 @@ bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, 
     return is_ok;
 }
 
-bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *error) {
+static bool has_table(struct app_db *db, const char *name, bool *ret_found, struct error *error) {
     const char *sql = app_db_dialect(db) == APP_MYSQL
                           ? "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND "
-                            "table_name = 'leasehold_source'"
+                            "table_name = CONCAT('leasehold_', $1)"
                           : "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
-                            "WHERE n.nspname = 'lease_outbox' AND c.relname = 'source'";
-    *ret_is_named = false;
-    return app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, ret_is_named}, error);
+                            "WHERE n.nspname = 'lease_outbox' AND c.relname = $1";
+    *ret_found = false;
+    return app_db_query(db, sql, &name, 1, &(struct app_reader){app_db_note_row, ret_found}, error);
+}
+
+bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *error) {
+    return has_table(db, "source", ret_is_named, error);
+}
+
+bool outbox_db_has_fates(struct app_db *db, bool *ret_has_fates, struct error *error) {
+    return has_table(db, "fate", ret_has_fates, error);
 }
 
 #define NOT_DURABLE "a crash can undo commits, so that a deleted file is taken back into use"

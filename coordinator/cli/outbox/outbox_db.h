@@ -32,6 +32,8 @@ bool outbox_db_settle(struct app_db *db, const char *kind, struct buf *answers, 
 
 /* False for version 1, and where none is installed. */
 bool outbox_db_is_named(struct app_db *db, bool *ret_is_named, struct error *error) MUST_USE;
+/* False before version 3. */
+bool outbox_db_has_fates(struct app_db *db, bool *ret_has_fates, struct error *error) MUST_USE;
 
 /* Gives a row for each server setting that breaks the outbox: its name, the harm with the remedy, and "1" if no row can
  * be sent at all. */

@@ -14,7 +14,7 @@ COMMANDS = [
     "cases", "resolve", "release", "extend", "hold", "leave",
     "dlq ls", "dlq show", "dlq replay", "dlq drop",
     "guard add", "guard fence", "guard grant", "guard ls", "guard check", "guard convert", "guard remove",
-    "outbox install", "outbox forward", "outbox withdraw", "outbox restored", "outbox allow",
+    "outbox install", "outbox forward", "outbox withdraw", "outbox restored", "outbox allow", "outbox fate",
     "transfer count", "transfer ls", "transfer resolve",
     "migrate", "topics", "kind add", "kind ls", "kind set", "config show", "completion",
     "accept", "restore", "jump",

@@ -129,6 +129,7 @@ void mysql_script_install_gate(struct buf *script, int from_version, bool takes_
 
 void mysql_script_install_outbox(struct buf *script) {
     install_file(script, "outbox.sql", false, false);
+    install_file(script, "fates.sql", false, false);
     install_file(script, "forwarding.sql", true, false);
 }
 

@@ -1,5 +1,5 @@
 -- liquibase formatted sql
--- changeset leasehold:outbox-ece09742 endDelimiter:// runInTransaction:false stripComments:false
+-- changeset leasehold:outbox-f52594c8 endDelimiter:// runInTransaction:false stripComments:false
 -- ignoreLines:1
 DELIMITER //
 SET NAMES utf8mb4
@@ -767,6 +767,96 @@ BEGIN
    WHERE o.serial IS NOT NULL AND o.has_begun;
 END
 //
+CREATE TABLE IF NOT EXISTS leasehold_fate (
+  kind       varchar(32) CHARACTER SET ascii COLLATE ascii_bin,
+  name       varbinary(1200),
+  fate       varchar(11) CHARACTER SET ascii NOT NULL,
+  decided_at datetime(6) NOT NULL COMMENT 'UTC',
+  reason     text,
+  PRIMARY KEY (kind, name),
+  KEY by_time (fate, decided_at)
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC CHARACTER SET utf8mb4 COLLATE utf8mb4_bin
+//
+CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_lock_keys(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_keys longtext CHARSET utf8mb4)
+SQL SECURITY INVOKER
+BEGIN
+  CALL leasehold_outbox_check_keys(p_kind, p_keys);
+  INSERT INTO leasehold_outbox (kind, name)
+  SELECT p_kind, k.item
+    FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
+   ORDER BY CAST(k.item AS BINARY)
+  ON DUPLICATE KEY UPDATE payload = IF(serial <=> 0, NULL, payload), due_at = IF(serial <=> 0, UTC_TIMESTAMP(6), due_at);
+END
+//
+CREATE PROCEDURE IF NOT EXISTS leasehold_reference_all(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_keys longtext CHARSET utf8mb4)
+SQL SECURITY INVOKER
+BEGIN
+  CALL leasehold_outbox_lock_keys(p_kind, p_keys);
+  SELECT o.name,
+         CASE WHEN o.serial IS NOT NULL THEN IF(o.has_begun, 'too_late', 'sent') WHEN o.due_at IS NULL THEN 'none' ELSE 'withdrawn' END AS verdict
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item FOR UPDATE;
+  DELETE o FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item
+   WHERE o.serial IS NULL;
+END
+//
+CREATE PROCEDURE IF NOT EXISTS leasehold_queued(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_keys longtext CHARSET utf8mb4)
+SQL SECURITY INVOKER
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item
+//
+CREATE PROCEDURE IF NOT EXISTS leasehold_confirm(p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_keys longtext CHARSET utf8mb4, p_seconds double)
+SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_since datetime(6) DEFAULT UTC_TIMESTAMP(6) - INTERVAL CAST(p_seconds * 1000000 AS SIGNED) MICROSECOND;
+  CALL leasehold_outbox_lock_keys(p_kind, p_keys);
+  SELECT o.name
+    FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item
+    LEFT JOIN leasehold_fate f FORCE INDEX (PRIMARY) ON f.kind = p_kind AND f.name = o.name
+   WHERE o.has_begun OR f.fate = 'deleted' AND f.decided_at >= v_since LOCK IN SHARE MODE;
+  DELETE o FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+    STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item
+   WHERE o.due_at IS NULL;
+END
+//
+CREATE PROCEDURE IF NOT EXISTS leasehold_remember(
+  p_kind varchar(32) CHARSET ascii COLLATE ascii_bin, p_keys longtext CHARSET utf8mb4, p_fate varchar(11) CHARSET ascii,
+  p_reason text CHARSET utf8mb4) SQL SECURITY INVOKER
+BEGIN
+  IF p_fate = 'restored' THEN
+    CALL leasehold_outbox_lock_keys(p_kind, p_keys);
+    DELETE o FROM (SELECT DISTINCT CAST(j.item AS BINARY) AS item
+            FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) j) k
+      STRAIGHT_JOIN leasehold_outbox o FORCE INDEX (PRIMARY) ON o.kind = p_kind AND o.name = k.item
+     WHERE NOT o.is_sent;
+  END IF;
+  INSERT INTO leasehold_fate (kind, name, fate, decided_at, reason)
+  SELECT p_kind, k.item, p_fate, UTC_TIMESTAMP(6), p_reason
+    FROM JSON_TABLE(p_keys, '$[*]' COLUMNS (item varchar(1200) CHARSET utf8mb4 COLLATE utf8mb4_bin PATH '$')) k
+   ORDER BY CAST(k.item AS BINARY)
+  ON DUPLICATE KEY UPDATE fate = p_fate, decided_at = UTC_TIMESTAMP(6), reason = p_reason;
+END
+//
+CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_forget_fates() SQL SECURITY INVOKER
+BEGIN
+  DECLARE v_before datetime(6) DEFAULT UTC_TIMESTAMP(6) - INTERVAL 400 DAY;
+  DECLARE v_old int;
+  SELECT COUNT(*) INTO v_old
+    FROM (SELECT 1 FROM leasehold_fate WHERE fate IN ('kept', 'restored', 'deleted') AND decided_at < v_before LIMIT 1000) q;
+  IF v_old > 0 THEN
+    DELETE FROM leasehold_fate WHERE fate IN ('kept', 'restored', 'deleted') AND decided_at < v_before
+     ORDER BY fate, decided_at, kind, name LIMIT v_old;
+  END IF;
+END
+//
 CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_next_kind(
   INOUT io_kind varchar(32) CHARSET ascii COLLATE ascii_bin, OUT o_waiting_at datetime(6), OUT o_repeat_at datetime(6))
 SQL SECURITY INVOKER
@@ -885,17 +975,25 @@ BEGIN
       'UPDATE (SELECT x.name, a.ended = ''true'' AS ended, a.refusal, IF(x.next_due_at IS NULL, x.payload, x.next_payload) AS payload,',
       ' COALESCE(x.next_due_at, UTC_TIMESTAMP(6) + INTERVAL 1826250 DAY) AS due_at', v_answered, ' AND NOT ', v_is_done, v_join,
       ' SET o.refusal = IF(d.ended, NULL, d.refusal), o.payload = IF(d.ended, d.payload, o.payload),',
-      ' o.due_at = IF(d.ended, d.due_at, o.due_at), o.is_sent = NOT d.ended, o.serial = IF(d.ended, NULL, o.serial),',
+      ' o.due_at = IF(d.ended, d.due_at, o.due_at), o.is_sent = NOT d.ended,',
+      ' o.serial = IF(d.ended, IF(INSTR(d.payload, ''"leasehold.purge"''), 0, NULL), o.serial),',
       ' o.has_begun = o.has_begun AND NOT d.ended, o.next_payload = IF(d.ended, NULL, o.next_payload),',
       ' o.next_due_at = IF(d.ended, NULL, o.next_due_at)'));
   END IF;
   COMMIT;
 END
 //
+DROP PROCEDURE IF EXISTS leasehold_outbox_report
+//
 CREATE PROCEDURE IF NOT EXISTS leasehold_outbox_report(p_kind varchar(32) CHARSET ascii, p_refusal text CHARSET utf8mb4)
 SQL SECURITY INVOKER
+BEGIN
   INSERT INTO leasehold_forwarder VALUES (p_kind, UTC_TIMESTAMP(6), p_refusal)
-  ON DUPLICATE KEY UPDATE seen_at = UTC_TIMESTAMP(6), refusal = p_refusal
+  ON DUPLICATE KEY UPDATE seen_at = UTC_TIMESTAMP(6), refusal = p_refusal;
+  IF p_kind = '' THEN
+    CALL leasehold_outbox_forget_fates();
+  END IF;
+END
 //
 DROP PROCEDURE IF EXISTS leasehold_outbox_resolve
 //

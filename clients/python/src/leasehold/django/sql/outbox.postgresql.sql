@@ -511,7 +511,7 @@ BEGIN
 END $$;
 
 -- The outbox for an application's PostgreSQL 14 or later. See docs/files/cleanup.md; 'leasectl outbox install' loads it after the gate,
--- and then forwarding.sql.
+-- and then fates.sql and forwarding.sql.
 --
 -- A key has one row. It waits until due_at, and can be replaced or withdrawn. Then a forwarder gives it a serial, commits,
 -- and only then sends it. It repeats that request at each due_at, until the coordinator answers that the item has ended.
@@ -529,15 +529,15 @@ BEGIN
   END IF;
   IF to_regprocedure('lease_outbox.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_outbox.version()' INTO v_loaded;
-    IF v_loaded > 2 THEN
-      RAISE EXCEPTION 'this file is version 2 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 3 THEN
+      RAISE EXCEPTION 'this file is version 3 of the outbox, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
   END IF;
 END $$;
 
 CREATE SCHEMA IF NOT EXISTS lease_outbox;
 
-CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 2';
+CREATE OR REPLACE FUNCTION lease_outbox.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 3';
 
 CREATE TABLE IF NOT EXISTS lease_outbox.item (
   kind         text COLLATE "C",
@@ -637,7 +637,8 @@ DECLARE
 BEGIN
   PERFORM lease_outbox.check_arguments(kind, key, NULL, NULL);
   INSERT INTO lease_outbox.item AS i (kind, name) VALUES (kind, key) ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET serial = NULL WHERE false;
-  DELETE FROM lease_outbox.item i WHERE i.kind = withdraw.kind AND i.name = key AND (i.serial IS NULL) IS TRUE RETURNING i.due_at INTO v_due;
+  DELETE FROM lease_outbox.item i WHERE i.kind = withdraw.kind AND i.name = key AND (i.serial IS NULL) IS TRUE
+     AND (i.due_at IS NULL OR NOT lease_outbox.is_quarantined(i.kind, i.name)) RETURNING i.due_at INTO v_due;
   RETURN CASE WHEN NOT FOUND THEN 'too_late' WHEN v_due IS NULL THEN 'none' ELSE 'withdrawn' END;
 END
 $$;
@@ -664,6 +665,7 @@ $$;
 
 -- For the transaction that adds a reference to the key. As withdraw, except that a row which was sent is 'sent' until
 -- begin_work: a worker that calls lock_sent will see the reference. The update makes that worker's older snapshot fail.
+-- The purge of a quarantined file becomes a check that is due now, so that a worker brings the file back.
 CREATE OR REPLACE FUNCTION lease_outbox.reference(kind text, key text) RETURNS text
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
@@ -674,6 +676,9 @@ BEGIN
   ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET has_begun = i.has_begun RETURNING i.* INTO v_row;
   IF v_row.serial IS NOT NULL THEN
     RETURN CASE WHEN v_row.has_begun THEN 'too_late' ELSE 'sent' END;
+  ELSIF v_row.due_at IS NOT NULL AND lease_outbox.is_quarantined(kind, key) THEN
+    UPDATE lease_outbox.item i SET payload = NULL, due_at = clock_timestamp() WHERE i.kind = reference.kind AND i.name = key;
+    RETURN 'sent';
   END IF;
   DELETE FROM lease_outbox.item i WHERE i.kind = reference.kind AND i.name = key;
   RETURN CASE WHEN v_row.due_at IS NULL THEN 'none' ELSE 'withdrawn' END;
@@ -720,7 +725,69 @@ BEGIN
 END
 $$;
 
--- The outbox's functions for forwarders and operators, and the privileges of all. It follows outbox.sql.
+-- What became of each file, and the outbox's functions that depend on it. It follows outbox.sql.
+
+CREATE TABLE IF NOT EXISTS lease_outbox.fate (
+  kind       text COLLATE "C",
+  name       text COLLATE "C",
+  fate       text NOT NULL CHECK (fate IN ('kept', 'quarantined', 'restored', 'deleted')),
+  decided_at timestamptz NOT NULL,
+  reason     text,   -- such as the column that kept it
+  PRIMARY KEY (kind, name)
+);
+
+DO $$ BEGIN
+  IF to_regclass('lease_outbox.fate_by_time') IS NULL THEN
+    CREATE INDEX fate_by_time ON lease_outbox.fate (decided_at) WHERE fate <> 'quarantined';
+  END IF;
+END $$;
+
+CREATE OR REPLACE FUNCTION lease_outbox.is_quarantined(p_kind text, p_key text) RETURNS boolean LANGUAGE sql AS $$
+  SELECT EXISTS (SELECT FROM lease_outbox.fate f WHERE f.kind = p_kind AND f.name = p_key AND f.fate = 'quarantined')
+$$;
+
+-- Replaces the keys' fates. A restored file loses its waiting row. Locks: those rows, then the fates in the order of their keys.
+CREATE OR REPLACE FUNCTION lease_outbox.remember(p_kind text, p_keys text[], p_fate text, p_reason text) RETURNS void
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+BEGIN
+  DELETE FROM lease_outbox.item i WHERE p_fate = 'restored' AND i.kind = p_kind AND i.name = ANY (p_keys) AND (i.serial IS NULL) IS TRUE;
+  INSERT INTO lease_outbox.fate
+  SELECT p_kind, q.name, p_fate, clock_timestamp(), p_reason FROM (SELECT DISTINCT k COLLATE "C" AS name FROM unnest(p_keys) k) q ORDER BY q.name
+  ON CONFLICT (kind, name) DO UPDATE SET fate = EXCLUDED.fate, decided_at = EXCLUDED.decided_at, reason = EXCLUDED.reason;
+END
+$$;
+
+-- The last statement of a transaction that added references p_seconds ago, when the keys had no row. It stands for `reference`, but
+-- holds the locks only for the commit, so that transactions which assign the same key do not queue. It withdraws nothing, because
+-- the transaction itself may have enqueued a key since. Returns the keys for which it is too late. Locks: the keys, in order.
+CREATE OR REPLACE FUNCTION lease_outbox.confirm(p_kind text, p_keys text[], p_seconds float8) RETURNS SETOF text
+LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
+DECLARE
+  v_since constant timestamptz := statement_timestamp() - p_seconds * interval '1 s';
+BEGIN
+  INSERT INTO lease_outbox.item AS i (kind, name)
+  SELECT p_kind, q.name FROM (SELECT DISTINCT k COLLATE "C" AS name FROM unnest(p_keys) k) q ORDER BY q.name
+  ON CONFLICT ON CONSTRAINT item_pkey DO UPDATE SET has_begun = i.has_begun;
+  DELETE FROM lease_outbox.item i WHERE i.kind = p_kind AND i.name = ANY (p_keys) AND i.due_at IS NULL;
+  UPDATE lease_outbox.item i SET payload = NULL, due_at = clock_timestamp()
+   WHERE i.kind = p_kind AND i.name = ANY (p_keys) AND (i.serial IS NULL) IS TRUE AND lease_outbox.is_quarantined(i.kind, i.name);
+  RETURN QUERY
+  SELECT i.name FROM lease_outbox.item i WHERE i.kind = p_kind AND i.name = ANY (p_keys) AND i.has_begun
+  UNION
+  SELECT f.name FROM lease_outbox.fate f WHERE f.kind = p_kind AND f.name = ANY (p_keys) AND f.fate = 'deleted' AND (f.decided_at >= v_since) IS TRUE;
+END
+$$;
+
+-- A fate is kept for a year and a month, so that a yearly audit finds it. Locks: the old ones, with SKIP LOCKED.
+CREATE OR REPLACE FUNCTION lease_outbox.forget_fates() RETURNS void LANGUAGE plpgsql SET enable_seqscan = off AS $$
+BEGIN
+  DELETE FROM lease_outbox.fate f WHERE f.ctid = ANY (ARRAY(
+    SELECT x.ctid FROM lease_outbox.fate x WHERE x.fate <> 'quarantined' AND x.decided_at < now() - interval '400 days'
+     LIMIT 1000 FOR UPDATE SKIP LOCKED));
+END
+$$;
+
+-- The outbox's functions for forwarders and operators, and the privileges of all. It follows outbox.sql and fates.sql.
 
 -- Each kind that has rows, with its earliest waiting row and its earliest repeat. It reads two index entries for each.
 CREATE OR REPLACE FUNCTION lease_outbox.kinds() RETURNS TABLE (kind text, waiting_at timestamptz, repeat_at timestamptz)
@@ -808,9 +875,10 @@ BEGIN
 END
 $$;
 
--- A forwarder's heartbeat if p_kind is ''; otherwise why it cannot send the kind's rows.
+-- A forwarder's heartbeat if p_kind is ''; otherwise why it cannot send the kind's rows. A heartbeat also forgets old fates.
 CREATE OR REPLACE FUNCTION lease_outbox.report(p_kind text, p_refusal text) RETURNS void
 LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+  SELECT lease_outbox.forget_fates() WHERE p_kind = '';
   INSERT INTO lease_outbox.forwarder VALUES (p_kind, clock_timestamp(), p_refusal)
   ON CONFLICT (kind) DO UPDATE SET seen_at = EXCLUDED.seen_at, refusal = EXCLUDED.refusal
 $$;
@@ -950,10 +1018,11 @@ DECLARE
   v_keeper text := coalesce(nullif(current_setting('lease_gate.keeper', true), ''), 'lease_gate_keeper');
 BEGIN
   EXECUTE format('GRANT USAGE ON SCHEMA lease_outbox TO %I, %I', v_user, v_keeper);
-  EXECUTE format('GRANT SELECT ON lease_outbox.item TO %I, %I', v_user, v_keeper);
+  EXECUTE format('GRANT SELECT ON lease_outbox.item, lease_outbox.fate TO %I, %I', v_user, v_keeper);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.version, lease_outbox.status TO %I, %I', v_user, v_keeper);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.enqueue, lease_outbox.enqueue_all, lease_outbox.withdraw, '
-                 'lease_outbox.reference, lease_outbox.lock_sent, lease_outbox.begin_work TO %I', v_user);
+                 'lease_outbox.reference, lease_outbox.lock_sent, lease_outbox.begin_work, lease_outbox.confirm, '
+                 'lease_outbox.remember TO %I', v_user);
   EXECUTE format('GRANT EXECUTE ON FUNCTION lease_outbox.due, lease_outbox.take, lease_outbox.settle, lease_outbox.report, '
                  'lease_outbox.resolve, lease_outbox.identify, lease_outbox.forwarded, lease_outbox.shift, '
                  'lease_outbox.rerun, lease_outbox.raise_mark, lease_outbox.adopt TO %I', v_keeper);

@@ -1,0 +1,126 @@
+/* leasectl outbox fate: what the checking workers have done with each file. */
+#include "common/lease.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+
+#include <string.h>
+
+static const struct argument_option options[] = {
+    {"fate", 0, "FATE", "only the files that were kept, quarantined, restored or deleted"},
+    {0},
+};
+
+static const char *const fates[] = {"kept", "quarantined", "restored", "deleted", NULL};
+
+static const struct output_column columns[] = {
+    {"fate", "FATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},         {"decided_at", "WHEN", OUTPUT_TIME, OUTPUT_EVERYWHERE},
+    {"due_at", "NEXT CHECK", OUTPUT_TIME, OUTPUT_EVERYWHERE}, {"key", "KEY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"reason", "REASON", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+struct dialect {
+    const char *fates, *rows, *time_before, *time_after, *key;
+};
+
+static const struct dialect dialects[] = {
+    [APP_POSTGRESQL] = {"lease_outbox.fate", "lease_outbox.item", "to_char(",
+                        " AT TIME ZONE 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.US\"Z\"')", "$2"},
+    [APP_MYSQL] = {"leasehold_fate", "leasehold_outbox", "DATE_FORMAT(", ", '%Y-%m-%dT%H:%i:%s.%fZ')",
+                   "CAST($2 AS BINARY)"},
+};
+
+/* $1 is the kind. $2 is a key, which may only be queued so far, or else a pattern for the fate. A row that an operator
+ * has withdrawn is never due. */
+static void write_query(const struct dialect *in, bool is_for_key, struct buf *sql) {
+    buf_appendf(sql, "SELECT COALESCE(f.fate, 'queued'), %sf.decided_at%s, ", in->time_before, in->time_after);
+    buf_appendf(sql, "CASE WHEN i.due_at < '5000-01-01' THEN %sCOALESCE(i.next_due_at, i.due_at)%s END, ",
+                in->time_before, in->time_after);
+    if (is_for_key)
+        buf_appendf(sql,
+                    "COALESCE(f.name, i.name), f.reason FROM (SELECT 1) one LEFT JOIN %s f ON f.kind = $1 AND f.name = "
+                    "%s LEFT JOIN %s i ON i.kind = $1 AND i.name = %s WHERE COALESCE(f.name, i.name) IS NOT NULL",
+                    in->fates, in->key, in->rows, in->key);
+    else
+        buf_appendf(sql,
+                    "f.name, f.reason FROM %s f LEFT JOIN %s i ON i.kind = f.kind AND i.name = f.name "
+                    "WHERE f.kind = $1 AND f.fate LIKE $2 ORDER BY f.decided_at DESC, f.name",
+                    in->fates, in->rows);
+}
+
+static void print_row(void *output, const struct app_row *row) {
+    output_row(output, row->values);
+}
+
+static bool list(struct cli *cli, struct app_db *db, const char *fate, size_t *ret_count, struct error *error) {
+    const struct arguments *arguments = &cli->arguments;
+    bool has_keys = arguments->word_count > 1, is_ok = true;
+    struct buf sql = BUF_INIT;
+    struct output output;
+    write_query(&dialects[app_db_dialect(db)], has_keys, &sql);
+    output_begin(&output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    for (size_t i = has_keys; is_ok && i < arguments->word_count; i++) {
+        const char *const parameters[] = {arguments->words[0], has_keys ? arguments->words[i] : fate};
+        is_ok = app_db_query(db, buf_text(&sql), parameters, 2, &(struct app_reader){print_row, &output}, error);
+    }
+    *ret_count = output_end(&output);
+    buf_release(&sql);
+    return is_ok;
+}
+
+static bool is_fate(const char *text) {
+    size_t i = 0;
+    while (fates[i] != NULL && strcmp(fates[i], text) != 0)
+        i++;
+    return fates[i] != NULL;
+}
+
+static enum cli_exit run(struct cli *cli) {
+    const char *kind = cli->arguments.words[0], *fate = arguments_text(&cli->arguments, "fate");
+    size_t keys = cli->arguments.word_count - 1, count = 0;
+    struct app_db *db = NULL;
+    struct error error;
+    bool has_fates = false;
+    if (!lease_kind_is_well_formed(kind, strlen(kind)))
+        return cli_fail(cli, CLI_USAGE, NULL, "invalid kind '%s'", kind);
+    if (fate != NULL && (keys > 0 || !is_fate(fate)))
+        return cli_fail(cli, CLI_USAGE, NULL, "--fate takes kept, quarantined, restored or deleted, and no KEY");
+    if (cli->options.app_database == NULL)
+        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+    bool is_ok = app_db_open(cli->options.app_database, CLI_QUERY_MS, &db, &error) &&
+                 outbox_db_has_fates(db, &has_fates, &error) &&
+                 (!has_fates || list(cli, db, fate != NULL ? fate : "%", &count, &error));
+    app_db_free(db);
+    if (!is_ok)
+        return app_db_fail(cli, &error);
+    if (!has_fates)
+        return cli_fail(cli, CLI_CONFIGURATION, "run 'leasectl outbox install'", "this needs version 3 of the outbox");
+    if (count < keys)
+        return cli_fail(cli, CLI_NO, "in Django, a key begins with its storage, as in default:documents/a.pdf",
+                        "%zu of %zu keys are not queued, and no checking worker has had them in the last 400 days",
+                        keys - count, keys);
+    return CLI_YES;
+}
+
+const struct cli_command command_outbox_fate = {
+    .name = "outbox fate",
+    .usage = "KIND [KEY...] --app-database URL [--fate FATE]",
+    .summary = "show whether files were kept, quarantined or deleted, when and why",
+    .help = "Shows the last decision of a checking worker on each key, or on all keys, newest first:\n"
+            "\n"
+            "  kept          the file is in use. The reason names the column\n"
+            "  quarantined   it is out of reach, and is deleted at its next check unless it is in use by then\n"
+            "  restored      it was brought back from the quarantine\n"
+            "  deleted       it is gone\n"
+            "  queued        no worker has had the key yet\n"
+            "\n"
+            "Forwarders remove a record after 400 days, unless its file is in quarantine.\n"
+            "Exits with status 1 if a key is unknown. It needs only the application's database.\n",
+    .examples = "$ leasectl outbox fate files default:documents/a.pdf --app-database mysql://shop@db/shop\n"
+                "  tells why that file is gone, or why it is still there\n"
+                "$ leasectl outbox fate files --fate quarantined --app-database mysql://shop@db/shop -o jsonl\n"
+                "  lists the quarantine\n",
+    .options = options,
+    .words_least = 1,
+    .words_most = ARGUMENTS_WORDS_MAX,
+    .run = run,
+};
