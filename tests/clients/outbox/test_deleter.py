@@ -270,7 +270,8 @@ def test_an_earlier_outbox__names_the_remedy(request, place):
     for server, drop in ("postgresql", "FUNCTION lease_outbox."), ("any_mysql", "PROCEDURE leasehold_"):
         with shop_on(server, request) as shop, stack_of(shop, "django") as stack:
             place.ctl("outbox", "install", app_database=shop.url)
-            shop.query(f"DROP {drop}reference")
+            for routine in ["reference", "reference_all"][: 1 + (shop.dialect == "mysql")]:
+                shop.query(f"DROP {drop}{routine}")
             with pytest.raises(leasehold.LeaseError, match="earlier release: run 'leasectl outbox install'"):
                 with stack.transaction():
                     leasehold.Outbox("files").reference(stack.connection, "a")

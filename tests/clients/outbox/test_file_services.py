@@ -175,6 +175,33 @@ def test_existing_application(request, framework, server):
         assert sorted(site.objects()) == sorted(backup.values())
 
 
+@pytest.mark.parametrize(("framework", "server"), [(django, "postgresql"), (spring, "any_mysql")])
+def test_look_first_and_restore(request, framework, server):
+    with site_of(Archive, framework, server, request) as site:
+        site.app.query("CREATE TABLE post (body text)")
+        site.app.query("""INSERT INTO post VALUES ('<img src="/documents/%EC%82%AC%EC%A7%84">')""")
+        for key in "documents/orphan 1+1", "placeholders/face", "thumbnails/a":
+            site.store.put_object(Bucket="files", Key=key, Body=b"text", ContentType="image/png")
+        host = site.host()
+        assert {host.call(call) for call in ("put 1 사진", "put 1 kept")} == {"ok"}
+        found = [(kind, subject.rpartition(":")[2], size) for kind, subject, size, _ in site.run_page_command("report")]
+        assert {("queued", "documents/사진", "4"), ("orphan", "thumbnails/a", "4"), ("total", "orphan", "8")} < set(
+            found
+        )
+        (column,) = (subject for kind, subject, _ in found if kind == "column" and subject.endswith(".post.body"))
+
+        site.run_page_command("queue", DELAY="0")
+        site.app.forwarder(site.place)
+        site.end_delays_of_files()
+        live, held = {"documents/kept", "placeholders/face", "thumbnails/a"}, ["documents/사진", "documents/orphan 1+1"]
+        assert site.objects().keys() == live | {f".quarantine/{key}" for key in held}
+        assert site.store.head_object(Bucket="files", Key=f".quarantine/{held[1]}")["ContentType"] == "image/png"
+        ((verb, key, _, _),) = site.run_page_command("restore", ADVICE=f"contains={column}")
+        assert (verb, key) == ("restored", site.key_prefix + held[0])
+        site.end_delays()
+        assert site.objects().keys() == live | {held[0]}
+
+
 def test_the_django_page_s_own_test(request):
     with site_of(Archive, django, "postgresql", request) as site:
         assert "Ran 1 test" in run([*site.command[:2], "-m", "django", "test", "files"], env=site.environment)

@@ -1,5 +1,5 @@
 # ctest: LABEL clients,slow TIMEOUT 900 TAKES 60
-"""Runs java/OutboxTest.java and java/DeleterTest.java on each server and in the kit."""
+"""Runs the tests in java/ on each server and in the kit."""
 
 from pathlib import Path
 
@@ -38,6 +38,21 @@ def test_in_the_kit():
     ],
 )
 def test_deleter_on_a_server(request, small_place, server, boot, level):
+    assert on_a_server(request, small_place, server, boot, level, "DeleterTest") == 7
+
+
+@pytest.mark.parametrize(
+    ("server", "boot", "level"), [("postgresql", 3, "READ_COMMITTED"), ("any_mysql", 4, "REPEATABLE_READ")]
+)
+def test_file_kind_on_a_server(request, small_place, server, boot, level):
+    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 5
+
+
+def test_file_kind_on_h2_without_the_kit(tmp_path):
+    assert junit(4, "WithoutAnOutbox", {"STORE": str(tmp_path)}, "FileKindTest") == 1
+
+
+def on_a_server(request, small_place, server, boot, level, source):
     small_place.coordinator().start()
     for kind in "files", "race":
         small_place.ctl("kind", "add", kind, "--mode", "pool", "--bundle", "100")
@@ -51,8 +66,9 @@ def test_deleter_on_a_server(request, small_place, server, boot, level):
             "SPRING_DATASOURCE_HIKARI_TRANSACTIONISOLATION": f"TRANSACTION_{level}",
             "OUTBOX_TABLE": app.table,
             "LOCK_WAITS": lock_waits(app),
+            "STORE": str(request.getfixturevalue("tmp_path") / "store"),
         }
-        assert junit(boot, "OnServer", environment, "DeleterTest") == 7
+        return junit(boot, "OnServer", environment, source)
 
 
 @pytest.mark.parametrize("boot", [3, 4])

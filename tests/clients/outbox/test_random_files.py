@@ -7,17 +7,20 @@ Replay with LEASE_TEST_SEED.
 import collections
 import contextlib
 import itertools
+import json
 import os
 import random
+import secrets
 import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
 
 import pytest
 
 from audit import Books
-from file_service import ACCOUNTS, QUOTA, Archive, Service, django, site_of, spring
+from file_service import ACCOUNTS, QUOTA, WAITS, Archive, Service, django, site_of, spring
 from leasectl import Leasectl
 from outboxes import app_on
 from waiting import eventually
@@ -144,11 +147,25 @@ def test_rows_objects_and_quotas_agree(request, framework, server):
 
 
 class ArchiveStorm(Storm):
-    """Rows share files, and the faults include those that need an operator. No file in use may reach a DELETE."""
+    """Rows share files, and the faults include those that need an operator. No file in use may reach a DELETE.
+
+    Other files are named where nobody has declared it. Their purges are still weeks away when the storm ends.
+    """
 
     def __init__(self, site, copy):
         super().__init__(site)
-        self.copy, self.lost, self.strays = copy, [], set()
+        self.copy, self.lost, self.named, self.in_code = copy, [], set(), set()
+        self.schema = f"archive_{secrets.token_hex(3)}"
+        site.app.query(f"CREATE SCHEMA {self.schema}")
+        site.app.ending.callback(site.app.query, f"DROP SCHEMA {self.schema}{' CASCADE' * (not site.app.is_mysql)}")
+        self.places = {
+            "revision": ("json", lambda key: json.dumps({"blocks": [{"src": f"/media/{quote(key)}"}]})),
+            "history": ("varchar(200)", str),
+            f"{self.schema}.paper": ("varchar(200)", str),
+        }
+        for table, (its_type, _) in self.places.items():
+            site.app.query(f"CREATE TABLE {table} (value {its_type}, turn int){' CHARSET utf8mb4' * site.app.is_mysql}")
+        self.mentions = []
         self.turns = [threading.Lock() for _ in range(3)]
         site.throttle.may_delete = self.may_delete
 
@@ -168,15 +185,49 @@ class ArchiveStorm(Storm):
                 argument = {"put": name, "link": chance.choice(known or ["none"]), "drop": ""}[verb]
                 answer = self.hosts[number].call(f"{verb} {chance.randrange(20)} {argument}".strip())
                 self.answers[verb, "too late" if "TooLate" in answer else answer if answer == "ok" else "failed"] += 1
-                if verb == "put" and answer != "ok":
-                    self.strays.add(f"documents/{name}")
 
     def end_grace_periods(self):
         chance = random.Random(f"{SEED}/time")
         while not self.is_over.wait(chance.random() / 10):
             with self.turns[2]:
-                if keys := self.site.app.keys("serial IS NULL"):
-                    self.site.end_delay(chance.choice(keys))
+                if chance.random() < 0.03 and (files := sorted(self.site.rows().values())):
+                    self.mention(chance.choice(files))
+                if keys := self.site.app.keys(WAITS):
+                    self.end_delay(chance.choice(keys))
+
+    def end_delay(self, key):
+        self.site.end_delay(key, "payload IS NULL" if key.removeprefix(self.site.key_prefix) in self.named else "true")
+
+    def mention(self, key):
+        """In each table in turn, and then in the code."""
+        turn = len(self.mentions)
+        self.named.add(key), self.mentions.append(key)
+        if (table := [*self.places, None][turn % 4]) is None:
+            self.in_code.add(key)
+        else:
+            self.site.app.query(f"INSERT INTO {table} VALUES (%s, %s)", self.places[table][1](key), turn)
+
+    def follow_the_report(self):
+        """Returns the files that are named anywhere. A restore of the database has undone some mentions."""
+        site, turns = (
+            self.site,
+            [turn for table in self.places for (turn,) in self.site.app.query(f"SELECT turn FROM {table}")],
+        )
+        named = self.in_code | {self.mentions[turn] for turn in turns}
+        self.throttled = 0
+        self.copy.query(f"DROP TABLE {site.table}, revision, history")
+        site.end_delays_of_files(but={site.key_prefix + key for key in BAD_KEYS})
+        assert named - site.objects().keys(), "the check has missed no reference"
+        found = site.run_page_command("report")
+        columns = {name: detail.split()[0] for kind, name, _, detail in found if kind == "column"}
+        assert sorted(name.split(".")[1] for name in columns) == ["history", "paper", "revision"]
+        advice = [*(f"{verb}={name}" for name, verb in columns.items()), *(f"keep={key}" for key in self.in_code)]
+        with self.without_hosts():
+            site.environment["ADVICE"] = " ".join(advice)
+        site.run_page_command("restore")
+        assert named <= site.objects().keys()
+        site.run_page_command("queue", DELAY="0")
+        return named
 
     @contextlib.contextmanager
     def without_users(self):
@@ -227,13 +278,12 @@ class ArchiveStorm(Storm):
                 if self.hosts[0].call(f"put 1 fresh-{turn}") == "ok":
                     break
                 assert turn < 50
-                self.strays.add(f"documents/fresh-{turn}")
             backup = self.site.rows()
             (fresh,) = (key for key in backup.values() if key.endswith(f"fresh-{turn}"))
             assert self.hosts[0].call("clear") == "ok"
             with self.without_hosts():
                 for key in sorted(set(backup.values()) - {fresh}):  # the dead hosts may still be granted these
-                    self.site.end_delay(self.site.key_prefix + key)
+                    self.end_delay(self.site.key_prefix + key)
                 assert {"key": self.site.key_prefix + fresh} in self.outbox("withdraw")
                 self.site.put_back(backup)
                 self.outbox("withdraw", "--requeue")
@@ -244,7 +294,6 @@ class ArchiveStorm(Storm):
         """The command must name each file that the restored rows have lost."""
         with self.without_users():
             dump, files = self.site.app.dump(), set(self.site.rows().values())
-            queued = set(self.site.app.keys())
         eventually(lambda: files - self.site.objects().keys(), 300, "a file of the dump is deleted", every=1)
         with self.without_users(), self.without_hosts():
             for forwarder in self.forwarders:
@@ -255,7 +304,6 @@ class ArchiveStorm(Storm):
             for key in files - objects:
                 assert self.site.key_prefix + key in ran
                 self.site.app.query(f"DELETE FROM {self.site.table} WHERE file = %s", key)
-            self.strays |= {key for key in objects - files if self.site.key_prefix + key not in queued}
             self.forwarders = [self.site.app.forwarder(self.site.place) for _ in self.forwarders]
 
     def faults(self):
@@ -273,8 +321,9 @@ def test_shared_files_outlive_copies_restores_and_mistakes(request, framework, s
         storm = ArchiveStorm(site, copy)
         storm.run()
         print(storm.answers)
+        named = storm.follow_the_report()
         site.end_delays(but={site.key_prefix + key for key in BAD_KEYS})
-        files, objects = set(site.rows().values()), site.objects().keys()
-        assert storm.lost == [] and files <= objects and objects - files - storm.strays <= BAD_KEYS <= objects
+        objects = site.objects().keys() - {f".quarantine/{key}" for key in BAD_KEYS}
+        assert storm.lost == [] and objects == {*site.rows().values(), *named, *BAD_KEYS}
         assert all(storm.answers[verb, "ok"] for verb in ("put", "link", "drop"))
         assert not storm.answers["put", "too late"]

@@ -13,6 +13,7 @@ import subprocess
 from pathlib import Path
 
 from applications import python_environment
+from cache import cached
 from java_client import JAVA, ROOT
 from kafka import JVM_QUICK, jars
 from leasectl import Leasectl
@@ -27,13 +28,16 @@ from waiting import eventually
 HOSTS = Path(__file__).resolve().parents[1] / "outbox/hosts"
 IMPORTS = """jakarta.persistence java.time java.util leasehold leasehold.spring org.springframework.dao
 org.springframework.jdbc.core.simple org.springframework.stereotype org.springframework.transaction.annotation
-org.springframework.transaction.support software.amazon.awssdk.core.sync software.amazon.awssdk.services.s3"""
+org.springframework.transaction.support software.amazon.awssdk.core.sync software.amazon.awssdk.services.s3
+software.amazon.awssdk.services.s3.model java.util.function org.springframework.context.annotation"""
+STORAGES = "django-storages==1.14.6"
 # The worker deletes a row with its object, so only this shows that it took a file that was not in the trash.
 WITNESS = {
     "postgresql": "CREATE RULE lost AS ON DELETE TO {} WHERE OLD.live DO ALSO INSERT INTO lost VALUES (OLD.id)",
     "mysql": "CREATE TRIGGER lost BEFORE DELETE ON {} FOR EACH ROW"
     " INSERT INTO lost SELECT OLD.id FROM DUAL WHERE OLD.live",
 }
+WAITS = "coalesce(serial, 0) = 0"
 ACCOUNTS, QUOTA = (1, 2), 1000
 
 
@@ -48,7 +52,9 @@ def django(page, shop, folder, environment):
     """Creates the tables, and returns a host's command and the prefix of the tables' names."""
     settings = {key.upper(): value for key, value in shop.login.items()}
     settings |= {"ENGINE": f"django.db.backends.{shop.dialect}", "NAME": shop.login["database"]}
-    path = join([ROOT / "clients/python/src", folder, HOSTS, os.environ["PYTHONPATH"]])
+    pip = [python_environment() / "bin/pip", "install", "--quiet", "--no-deps", STORAGES, "--target"]
+    storages = cached(STORAGES.replace("==", "-"), lambda target: run([*pip, target]))
+    path = join([ROOT / "clients/python/src", storages, folder, HOSTS, os.environ["PYTHONPATH"]])
     environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": path, "DJANGO_SETTINGS_MODULE": "settings"}
     python, (models, *others) = [python_environment() / "bin/python", "-B"], snippets(f"{page}-django.md", "python")
     (folder / "files").mkdir()
@@ -58,6 +64,7 @@ def django(page, shop, folder, environment):
         (folder / "files/service.py").write_text(*others)
         run([*python, HOSTS / "host.py", "migrate"], env=environment)
         return [*python, HOSTS / "host.py"], "files_"
+    environment["PAGE_SETTINGS"] = others.pop(1)
     run([*python, "-m", "django", "makemigrations", "files"], env=environment)
     for name, text in zip(("migrations/0002_outbox", "tests"), others, strict=True):
         (folder / f"files/{name}.py").write_text(text)
@@ -69,7 +76,10 @@ def spring(page, shop, folder, environment):
     for statement in filter(str.strip, "".join(snippets(f"{page}-spring.md", "sql")).split(";")):
         shop.query(statement)
     imports = "".join(f"import {name}.*;" for name in IMPORTS.split()) + "import java.sql.Connection;"
-    (folder / "Page.java").write_text(f"package shop; {imports} {''.join(snippets(f'{page}-spring.md', 'java'))}")
+    code = "".join(snippets(f"{page}-spring.md", "java")).replace(
+        "@StoredFile", '@StoredFile(delay = "${delay:604800}s")'
+    )
+    (folder / "Page.java").write_text(f"package shop; {imports} {code}")
     needed = starter() + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
     needed += sorted(Path(jars(name="s3")).glob("*.jar"))
     main = "Host" if page == "trash" else "Documents"
@@ -110,11 +120,11 @@ class Site:
     def __init__(self, framework, place, app, store, folder):
         self.place, self.app, self.store = place, app, store
         self.shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
-        setup, *_ = snippets(f"{self.page}-{framework.__name__}.md", "text")
-        assert "leasectl outbox forward --app-database URL" in setup.splitlines()
-        for line in setup.splitlines():
-            if line.startswith("leasectl") and " forward " not in line:
-                self.run_command(line)
+        add_kind, install, forward = snippets("cleanup.md", "text")[0].splitlines()
+        assert forward == "leasectl outbox forward --app-database URL"
+        self.run_command(add_kind)
+        if (self.page, framework) != ("cleanup", django):  # whose migration does it
+            self.run_command(install)
         store.create_bucket(Bucket="files")
         store.put_object(Bucket="files", Key="first", Body=b"x")  # asks for the bucket's seven volumes
         store.delete_object(Bucket="files", Key="first")
@@ -137,13 +147,13 @@ class Site:
         pages = self.store.get_paginator("list_objects_v2").paginate(Bucket="files")
         return {one["Key"]: one["Size"] for page in pages for one in page.get("Contents", [])}
 
-    def end_delay(self, key):
+    def end_delay(self, key, condition="true"):
         """As if its day or its month had passed. A condition that matches many rows would lock them in any order."""
-        self.app.make_due(f"kind = 'files' AND name = '{key}' AND serial IS NULL")
+        self.app.make_due(f"kind = 'files' AND name = '{key}' AND {WAITS} AND {condition}")
 
     def end_delays(self, but=frozenset()):
         def is_empty():
-            for key in self.app.keys("serial IS NULL"):
+            for key in self.app.keys(WAITS):
                 self.end_delay(key)
             return but.issuperset(self.app.keys())
 
@@ -181,9 +191,29 @@ class Archive(Site):
         super().__init__(framework, *arguments)
         self.table = f"{self.prefix}document"
         self.key_prefix = "default:" if framework is django else ""
+        self.framework = framework
+
+    def run_page_command(self, words, **environment):
+        """The manual's command line that has these words. Returns its findings."""
+        pages = (f"cleanup-{self.framework.__name__}.md", "cleanup-operations.md")
+        start = "python manage.py " if self.framework is django else "java -jar app.jar "
+        lines = [line for page in pages for text in snippets(page, "text") for line in text.splitlines()]
+        line = next(line for line in lines if line.startswith(start) and words in line)
+        said = run([*self.command, *line.removeprefix(start).split()], env=self.environment | environment)
+        return [line.split("\t") for line in said.splitlines() if line.count("\t") == 3]
 
     def rows(self):
         return dict(self.app.query(f"SELECT id, file FROM {self.table}"))
+
+    def end_delays_of_files(self, but=frozenset()):
+        """But not of their purges."""
+
+        def only_purges_wait():
+            for key in self.app.keys(f"{WAITS} AND payload IS NULL"):
+                self.end_delay(key, "payload IS NULL")
+            return but.issuperset(self.app.keys("payload IS NULL OR serial > 0"))
+
+        eventually(only_purges_wait, 300, "only purges wait", every=0.2)
 
     def put_back(self, rows):
         """As from a backup, without the application."""

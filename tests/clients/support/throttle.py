@@ -30,12 +30,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(reply)
 
-    do_PUT = do_HEAD = do_DELETE = relay  # noqa: N815
+    do_GET = do_PUT = do_HEAD = do_DELETE = relay  # noqa: N815
 
     def decide(self, body: bytes) -> tuple[int, list[tuple[str, str]], bytes]:
         if self.command == "DELETE" and not self.server.may_delete(unquote(urlsplit(self.path).path).split("/", 2)[2]):
             return 403, [], DENIED
-        if self.command != "HEAD" and not self.server.admits(self.command):
+        if self.command not in ("GET", "HEAD") and not self.server.admits(self.command):
             return 503, [], SLOW_DOWN
         return self.ask(body)
 

@@ -18,6 +18,9 @@ from ._errors import (
     Unanswered,
     Unsendable,
 )
+from ._files.columns import Column, Columns
+from ._files.finding import Finding
+from ._files.store import FolderStore, Store
 from ._item import Item
 from ._job.calendar import Calendar, Period
 from ._job.call import Outcome
@@ -42,9 +45,13 @@ __all__ = [
     "CheckFailed",
     "Chunk",
     "Client",
+    "Column",
+    "Columns",
     "Deleter",
     "Entry",
     "Final",
+    "Finding",
+    "FolderStore",
     "Held",
     "Item",
     "Lease",
@@ -65,6 +72,7 @@ __all__ = [
     "Run",
     "Seal",
     "Sender",
+    "Store",
     "TooLate",
     "Transfer",
     "TransferRefused",

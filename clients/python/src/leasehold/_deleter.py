@@ -3,18 +3,28 @@
 import asyncio
 import contextlib
 import inspect
+import json
 import threading
-from collections import Counter
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
-from typing import Any, TypeVar
+from collections import Counter, defaultdict
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
+from typing import Any, NamedTuple, TypeVar
 
 from . import _async, _frameworks
 from ._batch import Batch, Entry
 from ._db import bridge, outbox, sql
 from ._db.database import Source, check_source
+from ._errors import LeaseError
+from ._files import quarantine as steps
+from ._files.columns import Columns
+from ._files.finding import Finding
+from ._files.quarantine import PURGE, Fate
+from ._files.report import Report, Site
+from ._files.restore import restore
+from ._files.store import Store
 from ._item import is_undone
 from ._job.transactions import Transactions
 from ._link.kafka import log
+from ._outbox import check_delay
 
 T = TypeVar("T")
 Loop = asyncio.AbstractEventLoop | None
@@ -23,6 +33,17 @@ _UNKNOWN = (
     "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy "
     "of the database, from another application or from before a restore"
 )
+_NO_QUARANTINE = "its file is in quarantine, but this worker has none: switch the quarantine on again"
+_KEYS_PER_QUESTION = 1000  # as in the largest bundle
+
+
+class _Check(NamedTuple):
+    sent: set[str]
+    """The keys that this database has sent."""
+    used: dict[str, str | None]
+    begun: set[str]
+    """Those whose deletion has now begun. The rest have a new delay."""
+    remembers: bool
 
 
 class Deleter:
@@ -32,6 +53,9 @@ class Deleter:
     others in the same transaction, and gets them again on a retry. After the commit, `delete(key)` is called for each;
     it must accept a missing object. Its errors are retried, except those of the classes in `permanent`.
 
+    If `delete` is a `Store`, `quarantine` can give the seconds for which an unused file is only moved out of reach. It
+    is then checked again, and only that check calls `forget`. `after(key)` follows each deletion, at least once.
+
     `database` is a Django alias, a SQLAlchemy engine or a function that opens a connection; in Django it is optional.
     The functions may be coroutine functions. If `in_use` is one, the engine or connection must be for asyncio too.
     """
@@ -39,78 +63,161 @@ class Deleter:
     def __init__(
         self,
         in_use: Callable[[Any, list[str]], Iterable[object] | Awaitable[Iterable[object]]],
-        delete: Callable[[str], object],
+        delete: Callable[[str], object] | Store,
         *,
         forget: Callable[[Any, list[str]], object] | None = None,
         database: Source = None,
         permanent: tuple[type[Exception], ...] = (),
+        quarantine: float | None = None,
+        after: Callable[[str], object] | None = None,
     ) -> None:
         self._database = _frameworks.default_database() if database is None else database
         if self._database is None:
             raise ValueError("a Deleter needs the database of the outbox: pass database=")
         check_source(self._database)
-        self._in_use, self._delete, self._forget, self._permanent = in_use, delete, forget, permanent
+        self._in_use, self._forget, self._permanent, self._after = in_use, forget, permanent, after
+        self._store = delete if isinstance(delete, Store) else None
+        self._delete = delete.delete if isinstance(delete, Store) else delete
+        self._quarantine = None if quarantine is None else check_delay(quarantine)
+        if quarantine is not None and not self._store:
+            raise TypeError("a quarantine moves files, so pass a Store instead of a function that deletes")
         self._is_async = inspect.iscoroutinefunction(in_use)
         if isinstance(self._database, str) and (self._is_async or inspect.iscoroutinefunction(forget)):
             raise TypeError("Django's transactions block, so in_use and forget must be plain functions")
         if hasattr(self._database, "raw_connection") and hasattr(self._database, "sync_engine") != self._is_async:
             raise TypeError("in_use must be a coroutine function for an AsyncEngine, and a plain one for an Engine")
-        self._needs_loop = any(map(inspect.iscoroutinefunction, (in_use, delete, forget)))
+        self._needs_loop = any(map(inspect.iscoroutinefunction, (in_use, delete, forget, after)))
         self._counts, self._lock = Counter[str](), threading.Lock()
 
     @property
     def counts(self) -> Counter[str]:
-        """Keys that were `deleted`, `kept` because they are in use, `unknown` to the outbox, or whose call `failed`."""
+        """Keys that were `deleted`, `quarantined`, `restored`, `kept`, `unknown` to the outbox, or that `failed`."""
         with self._lock:
             return self._counts.copy()
 
-    def _handle(self, batch: Batch, loop: Loop) -> None:
-        kind = batch._lease.kind
-        sent, unused = self._check(batch, loop)
-        for entry in batch.items:
-            if entry.name not in sent:
-                log.error("%s/%s was %s", kind, entry.name, _UNKNOWN)
-                entry.fail(_UNKNOWN, retry=False)
-                outcome = "unknown"
-            elif entry.name not in unused:
-                log.info("%s/%s is kept, because it is in use or has a new delay", kind, entry.name)
-                if not batch._lease._is_bundle:
-                    batch._lease.finish({"kept": True})
-                outcome = "kept"
-            else:
-                batch.check()
-                outcome = self._delete_one(kind, entry, loop)
-            with self._lock:
-                self._counts[outcome] += 1
+    def report(
+        self,
+        kind: str,
+        *,
+        queue: str | None = None,
+        delay: float = 7 * 86400,
+        progress: Callable[[str], object] = log.info,
+    ) -> Iterator[Finding]:
+        """Compares the `Store` with the database as you iterate, and changes nothing unless `queue` is given.
 
-    def _check(self, batch: Batch, loop: Loop) -> tuple[set[str], set[str]]:
-        """The keys that this database has sent, and those of them whose deletion has now begun."""
+        `queue` is a prefix, or "" for all: at the end, its orphans that are older than `delay` are queued with it.
+        """
+        with self._site() as site:
+            yield from Report(site, kind, check_delay(delay), progress).run(queue)
+
+    def restore(self, kind: str, keys: Iterable[str] = ()) -> list[Finding]:
+        """Brings these files back from the quarantine, and all that are in use."""
+        if isinstance(keys, str):
+            raise TypeError("keys must be a list of keys, not one string")
+        with self._site() as site:
+            return list(restore(site, kind, list(keys)))
+
+    @contextlib.contextmanager
+    def _site(self) -> Iterator[Site]:
+        if not self._store or self._is_async:
+            raise TypeError("this needs a Deleter with a Store, and an in_use that is no coroutine function")
+        columns = self._in_use if isinstance(self._in_use, Columns) else None
+
+        @contextlib.contextmanager
+        def begin() -> Iterator[sql.Connection]:
+            with transactions.begin() as opened:
+                yield opened.connection
+
+        def find_used(keys: list[str]) -> dict[str, str | None]:
+            size, used = len(keys) if columns else _KEYS_PER_QUESTION, dict[str, str | None]()
+            for at in range(0, len(keys), size or 1):
+                with begin() as connection:
+                    used |= _used(keys[at : at + size], lambda asked: self._in_use(connection, asked))
+            return used
+
+        with contextlib.closing(Transactions(self._database)) as transactions:
+            yield Site(self._store, begin, find_used, columns, self._quarantine is not None)
+
+    def _handle(self, batch: Batch, loop: Loop) -> None:
+        check, fates = self._check(batch, loop), defaultdict[Fate, list[str]](list)
+        for entry in batch.items:
+            batch.check()
+            if fate := self._settle(batch._lease.kind, entry, check, loop):
+                fates[fate].append(entry.name)
+        if fates and check.remembers:
+            self._record(batch, fates, loop)
+        first = batch.items[0]
+        if not (batch._lease._is_bundle or first._failure or first.name in check.begun):
+            batch._lease.finish({"kept": True})
+
+    def _check(self, batch: Batch, loop: Loop) -> _Check:
+        kind, table, purges = batch._lease.kind, outbox.current(), {one.name for one in batch.items if _is_purge(one)}
+        with self._transaction(batch, loop) as connection:
+            keys = sorted(entry.name for entry in batch.items)
+            sent = self._call(connection, loop, lambda one: table.lock_sent(one, kind, keys))
+            if not (remembers := self._call(connection, loop, table.remembers)) and self._quarantine is not None:
+                raise LeaseError("a quarantine needs version 3 of the outbox: run 'leasectl outbox install'")
+            used = _used(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
+            unused = sorted(set(sent).difference(used, purges if self._quarantine is None else ()))
+            begun = unused and sorted(self._call(connection, loop, lambda one: table.begin_work(one, kind, unused)))
+            if self._forget and (last := [key for key in begun if self._quarantine is None or key in purges]):
+                _require_done(_finished(self._forget(connection, last), loop), "forget")
+            batch.check()
+        return _Check(set(sent), used, set(begun), remembers)
+
+    def _settle(self, kind: str, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
+        """None if nothing was decided."""
+        key, fate = entry.name, None
+        if key not in check.sent:
+            log.error("%s/%s was %s", kind, key, _UNKNOWN)
+            entry.fail(_UNKNOWN, retry=False)
+            outcome = "unknown"
+        else:
+            try:
+                fate = self._act(entry, check, loop)
+                outcome, reason = fate[:2] if fate else ("kept", "it has a new delay")
+                if outcome in ("kept", "restored"):
+                    log.info("%s/%s is %s: %s", kind, key, outcome, reason or "it is in use")
+            except Exception as error:
+                log.warning("%s/%s was not deleted: %r", kind, key, error)
+                entry.fail(error, retry=not isinstance(error, self._permanent))
+                outcome = "failed"
+        with self._lock:
+            self._counts[outcome] += 1
+        return fate
+
+    def _act(self, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
+        key, store = entry.name, self._store if self._quarantine is not None else None
+        if _is_purge(entry) and not store:
+            raise LeaseError(_NO_QUARANTINE)
+        if key in check.used:
+            return steps.keep(store, key, check.used[key], _is_purge(entry)) if store else Fate("kept", check.used[key])
+        if key not in check.begun:
+            return None
+        fate = steps.remove(store, key, _is_purge(entry)) if store else Fate("deleted")
+        if not store:
+            with contextlib.suppress(FileNotFoundError):
+                _require_done(_finished(self._delete(key), loop), "delete")
+        if fate.name == "deleted" and self._after:
+            _require_done(_finished(self._after(key), loop), "after")
+        return fate
+
+    def _record(self, batch: Batch, fates: dict[Fate, list[str]], loop: Loop) -> None:
+        """Locks: the outbox's rows, then the fates."""
         kind, table = batch._lease.kind, outbox.current()
 
-        def call(routine: Callable[[sql.Connection, str, list[str]], T], keys: list[str]) -> T:
-            if loop and self._is_async:
-                result: T = _finished(bridge.call(connection, lambda one: routine(one, kind, keys)), loop)
-                return result
-            return routine(connection, kind, keys)
+        def write(connection: sql.Connection) -> None:
+            purges = sorted(key for fate, keys in fates.items() if fate.needs_purge for key in keys)
+            table.store(connection, kind, purges, json.dumps(PURGE), self._quarantine or 0)
+            for fate in sorted(fates, key=lambda fate: fate.name != "restored"):
+                table.remember(connection, kind, fates[fate], fate.name, fate.reason)
 
         with self._transaction(batch, loop) as connection:
-            sent = call(table.lock_sent, sorted(entry.name for entry in batch.items))
-            unused = _unused(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
-            unused = unused and sorted(call(table.begin_work, unused))
-            if unused and self._forget:
-                _require_done(_finished(self._forget(connection, list(unused)), loop), "forget")
-            batch.check()
-        return set(sent), set(unused)
+            self._call(connection, loop, write)
 
-    def _delete_one(self, kind: str, entry: Entry, loop: Loop) -> str:
-        try:
-            with contextlib.suppress(FileNotFoundError):
-                _require_done(_finished(self._delete(entry.name), loop), "delete")
-        except Exception as error:
-            log.warning("%s/%s was not deleted: %r", kind, entry.name, error)
-            entry.fail(error, retry=not isinstance(error, self._permanent))
-            return "failed"
-        return "deleted"
+    def _call(self, connection: sql.Connection, loop: Loop, routine: Callable[[sql.Connection], T]) -> T:
+        result: T = _finished(bridge.call(connection, routine), loop) if self._is_async else routine(connection)
+        return result
 
     @contextlib.contextmanager
     def _transaction(self, batch: Batch, loop: Loop) -> Iterator[sql.Connection]:
@@ -156,24 +263,30 @@ def _require_done(returned: object, name: str) -> None:
         raise TypeError(f"{name} must do its work before it returns, not return a {type(returned).__name__}")
 
 
-def _unused(keys: list[str], in_use: Callable[[list[str]], Any]) -> list[str]:
-    """A key is unused only if it was in a list for which `in_use` found nothing.
+def _is_purge(entry: Entry) -> bool:
+    return entry.payload == PURGE
+
+
+def _used(keys: list[str], in_use: Callable[[list[str]], Any]) -> dict[str, str | None]:
+    """The keys to keep, with the reasons. A key is unused only if it was in a list for which `in_use` found nothing.
 
     So no file is lost to an answer that is cut off, has another type, or is spelled as a lenient collation has it.
     """
-    unused, questions = [], [keys]
+    used: dict[str, str | None] = {}
+    questions = [keys]
     while questions:
         if not (asked := questions.pop()):
             continue
         answer = in_use(list(asked))
         if not isinstance(answer, Iterable) or isinstance(answer, str):
             raise TypeError(f"in_use must return the keys that are in use, not {type(answer).__name__}")
+        reasons = answer if isinstance(answer, Mapping) else {}
         found = {str(sql.text_of(one[0] if isinstance(one, tuple) else one)) for one in answer}
         rest = [key for key in asked if key not in found]
-        if not found:
-            unused += asked
-        elif len(rest) < len(asked):
-            questions.append(rest)
-        elif len(asked) > 1:
+        if found and (len(rest) < len(asked) or len(asked) == 1):
+            for key in set(asked).difference(rest) or asked:
+                used[key] = reason if isinstance(reason := reasons.get(key), str) else None
+            questions.append([key for key in rest if key not in used])
+        elif found:
             questions += [asked[: len(asked) // 2], asked[len(asked) // 2 :]]
-    return sorted(unused)
+    return used

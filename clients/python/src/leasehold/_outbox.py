@@ -84,6 +84,13 @@ def check_delay(delay: float) -> float:
     return float(delay)
 
 
+def is_key(key: str) -> bool:
+    try:
+        return not check_name(key).startswith("~bundle/")
+    except ValueError:
+        return False
+
+
 def _check(connection: sql.Connection, keys: list[str]) -> None:
     for key in keys:
         if check_name(key).startswith("~bundle/"):

@@ -2,6 +2,8 @@ package shop;
 
 import jakarta.persistence.EntityManager;
 import jakarta.persistence.LockModeType;
+import leasehold.spring.FileKind;
+import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.ApplicationContext;
@@ -16,6 +18,27 @@ class Documents {
     @Bean
     S3Client s3() {
         return Calls.s3();
+    }
+
+    /** Declares what the test has read in the report. */
+    @Bean
+    static BeanPostProcessor advice() {
+        return new BeanPostProcessor() {
+            @Override
+            public Object postProcessAfterInitialization(Object bean, String name) {
+                if (bean instanceof FileKind kind && System.getenv("ADVICE") != null) {
+                    for (String advice : System.getenv("ADVICE").split(" ")) {
+                        String[] words = advice.split("=");
+                        switch (words[0]) {
+                            case "keep" -> kind.keep(words[1]);
+                            case "holds" -> kind.holding(words[1]);
+                            default -> kind.containing(words[1]);
+                        }
+                    }
+                }
+                return bean;
+            }
+        };
     }
 
     static void call(EntityManager entities, S3Client s3, String[] words) {

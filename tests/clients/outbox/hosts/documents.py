@@ -1,11 +1,16 @@
 """An application with the model of docs/files/cleanup-django.md, and its worker. file_service.py lists the calls."""
 
+import os
+import sys
+
 import django
 from calls import answer_in_background
 from django.apps import apps
 from django.core.files.base import ContentFile
-from django.core.management import call_command
+from django.core.management import call_command, execute_from_command_line
 from django.db import transaction
+
+from leasehold.django import register
 
 django.setup()
 Document = apps.get_model("files.Document")
@@ -26,5 +31,9 @@ def call(verb, *words):
         raise FileNotFoundError("gone")
 
 
-answer_in_background(call)
-call_command("delete_files")
+if sys.argv[1:]:
+    register(Document, delay=float(os.environ.get("DELAY", "604800")))
+    execute_from_command_line()
+else:
+    answer_in_background(call)
+    call_command("delete_files")

@@ -360,8 +360,7 @@ abstract class DeleterTest {
 
         @Test
         void refusesAtStartupWhatItCouldNotCheck() {
-            for (Class<?> entity : List.of(other.Misplaced.Converted.class, other.Misplaced.InId.class,
-                    other.Misplaced.InCollection.class)) {
+            for (Class<?> entity : List.of(other.Misplaced.Converted.class, other.Misplaced.InId.class)) {
                 new ApplicationContextRunner().withUserConfiguration(other.Misplaced.class)
                         .withBean(PersistenceManagedTypes.class, () -> PersistenceManagedTypes.of(entity.getName()))
                         .withPropertyValues("spring.batch.job.enabled=false")

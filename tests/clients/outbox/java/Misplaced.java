@@ -2,11 +2,8 @@ package other;
 
 import jakarta.persistence.AttributeConverter;
 import jakarta.persistence.Convert;
-import jakarta.persistence.ElementCollection;
-import jakarta.persistence.Embeddable;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
-import java.util.List;
 import leasehold.spring.StoredFile;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 
@@ -34,16 +31,5 @@ public class Misplaced {
     @Entity(name = "InId")
     public static class InId {
         @Id @StoredFile String file;
-    }
-
-    @Embeddable
-    public static class Page {
-        @StoredFile String file;
-    }
-
-    @Entity(name = "InCollection")
-    public static class InCollection {
-        @Id long id;
-        @ElementCollection List<Page> pages;
     }
 }

@@ -3,14 +3,35 @@
 import contextlib
 import json
 from collections.abc import Iterator
+from typing import Any
 
 from .. import _backend
 from .._errors import LeaseError
 from . import sql
+from .stream import stream
 
 KEYS_PER_CALL = 5000
 _BYTES_PER_CALL = 1_000_000  # well below the smallest max_allowed_packet that a supported server has by default
-_PAYLOAD_AND_DELAY = "%s::text::jsonb, %s::float8 * interval '1 s'"
+_PAYLOAD_AND_DELAY = ", %s::text::jsonb, %s::float8 * interval '1 s'"
+_MORE = {
+    "enqueue": _PAYLOAD_AND_DELAY,
+    "enqueue_all": _PAYLOAD_AND_DELAY,
+    "confirm": ", %s::float8",
+    "remember": ", %s::text, %s::text",
+}
+_CAN_CONFIRM = """
+    SELECT lease_outbox.version() >= 3 AND current_setting('transaction_isolation') = 'read committed'
+           AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = %s AND name = ANY (%s::text[]))"""
+_IS_INSTALLED = {
+    sql.POSTGRESQL: "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'",
+    sql.MYSQL: "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() "
+    "AND table_name = 'leasehold_outbox'",
+}
+_REMEMBERS = {
+    sql.POSTGRESQL: "SELECT 1 WHERE lease_outbox.version() >= 3",
+    sql.MYSQL: "SELECT 1 FROM information_schema.routines WHERE routine_schema = DATABASE() "
+    "AND routine_name = 'leasehold_remember'",
+}
 _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) WITH ORDINALITY t (k, n) ORDER BY n"
 _HAS_ROW = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s",
@@ -20,6 +41,11 @@ _HAS_ROW = {
 
 def current() -> _backend.Outboxes:
     return _backend.current.outboxes or _Tables()
+
+
+def is_installed(connection: sql.Connection) -> bool:
+    with _dialect_of(connection) as dialect:
+        return bool(sql.rows(connection, _IS_INSTALLED[dialect]))
 
 
 @contextlib.contextmanager
@@ -51,15 +77,28 @@ def _parts(keys: list[str]) -> Iterator[list[str]]:
 
 
 def _call(connection: sql.Connection, routine: str, kind: str, keys: str | list[str], *more: object) -> list[str]:
-    """`more` is nothing, or a payload and a delay. Returns the first column."""
+    """Returns the first column."""
     with _dialect_of(connection) as dialect:
         if dialect == sql.MYSQL:
             query = f"CALL leasehold_{routine}(%s, %s{', %s' * len(more)})"
             keys = keys if isinstance(keys, str) else json.dumps(keys, ensure_ascii=False)
         else:
             second = "%s::text" if isinstance(keys, str) else "%s::text[]"
-            query = f"SELECT lease_outbox.{routine}(%s, {second}{f', {_PAYLOAD_AND_DELAY}' if more else ''})"
+            query = f"SELECT lease_outbox.{routine}(%s, {second}{_MORE.get(routine, '')})"
         return [sql.text_of(row[0]) for row in sql.rows(connection, query, [kind, keys, *more])]
+
+
+def _call_if_present(connection: sql.Connection, routine: str, kind: str, keys: list[str]) -> list[Any] | None:
+    """A procedure of version 3, on MySQL, where a failed call leaves the transaction as it was."""
+    query, rows = f"CALL leasehold_{routine}(%s, %s)", []
+    try:
+        for part in _parts(keys):
+            rows += sql.rows(connection, query, [kind, json.dumps(part, ensure_ascii=False)])
+    except Exception as error:
+        if sql.is_missing_routine(error):
+            return None
+        raise
+    return [tuple(map(sql.text_of, row)) for row in rows]
 
 
 class _Tables:
@@ -76,9 +115,34 @@ class _Tables:
     def reference(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
         with _dialect_of(connection) as dialect:
             if dialect == sql.MYSQL:
+                if (rows := _call_if_present(connection, "reference_all", kind, keys)) is not None:
+                    return list(map(dict(rows).__getitem__, keys))
                 query = "CALL leasehold_reference(%s, %s)"
                 return [sql.text_of(sql.select(connection, query, kind, key)[0]) for key in keys]
             return [row[0] for part in _parts(keys) for row in sql.rows(connection, _REFERENCE_ALL, [kind, part])]
+
+    def can_confirm(self, connection: sql.Connection, kind: str, keys: list[str]) -> bool:
+        """Whether `confirm` before the commit can take the place of `reference`, because no key has a row."""
+        with _dialect_of(connection) as dialect:
+            if dialect == sql.MYSQL:
+                return _call_if_present(connection, "queued", kind, keys) == []
+            return all(sql.select(connection, _CAN_CONFIRM, kind, part)[0] for part in _parts(keys))
+
+    def confirm(self, connection: sql.Connection, kind: str, keys: list[str], seconds: float) -> list[str]:
+        return [key for part in _parts(keys) for key in _call(connection, "confirm", kind, part, seconds)]
+
+    def remembers(self, connection: sql.Connection) -> bool:
+        with _dialect_of(connection) as dialect:
+            return bool(sql.rows(connection, _REMEMBERS[dialect]))
+
+    def remember(self, connection: sql.Connection, kind: str, keys: list[str], fate: str, reason: str | None) -> None:
+        _call(connection, "remember", kind, keys, fate, reason)
+
+    def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
+        with _dialect_of(connection) as dialect:
+            table = "leasehold_outbox" if dialect == sql.MYSQL else "lease_outbox.item"
+            for (key,) in stream(connection, f"SELECT name FROM {table} WHERE kind = %s", [kind]):
+                yield sql.text_of(key)
 
     def has_row(self, connection: sql.Connection, kind: str, key: str) -> bool:
         with _dialect_of(connection) as dialect:

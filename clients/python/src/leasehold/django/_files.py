@@ -1,7 +1,9 @@
 """The registered fields, and how a file is named: in a field, in a storage and in the outbox."""
 
+import functools
 import os
 import re
+from collections.abc import Callable
 from fnmatch import fnmatchcase
 from typing import Any
 from urllib.parse import quote, unquote
@@ -9,10 +11,13 @@ from urllib.parse import quote, unquote
 from django.apps import apps
 from django.conf import settings
 from django.core.exceptions import FieldDoesNotExist
-from django.core.files.storage import FileSystemStorage, default_storage, storages
+from django.core.files.storage import FileSystemStorage, default_storage
 from django.db import DEFAULT_DB_ALIAS, connections, models, router
+from django.utils.functional import LazyObject, empty
 
 from .. import _backend
+from .._db import outbox
+from .._link.kafka import log
 from .._outbox import Outbox
 
 VENDORS = ("postgresql", "mysql")
@@ -20,6 +25,7 @@ _ESCAPED = re.compile("[%\x00-\x1f\x7f-\x9f]")
 
 delays: dict[Any, float] = {}
 """Each registered field, with the seconds for which its files outlive their last reference."""
+_installed: set[tuple[object, ...]] = set()
 
 
 class BadKey(LookupError):
@@ -34,6 +40,29 @@ def outbox_of(alias: str) -> Outbox:
 
 def has_outbox(alias: str) -> bool:
     return connections[alias].vendor in VENDORS or _backend.current.outboxes is not None
+
+
+def is_ready(alias: str) -> bool:
+    """False until the migration that installs the outbox has run. Files that are dropped meanwhile stay."""
+    if _backend.current.outboxes is not None or not has_outbox(alias):
+        return has_outbox(alias)
+    address = tuple(map(connections[alias].settings_dict.get, ("ENGINE", "HOST", "PORT", "NAME")))
+    if address not in _installed:
+        if not outbox.is_installed(connections[alias]):
+            _warn_of_no_outbox(alias)
+            return False
+        _installed.add(address)
+    return True
+
+
+def forget_outboxes(**_: object) -> None:
+    """A migration may be building a new database under a known name."""
+    _installed.clear()
+
+
+@functools.cache
+def _warn_of_no_outbox(alias: str) -> None:
+    log.warning("the database %s has no outbox, so no file is queued until InstallOutbox() has been migrated", alias)
 
 
 def databases() -> list[str]:
@@ -65,29 +94,48 @@ def names_in(other: Any, storage: Any, names: list[str]) -> dict[str, str]:
     return {path.removeprefix(theirs[1]): name for path, name in paths.items() if path.startswith(theirs[1])}
 
 
-def _is_same(one: Any, other: Any) -> bool:
+def unwrapped(storage: Any) -> Any:
+    while isinstance(storage, LazyObject):
+        if storage._wrapped is empty:
+            storage._setup()
+        storage = storage._wrapped
+    return storage
+
+
+def is_same(one: Any, other: Any) -> bool:
     """Only if that is certain, because a file is deleted through whichever of them its key names."""
-    if one is other or any(a is default_storage and b is storages["default"] for a, b in [(one, other), (other, one)]):
+    if unwrapped(one) is unwrapped(other):
         return True
     accounts = {(getattr(each, "endpoint_url", None), getattr(each, "account_name", None)) for each in (one, other)}
     return len(accounts) == 1 and root_of(one) is not None and root_of(one) == root_of(other)
 
 
 def is_watched(storage: Any) -> bool:
-    return any(_is_same(storage, field.storage) for field in delays)
+    return any(is_same(storage, field.storage) for field in delays)
 
 
 def prefix_of(storage: Any) -> str:
     """What the keys of a watched storage begin with: `default`, or the first registered field that has the storage."""
-    if _is_same(storage, default_storage):
+    if is_same(storage, default_storage):
         return "default:"
-    return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if _is_same(storage, one.storage))
+    return min(f"{one.model._meta.label_lower}.{one.name}:" for one in delays if is_same(storage, one.storage))
 
 
-def is_kept(name: str) -> bool:
-    """Whether the application has declared that its code refers to the file."""
-    patterns = getattr(settings, "LEASEHOLD_FILES_KEEP", ())
-    return any(fnmatchcase(name, pattern) for pattern in ([patterns] if isinstance(patterns, str) else patterns))
+def watched() -> dict[str, Any]:
+    """The storages of the registered fields, by the prefix of their keys."""
+    return {prefix_of(field.storage): field.storage for field in delays}
+
+
+def matcher(setting: str) -> Callable[[str], bool]:
+    """Whether a name matches one of the setting's patterns."""
+    patterns = getattr(settings, setting, ())
+    return lambda name: any(fnmatchcase(name, one) for one in ([patterns] if isinstance(patterns, str) else patterns))
+
+
+def defaults_of(field: Any) -> set[str]:
+    """The constant ones."""
+    defaults = field.default, getattr(getattr(field, "db_default", None), "value", getattr(field, "db_default", None))
+    return {default for default in defaults if isinstance(default, str)}
 
 
 def key_of(prefix: str, name: str) -> str:

@@ -2,37 +2,32 @@
 
 Signals would miss update() and the bulk methods, and would make a cascade load each row. So the four methods through
 which the ORM writes are wrapped. Old names are read from the database, because an instance may be stale or deferred.
-Locks: the changed rows, then the keys in order.
+Locks: the changed rows, no more strongly than the ORM's own statement does, then the keys in order.
 """
 
-import contextlib
 import functools
 import inspect
 import os
-from collections import defaultdict
-from collections.abc import Callable, Iterable, Iterator
-from types import SimpleNamespace
+from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, overload
 
-from django.db import connections, models, router, transaction
+from django.apps import apps
+from django.db import connections, models, router
 from django.db.models.deletion import Collector
-from django.db.models.fields.files import FieldFile
-from django.utils.crypto import get_random_string
 
-from .._db import outbox
-from .._errors import TooLate
 from .._frameworks import hooks
-from .._link.kafka import log
 from .._outbox import check_delay
-from .._wire import NAME_BYTES
-from . import _files
+from . import _changes, _files, _uploads
+from ._changes import Rows, changing
 
 Model = TypeVar("Model", bound=type)
-Rows = dict[Any, tuple[str | None, ...]]
-"""The names in some fields, by primary key."""
 
 WEEK_S = 7 * 86400
 _ROWS_PER_QUERY = 900  # below SQLite's oldest limit of parameters
+_IS_UNCHANGED = {  # byte for byte, whatever the column's collation
+    "postgresql": "COALESCE({}::text, '') COLLATE \"C\" = %s",
+    "mysql": "CAST(CONVERT(COALESCE({}, '') USING utf8mb4) AS BINARY) = CAST(%s AS BINARY)",
+}
 _INSERT = inspect.signature(models.QuerySet._insert)
 
 
@@ -55,6 +50,8 @@ def register(model: Any = None, /, *, fields: Iterable[str] | None = None, delay
         raise ValueError(f"cannot register the fields {names} of {model.__name__}: its FileFields are {list(known)}")
     _install()
     _files.delays.update({known[name]: check_delay(delay) for name in names})
+    if apps.models_ready:  # a library's model is registered in a ready(), perhaps after ours
+        _uploads.route_deletions()
     return model
 
 
@@ -67,7 +64,7 @@ def enqueue(model: Any, field: str, names: Iterable[str], *, using: str | None =
         raise ValueError(f"the database {alias} can have no outbox: use PostgreSQL, MySQL or MariaDB")
     if isinstance(names, str):
         raise TypeError("names must be a list of names, not one string")
-    with _changing(alias) as changes:
+    with changing(alias) as changes:
         changes.dropped[found].update(map(os.fspath, names))
 
 
@@ -75,59 +72,13 @@ def enqueue(model: Any, field: str, names: Iterable[str], *, using: str | None =
 def _install() -> None:
     hooks.wrap(models.QuerySet, _insert=_insert, _update=_save, update=_update)
     hooks.wrap(Collector, delete=_delete)
-    hooks.wrap(models.FileField, generate_filename=_generate_filename)
-    hooks.wrap(FieldFile, delete=_delete_file)
-
-
-class _Changes:
-    """The names that one call of the ORM adds and drops."""
-
-    def __init__(self) -> None:
-        self.added: dict[Any, set[Any]] = defaultdict(set)
-        self.dropped: dict[Any, set[Any]] = defaultdict(set)
-
-    def compare(self, fields: list[Any], before: Rows, after: Rows) -> None:
-        for pk, olds in before.items():
-            for field, old, new in zip(fields, olds, after.get(pk, [None] * len(fields)), strict=True):
-                if old != new:
-                    self.dropped[field].add(old)
-                    self.added[field].add(new)
-
-    def send(self, alias: str, is_fixture: bool) -> None:
-        db, deletions = connections[alias], _files.outbox_of(alias)
-        added = {key for field, names in self.added.items() for key in _keys(field, names)}
-        delays: dict[str, float] = {}
-        for field in sorted(self.dropped, key=_files.delays.__getitem__):
-            delays |= dict.fromkeys(_keys(field, self.dropped[field]) - added, _files.delays[field])
-        if added:  # the dropped keys are locked with them, or two rows that exchange their files could deadlock
-            keys = sorted(added | delays.keys())
-            verdicts = zip(keys, outbox.current().reference(db, deletions.kind, keys), strict=True)
-            for key in (key for key, verdict in verdicts if verdict == "too_late" and key in added):
-                if not is_fixture:
-                    raise TooLate(f"{deletions.kind}/{key} cannot be referenced: its deletion has begun")
-                log.error("a fixture refers to %s/%s, whose deletion has begun", deletions.kind, key)
-        for delay in sorted(set(delays.values())):
-            deletions.enqueue_all(db, [key for key in delays if delays[key] == delay], delay=delay)
-
-
-def _keys(field: Any, names: set[Any]) -> set[str]:
-    prefix = _files.prefix_of(field.storage)
-    keys = {_files.key_of(prefix, name) for name in names if isinstance(name, str) and name not in ("", field.default)}
-    for key in (too_long := {key for key in keys if len(key.encode()) > NAME_BYTES}):
-        log.warning("%s will never be deleted, because its key has more than %d bytes", key, NAME_BYTES)
-    return keys - too_long
-
-
-@contextlib.contextmanager
-def _changing(alias: str, is_fixture: bool = False) -> Iterator[_Changes]:
-    with transaction.atomic(using=alias, savepoint=False):
-        yield (changes := _Changes())
-        changes.send(alias, is_fixture)
+    _changes.install()
+    _uploads.install()
 
 
 def _tracked(fields: Iterable[Any], alias: str) -> list[Any]:
     found = [field for field in fields if isinstance(field, models.FileField) and field in _files.delays]
-    return found if found and _files.has_outbox(alias) else []
+    return found if found and _files.is_ready(alias) else []
 
 
 def _database_of(queryset: Any) -> str:
@@ -136,9 +87,10 @@ def _database_of(queryset: Any) -> str:
 
 
 def _lock(model: Any, alias: str, fields: list[Any], **conditions: Any) -> Rows:
-    """A bare QuerySet, because a manager may hide rows."""
+    """A bare QuerySet, because a manager may hide rows. PostgreSQL's stronger lock would block foreign keys' checks."""
     rows = models.QuerySet(model._meta.concrete_model, using=alias).filter(**conditions).order_by("pk")
-    return {row[0]: row[1:] for row in rows.select_for_update().values_list("pk", *(one.name for one in fields))}
+    rows = rows.select_for_update(no_key=connections[alias].features.has_select_for_no_key_update)
+    return {row[0]: row[1:] for row in rows.values_list("pk", *(one.name for one in fields))}
 
 
 def _lock_each(model: Any, alias: str, fields: list[Any], pks: list[Any]) -> Rows:
@@ -162,7 +114,7 @@ def _insert(original: Callable[..., Any], queryset: Any, *more: Any, **options: 
     alias, objects = call.get("using") or _database_of(queryset), call["objs"]
     if not (fields := _tracked(call["fields"], alias)):
         return original(queryset, *more, **options)
-    with _changing(alias, call.get("raw", False)) as changes:
+    with changing(alias, call.get("raw", False)) as changes:
         replaced, before = _tracked(call.get("update_fields") or (), alias), Rows()
         for unique in _unique_sets(queryset.model, call.get("unique_fields")) if replaced else ():
             values = {f"{field.attname}__in": [getattr(one, field.attname) for one in objects] for field in unique}
@@ -186,10 +138,16 @@ def _save(original: Callable[..., Any], queryset: Any, values: list[Any], *more:
     alias, new = _database_of(queryset), {field: value for field, _, value in values}
     if not (fields := _tracked(new, alias)):
         return original(queryset, values, *more, **options)
-    with _changing(alias) as changes:
+    is_computed = any(hasattr(new[field], "resolve_expression") for field in fields)
+    if not is_computed and (condition := _IS_UNCHANGED.get((db := connections[alias]).vendor)):
+        where = [condition.format(db.ops.quote_name(field.column)) for field in fields]
+        unchanged = queryset.extra(where=where, params=[_name_of(new[field]) or "" for field in fields])
+        if result := original(unchanged, values, *more, **options):  # the usual save, in its one statement
+            return result
+    with changing(alias) as changes:
         before = _lock_all(queryset, alias, fields)
         result = original(queryset, values, *more, **options)
-        if any(hasattr(new[field], "resolve_expression") for field in fields):
+        if is_computed:
             after = _lock_each(queryset.model, alias, fields, list(before))
         else:
             after = dict.fromkeys(before, tuple(_name_of(new[field]) for field in fields))
@@ -202,7 +160,7 @@ def _update(original: Callable[..., Any], queryset: Any, /, **values: Any) -> An
     fields = _tracked((field for field in queryset.model._meta.concrete_fields if field.name in values), alias)
     if not fields or query.is_sliced or query.combinator:  # Django refuses the last two
         return original(queryset, **values)
-    with _changing(alias) as changes:
+    with changing(alias) as changes:
         before = _lock_all(queryset, alias, fields)
         result = original(queryset, **values)
         changes.compare(fields, before, _lock_each(queryset.model, alias, fields, list(before)))
@@ -218,7 +176,7 @@ def _delete(original: Callable[..., Any], collector: Any) -> Any:
 
     if not any(map(fields_of, [*collector.data, *(queryset.model for queryset in collector.fast_deletes)])):
         return original(collector)
-    with _changing(alias) as changes:
+    with changing(alias) as changes:
         for model, instances in collector.data.items():
             if fields := fields_of(model):
                 changes.compare(fields, _lock_each(model, alias, fields, [one.pk for one in instances]), {})
@@ -227,43 +185,3 @@ def _delete(original: Callable[..., Any], collector: Any) -> Any:
                 changes.compare(fields, _lock_all(queryset, alias, fields), {})
         changes.added.clear()
         return original(collector)
-
-
-def _delete_file(original: Callable[..., Any], file: Any, save: bool = True) -> None:
-    """FieldFile.delete() would remove the file at once, although another row may use it or a rollback may follow."""
-    alias = router.db_for_write(type(file.instance), instance=file.instance) if file.field in _files.delays else ""
-    if not (file and alias and _files.has_outbox(alias)):
-        original(file, save)
-        return
-    storage, name = file.storage, file.name
-    file.storage = SimpleNamespace(delete=lambda _: None)
-    try:
-        original(file, False)
-    finally:
-        file.storage = storage
-    with _changing(alias) as changes:
-        changes.dropped[file.field].add(name)
-        if save:
-            file.instance.save()
-
-
-def _generate_filename(original: Callable[..., str], field: Any, instance: Any, filename: str) -> str:
-    """An upload avoids a name that is in the outbox: a worker may be deleting it, or its file may be wanted back."""
-    name = original(field, instance, filename)
-    if not _files.is_watched(field.storage):
-        return name
-    own = [router.db_for_write(type(instance), instance=instance)] if field in _files.delays else []
-    key = _files.key_of(_files.prefix_of(field.storage), name)
-    for alias in filter(_files.has_outbox, {*own, *_files.databases()}):
-        if outbox.current().has_row(connections[alias], _files.outbox_of(alias).kind, key):
-            return _with_suffix(name, field.max_length)
-    return name
-
-
-def _with_suffix(name: str, max_length: int) -> str:
-    """As Django names a second file. A storage that overwrites would return the name unchanged."""
-    folder, slash, base = name.rpartition("/")
-    stem, dot, extensions = base.partition(".")
-    suffix = f"_{get_random_string(7)}"
-    excess = max(0, len(name) + len(suffix) - max_length)
-    return folder + slash + stem[: max(1, len(stem) - excess)] + suffix + dot + extensions

@@ -1,7 +1,7 @@
 """Outboxes in a test, and their forwarder. A change counts for others once its transaction has committed."""
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
 from .._db import gate, sql
@@ -37,6 +37,7 @@ class Outboxes:
         self._waiting: dict[Key, Row] = {}
         self._sent: set[Key] = set()
         self._begun: set[Key] = set()
+        self.fates: dict[Key, tuple[str, str | None]] = {}
 
     def store(self, connection: sql.Connection, kind: str, keys: list[str], text: str | None, delay: float) -> None:
         row = Row(json.loads(text) if text else None, clock() + delay)
@@ -52,7 +53,32 @@ class Outboxes:
         states = self._states(connection, kind, keys)
         if waiting := {(kind, key) for key, state in zip(keys, states, strict=True) if state == "withdrawn"}:
             self._change(connection, Change(waiting))
+        with self._coordinator.lock:
+            for key in filter(self._is_quarantined, ((kind, key) for key in keys)):
+                if key in self._waiting and key not in self._begun:
+                    self._waiting[key] = Row(None, clock())
         return states
+
+    def can_confirm(self, connection: sql.Connection, kind: str, keys: list[str]) -> bool:
+        return False
+
+    def confirm(self, connection: sql.Connection, kind: str, keys: list[str], seconds: float) -> list[str]:
+        raise AssertionError("the kit holds no locks, so it has no need to put them off")
+
+    def remembers(self, connection: sql.Connection) -> bool:
+        return True
+
+    def remember(self, connection: sql.Connection, kind: str, keys: list[str], fate: str, reason: str | None) -> None:
+        with self._coordinator.lock:
+            self.fates |= {(kind, key): (fate, reason) for key in keys}
+            waiting = {(kind, key) for key in keys} - self._sent
+        if fate == "restored" and waiting:
+            self._change(connection, Change(waiting))
+
+    def keys(self, connection: sql.Connection, kind: str) -> Iterator[str]:
+        with self._coordinator.lock:
+            self.tick()
+            return iter([key for its_kind, key in self._sent.union(self._waiting) if its_kind == kind])
 
     def has_row(self, connection: sql.Connection, kind: str, key: str) -> bool:
         return self._states(connection, kind, [key]) != ["none"]
@@ -94,11 +120,15 @@ class Outboxes:
             self.tick()
             rows, changes = {key: self._waiting.get(key) for key in keys}, list(self._changes.items())
             sent = {key: "too_late" if key in self._begun else "sent" for key in keys if key in self._sent}
+            sent = {key: "sent" for key in keys if rows[key] and self._is_quarantined(key)} | sent
         for carrier, change in changes:
             changed, label = change.keys.intersection(keys), f"{carrier.kind}/{carrier.name}"
             if changed and gate.recorded(sql.driver_of(connection), "enqueue", carrier.claim_id, [label]):
                 rows |= dict.fromkeys(changed, change.row)
         return [sent.get(key) or ("withdrawn" if rows[key] else "none") for key in keys]
+
+    def _is_quarantined(self, key: Key) -> bool:
+        return self.fates.get(key, ("",))[0] == "quarantined"
 
     def _is_open(self, key: Key) -> bool:
         record = self._coordinator.records.get(key)

@@ -1,13 +1,19 @@
 import os
 
-from django.core.files.storage import FileSystemStorage, InMemoryStorage
+from django.core.files import storage
 from django.db import models
 
 from leasehold.django import register
 
 
-def store(folder, **options):
-    return FileSystemStorage(os.path.join(os.environ["STORES"], folder), **options)
+class Overwriting(storage.FileSystemStorage):
+    def get_available_name(self, name, max_length=None):
+        self.delete(name)
+        return name
+
+
+def store(folder, its_class=storage.FileSystemStorage):
+    return its_class(os.path.join(os.environ["STORES"], folder))
 
 
 class Visible(models.Manager):
@@ -47,12 +53,12 @@ class Scan(models.Model):
     """Nothing refers to it, so a cascade does not load its rows."""
 
     folder = models.ForeignKey(Folder, models.CASCADE, null=True)
-    file = models.FileField(max_length=30, storage=store("scans", allow_overwrite=True), db_index=True)
+    file = models.FileField(max_length=30, storage=store("scans", Overwriting), db_index=True)
 
 
 @register(fields=["file"])
 class Note(models.Model):
-    file = models.FileField(storage=InMemoryStorage(), db_index=True)
+    file = models.FileField(storage=getattr(storage, "InMemoryStorage", lambda: store("notes"))(), db_index=True)
     kept = models.FileField(blank=True, db_index=True)
 
 
@@ -61,3 +67,8 @@ class Link(models.Model):
 
     file = models.FileField(blank=True, storage=store("media"))
     inner = models.FileField(blank=True, storage=store("media/inner"))
+
+
+class Comment(models.Model):
+    document = models.ForeignKey(Document, models.CASCADE)
+    text = models.TextField(blank=True)

@@ -220,6 +220,8 @@ class InTestCase(Stage, TestCase):
         Document.objects.create(file=upload("a"))
         Document.objects.update(file=default_storage.save("shared/가림.png", upload("x")))
         Document.objects.all().delete()
+        with transaction.atomic():  # as an earlier release has queued it
+            leasehold.Outbox("files").enqueue(connection, "default:shared/가림.png")
         self.assertEqual(self.work(), {"deleted": 1, "kept": 1})
         self.assertEqual(stored(), ["shared/가림.png"])
 

@@ -2,18 +2,24 @@ package leasehold;
 
 import java.nio.file.NoSuchFileException;
 import java.sql.Connection;
-import java.util.ArrayDeque;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Deque;
+import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import javax.sql.DataSource;
+import leasehold.internal.files.Quarantine;
+import leasehold.internal.files.Quarantine.Fate;
+import leasehold.internal.files.Report;
+import leasehold.internal.files.Restore;
+import leasehold.internal.files.Site;
+import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
 
@@ -25,7 +31,7 @@ public final class Deleter implements Handler<Batch, Exception> {
     /** In Spring, repositories and templates are in the same transaction as the connection. */
     @FunctionalInterface
     public interface InUse {
-        /** Returns those of the keys that are referenced. */
+        /** Returns those of the keys that are referenced, or map entries of each with the reason. */
         Collection<?> find(Connection connection, List<String> keys) throws Exception;
     }
 
@@ -37,131 +43,246 @@ public final class Deleter implements Handler<Batch, Exception> {
     private static final String UNKNOWN = "not deleted: the outbox in the worker's database has not sent this key. It "
             + "was withdrawn, or it comes from a copy of the database, from another application or from before a "
             + "restore";
+    private static final String NO_QUARANTINE =
+            "its file is in quarantine, but this worker has none: switch the quarantine on again";
+    /** As in the largest bundle. */
+    private static final int KEYS_PER_QUESTION = 1000;
+
+    /** The keys that this database has sent, those in use, and those whose deletion has now begun. */
+    private static final class Check {
+        final Set<String> sent = new HashSet<>();
+        final Map<String, String> used = new HashMap<>();
+        final Set<String> begun = new HashSet<>();
+        boolean remembers;
+    }
 
     private final InUse inUse;
     private final Handler<String, Exception> delete;
+    private final Store store;
     private final Forget forget;
     private final DataSource database;
     private final Predicate<Exception> isPermanent;
+    private final Duration quarantine;
+    private final Handler<String, Exception> after;
 
     /** {@code delete} is called after the check has committed, and must accept a missing object. */
     public Deleter(InUse inUse, Handler<String, Exception> delete) {
-        this(inUse, delete, (connection, keys) -> { }, null, error -> false);
+        this(inUse, delete, null, (connection, keys) -> { }, null, error -> false, null, key -> { });
     }
 
-    private Deleter(InUse inUse, Handler<String, Exception> delete, Forget forget, DataSource database,
-            Predicate<Exception> isPermanent) {
+    /** With a store, it can also have a quarantine, report and restore. */
+    public Deleter(InUse inUse, Store store) {
+        this(inUse, store::delete, store, (connection, keys) -> { }, null, error -> false, null, key -> { });
+    }
+
+    private Deleter(InUse inUse, Handler<String, Exception> delete, Store store, Forget forget, DataSource database,
+            Predicate<Exception> isPermanent, Duration quarantine, Handler<String, Exception> after) {
         this.inUse = inUse;
         this.delete = delete;
+        this.store = store;
         this.forget = forget;
         this.database = database;
         this.isPermanent = isPermanent;
+        this.quarantine = quarantine;
+        this.after = after;
     }
 
-    /** Gets the unused keys in the check's transaction, and gets them again on a retry. */
+    /** Gets the unused keys in the transaction of their last check, and gets them again on a retry. */
     public Deleter forget(Forget rows) {
-        return new Deleter(inUse, delete, rows, database, isPermanent);
+        return new Deleter(inUse, delete, store, rows, database, isPermanent, quarantine, after);
     }
 
     /** That of the outbox. The default is the client's. */
     public Deleter database(DataSource source) {
-        return new Deleter(inUse, delete, forget, source, isPermanent);
+        return new Deleter(inUse, delete, store, forget, source, isPermanent, quarantine, after);
     }
 
     /** Which errors of a deletion are not retried. */
     public Deleter permanent(Predicate<Exception> errors) {
-        return new Deleter(inUse, delete, forget, database, errors);
+        return new Deleter(inUse, delete, store, forget, database, errors, quarantine, after);
+    }
+
+    /** An unused file is only moved out of reach for so long. It is then checked again, and deleted or brought back. */
+    public Deleter quarantine(Duration period) {
+        requireStore();
+        return new Deleter(inUse, delete, store, forget, database, isPermanent, Outbox.checkDelay(period), after);
+    }
+
+    /** Follows each deletion, at least once. */
+    public Deleter after(Handler<String, Exception> hook) {
+        return new Deleter(inUse, delete, store, forget, database, isPermanent, quarantine, hook);
+    }
+
+    /**
+     * Compares the store with the database, and changes nothing unless {@code queue} is given.
+     *
+     * @param queue null, or a prefix: at the end, its orphans that are older than the delay are queued with that delay
+     */
+    public void report(Leasehold client, String kind, String queue, Duration delay, Consumer<Finding> findings,
+            Consumer<String> progress) throws Exception {
+        new Report(site(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue);
+    }
+
+    /** Brings these files back from the quarantine, and all that are in use. */
+    public List<Finding> restore(Leasehold client, String kind, Collection<String> keys) throws Exception {
+        return new Restore(site(client, kind)).run(keys);
     }
 
     @Override
     public void handle(Batch batch) throws Exception {
         Item lease = batch.lease;
-        Set<String> sent = new HashSet<>();
-        Set<String> unused = new HashSet<>();
-        check(batch, sent, unused);
+        Check check = check(batch);
+        Map<Fate, List<String>> fates = new HashMap<>();
+        String outcome = null;
         for (Batch.Entry entry : batch.items()) {
-            String outcome;
-            if (!sent.contains(entry.name())) {
-                Link.LOG.error("{}/{} was {}", lease.kind(), entry.name(), UNKNOWN);
-                entry.fail(UNKNOWN, false);
-                outcome = "unknown";
-            } else if (!unused.contains(entry.name())) {
-                Link.LOG.info("{}/{} is kept, because it is in use or has a new delay", lease.kind(), entry.name());
-                if (!lease.isBundle()) {
-                    lease.finish(Map.of("kept", true));
-                }
-                outcome = "kept";
-            } else {
-                batch.check();
-                outcome = deleteOne(lease, entry);
-            }
+            batch.check();
+            outcome = settle(lease.kind(), entry, check, fates);
             lease.client.observer.deletionEnded(lease.kind(), outcome);
+        }
+        if (check.remembers && !fates.isEmpty()) {
+            inTransaction(lease.client, lease, connection -> remember(lease, connection, fates));
+        }
+        if (!lease.isBundle() && check.begun.isEmpty() && List.of("kept", "restored").contains(outcome)) {
+            lease.finish(Map.of("kept", true));
         }
     }
 
-    /** Adds the keys that this database has sent, and those of them whose deletion has now begun. */
-    private void check(Batch batch, Set<String> sent, Set<String> unused) throws Exception {
+    private Check check(Batch batch) throws Exception {
         Item lease = batch.lease;
-        Leasehold client = lease.client;
+        OutboxTable table = lease.client.backend.outboxTable();
+        List<String> keys = OutboxTable.ordered(batch.items().stream().map(Batch.Entry::name).toList());
+        List<String> purges = batch.items().stream().filter(Deleter::isPurge).map(Batch.Entry::name).toList();
+        var check = new Check();
+        inTransaction(lease.client, lease, connection -> {
+            check.sent.addAll(table.lockSent(connection, lease.kind(), keys));
+            check.remembers = table.remembers(connection);
+            if (!check.remembers && quarantine != null) {
+                throw new LeaseException("a quarantine needs version 3 of the outbox: run 'leasectl outbox install'");
+            }
+            check.used.putAll(Usage.among(inUse, connection, OutboxTable.ordered(check.sent)));
+            List<String> unused = OutboxTable.ordered(check.sent).stream()
+                    .filter(key -> !check.used.containsKey(key) && (quarantine != null || !purges.contains(key)))
+                    .toList();
+            if (!unused.isEmpty()) {
+                check.begun.addAll(table.beginWork(connection, lease.kind(), unused));
+            }
+            List<String> last = OutboxTable.ordered(check.begun).stream()
+                    .filter(key -> quarantine == null || purges.contains(key)).toList();
+            if (!last.isEmpty()) {
+                forget.forget(connection, last);
+            }
+        });
+        return check;
+    }
+
+    /** Returns the outcome, and adds to the fates if something was decided. */
+    private String settle(String kind, Batch.Entry entry, Check check, Map<Fate, List<String>> fates)
+            throws InterruptedException {
+        if (!check.sent.contains(entry.name())) {
+            Link.LOG.error("{}/{} was {}", kind, entry.name(), UNKNOWN);
+            entry.fail(UNKNOWN, false);
+            return "unknown";
+        }
+        try {
+            Fate fate = act(entry, check);
+            if (fate == null) {
+                Link.LOG.info("{}/{} is kept: it has a new delay", kind, entry.name());
+                return "kept";
+            }
+            if (List.of("kept", "restored").contains(fate.name())) {
+                Link.LOG.info("{}/{} is {}: {}", kind, entry.name(), fate.name(),
+                        fate.reason() == null ? "it is in use" : fate.reason());
+            }
+            fates.computeIfAbsent(fate, any -> new ArrayList<>()).add(entry.name());
+            return fate.name();
+        } catch (InterruptedException interrupt) {
+            throw interrupt;
+        } catch (Exception error) {
+            Link.LOG.warn("{}/{} was not deleted: {}", kind, entry.name(), error.toString());
+            entry.fail(error.toString(), !isPermanent.test(error));
+            return "failed";
+        }
+    }
+
+    private Fate act(Batch.Entry entry, Check check) throws Exception {
+        String key = entry.name();
+        if (isPurge(entry) && quarantine == null) {
+            throw new LeaseException(NO_QUARANTINE);
+        }
+        if (check.used.containsKey(key)) {
+            return quarantine == null ? new Fate("kept", check.used.get(key), false)
+                    : Quarantine.keep(store, key, check.used.get(key), isPurge(entry));
+        }
+        if (!check.begun.contains(key)) {
+            return null;
+        }
+        Fate fate = quarantine == null ? deleteNow(key) : Quarantine.remove(store, key, isPurge(entry));
+        if (fate.name().equals("deleted")) {
+            after.handle(key);
+        }
+        return fate;
+    }
+
+    private Fate deleteNow(String key) throws Exception {
+        try {
+            delete.handle(key);
+        } catch (NoSuchFileException gone) {
+            Link.LOG.debug("{} was already gone", key);
+        }
+        return new Fate("deleted", null, false);
+    }
+
+    /** Locks: the outbox's rows, then the fates. */
+    private void remember(Item lease, Connection connection, Map<Fate, List<String>> fates) throws Exception {
+        OutboxTable table = lease.client.backend.outboxTable();
+        List<String> purges = fates.keySet().stream().filter(Fate::needsPurge)
+                .flatMap(fate -> fates.get(fate).stream()).toList();
+        if (!purges.isEmpty()) {
+            table.store(connection, lease.kind(), OutboxTable.ordered(purges), Quarantine.PURGE, quarantine);
+        }
+        for (Fate fate : fates.keySet().stream().sorted(Comparator.comparing(one -> !one.name().equals("restored")))
+                .toList()) {
+            table.remember(connection, lease.kind(), fates.get(fate), fate.name(), fate.reason());
+        }
+    }
+
+    private Site site(Leasehold client, String kind) {
+        requireStore();
+        FileColumns columns = inUse instanceof FileColumns declared ? declared : null;
+        Site.Database transactions = work -> inTransaction(client, null, work);
+        Site.Check check = keys -> {
+            Map<String, String> used = new HashMap<>();
+            int size = columns != null ? keys.size() : KEYS_PER_QUESTION;
+            for (int at = 0; at < keys.size(); at += size) {
+                List<String> part = keys.subList(at, Math.min(keys.size(), at + size));
+                transactions.inTransaction(connection -> used.putAll(Usage.among(inUse, connection, part)));
+            }
+            return used;
+        };
+        return new Site(kind, client.outbox(kind), store, transactions, check,
+                columns == null ? List.of() : columns.columns, quarantine != null);
+    }
+
+    /** The lease checks the commit; it may be null. */
+    private void inTransaction(Leasehold client, Item lease, Handler<Connection, Exception> work) throws Exception {
         DataSource source = database != null ? database
                 : client.database != null ? client.database : client.application.defaultDatabase();
         if (source == null) {
             throw new IllegalStateException("a Deleter needs the database of the outbox: call database(dataSource)");
         }
-        OutboxTable table = client.backend.outboxTable();
-        List<String> keys = OutboxTable.ordered(batch.items().stream().map(Batch.Entry::name).toList());
         client.application.transactionsOf(source).run(lease, open -> {
-            sent.addAll(table.lockSent(open.connection(), lease.kind(), keys));
-            List<String> found = OutboxTable.ordered(unusedAmong(open.connection(), OutboxTable.ordered(sent)));
-            if (!found.isEmpty()) {
-                unused.addAll(table.beginWork(open.connection(), lease.kind(), found));
-            }
-            if (!unused.isEmpty()) {
-                forget.forget(open.connection(), OutboxTable.ordered(unused));
-            }
+            work.handle(open.connection());
             open.flush();
         }, client.backend.isInTestTransaction());
     }
 
-    /**
-     * A key is unused only if it was in a list for which nothing was found. So no file is lost to an answer that is
-     * cut off, has another type, or is spelled as a lenient collation has it.
-     */
-    private List<String> unusedAmong(Connection connection, List<String> keys) throws Exception {
-        List<String> unused = new ArrayList<>();
-        Deque<List<String>> questions = new ArrayDeque<>(List.of(keys));
-        while (!questions.isEmpty()) {
-            List<String> asked = questions.pop();
-            if (asked.isEmpty()) {
-                continue;
-            }
-            Set<String> found = Objects.requireNonNull(inUse.find(connection, asked), "inUse has returned null")
-                    .stream().map(String::valueOf).collect(Collectors.toSet());
-            List<String> rest = asked.stream().filter(key -> !found.contains(key)).toList();
-            if (found.isEmpty()) {
-                unused.addAll(asked);
-            } else if (rest.size() < asked.size()) {
-                questions.push(rest);
-            } else if (asked.size() > 1) {
-                questions.push(asked.subList(0, asked.size() / 2));
-                questions.push(asked.subList(asked.size() / 2, asked.size()));
-            }
+    private void requireStore() {
+        if (store == null) {
+            throw new IllegalStateException("this needs a Store: pass one instead of a function that deletes");
         }
-        return unused;
     }
 
-    private String deleteOne(Item lease, Batch.Entry entry) throws InterruptedException {
-        try {
-            delete.handle(entry.name());
-        } catch (NoSuchFileException gone) {
-            Link.LOG.debug("{}/{} was already gone", lease.kind(), entry.name());
-        } catch (InterruptedException interrupt) {
-            throw interrupt;
-        } catch (Exception error) {
-            Link.LOG.warn("{}/{} was not deleted: {}", lease.kind(), entry.name(), error.toString());
-            entry.fail(error.toString(), !isPermanent.test(error));
-            return "failed";
-        }
-        return "deleted";
+    private static boolean isPurge(Batch.Entry entry) {
+        return Quarantine.PURGE.equals(entry.payload());
     }
 }

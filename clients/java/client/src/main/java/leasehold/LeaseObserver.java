@@ -19,6 +19,6 @@ public interface LeaseObserver {
     /** The outcome is one of {@link Worker#outcomes}. */
     default void itemSettled(String kind, String outcome) {}
 
-    /** A {@link Deleter} has dealt with a key: deleted, kept because it is in use, unknown to the outbox, or failed. */
+    /** A {@link Deleter} has dealt with a key: deleted, quarantined, restored, kept, unknown or failed. */
     default void deletionEnded(String kind, String outcome) {}
 }

@@ -50,9 +50,7 @@ public final class Outbox {
     /** Enqueues any number of keys, with one statement for thousands. */
     public void enqueueAll(Connection connection, Collection<String> keys, Object payload, Duration delay)
             throws SQLException {
-        if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
-            throw new IllegalArgumentException("the delay must be between 0 and 1000 years, not " + delay);
-        }
+        checkDelay(delay);
         JsonNode json = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
         check(connection, keys);
         client.backend.outboxTable().store(connection, kind, OutboxTable.ordered(keys), json, delay);
@@ -71,7 +69,7 @@ public final class Outbox {
      */
     public boolean reference(Connection connection, String key) throws SQLException {
         check(connection, List.of(key));
-        String verdict = client.backend.outboxTable().reference(connection, kind, key);
+        String verdict = client.backend.outboxTable().reference(connection, kind, List.of(key)).get(0);
         if (verdict.equals("too_late")) {
             throw new TooLateException(kind + "/" + key + " cannot be referenced: its deletion has begun");
         }
@@ -108,6 +106,18 @@ public final class Outbox {
 
     public boolean withdrawIfPresent(String key) {
         return inTransaction(connection -> withdrawIfPresent(connection, key));
+    }
+
+    /** For framework integrations. */
+    public OutboxTable table() {
+        return client.backend.outboxTable();
+    }
+
+    static Duration checkDelay(Duration delay) {
+        if (delay.isNegative() || delay.compareTo(DELAY_MAX) > 0) {
+            throw new IllegalArgumentException("the delay must be between 0 and 1000 years, not " + delay);
+        }
+        return delay;
     }
 
     private static void check(Connection connection, Collection<String> keys) throws SQLException {

@@ -2,7 +2,7 @@ package leasehold;
 
 /** An outbox's key cannot be withdrawn or referenced, because its work may have begun or ended. Roll back. */
 public final class TooLateException extends LeaseException {
-    TooLateException(String message) {
+    public TooLateException(String message) {
         super(message);
     }
 }

@@ -4,12 +4,15 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -27,6 +30,7 @@ final class MemoryOutbox extends OutboxTable {
         }
     }
 
+    final Map<String, String> fates = new HashMap<>();
     private final InProcess backend;
     private final List<List<Row>> uncommitted = new ArrayList<>();
     private final Map<String, Row> waiting = new LinkedHashMap<>();
@@ -45,12 +49,51 @@ final class MemoryOutbox extends OutboxTable {
 
     @Override
     public String remove(Connection connection, String kind, String key) {
-        String verdict = reference(connection, kind, key);
+        String verdict = reference(kind, key, false);
         return verdict.equals("sent") ? "too_late" : verdict;
     }
 
     @Override
-    public String reference(Connection connection, String kind, String key) {
+    public List<String> reference(Connection connection, String kind, List<String> keys) {
+        return keys.stream().map(key -> reference(kind, key, true)).toList();
+    }
+
+    /** It holds no locks, so it has no need to put them off. */
+    @Override
+    public boolean canConfirm(Connection connection, String kind, List<String> keys) {
+        return false;
+    }
+
+    @Override
+    public boolean isInstalled(Connection connection) {
+        return true;
+    }
+
+    @Override
+    public boolean remembers(Connection connection) {
+        return true;
+    }
+
+    @Override
+    public void remember(Connection connection, String kind, List<String> keys, String fate, String reason) {
+        synchronized (backend) {
+            keys.forEach(key -> fates.put(kind + "/" + key, fate));
+            change(keys.stream().filter(key -> fate.equals("restored") && !sent.contains(kind + "/" + key))
+                    .map(key -> new Row(kind, key, null, Long.MAX_VALUE, Thread.currentThread())).toList());
+        }
+    }
+
+    @Override
+    public void keys(Connection connection, String kind, Consumer<String> each) {
+        synchronized (backend) {
+            forward(null);
+            Stream.concat(sent.stream(), waiting.keySet().stream()).filter(label -> label.startsWith(kind + "/"))
+                    .forEach(label -> each.accept(label.substring(kind.length() + 1)));
+        }
+    }
+
+    /** With {@code wakes}, the purge of a quarantined file becomes a check that is due now. */
+    private String reference(String kind, String key, boolean wakes) {
         var withdrawal = new Row(kind, key, null, Long.MAX_VALUE, Thread.currentThread());
         synchronized (backend) {
             forward(null);
@@ -60,6 +103,10 @@ final class MemoryOutbox extends OutboxTable {
             Row seen = uncommitted.stream().flatMap(List::stream)
                     .filter(row -> row.label().equals(withdrawal.label()) && row.writer == withdrawal.writer)
                     .reduce(waiting.get(withdrawal.label()), (earlier, later) -> later);
+            if (seen != null && !seen.isWithdrawal() && "quarantined".equals(fates.get(withdrawal.label()))) {
+                change(wakes ? List.of(new Row(kind, key, null, Link.now(), withdrawal.writer)) : List.of());
+                return "sent";
+            }
             change(List.of(withdrawal));
             return seen == null || seen.isWithdrawal() ? "none" : "withdrawn";
         }
@@ -103,6 +150,7 @@ final class MemoryOutbox extends OutboxTable {
         waiting.clear();
         sent.clear();
         begun.clear();
+        fates.clear();
     }
 
     private boolean isOpen(String label) {

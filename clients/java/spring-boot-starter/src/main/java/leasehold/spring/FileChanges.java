@@ -1,44 +1,42 @@
 package leasehold.spring;
 
 import java.lang.reflect.Method;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.HashMap;
+import java.util.Arrays;
+import java.util.Collection;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.WeakHashMap;
-import java.util.stream.Stream;
-import leasehold.Leasehold;
-import leasehold.Outbox;
-import leasehold.TooLateException;
-import leasehold.internal.jdbc.OutboxTable;
 import org.hibernate.Session;
 import org.hibernate.SharedSessionContract;
+import org.hibernate.collection.spi.PersistentCollection;
 import org.hibernate.event.service.spi.EventListenerRegistry;
+import org.hibernate.event.spi.AbstractCollectionEvent;
 import org.hibernate.event.spi.AutoFlushEvent;
 import org.hibernate.event.spi.AutoFlushEventListener;
 import org.hibernate.event.spi.EventType;
 import org.hibernate.event.spi.FlushEvent;
 import org.hibernate.event.spi.FlushEventListener;
+import org.hibernate.event.spi.PostCollectionRecreateEvent;
+import org.hibernate.event.spi.PostCollectionRecreateEventListener;
 import org.hibernate.event.spi.PostDeleteEvent;
 import org.hibernate.event.spi.PostDeleteEventListener;
 import org.hibernate.event.spi.PostInsertEvent;
 import org.hibernate.event.spi.PostInsertEventListener;
 import org.hibernate.event.spi.PostUpdateEvent;
 import org.hibernate.event.spi.PostUpdateEventListener;
+import org.hibernate.event.spi.PreCollectionRemoveEvent;
+import org.hibernate.event.spi.PreCollectionRemoveEventListener;
+import org.hibernate.event.spi.PreCollectionUpdateEvent;
+import org.hibernate.event.spi.PreCollectionUpdateEventListener;
 import org.hibernate.persister.entity.EntityPersister;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Tells the outbox of each key that an entity gains or loses, in Hibernate's transaction. Lost keys wait for the end
- * of the flush, so that a cascade takes one statement for thousands.
+ * Finds each key that an entity gains or loses, in Hibernate's transaction. The keys wait for the end of the flush, so
+ * that a cascade takes one statement for thousands.
  */
 final class FileChanges implements PostInsertEventListener, PostUpdateEventListener, PostDeleteEventListener,
+        PostCollectionRecreateEventListener, PreCollectionUpdateEventListener, PreCollectionRemoveEventListener,
         FlushEventListener, AutoFlushEventListener {
-    private record Target(String kind, Duration delay) {}
-
     /** The type that an event's getSession returns differs between Hibernate 6 and 7. */
     private static final ClassValue<Method> GET_SESSION = new ClassValue<>() {
         @Override
@@ -47,20 +45,22 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
         }
     };
 
-    private final Leasehold client;
-    private final Map<String, List<FileColumn>> columnsByEntity;
-    private final Map<SharedSessionContract, Map<Target, List<String>>> dropped =
-            Collections.synchronizedMap(new WeakHashMap<>());
+    private final FileKeys keys;
+    /** By the name of their entity, or the role of their collection. */
+    private final Map<String, List<FileColumn>> columns;
 
-    FileChanges(Leasehold client, Map<String, List<FileColumn>> columnsByEntity) {
-        this.client = client;
-        this.columnsByEntity = columnsByEntity;
+    FileChanges(FileKeys keys, Map<String, List<FileColumn>> columns) {
+        this.keys = keys;
+        this.columns = columns;
     }
 
     void listenTo(EventListenerRegistry events) {
         events.appendListeners(EventType.POST_INSERT, this);
         events.appendListeners(EventType.POST_UPDATE, this);
         events.appendListeners(EventType.POST_DELETE, this);
+        events.appendListeners(EventType.POST_COLLECTION_RECREATE, this);
+        events.appendListeners(EventType.PRE_COLLECTION_UPDATE, this);
+        events.appendListeners(EventType.PRE_COLLECTION_REMOVE, this);
         events.appendListeners(EventType.FLUSH, this);
         events.appendListeners(EventType.AUTO_FLUSH, this);
     }
@@ -68,6 +68,10 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
     @Override
     public void onPostInsert(PostInsertEvent event) {
         change(event, event.getPersister(), null, event.getState());
+        if (event.getPersister().getGenerator() != null && event.getPersister().getGenerator().generatedOnExecution()
+                && columns.containsKey(event.getPersister().getEntityName())) { // an identity's insert needs no flush
+            keys.send(sessionOf(event));
+        }
     }
 
     @Override
@@ -81,13 +85,28 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
     }
 
     @Override
+    public void onPostRecreateCollection(PostCollectionRecreateEvent event) {
+        change(event, false, true);
+    }
+
+    @Override
+    public void onPreUpdateCollection(PreCollectionUpdateEvent event) {
+        change(event, true, true);
+    }
+
+    @Override
+    public void onPreRemoveCollection(PreCollectionRemoveEvent event) {
+        change(event, true, false);
+    }
+
+    @Override
     public void onFlush(FlushEvent event) {
-        enqueue(sessionOf(event));
+        keys.send(sessionOf(event));
     }
 
     @Override
     public void onAutoFlush(AutoFlushEvent event) {
-        enqueue(sessionOf(event));
+        keys.send(sessionOf(event));
     }
 
     @Override
@@ -101,46 +120,38 @@ final class FileChanges implements PostInsertEventListener, PostUpdateEventListe
     }
 
     private void change(Object event, EntityPersister entity, Object[] before, Object[] after) {
-        for (FileColumn column : columnsByEntity.getOrDefault(entity.getEntityName(), List.of())) {
-            String old = column.keyIn(before);
-            String added = column.keyIn(after);
-            SharedSessionContract session = sessionOf(event);
-            if (session == null || Objects.equals(old, added)) {
-                continue;
-            }
-            if (added != null) {
-                reference(session, client.outbox(column.kind()), added, old);
-            }
-            if (old != null) {
-                dropped.computeIfAbsent(session, any -> new HashMap<>())
-                        .computeIfAbsent(new Target(column.kind(), column.delay()), any -> new ArrayList<>()).add(old);
-            }
-            if (!(session instanceof Session)) { // it will never flush
-                enqueue(session);
-            }
+        change(event, entity.getEntityName(), before == null ? List.of() : List.<Object[]>of(before),
+                after == null ? List.of() : List.<Object[]>of(after));
+    }
+
+    /** A lazy collection is removed unread, so it is loaded first. */
+    private void change(AbstractCollectionEvent event, boolean hadRows, boolean hasRows) {
+        PersistentCollection<?> collection = event.getCollection();
+        if (collection == null || collection.getRole() == null || !columns.containsKey(collection.getRole())) {
+            return;
+        }
+        collection.forceInitialization();
+        change(event, collection.getRole(), hadRows ? elementsOf(collection.getStoredSnapshot()) : List.of(),
+                hasRows ? elementsOf(collection.getValue()) : List.of());
+    }
+
+    private void change(Object event, String owner, Collection<?> before, Collection<?> after) {
+        SharedSessionContract session = columns.containsKey(owner) ? sessionOf(event) : null;
+        if (session == null) {
+            return;
+        }
+        for (FileColumn column : columns.get(owner)) {
+            keys.note(session, column, column.valuesIn(before), column.valuesIn(after));
+        }
+        if (!(session instanceof Session)) { // it will never flush
+            keys.send(session);
         }
     }
 
-    /** The old key is locked with the new one, or two rows that exchange their files could deadlock. */
-    private static void reference(SharedSessionContract session, Outbox outbox, String added, String old) {
-        session.doWork(connection -> {
-            for (String key : OutboxTable.ordered(Stream.of(added, old).filter(Objects::nonNull).toList())) {
-                try {
-                    outbox.reference(connection, key);
-                } catch (TooLateException late) {
-                    if (key.equals(added)) {
-                        throw late;
-                    }
-                }
-            }
-        });
-    }
-
-    private void enqueue(SharedSessionContract session) {
-        Map<Target, List<String>> keys = dropped.remove(session);
-        if (keys != null) {
-            keys.forEach((target, all) -> session.doWork(
-                    connection -> client.outbox(target.kind).enqueueAll(connection, all, null, target.delay)));
-        }
+    /** The snapshot of a set is a map. */
+    private static Collection<?> elementsOf(Object elements) {
+        return elements instanceof Map<?, ?> map ? map.values()
+                : elements instanceof Object[] array ? Arrays.asList(array)
+                : elements instanceof Collection<?> all ? all : List.of();
     }
 }

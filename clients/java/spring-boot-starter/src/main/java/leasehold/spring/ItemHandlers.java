@@ -3,6 +3,7 @@ package leasehold.spring;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
@@ -25,6 +26,11 @@ final class ItemHandlers implements SmartLifecycle {
     interface Deleters {
         /** Null if no {@link StoredFile} has the kind. */
         Deleter of(String kind, Handler<String, Exception> delete);
+
+        /** Starts a worker for each {@link FileKind} that has a store. */
+        default Collection<Worker> startOwn() {
+            return List.of();
+        }
     }
 
     private final ConfigurableListableBeanFactory beans;
@@ -55,6 +61,7 @@ final class ItemHandlers implements SmartLifecycle {
             AnnotatedMethods.find(AutoProxyUtils.determineTargetClass(beans, name), ItemHandler.class)
                     .forEach((method, options) -> workers.add(start(beans.getBean(name), method, options)));
         }
+        beans.getBeanProvider(Deleters.class).ifAvailable(deleters -> workers.addAll(deleters.startOwn()));
         // Workers have daemon threads, so an application without a web server would exit.
         keepAlive = new Thread(() -> {
             while (isRunning()) {

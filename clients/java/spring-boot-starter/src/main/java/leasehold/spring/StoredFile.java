@@ -7,9 +7,10 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Marks a String attribute of an entity or an embeddable as the key of a file. When Hibernate replaces the key or
- * deletes the row, the key goes to the outbox. An {@link ItemHandler} method of the kind that takes a String then gets
- * it, unless a marked column still has it. Attributes take {@code ${properties}}.
+ * Marks a String attribute of an entity or an embeddable, or an element collection of strings, as the key of a file.
+ * When Hibernate replaces the key or deletes the row, the key goes to the outbox. The kind's {@link FileKind}, or an
+ * {@link ItemHandler} method that takes a String, then gets it, unless a marked column still has it. Attributes take
+ * {@code ${properties}}.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)

@@ -9,18 +9,39 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.link.Wire;
 
 /** The calls of the outbox, in the application's transaction. The test kit replaces them. */
 public class OutboxTable {
+    public static final int KEYS_PER_CALL = 5000;
     private static final int MYSQL_NO_SUCH_ROUTINE = 1305;
-    private static final int KEYS_PER_CALL = 5000;
     /** At three bytes each, well below the smallest max_allowed_packet that a supported server has by default. */
     private static final int CHARACTERS_PER_CALL = 500_000;
     private static final String PAYLOAD_AND_DELAY = ", ?::text::jsonb, ? * interval '1 s'";
+    private static final Map<String, String> MORE = Map.of("enqueue", PAYLOAD_AND_DELAY, "enqueue_all",
+            PAYLOAD_AND_DELAY, "confirm", ", ?", "remember", ", ?::text, ?::text");
+    private static final String NO_OUTBOX =
+            "this database has no outbox, or one of an earlier release: run 'leasectl outbox install'";
+    private static final String KEYS = "ARRAY(SELECT json_array_elements_text(?::text::json))";
+    private static final String REFERENCE_ALL =
+            "SELECT lease_outbox.reference(?, k) FROM unnest(" + KEYS + ") WITH ORDINALITY t (k, n) ORDER BY n";
+    private static final String CAN_CONFIRM = "SELECT 1 WHERE lease_outbox.version() >= 3 "
+            + "AND current_setting('transaction_isolation') = 'read committed' "
+            + "AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = ? AND name = ANY (" + KEYS + "))";
+
+    public static boolean isKey(String key) {
+        try {
+            return !Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/");
+        } catch (IllegalArgumentException invalid) {
+            return false;
+        }
+    }
 
     /** Without duplicates, and in the order in which every caller locks keys: that of their UTF-8 bytes. */
     public static List<String> ordered(Collection<String> keys) {
@@ -38,11 +59,8 @@ public class OutboxTable {
             call(connection, "enqueue", kind, keys.get(0), text, seconds);
             return;
         }
-        for (int from = 0, to = 0; from < keys.size(); from = to) {
-            for (int size = 0; to < keys.size() && to - from < KEYS_PER_CALL && size < CHARACTERS_PER_CALL; to++) {
-                size += keys.get(to).length();
-            }
-            call(connection, "enqueue_all", kind, keys.subList(from, to), text, seconds);
+        for (List<String> part : parts(keys)) {
+            call(connection, "enqueue_all", kind, part, text, seconds);
         }
     }
 
@@ -51,9 +69,78 @@ public class OutboxTable {
         return call(connection, "withdraw", kind, key).get(0);
     }
 
-    /** Returns withdrawn, sent, none or too_late. */
-    public String reference(Connection connection, String kind, String key) throws SQLException {
-        return call(connection, "reference", kind, key).get(0);
+    /** Returns withdrawn, sent, none or too_late for each of the ordered keys. */
+    public List<String> reference(Connection connection, String kind, List<String> keys) throws SQLException {
+        List<String> verdicts = new ArrayList<>();
+        for (List<String> part : parts(keys)) {
+            if (Dialect.of(connection) == Dialect.POSTGRESQL) {
+                verdicts.addAll(firsts(connection, REFERENCE_ALL, kind, json(part)));
+                continue;
+            }
+            Map<String, String> all = callIfPresent(connection, "reference_all", kind, part);
+            for (String key : part) {
+                verdicts.add(all != null ? all.get(key) : call(connection, "reference", kind, key).get(0));
+            }
+        }
+        return verdicts;
+    }
+
+    /** Whether {@link #confirm} before the commit can take the place of {@link #reference}: no key has a row. */
+    public boolean canConfirm(Connection connection, String kind, List<String> keys) throws SQLException {
+        for (List<String> part : parts(keys)) {
+            if (Dialect.of(connection) == Dialect.POSTGRESQL
+                    ? firsts(connection, CAN_CONFIRM, kind, json(part)).isEmpty()
+                    : !Map.of().equals(callIfPresent(connection, "queued", kind, part))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** Returns those of the ordered keys for which it is too late. They had no row so many seconds ago. */
+    public List<String> confirm(Connection connection, String kind, List<String> keys, double seconds)
+            throws SQLException {
+        List<String> late = new ArrayList<>();
+        for (List<String> part : parts(keys)) {
+            late.addAll(call(connection, "confirm", kind, part, seconds));
+        }
+        return late;
+    }
+
+    public boolean isInstalled(Connection connection) throws SQLException {
+        return switch (Dialect.of(connection)) {
+            case POSTGRESQL -> !firsts(connection, "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'")
+                    .isEmpty();
+            case MYSQL -> !firsts(connection, "SELECT 1 FROM information_schema.tables "
+                    + "WHERE table_schema = DATABASE() AND table_name = 'leasehold_outbox'").isEmpty();
+            case OTHER -> false;
+        };
+    }
+
+    /** False before version 3. */
+    public boolean remembers(Connection connection) throws SQLException {
+        return !firsts(connection, Dialect.of(connection) == Dialect.POSTGRESQL
+                ? "SELECT 1 WHERE lease_outbox.version() >= 3" : "SELECT 1 FROM information_schema.routines "
+                + "WHERE routine_schema = DATABASE() AND routine_name = 'leasehold_remember'").isEmpty();
+    }
+
+    /** The reason may be null. */
+    public void remember(Connection connection, String kind, List<String> keys, String fate, String reason)
+            throws SQLException {
+        call(connection, "remember", kind, keys, fate, reason);
+    }
+
+    /** Passes on the key of each of the kind's rows. */
+    public void keys(Connection connection, String kind, Consumer<String> each) throws SQLException {
+        if (!isInstalled(connection)) {
+            throw new LeaseException(NO_OUTBOX);
+        }
+        String source = Dialect.of(connection) == Dialect.POSTGRESQL ? "name FROM lease_outbox.item"
+                : "CONVERT(name USING utf8mb4) FROM leasehold_outbox";
+        Rows.each(connection, "SELECT " + source + " WHERE kind = ?", key -> {
+            each.accept(key);
+            return true;
+        }, kind);
     }
 
     /** Returns the keys that this database has sent. It must be the transaction's first statement. */
@@ -69,30 +156,67 @@ public class OutboxTable {
         return call(connection, "begin_work", kind, keys);
     }
 
-    /** {@code keys} is a key or a list, and {@code more} nothing or a payload and a delay. Returns the first column. */
+    private static List<List<String>> parts(List<String> keys) {
+        List<List<String>> parts = new ArrayList<>();
+        for (int from = 0, to = 0; from < keys.size(); from = to) {
+            for (int size = 0; to < keys.size() && to - from < KEYS_PER_CALL && size < CHARACTERS_PER_CALL; to++) {
+                size += keys.get(to).length();
+            }
+            parts.add(keys.subList(from, to));
+        }
+        return parts;
+    }
+
+    private static String json(Object keys) {
+        return Wire.JSON.valueToTree(keys).toString();
+    }
+
+    /**
+     * A procedure of version 3, on MySQL, where a failed call leaves the transaction as it was. Maps the first column
+     * to the last. Null if there is no such procedure.
+     */
+    private static Map<String, String> callIfPresent(Connection connection, String routine, String kind,
+            List<String> keys) throws SQLException {
+        if (Dialect.of(connection) != Dialect.MYSQL) {
+            return null;
+        }
+        try {
+            Map<String, String> found = new HashMap<>();
+            Dialect.call(connection, "leasehold_" + routine, kind, json(keys))
+                    .forEach(row -> found.put(row.get(0), row.get(row.size() - 1)));
+            return found;
+        } catch (SQLException error) {
+            if (error.getErrorCode() != MYSQL_NO_SUCH_ROUTINE) {
+                throw error;
+            }
+            return null;
+        }
+    }
+
+    /** {@code keys} is a key or a list. Returns the first column. */
     private static List<String> call(Connection connection, String routine, String kind, Object keys, Object... more)
             throws SQLException {
         boolean isList = keys instanceof List;
         String sql = switch (Dialect.of(connection)) {
-            case POSTGRESQL -> "SELECT lease_outbox." + routine + "(?, "
-                    + (isList ? "ARRAY(SELECT json_array_elements_text(?::text::json))" : "?")
-                    + (more.length > 0 ? PAYLOAD_AND_DELAY : "") + ")";
+            case POSTGRESQL -> "SELECT lease_outbox." + routine + "(?, " + (isList ? KEYS : "?")
+                    + MORE.getOrDefault(routine, "") + ")";
             case MYSQL -> "CALL leasehold_" + routine + "(?, ?" + ", ?".repeat(more.length) + ")";
             case OTHER -> throw new IllegalStateException(
                     "the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit");
         };
-        Object second = isList ? Wire.JSON.valueToTree(keys).toString() : keys;
-        Object[] arguments = Stream.concat(Stream.of(kind, second), Arrays.stream(more)).toArray();
+        return firsts(connection, sql,
+                Stream.concat(Stream.of(kind, isList ? json(keys) : keys), Arrays.stream(more)).toArray());
+    }
+
+    private static List<String> firsts(Connection connection, String sql, Object... arguments) throws SQLException {
         try {
             List<String> firsts = new ArrayList<>();
             Dialect.query(connection, sql, arguments).forEach(row -> firsts.add(row.get(0)));
             return firsts;
         } catch (SQLException error) {
-            if (Arrays.asList("3F000", "42883").contains(error.getSQLState())
+            if (Arrays.asList("3F000", "42883", "42P01").contains(error.getSQLState())
                     || error.getErrorCode() == MYSQL_NO_SUCH_ROUTINE) {
-                throw new LeaseException(
-                        "this database has no outbox, or one of an earlier release: run 'leasectl outbox install'",
-                        error);
+                throw new LeaseException(NO_OUTBOX, error);
             }
             throw error;
         }

@@ -1,0 +1,81 @@
+package leasehold;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import leasehold.internal.files.Column;
+
+/**
+ * A check for a {@link Deleter} that searches these columns, and remembers which of them has kept a file. A column is
+ * named table.column in every schema, or schema.table.column in one. Immutable.
+ */
+public final class FileColumns implements Deleter.InUse {
+    final List<Column> columns;
+    private final Map<String, Pattern> kept;
+
+    public FileColumns() {
+        this(List.of(), Map.of());
+    }
+
+    private FileColumns(List<Column> columns, Map<String, Pattern> kept) {
+        this.columns = columns;
+        this.kept = kept;
+    }
+
+    /** Adds a column whose values are keys. */
+    public FileColumns holding(String column) {
+        return with(Column.named(column, false, null));
+    }
+
+    /**
+     * Adds a column of values such as URLs. {@code key} returns the key that a value contains, or null for a file of
+     * another store. The check cannot use an index.
+     */
+    public FileColumns holding(String column, UnaryOperator<String> key) {
+        return with(Column.named(column, false, Objects.requireNonNull(key)));
+    }
+
+    /** Adds a column in whose text keys may occur anywhere, as in JSON or HTML. The check cannot use an index. */
+    public FileColumns containing(String column) {
+        return with(Column.named(column, true, null));
+    }
+
+    /** Adds patterns of the keys that your code names, such as placeholders. In them, * matches any text. */
+    public FileColumns keep(String... patterns) {
+        Map<String, Pattern> all = new HashMap<>(kept);
+        for (String pattern : patterns) {
+            all.put(pattern, Pattern.compile(Pattern.quote(pattern).replace("*", "\\E.*\\Q"), Pattern.DOTALL));
+        }
+        return new FileColumns(columns, all);
+    }
+
+    /** For framework integrations. */
+    public FileColumns with(Column column) {
+        return new FileColumns(Stream.concat(columns.stream(), Stream.of(column)).toList(), kept);
+    }
+
+    /** The pattern of {@link #keep} that the key matches. */
+    public Optional<String> patternOf(String key) {
+        return kept.keySet().stream().filter(pattern -> kept.get(pattern).matcher(key).matches()).findAny();
+    }
+
+    @Override
+    public Collection<Map.Entry<String, String>> find(Connection connection, List<String> keys) throws SQLException {
+        Map<String, String> found = new HashMap<>();
+        keys.forEach(key -> patternOf(key).ifPresent(pattern -> found.put(key, "the pattern " + pattern)));
+        for (Column column : columns) {
+            column.find(connection, keys.stream().filter(key -> !found.containsKey(key)).toList())
+                    .forEach(found::putIfAbsent);
+        }
+        return new ArrayList<>(found.entrySet());
+    }
+}

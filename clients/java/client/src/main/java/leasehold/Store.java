@@ -1,0 +1,29 @@
+package leasehold;
+
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.function.Consumer;
+import leasehold.internal.files.Folder;
+
+/** What a {@link Deleter} needs for its quarantine and its report. The quarantine is the folder .quarantine/. */
+public interface Store {
+    /** An object of a listing, with the time of its last change. */
+    record Listed(String key, long size, Instant changed) {}
+
+    /** A folder of a file system. Only its owner can enter the quarantine, so a web server's user cannot. */
+    static Store of(Path folder) {
+        return new Folder(folder);
+    }
+
+    /** It must accept a missing object. */
+    void delete(String key) throws Exception;
+
+    /** It must throw if it cannot tell. */
+    boolean exists(String key) throws Exception;
+
+    /** Replaces the target. After a crash, the whole object must be under one of the keys, or under both. */
+    void move(String source, String target) throws Exception;
+
+    /** Passes on each object under the folder, which is "" or ends with /. */
+    void list(String folder, Consumer<Listed> each) throws Exception;
+}

@@ -1,0 +1,95 @@
+package leasehold.internal.files;
+
+import java.nio.charset.StandardCharsets;
+import java.text.Normalizer;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+
+/**
+ * Finds names within JSON, HTML and URLs. The rules are in tests/clients/rules/mentions.txt. The time for a text does
+ * not depend on the number of names, because each is looked up by its last word.
+ */
+public final class Mentions {
+    private record Encoding(char sign, Pattern escape, Function<MatchResult, String> meaning) {}
+
+    private static final Pattern WORD = Pattern.compile("[\\p{L}\\p{N}]+");
+    private static final Pattern NEVER_ENCODED = Pattern.compile("[A-Za-z0-9.-]+");
+    private static final Map<String, String> ENTITIES =
+            Map.of("amp", "&", "quot", "\"", "apos", "'", "lt", "<", "gt", ">");
+    private static final Encoding URL = new Encoding('%', Pattern.compile("(?:%\\p{XDigit}{2})++"),
+            one -> new String(HexFormat.of().parseHex(one.group().replace("%", "")), StandardCharsets.UTF_8));
+    /** JSON within JSON has more backslashes, and a URL can be a parameter of another. */
+    private static final List<Encoding> ENCODINGS = List.of(
+            new Encoding('\\', Pattern.compile("\\\\++(?:u(\\p{XDigit}{4})|([/\"])|[nrt])"),
+                    one -> one.group(1) != null ? character(one.group(1), 16)
+                            : one.group(2) != null ? one.group(2) : " "),
+            new Encoding('&', Pattern.compile("&(?:#[xX](\\p{XDigit}{1,5})|#(\\d{1,6})|(amp|quot|apos|lt|gt));"),
+                    one -> one.group(1) != null ? character(one.group(1), 16)
+                            : one.group(2) != null ? character(one.group(2), 10) : ENTITIES.get(one.group(3))),
+            URL, URL);
+
+    private final Map<String, List<String>> names = new HashMap<>();
+    private final Map<String, Set<Integer>> lengths = new HashMap<>();
+    private final List<String> wordless = new ArrayList<>();
+
+    public Mentions(Collection<String> all) {
+        for (String name : all) {
+            String text = plain(name);
+            WORD.matcher(text).results().reduce((earlier, later) -> later).ifPresentOrElse(last -> {
+                names.computeIfAbsent(text.substring(0, last.end()), any -> new ArrayList<>()).add(name);
+                lengths.computeIfAbsent(last.group(), any -> new HashSet<>()).add(last.end());
+            }, () -> wordless.add(name));
+        }
+    }
+
+    /** Matches every text that mentions the name. */
+    public static String likePattern(String name) {
+        return NEVER_ENCODED.matcher(Normalizer.normalize(name, Normalizer.Form.NFC)).results()
+                .map(run -> run.group() + "%").collect(Collectors.joining("", "%", ""));
+    }
+
+    public Set<String> find(String value) {
+        Set<String> found = new HashSet<>();
+        String text = value;
+        findIn(plain(text), found);
+        for (Encoding encoding : ENCODINGS) {
+            if (text.indexOf(encoding.sign) >= 0) {
+                text = encoding.escape.matcher(text).replaceAll(encoding.meaning.andThen(Matcher::quoteReplacement));
+                findIn(plain(text), found);
+            }
+        }
+        return found;
+    }
+
+    private void findIn(String text, Set<String> found) {
+        wordless.stream().filter(name -> text.contains(plain(name))).forEach(found::add);
+        for (Matcher word = WORD.matcher(text); word.find();) {
+            for (int length : lengths.getOrDefault(word.group(), Set.of())) {
+                int start = word.end() - length;
+                if (start == 0 || start > 0 && !(Character.isLetterOrDigit(text.codePointBefore(start))
+                        && Character.isLetterOrDigit(text.codePointAt(start)))) {
+                    found.addAll(names.getOrDefault(text.substring(start, word.end()), List.of()));
+                }
+            }
+        }
+    }
+
+    private static String plain(String text) {
+        return Normalizer.normalize(text, Normalizer.Form.NFC).replace('+', ' ');
+    }
+
+    private static String character(String digits, int radix) {
+        return Character.toString(Integer.parseInt(digits, radix));
+    }
+}

@@ -1,0 +1,69 @@
+package leasehold.internal.files;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import leasehold.Finding;
+import leasehold.TooLateException;
+
+/** Brings files back from the quarantine. It goes by the store, so it also works after a restore of the database. */
+public final class Restore {
+    private final Site site;
+    private final List<Finding> findings = new ArrayList<>();
+
+    public Restore(Site site) {
+        this.site = site;
+    }
+
+    public List<Finding> run(Collection<String> named) throws Exception {
+        for (String key : named) {
+            findings.add(restore(key, "an operator named it"));
+        }
+        List<String> page = new ArrayList<>();
+        try (Spool keys = new Spool()) {
+            site.list(Quarantine.FOLDER, copy -> keys.add(copy.key().substring(Quarantine.FOLDER.length())));
+            keys.read(row -> {
+                if (page.add(row[0]) && page.size() == Site.PAGE) {
+                    restoreUsed(page);
+                }
+            });
+        }
+        restoreUsed(page);
+        return findings;
+    }
+
+    private void restoreUsed(List<String> page) throws Exception {
+        for (Map.Entry<String, String> used : new TreeMap<>(site.check().findUsed(page)).entrySet()) {
+            if (!site.store().exists(used.getKey())) {
+                findings.add(restore(used.getKey(), used.getValue()));
+            }
+        }
+        page.clear();
+    }
+
+    /** The key's lock keeps a purge away meanwhile. */
+    private Finding restore(String key, String reason) throws InterruptedException {
+        try {
+            if (!site.store().exists(Quarantine.FOLDER + key)) {
+                return new Finding("failed", key, null, "it is not in the quarantine");
+            }
+            if (site.store().exists(key)) {
+                return new Finding("failed", key, null, "the store has another file with this key");
+            }
+            site.database().inTransaction(connection -> {
+                site.outbox().reference(connection, key);
+                site.outbox().table().remember(connection, site.kind(), List.of(key), "restored", reason);
+                site.store().move(Quarantine.FOLDER + key, key);
+            });
+            return new Finding("restored", key, null, reason == null ? "in use" : reason);
+        } catch (TooLateException late) {
+            return new Finding("failed", key, null, "a worker is moving or purging it: try again");
+        } catch (InterruptedException interrupt) {
+            throw interrupt;
+        } catch (Exception error) {
+            return new Finding("failed", key, null, error.toString());
+        }
+    }
+}

@@ -1,0 +1,96 @@
+package leasehold.internal.files;
+
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+import leasehold.Finding;
+import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.jdbc.Rows;
+import leasehold.internal.link.Link;
+
+/** Searches the columns that nobody has declared for the names of files. */
+final class Search {
+    private static final int ROWS_MAX = 100_000;
+    private static final int COLUMN_S = 20;
+    private static final int TOTAL_S = 600;
+    /** A shorter name, like a number, occurs anywhere by chance. */
+    private static final int SHORTEST = 4;
+
+    final Set<String> found = new HashSet<>();
+    private final Site site;
+    private final Mentions mentions;
+
+    Search(Site site, Set<String> names) {
+        this.site = site;
+        mentions = new Mentions(
+                names.stream().filter(name -> name.length() >= SHORTEST && !name.matches("\\d+")).toList());
+    }
+
+    void run(Consumer<Finding> out, Consumer<String> progress) throws Exception {
+        List<Place> places = new ArrayList<>();
+        site.database().inTransaction(connection -> {
+            places.addAll(Catalog.textPlaces(connection));
+            for (Column column : site.columns()) {
+                places.removeAll(new HashSet<>(column.places(connection)));
+            }
+        });
+        long end = Link.now() + TOTAL_S * 1000L;
+        for (int i = 0; i < places.size(); i++) {
+            progress.accept("searching column " + (i + 1) + " of " + places.size());
+            if (Link.now() > end) {
+                out.accept(new Finding("unsearched", places.get(i).label(), null,
+                        "the search has used its " + TOTAL_S + " s"));
+            } else {
+                new Pass(places.get(i)).run(out);
+            }
+        }
+    }
+
+    /** Each column has its own transaction, so that no migration waits for the whole search. */
+    private final class Pass {
+        private final Place place;
+        private final Set<String> names = new HashSet<>();
+        private final long end = Link.now() + COLUMN_S * 1000L;
+        private int rows;
+        private boolean contains;
+        private String obstacle;
+
+        Pass(Place place) {
+            this.place = place;
+            obstacle = place.obstacle();
+        }
+
+        void run(Consumer<Finding> out) throws Exception {
+            String sql = "SELECT " + place.value() + " FROM " + place.table() + " LIMIT " + (ROWS_MAX + 1);
+            try {
+                site.database().inTransaction(connection -> Rows.each(connection, sql, this::read));
+            } catch (SQLException error) {
+                obstacle = obstacle != null ? obstacle : error.getMessage();
+            }
+            found.addAll(names);
+            if (!names.isEmpty()) {
+                out.accept(new Finding("column", place.label(), null, (contains ? "contains " : "holds ")
+                        + names.size() + " of the names, such as " + Collections.min(names)));
+            }
+            if (obstacle != null) {
+                out.accept(new Finding("unsearched", place.label(), null, obstacle));
+            }
+        }
+
+        private boolean read(String value) {
+            if (rows == ROWS_MAX || Link.now() > end) {
+                obstacle = "only its first " + rows + " rows were read";
+                return false;
+            }
+            rows++;
+            Set<String> named = value == null ? Set.of() : mentions.find(value);
+            names.addAll(named);
+            contains |= !named.isEmpty() && !named.equals(Set.of(value));
+            return true;
+        }
+    }
+}

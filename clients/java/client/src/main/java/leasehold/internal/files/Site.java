@@ -1,0 +1,37 @@
+package leasehold.internal.files;
+
+import java.io.UncheckedIOException;
+import java.sql.Connection;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Consumer;
+import leasehold.Handler;
+import leasehold.LeaseException;
+import leasehold.Outbox;
+import leasehold.Store;
+
+/** A Deleter's parts, for its report and its restore. */
+public record Site(String kind, Outbox outbox, Store store, Database database, Check check, List<Column> columns,
+        boolean hasQuarantine) {
+    /** The most keys that are in memory for one pass over the columns, or for the search. */
+    static final int PAGE = 100_000;
+
+    public interface Database {
+        void inTransaction(Handler<Connection, Exception> work) throws Exception;
+    }
+
+    public interface Check {
+        /** Each key that the worker would keep, with the reason or null. */
+        Map<String, String> findUsed(List<String> keys) throws Exception;
+    }
+
+    void list(String folder, Consumer<Store.Listed> each) throws InterruptedException {
+        try {
+            store.list(folder, each);
+        } catch (InterruptedException | UncheckedIOException own) {
+            throw own;
+        } catch (Exception error) {
+            throw new LeaseException("the store cannot be listed, so it was not compared: " + error, error);
+        }
+    }
+}

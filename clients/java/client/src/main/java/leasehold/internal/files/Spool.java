@@ -1,0 +1,56 @@
+package leasehold.internal.files;
+
+import java.io.BufferedInputStream;
+import java.io.BufferedOutputStream;
+import java.io.Closeable;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
+import leasehold.Handler;
+
+/** Rows of text in a temporary file. All are added, and then read once. */
+final class Spool implements Closeable {
+    private final FileChannel file = FileChannel.open(Files.createTempFile("leasehold", null), StandardOpenOption.READ,
+            StandardOpenOption.WRITE, StandardOpenOption.DELETE_ON_CLOSE);
+    private final DataOutputStream out = new DataOutputStream(new BufferedOutputStream(Channels.newOutputStream(file)));
+    private long rows;
+
+    Spool() throws IOException {}
+
+    void add(String... row) {
+        try {
+            out.writeByte(row.length);
+            for (String text : row) {
+                byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+                out.writeInt(bytes.length);
+                out.write(bytes);
+            }
+            rows++;
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+
+    void read(Handler<String[], Exception> each) throws Exception {
+        out.flush();
+        var in = new DataInputStream(new BufferedInputStream(Channels.newInputStream(file.position(0))));
+        for (; rows > 0; rows--) {
+            String[] row = new String[in.readByte()];
+            for (int i = 0; i < row.length; i++) {
+                row[i] = new String(in.readNBytes(in.readInt()), StandardCharsets.UTF_8);
+            }
+            each.handle(row);
+        }
+    }
+
+    @Override
+    public void close() throws IOException {
+        file.close();
+    }
+}

@@ -1,0 +1,167 @@
+package leasehold.spring;
+
+import jakarta.transaction.Synchronization;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.WeakHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
+import leasehold.Leasehold;
+import leasehold.Outbox;
+import leasehold.TooLateException;
+import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.link.Link;
+import org.hibernate.SharedSessionContract;
+import org.hibernate.engine.spi.SharedSessionContractImplementor;
+
+/**
+ * Collects the keys that a session adds and drops, and sends them to the outbox, thousands to a statement.
+ *
+ * <p>A key's lock lasts until the commit. So a key that is only added, and has no row in the outbox, is locked just
+ * before the commit: otherwise all transactions that assign one placeholder would wait for each other.
+ */
+final class FileKeys {
+    private record Change(Set<String> added, Map<Duration, Set<String>> dropped) {}
+
+    /** It must not refer to its session, which is its key in a weak map. */
+    private record Unconfirmed(long since, Map<String, Set<String>> byKind) {}
+
+    private final Leasehold client;
+    private final Map<String, FileKind> settings;
+    private final Map<SharedSessionContract, Map<String, Change>> unsent =
+            Collections.synchronizedMap(new WeakHashMap<>());
+    private final Map<SharedSessionContract, Unconfirmed> unconfirmed =
+            Collections.synchronizedMap(new WeakHashMap<>());
+    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private volatile boolean isInstalled;
+
+    FileKeys(Leasehold client, Map<String, FileKind> settings) {
+        this.client = client;
+        this.settings = settings;
+    }
+
+    /** Notes what a column held before and after a statement. */
+    void note(SharedSessionContract session, FileColumn column, Set<String> before, Set<String> after) {
+        if (before.equals(after)) {
+            return;
+        }
+        Set<String> old = keysIn(column.kind(), before);
+        Set<String> now = keysIn(column.kind(), after);
+        Change change = unsent.computeIfAbsent(session, any -> new TreeMap<>())
+                .computeIfAbsent(column.kind(), any -> new Change(new HashSet<>(), new TreeMap<>()));
+        now.stream().filter(key -> !old.contains(key)).forEach(change.added::add);
+        old.stream().filter(key -> !now.contains(key))
+                .forEach(key -> change.dropped.computeIfAbsent(column.delay(), any -> new HashSet<>()).add(key));
+    }
+
+    void send(SharedSessionContract session) {
+        Map<String, Change> changes = unsent.remove(session);
+        if (changes != null) {
+            changes.forEach((kind, change) -> session.doWork(connection -> send(session, connection, kind, change)));
+        }
+    }
+
+    /** A declared placeholder is never deleted, so it needs neither a row nor a lock. */
+    private Set<String> keysIn(String kind, Collection<String> values) {
+        FileKind options = settings.get(kind);
+        Set<String> keys = new HashSet<>();
+        for (String value : values) {
+            String key = options == null || options.key == null ? value : keyIn(options, value);
+            if (key == null || key.isEmpty() || options != null && options.columns.patternOf(key).isPresent()) {
+                continue;
+            }
+            if (OutboxTable.isKey(key)) {
+                keys.add(key);
+            } else {
+                Link.LOG.warn("a file of {} will never be deleted, because the outbox cannot hold its key", kind);
+            }
+        }
+        return keys;
+    }
+
+    private static String keyIn(FileKind options, String value) {
+        try {
+            return options.key.apply(value);
+        } catch (RuntimeException error) {
+            Link.LOG.warn("the key function of {} has failed, so a file is not followed", options.name, error);
+            return null;
+        }
+    }
+
+    private void send(SharedSessionContract session, Connection connection, String kind, Change change)
+            throws SQLException {
+        Outbox outbox = client.outbox(kind);
+        Set<String> all = new HashSet<>(change.added);
+        change.dropped.values().forEach(all::addAll);
+        if (all.isEmpty() || !hasOutbox(outbox.table(), connection)) {
+            return;
+        }
+        long now = System.nanoTime();
+        List<String> keys = OutboxTable.ordered(all);
+        if (change.dropped.isEmpty() && !connection.getAutoCommit()
+                && outbox.table().canConfirm(connection, kind, keys)) {
+            putOff(session, now).byKind.computeIfAbsent(kind, any -> new HashSet<>()).addAll(keys);
+        } else if (!change.added.isEmpty()) {
+            // The dropped keys are locked with them, or two rows that exchange their files could deadlock.
+            List<String> verdicts = outbox.table().reference(connection, kind, keys);
+            for (int i = 0; i < keys.size(); i++) {
+                if (verdicts.get(i).equals("too_late") && change.added.contains(keys.get(i))) {
+                    throw tooLate(kind, keys.get(i));
+                }
+            }
+        }
+        for (Map.Entry<Duration, Set<String>> dropped : change.dropped.entrySet()) {
+            outbox.enqueueAll(connection, dropped.getValue(), null, dropped.getKey());
+        }
+    }
+
+    /** H2 has none, nor has a database before its migration. Files that are dropped there stay. */
+    private boolean hasOutbox(OutboxTable table, Connection connection) throws SQLException {
+        isInstalled = isInstalled || table.isInstalled(connection);
+        if (!isInstalled && !hasWarned.getAndSet(true)) {
+            Link.LOG.warn("the database has no outbox, so no @StoredFile is queued: run 'leasectl outbox install' on "
+                    + "PostgreSQL, MySQL or MariaDB, or use the test kit");
+        }
+        return isInstalled;
+    }
+
+    /** Hibernate calls a synchronization after its last flush. */
+    private Unconfirmed putOff(SharedSessionContract session, long now) {
+        return unconfirmed.computeIfAbsent(session, any -> {
+            ((SharedSessionContractImplementor) session).getTransactionCoordinator().getLocalSynchronizations()
+                    .registerSynchronization(new Synchronization() {
+                        @Override
+                        public void beforeCompletion() {
+                            session.doWork(connection -> confirm(connection, unconfirmed.get(session)));
+                        }
+
+                        @Override
+                        public void afterCompletion(int status) {
+                            unconfirmed.remove(session);
+                        }
+                    });
+            return new Unconfirmed(now, new TreeMap<>());
+        });
+    }
+
+    private void confirm(Connection connection, Unconfirmed waiting) throws SQLException {
+        for (Map.Entry<String, Set<String>> kind : waiting.byKind.entrySet()) {
+            List<String> late = client.outbox(kind.getKey()).table().confirm(connection, kind.getKey(),
+                    OutboxTable.ordered(kind.getValue()), (System.nanoTime() - waiting.since) / 1e9);
+            if (!late.isEmpty()) {
+                throw tooLate(kind.getKey(), late.get(0));
+            }
+        }
+    }
+
+    private static TooLateException tooLate(String kind, String key) {
+        return new TooLateException(kind + "/" + key + " cannot be referenced: its deletion has begun");
+    }
+}

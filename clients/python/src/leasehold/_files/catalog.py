@@ -1,0 +1,81 @@
+"""Asks the database's catalog for columns. A test of the rules holds these statements equal to Java's."""
+
+from typing import NamedTuple
+
+from .._db import sql
+
+POSTGRESQL = """
+    SELECT n.nspname || '.' || c.relname || '.' || a.attname,
+           quote_ident(n.nspname) || '.' || quote_ident(c.relname),
+           quote_ident(a.attname) || CASE WHEN t.typcategory = 'S' THEN '' ELSE '::text' END,
+           CASE WHEN NOT (has_schema_privilege(n.oid, 'USAGE') AND has_column_privilege(c.oid, a.attnum, 'SELECT'))
+                THEN 'this login may not read it: grant it SELECT'
+                WHEN row_security_active(c.oid) AND (
+                  SELECT bool_or(p.polpermissive AND pg_get_expr(p.polqual, c.oid) = 'true')
+                         AND bool_and(p.polpermissive OR p.polqual IS NULL) FROM pg_policy p
+                   WHERE p.polrelid = c.oid AND p.polcmd IN ('r', '*') AND EXISTS (
+                     SELECT FROM unnest(p.polroles) r
+                      WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) IS NOT TRUE
+                THEN 'row-level security hides rows from this login: give it BYPASSRLS, or a policy USING (true)'
+           END
+      FROM (SELECT ?::name AS s, ?::name AS t, ?::name AS c) asked, pg_class c
+      JOIN pg_namespace n ON n.oid = c.relnamespace
+      JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+      JOIN pg_type t ON t.oid = a.atttypid
+     WHERE c.relpersistence <> 't' AND (
+             c.relname IN (asked.t, lower(asked.t)::name) AND a.attname IN (asked.c, lower(asked.c)::name)
+             AND (asked.s IS NULL OR n.nspname IN (asked.s, lower(asked.s)::name))
+             AND (c.relkind IN ('r', 'p')
+                  OR c.relkind IN ('v', 'm', 'f') AND (asked.s IS NOT NULL OR pg_table_is_visible(c.oid)))
+          OR asked.t IS NULL AND c.relkind IN ('r', 'p') AND NOT c.relispartition
+             AND n.nspname !~ '^(pg_|information_schema$|lease$|lease_(outbox|gate|guard)$)'
+             AND (t.typcategory = 'S' OR t.typname ~ '^(_text|_varchar|_?jsonb?|xml|hstore)$'))
+     ORDER BY 1"""
+MYSQL_SELECT = """
+    SELECT CONCAT_WS('.', table_schema, table_name, column_name),
+           CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`'),
+           CONCAT('`', REPLACE(column_name, '`', '``'), '`'), NULL
+      FROM information_schema.columns
+     WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
+       AND table_schema NOT IN ('lease_gate', 'lease_guard')"""
+MYSQL_NAMED = """
+       AND (table_schema = COALESCE(?, DATABASE()) OR ? IS NULL AND table_schema NOT IN (
+             SELECT o.table_schema FROM information_schema.tables o WHERE o.table_name = 'leasehold_outbox'))
+       AND table_name = ? AND column_name = ? ORDER BY 1"""
+MYSQL_TEXTS = """
+       AND data_type IN ('char', 'varchar', 'tinytext', 'text', 'mediumtext', 'longtext', 'json')
+       AND LEFT(table_name, 10) <> 'leasehold_' AND table_name IN (
+             SELECT t.table_name FROM information_schema.tables t WHERE t.table_type <> 'VIEW') ORDER BY 1"""
+
+
+class Place(NamedTuple):
+    """A column in one schema."""
+
+    label: str
+    table: str
+    value: str
+    """This and `table` are SQL."""
+    obstacle: str | None
+    """Why some of its rows cannot be seen, with the remedy."""
+
+
+def places_of(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[Place]:
+    """Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy."""
+    dialect = sql.dialect(sql.driver_of(connection))
+    if dialect == sql.POSTGRESQL:
+        return _ask(connection, POSTGRESQL, schema, table, column)
+    if dialect == sql.MYSQL:
+        return _ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, column)
+    return [Place(f"{table}.{column}", f"`{table}`", f"`{column}`", None)]  # SQLite, under the test kit
+
+
+def text_places(connection: sql.Connection) -> list[Place]:
+    dialect = sql.dialect(sql.driver_of(connection))
+    if dialect == sql.POSTGRESQL:
+        return _ask(connection, POSTGRESQL, None, None, None)
+    return _ask(connection, MYSQL_SELECT + MYSQL_TEXTS) if dialect else []
+
+
+def _ask(connection: sql.Connection, query: str, *parameters: str | None) -> list[Place]:
+    query = query.replace(" ?", " %s").replace("(?", "(%s")
+    return [Place(*map(sql.text_of, row)) for row in sql.rows(connection, query, parameters)]

@@ -1,0 +1,57 @@
+"""Searches the columns that nobody has declared for the names of files."""
+
+import contextlib
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
+
+from .._db import sql
+from .._db.stream import stream
+from . import catalog
+from .finding import Finding
+from .mentions import Mentions
+
+ROWS_MAX, COLUMN_S, TOTAL_S = 100_000, 20, 600
+_SHORTEST = 4  # a shorter name, like a number, occurs anywhere by chance
+
+
+class Search:
+    def __init__(self, names: set[str], begin: Callable[[], AbstractContextManager[sql.Connection]]) -> None:
+        self._mentions = Mentions(name for name in names if len(name) >= _SHORTEST and not name.isdigit())
+        self._begin = begin
+        self.found: set[str] = set()
+
+    def run(self, declared: set[str], progress: Callable[[str], object]) -> Iterator[Finding]:
+        with self._begin() as connection:
+            places = [place for place in catalog.text_places(connection) if place.label not in declared]
+        end = time.monotonic() + TOTAL_S
+        for number, place in enumerate(places, 1):
+            progress(f"searching column {number} of {len(places)}")
+            if time.monotonic() > end:
+                yield Finding("unsearched", place.label, None, f"the search has used its {TOTAL_S} s")
+            else:
+                yield from self._search(place)
+
+    def _search(self, place: catalog.Place) -> Iterator[Finding]:
+        """Each column has its own transaction, so that no migration waits for the whole search."""
+        names: set[str] = set()
+        rows, contains, obstacle, end = 0, False, place.obstacle, time.monotonic() + COLUMN_S
+        query = f"SELECT {place.value} FROM {place.table} LIMIT {ROWS_MAX + 1}"
+        try:
+            with self._begin() as connection, contextlib.closing(stream(connection, query)) as values:
+                for (value,) in values:
+                    if rows == ROWS_MAX or time.monotonic() > end:
+                        obstacle = f"only its first {rows} rows were read"
+                        break
+                    rows += 1
+                    if value and (found := self._mentions.find(text := str(sql.text_of(value)))):
+                        names |= found
+                        contains |= found != {text}
+        except Exception as error:
+            obstacle = obstacle or str(error).strip()
+        self.found |= names
+        if names:
+            verb = "contains" if contains else "holds"
+            yield Finding("column", place.label, None, f"{verb} {len(names)} of the names, such as {min(names)}")
+        if obstacle:
+            yield Finding("unsearched", place.label, None, obstacle)

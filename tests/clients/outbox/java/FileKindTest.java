@@ -1,0 +1,255 @@
+package shop;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import jakarta.persistence.ElementCollection;
+import jakarta.persistence.Embeddable;
+import jakarta.persistence.Entity;
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.Id;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import leasehold.Deleter;
+import leasehold.FileColumns;
+import leasehold.Finding;
+import leasehold.LeaseException;
+import leasehold.Leasehold;
+import leasehold.Store;
+import leasehold.TooLateException;
+import leasehold.spring.FileKind;
+import leasehold.spring.StoredFile;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.context.annotation.Bean;
+import org.springframework.core.NestedExceptionUtils;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.test.context.TestPropertySource;
+import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.util.FileSystemUtils;
+
+/** Entities whose columns hold URLs, with a FileKind that has a folder and a quarantine. */
+@SpringBootTest(properties = {"spring.batch.job.enabled=false", "logging.level.root=WARN",
+    "spring.jpa.hibernate.ddl-auto=update"})
+abstract class FileKindTest {
+    static final String CDN = "https://cdn.example/";
+    static final Path FOLDER = Path.of(System.getenv("STORE"));
+    static final Set<String> DELETED = ConcurrentHashMap.newKeySet();
+
+    @Autowired Leasehold client;
+    @Autowired TransactionTemplate transactions;
+    @Autowired EntityManager entities;
+    @Autowired JdbcTemplate jdbc;
+
+    @SpringBootApplication
+    static class Application {
+        @Bean
+        FileKind files() {
+            return new FileKind("files").store(Store.of(FOLDER)).quarantine(Duration.ofDays(30))
+                    .key(FileKindTest::keyOf).containing("post.body").keep("defaults/*").after(DELETED::add);
+        }
+    }
+
+    @Embeddable
+    static class Page {
+        int number;
+        @StoredFile String scan;
+    }
+
+    @Entity(name = "Post")
+    static class Post {
+        @Id long id;
+        @StoredFile String cover;
+        String body;
+        @StoredFile @ElementCollection List<String> images = new ArrayList<>();
+        @StoredFile @ElementCollection Set<String> files = new HashSet<>();
+        @ElementCollection List<Page> pages = new ArrayList<>();
+    }
+
+    static String keyOf(String url) {
+        return url.startsWith(CDN) ? url.substring(CDN.length()).split("\\?")[0] : null;
+    }
+
+    void persist(long id, String cover, Consumer<Post> more) {
+        transactions.executeWithoutResult(status -> {
+            var post = new Post();
+            post.id = id;
+            post.cover = cover;
+            more.accept(post);
+            entities.persist(post);
+        });
+    }
+
+    void edit(long id, Consumer<Post> change) {
+        transactions.executeWithoutResult(status -> change.accept(entities.find(Post.class, id)));
+    }
+
+    @TestPropertySource(properties = "leasehold.workers-enabled=false")
+    static class WithoutAnOutbox extends FileKindTest {
+        @Test
+        void savesAndRemovesAsIfNothingWereMarked() {
+            persist(1, CDN + "a", post -> post.images.add(CDN + "b"));
+            edit(1, post -> post.cover = CDN + "c");
+            edit(1, entities::remove);
+            assertEquals(0, jdbc.queryForObject("SELECT count(*) FROM post", Integer.class));
+        }
+    }
+
+    static class OnServer extends FileKindTest {
+        static final String TABLE = System.getenv("OUTBOX_TABLE");
+
+        @BeforeEach
+        void clear() throws IOException {
+            Stream.of("post_images", "post_files", "post_pages", "post", TABLE)
+                    .forEach(table -> jdbc.update("DELETE FROM " + table));
+            FileSystemUtils.deleteRecursively(FOLDER);
+            Files.createDirectories(FOLDER);
+            DELETED.clear();
+        }
+
+        /** Stores a file, and returns its URL. */
+        static String put(String key) {
+            try {
+                Files.createDirectories(FOLDER.resolve(key).getParent());
+                Files.writeString(FOLDER.resolve(key), key);
+                return CDN + key;
+            } catch (IOException error) {
+                throw new IllegalStateException(error);
+            }
+        }
+
+        static Set<String> stored() throws Exception {
+            Set<String> keys = new TreeSet<>();
+            Store.of(FOLDER).list("", one -> keys.add(one.key()));
+            return keys;
+        }
+
+        int count(String condition) {
+            return jdbc.queryForObject("SELECT count(*) FROM " + TABLE + " WHERE " + condition, Integer.class);
+        }
+
+        void awaitOnlyPurges() {
+            org.awaitility.Awaitility.await().atMost(Duration.ofMinutes(2)).pollInterval(Duration.ofMillis(200))
+                    .until(() -> count("payload IS NULL OR serial > 0 OR due_at < '2021-01-01'") == 0);
+        }
+
+        void endDelays() {
+            jdbc.update("UPDATE " + TABLE + " SET due_at = '2020-01-01'");
+            awaitOnlyPurges();
+        }
+
+        /** The first stays open until the second has committed. */
+        void overlap(Runnable first, Runnable second) {
+            transactions.executeWithoutResult(status -> {
+                first.run();
+                entities.flush();
+                CompletableFuture.runAsync(() -> transactions.executeWithoutResult(other -> second.run()))
+                        .orTimeout(20, TimeUnit.SECONDS).join();
+            });
+        }
+
+        @Test
+        void followsCollectionsAndUrls() throws Exception {
+            persist(1, put("cover"), post -> {
+                post.images.addAll(List.of(CDN + "cover?size=small", put("removed"), put("in-text")));
+                post.files.addAll(List.of(put("replaced"), "https://other.example/file", put("defaults/a")));
+                post.pages.add(new Page());
+                post.pages.get(0).scan = put("scan");
+            });
+            persist(2, put("last"), post -> post.body = "<img src=\"/media/in-text\">");
+            edit(1, post -> {
+                post.cover = null;
+                post.images.removeIf(url -> !url.contains("cover"));
+                post.files = new HashSet<>(Set.of(put("new")));
+            });
+            endDelays();
+            assertEquals(Set.of("cover", "in-text", "defaults/a", "scan", "last", "new", ".quarantine/removed",
+                    ".quarantine/replaced"), stored());
+            edit(2, post -> post.cover = CDN + "removed");
+            edit(1, entities::remove);
+            endDelays();
+            assertEquals(Set.of("replaced"), DELETED);
+            endDelays();
+            assertEquals(Set.of("in-text", "defaults/a", "removed"), stored());
+        }
+
+        @Test
+        void bringsAFileBackForANewReference() throws Exception {
+            persist(1, put("first"), post -> { });
+            edit(1, post -> post.cover = null);
+            endDelays();
+            persist(2, CDN + "first", post -> { });
+            awaitOnlyPurges();
+            assertEquals(Set.of("first"), stored());
+        }
+
+        @Test
+        void letsTransactionsShareAFile() {
+            overlap(() -> persist(1, CDN + "shared", post -> { }), () -> persist(2, CDN + "shared", post -> { }));
+            persist(3, CDN + "defaults/a", post -> { });
+            persist(4, CDN + "defaults/a", post -> { });
+            overlap(() -> edit(3, post -> post.cover = CDN + "line\nbreak"), () -> edit(4, post -> post.cover = null));
+            assertEquals(0, count("true"));
+        }
+
+        @Test
+        void refusesToCommitAFileThatWasDeletedMeanwhile() {
+            RuntimeException error = assertThrows(RuntimeException.class, () -> overlap(
+                    () -> persist(1, put("late"), post -> { }),
+                    () -> jdbc.execute((java.sql.Connection connection) -> {
+                        client.outbox("files").table().remember(connection, "files", List.of("late"), "deleted", null);
+                        return null;
+                    })));
+            assertInstanceOf(TooLateException.class, NestedExceptionUtils.getMostSpecificCause(error));
+            assertEquals(0, jdbc.queryForObject("SELECT count(*) FROM post", Integer.class));
+        }
+
+        @Test
+        void reportsAndRestoresWithAPlainDeleter() throws Exception {
+            var columns = new FileColumns().holding("post.cover", FileKindTest::keyOf);
+            var deleter = new Deleter(columns, Store.of(FOLDER)).quarantine(Duration.ofDays(1));
+            assertTrue(assertThrows(LeaseException.class, () -> report(deleter)).getMessage().contains("no file"));
+            List.of("orphan\t1", "orphan.png", "a/Lost.png", "in text.png", ".quarantine/wanted", ".quarantine/named")
+                    .forEach(OnServer::put);
+            assertTrue(assertThrows(LeaseException.class, () -> report(deleter)).getMessage().contains("has 0 of"));
+            persist(1, put("used"), post -> post.body = "<img src=\"/in%20text.png\">");
+            persist(2, CDN + "lost.png", post -> { });
+            persist(3, CDN + "wanted", post -> { });
+            assertEquals(List.of("restored", "failed", "restored"),
+                    deleter.restore(client, "files", List.of("named", "unknown")).stream().map(Finding::type).toList());
+            put(".quarantine/stray");
+            assertEquals(Set.of("orphan orphan\\u00091", "orphan orphan.png", "orphan in text.png", "orphan named",
+                    "orphan a/Lost.png", "missing lost.png", "quarantined stray", "column post.body",
+                    "skipped orphan\\u00091", "skipped in text.png", "skipped a/Lost.png"), report(deleter));
+            awaitOnlyPurges();
+            assertEquals(Set.of("orphan\t1", "a/Lost.png", "in text.png", "used", "wanted", ".quarantine/named",
+                    ".quarantine/orphan.png", ".quarantine/stray"), stored());
+        }
+
+        Set<String> report(Deleter deleter) throws Exception {
+            List<Finding> found = new ArrayList<>();
+            deleter.report(client, "files", "", Duration.ZERO, found::add, progress -> { });
+            return found.stream().filter(one -> !one.type().equals("total")).map(one -> one.toString().split("\t"))
+                    .map(cells -> cells[0] + " " + cells[1].replaceFirst(".*\\.(?=post\\.)", ""))
+                    .collect(Collectors.toSet());
+        }
+    }
+}

@@ -1,0 +1,98 @@
+"""The quarantine and the commands, with the kit's outbox and each sort of storage."""
+
+import io
+import os
+import shutil
+
+from django.core.files.storage import default_storage
+from django.core.management import CommandError, call_command
+from django.test import TransactionTestCase, override_settings
+
+import leasehold.testing
+from archive.models import Comment, Document, Link, Note, Scan
+from archive.tests import IS_SERVER, stored, upload
+from leasehold.django import deleter, file_deleted, register
+
+
+def command(*words):
+    call_command(*words, stdout=(out := io.StringIO()), stderr=io.StringIO())
+    return [tuple(line.split("\t")[:2]) for line in out.getvalue().splitlines() if not line.startswith("total")]
+
+
+@override_settings(LEASEHOLD_FILES_QUARANTINE=86400)
+class Quarantine(TransactionTestCase):
+    databases = ("default", "other")
+
+    def setUp(self):
+        shutil.rmtree(os.environ["STORES"], ignore_errors=True)
+        for folder in "media", "scans", "notes":
+            os.makedirs(os.path.join(os.environ["STORES"], folder))
+        notes = Note._meta.get_field("file").storage
+        for name in notes.listdir("")[1]:
+            notes.delete(name)
+        self.kit = self.enterContext(leasehold.testing.Kit())
+
+    def work(self):
+        self.kit.work("files", handler := deleter(), batches=True)
+        return handler.counts
+
+    def test_a_reverted_row_gets_its_file_back(self):
+        deleted = []
+        file_deleted.connect(receiver := lambda storage, name, **_: deleted.append((name, storage.exists(name))))
+        self.addCleanup(file_deleted.disconnect, receiver)
+        for model in Document, Scan, Note:
+            storage = model._meta.get_field("file").storage
+            row = model.objects.create(file=(first := storage.save(f"{model.__name__} 100%.txt", upload("첫째"))))
+            row.file.save("second", upload("second"))
+            self.assertEqual((self.work(), storage.exists(first)), ({"quarantined": 1}, False))
+            model.objects.update(file=first)
+            self.assertEqual((self.work(), deleted), ({"quarantined": 1, "restored": 1}, []))
+            self.assertEqual((self.work(), deleted.pop()), ({"deleted": 1}, ("second", False)))
+            self.assertEqual(storage.listdir(".quarantine")[1], [])
+            with storage.open(first) as content:
+                self.assertEqual(content.read().decode(), "첫째")
+            storage.delete(first)
+
+    def test_the_report_and_the_restore(self):
+        Document.objects.create(file=upload("used.pdf"), preview=None)
+        Link.objects.create(inner=default_storage.save("inner/linked.pdf", upload("x")).removeprefix("inner/"))
+        Scan.objects.create(file="lost.pdf"), Scan.objects.create(file=upload("scan.pdf"))
+        Document.objects.create(
+            file=default_storage.save("in text.pdf", upload("x")), preview=upload("named.png")
+        ).delete()
+        Comment.objects.create(document=Document.objects.get(), text='<a href="/media/in%20text.pdf">')
+        self.work()
+        os.utime(default_storage.path(default_storage.save("old/100%.pdf", upload("x"))), (0, 0))
+        found = command("report_files", "--queue", "old/")
+        columns = [subject.partition(".")[2] for its_type, subject in found if its_type == "column"]
+        self.assertEqual(columns[:1], ["archive_comment.text"] * IS_SERVER)
+        self.assertEqual(
+            sorted(one for one in found if one[0] != "column"),
+            [
+                ("missing", "archive.scan.file:lost.pdf"),
+                ("orphan", "default:old/100%25.pdf"),
+                ("quarantined", "default:in text.pdf"),
+                ("quarantined", "default:named.png"),
+            ],
+        )
+        with override_settings(LEASEHOLD_FILES_COLUMNS=[leasehold.Column("archive_comment.text", contains=True)]):
+            restored = command("restore_files", "default:named.png")
+            self.assertEqual(restored, [("restored", "default:named.png"), ("restored", "default:in text.pdf")])
+            self.assertEqual(self.work(), {"quarantined": 1})
+        self.assertEqual(
+            stored(), [".quarantine/old/100%.pdf", "in text.pdf", "inner/linked.pdf", "named.png", "used.pdf"]
+        )
+        self.assertRaisesRegex(CommandError, "1 of 1 files", command, "restore_files", "default:unknown")
+
+    @override_settings(LEASEHOLD_FILES_ROUTE=["documents/*"], LEASEHOLD_FILES_QUARANTINE=None)
+    def test_a_library_s_deletion_is_queued(self):
+        register(Document)
+        names = [default_storage.save(name, upload("x")) for name in ("documents/shared", "documents/own", "cache")]
+        Document.objects.create(file=names[0])
+        for name in names:
+            default_storage.delete(name)
+        self.assertEqual(stored(), sorted(names[:2]))
+        self.assertEqual((self.work(), stored()), ({"kept": 1, "deleted": 1}, names[:1]))
+        scans = Scan._meta.get_field("file").storage
+        self.assertEqual({scans.save("documents/a", upload(text)) for text in ("old", "new")}, {"documents/a"})
+        self.assertEqual(self.work(), {})

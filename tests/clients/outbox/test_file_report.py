@@ -1,0 +1,165 @@
+# ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
+"""The report of a plain Deleter, and its check of declared columns, on each server."""
+
+import json
+import secrets
+from urllib.parse import quote, unquote
+
+import psycopg2
+import pytest
+
+from folders import DAY, Folder
+from frameworks import leasehold
+from leasectl import Leasectl
+from outboxes import SERVERS, app_on
+
+CDN = "https://cdn.example/"
+
+
+@pytest.fixture(params=SERVERS)
+def site(request, bare_place, tmp_path):
+    with app_on(request.param, request, Leasectl.of(bare_place)) as app:
+        yield Folder(app, tmp_path)
+
+
+@pytest.fixture
+def schema(site):
+    name, what = f"tenant_{secrets.token_hex(3)}", "DATABASE" if site.app.is_mysql else "SCHEMA"
+    site.app.query(f"CREATE {what} {name}")
+    yield name
+    site.app.query(f"DROP {what} {name}{' CASCADE' * (not site.app.is_mysql)}")
+
+
+def report(site, deleter, **options):
+    """The details by type and subject, without the name of the application's own schema."""
+    own = f"{site.app.database.name if site.app.is_mysql else 'public'}."
+    found = deleter.report(site.kind, **options)
+    return {(one.type, one.subject.removeprefix(own)): one.detail.replace(own, "") for one in found}
+
+
+def of_type(found, wanted):
+    return {subject: detail for (its_type, subject), detail in found.items() if its_type == wanted}
+
+
+def test_report__changes_nothing_and_its_advice_keeps_the_files(site, schema):
+    hidden = {"history": "docs/old.pdf", "json": "docs/계약서.pdf", "html": "docs/사진 1.png", "tenant": "docs/t.pdf"}
+    site.put("used", "shared", "dropped", "orphan\tx", "logo.png", *hidden.values()), site.put("new", is_old=False)
+    site.use("used", "shared", "lost"), site.call("enqueue_all", ["shared", "dropped"], delay=DAY)
+    site.app.query(
+        "CREATE TABLE post (history varchar(99), data json, `body%` text)".replace(
+            "`", "`" if site.app.is_mysql else '"'
+        )
+    )
+    values = hidden["history"], json.dumps({"a": [hidden["json"]]}), f'<img src="{CDN}{quote(hidden["html"])}">'
+    site.app.query("INSERT INTO post VALUES (%s, %s, %s), (NULL, NULL, '')", *values)
+    site.app.query(f"CREATE TABLE {schema}.paper AS SELECT '{hidden['tenant']}' AS path")
+    before, progress = (site.files(), site.app.keys()), []
+
+    found = report(site, site.deleter(), progress=progress.append)
+    assert (site.files(), site.app.keys()) == before and "read all 10 objects" in progress
+    assert of_type(found, "queued") == {
+        "shared": "would be kept: in use by document.file",
+        "dropped": "would be quarantined",
+    }
+    old = dict.fromkeys(["orphan\tx", "logo.png", *hidden.values()], "older than the delay")
+    assert of_type(found, "orphan") == old | {"new": "newer than the delay"}
+    assert of_type(found, "missing") == {"lost": "in use by document.file"}
+    assert of_type(found, "total") == {"used": "2", "queued": "2", "quarantined": "0", "orphan": "7", "missing": "1"}
+    advice = {column: detail.split()[0] for column, detail in of_type(found, "column").items()}
+    assert advice == {
+        "post.history": "holds",
+        "post.data": "contains",
+        "post.body%": "contains",
+        f"{schema}.paper.path": "holds",
+    }
+    assert str(leasehold.Finding("orphan", "orphan\tx", 8, "")) == "orphan\torphan\\u0009x\t8\t"
+
+    skipped = of_type(report(site, site.deleter(keep=["logo.*"]), queue=""), "skipped")
+    assert skipped.keys() == {*hidden.values(), "orphan\tx"} and site.app.keys() == before[1]
+    declared = [leasehold.Column(name, contains=verb == "contains") for name, verb in advice.items()]
+    found = report(site, site.deleter(*declared), queue="")
+    assert not of_type(found, "column") and of_type(found, "orphan").keys() == {"orphan\tx", "logo.png", "new"}
+    assert site.app.keys() == ["dropped", "logo.png", "shared"] and site.app.keys("due_at < NOW()") == []
+
+
+@pytest.mark.parametrize("count", [3, 1500], ids=["narrowed", "in one pass"])
+def test_columns__find_urls_texts_and_tenants(site, schema, count):
+    site.app.query(f"CREATE TABLE {schema}.document AS SELECT 'of a tenant' AS file")
+    site.app.query("CREATE TABLE member (avatar varchar(200), bio text)")
+    site.app.query(
+        "INSERT INTO member VALUES (%s, 'See a_b.png'), ('https://other/own.png', '')", CDN + quote("얼굴.png")
+    )
+    url = leasehold.Column("member.avatar", key=lambda url: unquote(url[len(CDN) :]) if url.startswith(CDN) else None)
+    in_use = leasehold.Columns("document.file", url, leasehold.Column("member.bio", contains=True))
+    keys = ["of a tenant", "얼굴.png", "a_b.png", "own.png", "b_a.png", *map(str, range(count))]
+    with site.connect() as connection:
+        found = {key: label.split(".", 1) for key, label in in_use(connection, keys).items()}
+    assert {key: column for key, (_, column) in found.items()} == {
+        "of a tenant": "document.file",
+        "얼굴.png": "member.avatar",
+        "a_b.png": "member.bio",
+    }
+    assert found["of a tenant"][0] == schema
+
+
+@pytest.mark.parametrize("site", ["mariadb"], indirect=True)
+def test_columns__take_a_database_with_an_outbox_for_a_copy(request, site):
+    site.use("a")
+    with app_on("mariadb", request) as copy, site.connect() as connection:
+        copy.load(site.app.dump()), site.app.query("DELETE FROM document")
+        assert leasehold.Columns("document.file")(connection, ["a"]) == {}
+        assert leasehold.Columns(name := f"{copy.database.name}.document.file")(connection, ["a"]) == {"a": name}
+
+
+@pytest.mark.parametrize("site", ["postgresql"], indirect=True)
+def test_columns__refuse_to_answer_without_sight_of_all_rows(site, schema):
+    role = f"worker_{secrets.token_hex(3)}"
+    site.app.query(f"CREATE ROLE {role}; GRANT SELECT ON document TO {role}"), site.use("a")
+    site.app.ending.callback(site.app.query, f"DROP OWNED BY {role}; DROP ROLE {role}")
+
+    def answer_after(statement, column="document.file"):
+        site.app.query(statement)
+        with psycopg2.connect(site.app.database.conninfo, options=f"-c role={role}") as connection:
+            try:
+                return list(leasehold.Columns(column)(connection, ["a"]))
+            except leasehold.LeaseError as error:
+                return str(error)
+
+    assert "row-level security" in answer_after("ALTER TABLE document ENABLE ROW LEVEL SECURITY")
+    assert "row-level security" in answer_after("CREATE POLICY own ON document USING (file <> 'a')")
+    assert answer_after(f"CREATE POLICY cleanup ON document FOR SELECT TO {role} USING (true)") == ["a"]
+    assert "row-level security" in answer_after("CREATE POLICY but ON document AS RESTRICTIVE USING (file <> 'a')")
+    assert answer_after(f"ALTER ROLE {role} BYPASSRLS") == ["a"]
+    assert answer_after(f"CREATE VIEW {schema}.document AS TABLE document") == ["a"]
+    site.app.query(f"DROP VIEW {schema}.document")
+    assert f"{schema}.document.file cannot be" in answer_after(f"CREATE TABLE {schema}.document (file text)")
+    assert answer_after("SELECT 1", "public.document.file") == ["a"]
+    assert "sees no column document.path" in answer_after("SELECT 1", "document.path")
+
+
+def test_report__queues_nothing_in_doubt(site):
+    def refusal(deleter):
+        with pytest.raises(leasehold.LeaseError) as raised:
+            report(site, deleter, queue="")
+        assert site.app.keys() == []
+        return str(raised.value)
+
+    absent = leasehold.Deleter(leasehold.Columns(), leasehold.FolderStore(site.path / "x"), database=site.connect)
+    assert "cannot be listed" in refusal(absent) and "lists no file" in refusal(site.deleter())
+    site.put("a.png", "b.png", "c.png", "docs/d.png", "e.png")
+    assert "has 0 of the files in use" in refusal(site.deleter())
+    site.use("a.png", f"{CDN}b.png", "./C.png")
+    assert "lacks 2" in refusal(site.deleter())
+    site.put("f"), site.use("f")
+    assert of_type(report(site, site.deleter(), queue="docs/"), "total")["newly queued"] == "1"
+    assert of_type(report(site, site.deleter(), queue=""), "skipped").keys() == {"b.png", "c.png"}
+    assert site.app.keys() == ["docs/d.png", "e.png"]
+
+
+def test_report__asks_a_function_and_bounds_its_search(site, monkeypatch):
+    site.put("used.png", "orphan.png"), site.use("one", "two", "orphan.png")
+    monkeypatch.setattr(leasehold._files.search, "ROWS_MAX", 2)
+    deleter = leasehold.Deleter(lambda _, keys: {"used.png"} & set(keys), site.store, database=site.connect)
+    found = report(site, deleter)
+    assert of_type(found, "orphan").keys() == {"orphan.png"} and ("column", "document.file") not in found
+    assert found["unsearched", "document.file"] == "only its first 2 rows were read"

@@ -1,0 +1,177 @@
+# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 120
+"""A Deleter with a quarantine, behind a real forwarder on each server, and what an operator can learn of its files."""
+
+import contextlib
+import unicodedata
+
+import pytest
+
+import release
+from folders import DAY, Folder
+from frameworks import client_of, leasehold
+from leasectl import CONFIGURATION, USAGE, Leasectl
+from outboxes import SERVERS, app_on
+from waiting import eventually
+
+KOREAN = unicodedata.normalize("NFD", "문서/계약서 100%'😀.pdf")
+WHO = ("--actor", "ann", "--reason", "a test")
+SCRIPTS = "clients/python/src/leasehold/django/sql"
+
+
+@pytest.fixture(params=SERVERS)
+def site(request, place, tmp_path):
+    with app_on(request.param, request, Leasectl.of(place)) as app:
+        site = Folder(app, tmp_path)
+        place.ctl("kind", "add", site.kind, "--mode", "pool", "--backoff", "100ms", "--bundle", "100")
+        site.ctl = lambda *words: Leasectl.of(place, app_database=app.url)("outbox", *words, "-o", "json")
+        yield site
+
+
+@contextlib.contextmanager
+def working(place, site, deleter):
+    forwarder = site.app.forwarder(place)
+    with client_of(place) as client:
+        client.worker(site.kind, deleter)
+        yield
+    assert forwarder.stop()
+
+
+def fates(site, *words):
+    rows = site.ctl("fate", site.kind, *words).check(0).json
+    return {row["key"]: (row["fate"], row.get("reason", "").partition(".")[2], "due_at" in row) for row in rows}
+
+
+def test_a_file__is_quarantined_and_then_purged_or_brought_back(place, site):
+    keys, deleted = [KOREAN, "missed", "reverted", "shared"], []
+    site.put(*keys), site.use("shared"), site.call("enqueue_all", keys)
+    assert fates(site, KOREAN) == {KOREAN: ("queued", "", True)}
+    with working(place, site, deleter := site.deleter(after=deleted.append)):
+        site.wait_for(*keys[:3])
+        assert site.files() == sorted(["shared", *(f".quarantine/{key}" for key in keys[:3])]) and deleted == []
+        assert (site.path / ".quarantine").stat().st_mode & 0o777 == 0o700
+        assert fates(site, "--fate", "quarantined") == dict.fromkeys(keys[:3], ("quarantined", "", True))
+        with pytest.raises(leasehold.TooLate):
+            site.call("withdraw", "reverted")
+
+        site.use("reverted", "missed")
+        assert site.call("reference", "reverted")
+        site.wait_for(*keys[:2])
+        assert (site.path / "reverted").read_text() == "reverted" and not (site.path / "missed").exists()
+
+        site.app.make_due()
+        site.wait_for()
+    assert site.files() == keys[1:] and deleted == [KOREAN]
+    assert deleter.counts == {"quarantined": 3, "restored": 2, "kept": 1, "deleted": 1}
+    assert fates(site) == {
+        KOREAN: ("deleted", "", False),
+        "missed": ("restored", "document.file", False),
+        "reverted": ("restored", "document.file", False),
+        "shared": ("kept", "document.file", False),
+    }
+    own_leases = "SELECT lease FROM lease.lease WHERE kind = %s AND items IS NULL"
+    assert place.database.query(own_leases, (site.kind,)) == []
+
+
+def test_restore__brings_back_what_is_named_or_in_use(place, site):
+    keys = ["in a column", "in the code", "named", "unused"]
+    site.put(*keys), site.call("enqueue_all", keys)
+    with working(place, site, site.deleter()):
+        site.wait_for(*keys)
+        site.use("in a column")
+        found = site.deleter(keep=["* code"]).restore(site.kind, ["named", "unknown", "../outside"])
+        assert [(one.type, one.subject) for one in found] == [
+            ("restored", "named"),
+            ("failed", "unknown"),
+            ("failed", "../outside"),
+            ("restored", "in a column"),
+            ("restored", "in the code"),
+        ]
+        site.wait_for("unused")
+    assert site.files() == [".quarantine/unused", *keys[:3]] and fates(site, "named")["named"][0] == "restored"
+
+
+def test_a_restored_database__gets_its_files_back_and_its_purges(place, site):
+    site.put("a", "b"), site.use("a")
+    dump = site.app.dump()
+    with working(place, site, deleter := site.deleter()):
+        site.app.query("DELETE FROM document"), site.call("enqueue_all", ["a", "b"])
+        site.wait_for("a", "b")
+    site.app.load(dump)
+
+    def held():
+        rows = place.ctl_json("stuck", "--problem", "outbox_held", app_database=site.app.url)
+        return [row["choices"][0]["command"] for row in rows if row["subject"] == site.kind]
+
+    assert held() == [f"leasectl outbox restored {site.kind} --app-database URL --actor NAME --reason TEXT"]
+    assert {row["fate"] for row in site.ctl("restored", site.kind, *WHO).check(0).json} == {"no_row"}
+    assert held() == [] and [one.subject for one in deleter.restore(site.kind)] == ["a"]
+    assert ("quarantined", "b", 1, "no purge is queued") in list(deleter.report(site.kind, queue="", delay=0))
+    with working(place, site, deleter):
+        site.wait_for("b")
+        site.app.make_due()
+        site.wait_for()
+        assert site.files() == ["a"] and held() == []
+
+
+def test_withdraw__holds_the_purges_too(place, site):
+    site.put("a"), site.call("enqueue", "a")
+    with working(place, site, site.deleter()):
+        site.wait_for("a")
+        assert site.ctl("withdraw", site.kind, *WHO).check(0).json == [{"key": "a"}]
+        assert fates(site, "a") == {"a": ("quarantined", "", False)}
+        site.ctl("withdraw", site.kind, "--requeue", *WHO).check(0), place.ctl("resume", site.kind, *WHO)
+        site.app.make_due()
+        site.wait_for()
+    assert site.files() == []
+
+
+def test_confirm__waits_for_the_check_and_knows_of_a_deletion_meanwhile(site):
+    worker, editor = site.app.session(), site.app.session()
+    editor.query("SELECT count(*) FROM document")  # its snapshot is older than all that follows
+    for key in "begun", "sent", "waiting":
+        worker.enqueue(site.kind, key, delay=DAY * (key == "waiting")).commit()
+    worker.call("take", site.kind, 10, 10)
+    worker.ask("begin_work", site.kind, ["begun"])
+    worker.ask("remember", site.kind, ["gone", "gone long ago"], "deleted", None)
+    table = "leasehold_fate" if site.app.is_mysql else "lease_outbox.fate"
+    worker.query(f"UPDATE {table} SET decided_at = '2020-01-01' WHERE name = 'gone long ago'")
+    worker.commit()
+    keys = ["begun", "gone", "gone long ago", "new", "sent", "waiting"]
+    assert sorted(editor.ask("confirm", site.kind, keys, 600)) == ["begun", "gone"]
+    editor.commit()
+    assert site.app.keys() == ["begun", "sent", "waiting"]
+
+    worker.ask("remember", site.kind, ["held"], "quarantined", None)
+    worker.query(f"UPDATE {table} SET decided_at = '2020-01-01' WHERE name = 'held'")
+    worker.commit(), worker.call("report", "", "")
+    assert fates(site).keys() == {"gone", "held"}
+
+
+def test_fate__names_what_is_wrong(site):
+    assert "default:documents" in site.ctl("fate", site.kind, "unknown").check(1).err
+    site.ctl("fate", site.kind, "--fate", "lost").check(USAGE)
+    site.ctl("fate", "Files").check(USAGE)
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_version_2__deletes_as_before_but_has_no_quarantine(request, place, tmp_path, server):
+    with app_on(server, request) as app:
+        app.load(
+            (release.source(release.FIFTH) / SCRIPTS / f"outbox.{'mysql' if app.is_mysql else server}.sql").read_text()
+        )
+        site, ctl = Folder(app, tmp_path), Leasectl.of(place, app_database=app.url)
+        place.ctl("kind", "add", site.kind, "--mode", "pool", "--attempts", "1000", "--backoff-max", "1s")
+        site.put("a", "b", "c"), site.call("enqueue_all", ["a", "c"])
+        assert site.call("reference", "c") and "version 3" in ctl("outbox", "fate", site.kind).check(CONFIGURATION).err
+        with working(place, site, site.deleter(quarantine=None)):
+            site.wait_for()
+        site.call("enqueue", "b")
+        with working(place, site, site.deleter()):
+            errors = "SELECT 1 FROM lease.timeline WHERE kind = %s AND reason LIKE '%%needs version 3%%'"
+            eventually(lambda: place.database.query(errors, (site.kind,)), 60)
+            assert site.files() == ["b", "c"]
+            ctl("outbox", "install").check(0)
+            site.wait_for("b")
+            with pytest.raises(leasehold.TooLate):
+                site.call("withdraw", "b")
+        assert site.files() == [".quarantine/b", "c"]
