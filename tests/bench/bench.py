@@ -28,6 +28,7 @@ from fence_costs import fence_costs
 from guard import guard
 from line import line
 from mysql_costs import mysql_costs
+from file_costs import files
 from outbox_costs import outbox
 from ctl import ctl
 from rebuild_costs import rebuild
@@ -48,6 +49,10 @@ ROWS = [
     ("outbox_vs_peer", 0.7, "higher", "committed outbox rows → finished bundled items, against graphile-worker's enqueue and work"),
     ("outbox_mysql_vs_postgres", 0.5, "higher", "the same from MySQL, against PostgreSQL"),
     ("outbox_latency_p50_ms", 250, "lower", "an outbox row committed → its handler begun"),
+    ("outbox_again_vs_first", 1.5, "lower", "bundled keys that are sent a second time, against their first"),
+    ("registered_save_vs_none", 1.3, "lower", "a Django save that changes no file, against that of an unregistered model"),
+    ("registered_create_statements", 10, "lower", "the statements for 10,000 new rows with files"),
+    ("report_10x_vs_1x", 12, "lower", "the report on 10^6 files and rows, against 10^5"),
     ("runs_alone_vs_etcd", 0.2, "higher", "start-and-end pairs a second on one thread of the Java client, against etcd's mutex"),
     ("runs_parallel_vs_etcd", 0.4, "higher", "the same on 64 threads, each with its own names"),
     ("runs_contended_vs_etcd", 1, "higher", "the same for 8 holders that queue for one name"),
@@ -300,8 +305,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox} | job_costs.PARTS | transfer_costs.PARTS
-BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files} | job_costs.PARTS | transfer_costs.PARTS
+BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
 
 
 def show(found):

@@ -1,0 +1,78 @@
+"""What a registered Django model costs, how its report grows, and keys that an outbox sends twice."""
+
+import json
+import tempfile
+from pathlib import Path
+
+from job_costs import PROGRAMS, django, servers, worst
+from outbox_costs import BUNDLED, items_s
+from outboxes import App
+from pool import Process, our_words
+from processes import run
+
+PER_FOLDER = 1000
+
+
+def application(place, shop, store):
+    """A function that calls a measure of jobs/files.py."""
+    (*python, _), environment = django(shop)
+
+    def call(*words):
+        said = run([*python, PROGRAMS / "files.py", *map(str, words)], env=environment | {"STORE": store}, limit=3600)
+        return json.loads(said.splitlines()[-1])
+
+    place.ctl("outbox", "install", "--app-database", shop.url)
+    call("install")
+    return call
+
+
+def grow(store, shops, first, end):
+    """Every tenth file gets no row."""
+    for start in range(first, end, PER_FOLDER):
+        Path(store, folder := f"documents/{start}").mkdir(parents=True)
+        names = [f"{folder}/{number:032x}.pdf" for number in range(start, min(end, start + PER_FOLDER))]
+        for name in names:
+            Path(store, name).touch()
+        rows = ", ".join(f"('title', '{name}')" for number, name in enumerate(names) if number % 10)
+        for shop in shops:
+            shop.query(f"INSERT INTO leasehold_registered (title, file) VALUES {rows}")
+
+
+def sent_again(bench, place):
+    app = App(bench.postgres.create_database(), False)
+    with app.ending:
+        place.database.query(f"UPDATE lease.kind SET bundle_max = 1000 WHERE kind = '{BUNDLED}'")
+        place.ctl("outbox", "install", "--app-database", app.url)
+        app.query("CREATE TABLE digit AS SELECT generate_series(0, 9) AS n")
+        app.forwarder(place)
+        app.ending.callback((worker := Process([*our_words(bench, place, 16, BUNDLED), "batch"])).end)
+        worker.go()
+        items_s(place, app, "warm", bench.sizes.few)
+        first, again = (items_s(place, app, "twice", bench.sizes.items) for _ in range(2))
+    return "outbox_again_vs_first", again / first, f"{again:.1f} s against {first:.1f}"
+
+
+def files(bench):
+    saves, creates, reports, sizes = {}, {}, {}, (bench.sizes.many // 10, bench.sizes.many)
+    with servers(bench) as (place, new_shops), tempfile.TemporaryDirectory(dir=bench.folder) as store:
+        yield sent_again(bench, place)
+        shops = {server: create() for server, create in new_shops.items()}
+        calls = {server: application(place, shop, store) for server, shop in shops.items()}
+        for server, call in calls.items():
+            ours, plain = call("save", 10 * bench.sizes.pings)
+            saves[server] = ours / plain, f"{ours:.2f} ms against {plain:.2f}"
+            statements, seconds = call("create", 10_000)
+            creates[server] = statements, f"{statements} in {seconds:.1f} s"
+            shops[server].query("TRUNCATE leasehold_registered")
+        yield worst("registered_save_vs_none", saves)
+        yield worst("registered_create_statements", creates)
+        passes = {server: [] for server in calls}
+        for first, end in zip((0, *sizes), sizes, strict=False):
+            grow(store, shops.values(), first, end)
+            for server, call in calls.items():
+                *figures, totals = call("report")
+                assert (totals["used"], totals["orphan"]) == (end - end // 10, end // 10)
+                passes[server].append(figures)
+    for server, ((few_s, few_mb), (many_s, many_mb)) in passes.items():
+        reports[server] = many_s / few_s, f"{many_s:.0f} s and {many_mb:.0f} MB against {few_s:.1f} and {few_mb:.0f}"
+    yield worst("report_10x_vs_1x", reports)
