@@ -133,8 +133,8 @@ def test_advice__offers_no_discard_to_a_job_that_may_have_sent_money(lane, code)
     lane.decide(grant.says("finish") if code == "changed" else grant.fails(retry=False, code=code))
     lane.decide(report(LAST, code="changed" if code == "changed" else None, calendar=follower))
     ((advice, remedy),) = lane.query("SELECT advice, command FROM lease.run_problems")
-    assert "--discard" not in advice and "a discard" not in advice
-    assert remedy.split()[1] == ("dismiss" if code == "changed" else "start-over")
+    assert "discard" not in advice and "start-over" not in advice
+    assert remedy.split()[1] == ("dismiss" if code == "changed" else "show")
 
 
 @pytest.mark.parametrize("cure", ["dismiss", "grant"])
