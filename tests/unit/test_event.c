@@ -1151,7 +1151,8 @@ static const struct data_row items_rows[] = {
     {"fail, delay above 30 days", "cleanup.fail", MANY(ITEM_OF("a", ",\"reason\":\"r\",\"delay_ms\":2592000001")), EVENT_OUT_OF_RANGE,
      "items[0].delay_ms"},
     {"release", "cleanup.release", MANY(ITEM_OF("a", "")), EVENT_REASON_NONE, NULL},
-    {"release with a reason", "cleanup.release", MANY(ITEM_OF("a", ",\"reason\":\"r\"")), EVENT_UNKNOWN_MEMBER, "items[0].reason"},
+    {"release with a reason", "cleanup.release", MANY(ITEM_OF("a", ",\"reason\":\"r\"")), EVENT_REASON_NONE, NULL},
+    {"release with a code", "cleanup.release", MANY(ITEM_OF("a", ",\"code\":\"r\"")), EVENT_UNKNOWN_MEMBER, "items[0].code"},
     /* the form of one beside the form of many */
     {"items beside a fence", "cleanup.renew", MANY_AND("[" ITEM_OF("a", "") "]", ",\"fence\":7"), EVENT_UNKNOWN_MEMBER, "fence"},
     {"items beside a claim id", "cleanup.finish", MANY_AND("[" ITEM_OF("a", "") "]", ",\"claim_id\":\"" CLAIM_ID "\""),

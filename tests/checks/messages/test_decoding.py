@@ -96,12 +96,12 @@ def test_fault_in_the_envelope__is_refused_by_both(what, change, verdict, reason
 
 # No holder of a claim or of many items (compared with the subject).
 VALUES = [None, True, False, 0, 1, -1, 7, 2 ** 53 - 1, 2 ** 53, 2 ** 63, 2 ** 70, 1.5, -0.5, "", "a", "A-1", "..", "a/b", "a/../b",
-          "a//b", "a/", "/a", "\u00e9", "a\n", "a b", "x" * 64, "x" * 65, "x" * 1200, "x" * 1201, 7.0, "posted", "done", "extend", "12", [], [[]], {},
+          "a//b", "a/", "/a", "\u00e9", "a\n", "a b", "x" * 64, "x" * 65, "x" * 1200, "x" * 1201, 7.0, "posted", "done", "extend", "change", "doubts", "12", [], [[]], {},
           {"a": 1.25}, ["a/1"], ["a/1", "a/2"], ["a/1", "a/1"], ["a"], [1], [None], [{}], ["a/1", "*"], examples.CLAIM_ID,
           [examples.item()], [examples.item("a"), examples.item("b")], [examples.item("a"), examples.item("a")],
           [examples.item(reason="r")], [examples.item(), {}], [examples.item(fence=0)], [examples.item(result={})],
           examples.TOKEN, examples.TOKEN[1:], 86400000, 86400001, 2592000000, 2592000001]
-MEMBERS = ["place", "origin", "server", "name", "mark", "known", "was", "allow", "started_over", "close", "every", "first", "next", "zone", "late_ms", "after", "start_over", "scheduled", "progress", "code", "pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
+MEMBERS = ["accept", "what", "place", "origin", "server", "name", "mark", "known", "was", "allow", "started_over", "close", "every", "first", "next", "zone", "late_ms", "after", "start_over", "scheduled", "progress", "code", "pinned", "digest", "committing", "basis", "recurring", "afresh", "rolled_back", "again", "min_hold_ms", "expect_every_ms", "bundles", "holder", "fence", "claim_id", "token", "ttl_ms", "resources", "more", "require_guarded", "tables", "payload", "result", "count", "step",
            "reason", "retry", "delay_ms", "credit_total", "refresh", "wait_ms", "items", "actor", "verdict", "Holder", "", "unknown"]
 ROUNDS = 4000
 
