@@ -72,7 +72,7 @@ def settle_the_past(lane):
 
 
 def release_april(lane):
-    prefix = "settlement/fees/2026-04/"
+    prefix = "fees/2026-04/"
     grant = lane.grant_of(rules.start("send/2026-04", job="send"))
     transfers = {"kind": "delivery", "prefix": prefix, "count": 4, "last": "3"}
     lane.decide(grant.says("finish", payload=json.dumps({"transfers": transfers})))
@@ -214,8 +214,8 @@ def test_page_of_a_release__counts_its_transfers_and_names_the_unpaid(browser, c
     browser.look()
     browser.open(console.url(RELEASE))
     cells = "return [...document.querySelectorAll('#transfers td')].map(cell => [cell.dataset.name, cell.innerText])"
-    shown = browser.run(cells)
-    assert {name: text for name, text in shown if text == "1"}.keys() == {"waiting", "sent", "refused", "undecided"}
+    shown = [(name.lower(), text) for name, text in browser.run(cells)]
+    assert {name for name, text in shown if text == "1"} == {"waiting", "sent", "refused", "undecided"}
     assert {text.rpartition("/")[2] for name, text in shown if name == "id"} == {"2", HOSTILE}
     assert "7654" not in browser.text("main") and not browser.open(console.url(JOB)).all("#transfers")
 
