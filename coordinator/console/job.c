@@ -150,8 +150,8 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
 /* For a release: the counts of its last periods, and who is not paid in the oldest that is still being sent. */
 static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
                              const char *job, struct buf *page) {
-    static const char *const count_names[] = {"period",  "waiting", "sent",    "refused", "undecided",
-                                              "differs", "failed",  "dropped", "purged",  NULL};
+    static const char *const count_names[] = {"period",   "waiting", "sent",    "refused", "undecided", "differs",
+                                              "withheld", "failed",  "dropped", "purged",  NULL};
     static const char *const names[] = {"id", "state", "since", NULL};
     const char *values[OUTPUT_COLUMNS_MAX];
     size_t rows[LISTED_TRANSFERS];

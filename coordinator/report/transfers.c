@@ -11,13 +11,14 @@ static const struct output_column transfer_columns[TRANSFER_COLUMNS] = {
 };
 
 static bool check_state(const char *const *parameters, struct error *error) {
-    static const char *const states[] = {"unpaid",  "waiting", "sent",    "refused", "undecided",
-                                         "differs", "failed",  "dropped", NULL};
+    static const char *const states[] = {"unpaid",  "waiting",  "sent",   "refused", "undecided",
+                                         "differs", "withheld", "failed", "dropped", NULL};
     for (const char *const *state = states; *state != NULL; state++)
         if (parameters[2] == NULL || strcmp(parameters[2], *state) == 0)
             return true;
-    return error_set(error, ERROR_REJECT, "state",
-                     "the state must be unpaid, waiting, sent, refused, undecided, differs, failed or dropped");
+    return error_set(
+        error, ERROR_REJECT, "state",
+        "the state must be unpaid, waiting, sent, refused, undecided, differs, withheld, failed or dropped");
 }
 
 const struct report report_transfers = {
@@ -38,6 +39,7 @@ static const struct output_column count_columns[] = {
     {"refused", "REFUSED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"undecided", "UNDECIDED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"differs", "DIFFERS", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"withheld", "WITHHELD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"failed", "FAILED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"dropped", "DROPPED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"purged", "PURGED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},

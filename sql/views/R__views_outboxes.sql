@@ -7,7 +7,7 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
     LEFT JOIN LATERAL (   -- `advice` is for a forwarder's log, which takes 511 bytes; `leasectl stuck` has the choices
          SELECT CASE s.problem
            WHEN 'waiting' THEN 'it is on another server now, and is forwarded once the former one has been silent for 30 s'
-           WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since. If it is a copy, stop its '
+           WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since, or lack transfers that were sent. If it is a copy, stop its '
                               || 'forwarder and its workers'
            WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind'
            ELSE 'it is a copy of an outbox, and would have the original''s files deleted. Stop its forwarder and its workers, or give it '

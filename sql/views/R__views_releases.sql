@@ -6,6 +6,7 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE VIEW lease.transfers AS
   SELECT l.kind, l.lease,
          CASE WHEN l.state = 'finished' THEN 'sent'
+              WHEN l.state = 'dead' AND (l.health).code = 'withheld' THEN 'withheld'
               WHEN l.state = 'cancelled' OR l.dismissed_at IS NOT NULL THEN 'dropped'
               WHEN l.state = 'dead' THEN coalesce((l.health).code, 'failed')
               ELSE 'waiting' END COLLATE "C" AS state,
@@ -26,13 +27,15 @@ CREATE OR REPLACE VIEW lease.releases AS
    WHERE a.transfers IS NOT NULL;
 COMMENT ON VIEW lease.releases IS 'The periods that have released transfers, and where their items are.';
 
--- 'waiting' while a transfer is in the outbox or in progress, 'dead' if only some for an operator are left, or NULL. The
--- outbox is forwarded in order, so none is left there once the last has arrived. It reads a few index entries.
+-- 'waiting' while a transfer is in the outbox, in progress or withheld; 'dead' if only some for an operator are left; or NULL.
+-- The outbox is forwarded in order, so none is left there once the last has arrived. It reads a few index entries.
 CREATE OR REPLACE FUNCTION lease.transfers_left(p_kind text, p_lease text) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
   r lease.releases;
   v_state text;
+  v_code text;
+  is_closed boolean;
 BEGIN
   SELECT * INTO r FROM lease.releases x WHERE x.lease = p_lease AND x.kind = p_kind;
   IF r.last IS NOT NULL AND NOT r.may_be_purged AND NOT EXISTS (
@@ -40,11 +43,14 @@ BEGIN
                                    AND (l.ended_at IS NULL OR l.ended_at >= r.began_at OR l.state = 'dead')) THEN
     RETURN 'waiting';
   END IF;
+  is_closed := EXISTS (SELECT FROM lease.period_history h WHERE h.lease = substr(left(r.prefix, -1), length(p_kind) + 2)
+                                                            AND h.kind = p_kind AND h.code IN ('paid_elsewhere', 'abandoned'));
   FOREACH v_state IN ARRAY '{ready,held,dead}'::text[] LOOP
-    PERFORM FROM lease.lease l WHERE l.state = v_state AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end
-                                 AND l.dismissed_at IS NULL ORDER BY l.state, l.kind, l.lease LIMIT 1;
+    SELECT (l.health).code INTO v_code FROM lease.lease l WHERE l.state = v_state AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end
+                                 AND (l.dismissed_at IS NULL OR (l.health).code = 'withheld' AND NOT is_closed)
+     ORDER BY l.state, l.kind, l.lease LIMIT 1;
     IF FOUND THEN
-      RETURN CASE v_state WHEN 'dead' THEN 'dead' ELSE 'waiting' END;
+      RETURN CASE WHEN v_state = 'dead' AND v_code IS DISTINCT FROM 'withheld' THEN 'dead' ELSE 'waiting' END;
     END IF;
   END LOOP;
   RETURN NULL;
@@ -54,13 +60,15 @@ $$;
 -- A transfer that has no item is still in the outbox, or was purged after its end.
 CREATE OR REPLACE VIEW lease.transfer_counts AS
   SELECT r.kind, r.lease, r.job, r.released, n.waiting + CASE WHEN r.may_be_purged THEN 0 ELSE n.absent END AS waiting, n.sent,
-         n.refused, n.undecided, n.differs, n.failed, n.dropped, CASE WHEN r.may_be_purged THEN n.absent ELSE 0 END AS purged
+         n.refused, n.undecided, n.differs, n.failed, n.dropped, CASE WHEN r.may_be_purged THEN n.absent ELSE 0 END AS purged,
+         n.withheld
     FROM lease.releases r CROSS JOIN LATERAL (
       SELECT greatest(r.released - count(*) FILTER (WHERE t.is_owed), 0) AS absent,
              count(*) FILTER (WHERE t.state = 'waiting' AND t.is_owed) AS waiting,
              count(*) FILTER (WHERE t.state = 'sent' AND t.is_owed) AS sent, count(*) FILTER (WHERE t.state = 'refused') AS refused,
              count(*) FILTER (WHERE t.state = 'undecided') AS undecided, count(*) FILTER (WHERE t.state = 'differs') AS differs,
-             count(*) FILTER (WHERE t.state = 'failed') AS failed, count(*) FILTER (WHERE t.state = 'dropped') AS dropped
+             count(*) FILTER (WHERE t.state = 'failed') AS failed, count(*) FILTER (WHERE t.state = 'dropped') AS dropped,
+             count(*) FILTER (WHERE t.state = 'withheld' AND t.is_owed) AS withheld
         FROM lease.transfers t WHERE t.kind = r.sends AND t.lease >= r.prefix AND t.lease < r.prefix_end) n;
 COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released period stand. Select one period: it reads all of its items.';
 

@@ -129,6 +129,7 @@ const struct cli_command command_transfer_count = {
             "  refused     nothing was paid\n"
             "  undecided   the bank may or may not have paid\n"
             "  differs     paid before the period was redone, and another amount is due now\n"
+            "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
             "  failed      its item died of something else, such as workers that crashed; retry it\n"
             "  dropped     an operator has dismissed or cancelled it\n"
             "  purged      it ended longer ago than its kind's --keep; the table leasehold_transfer still has it\n",
@@ -145,7 +146,8 @@ const struct cli_command command_transfer_ls = {
     .summary = "list the transfers of a released period",
     .help = "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
             "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
-            "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n",
+            "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
+            "Never pay a waiting transfer by hand: it is still sent, and one with a receipt has been paid already.\n",
     .examples = "$ leasectl transfer ls settlement/transfers/2026-06 --state unpaid\n  shows who is not paid yet\n",
     .options =
         (const struct argument_option[]){{"state", 's', "STATE", "only this state; unpaid is any but sent and dropped"},
@@ -167,6 +169,7 @@ const struct cli_command command_transfer_resolve = {
         "A wrong --not-sent pays twice. A request may still be on its way, so first end any worker that was paused,\n"
         "and wait until the bank shows all transfers of that time.\n"
         "\n"
+        "It prints 'retried' after either verdict.\n"
         "Exit code 1: the transfer is not undecided. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl transfer resolve transfers/settlement/royalties/2026-06/17 --sent --actor ann --reason seen\n"

@@ -30,6 +30,9 @@ BEGIN
     l := lease.in_state(l, 'dead', p_at);
     IF c.code IN ('refused', 'undecided', 'differs') THEN   -- of a transfer
       l.health.code := c.code;
+    ELSIF c.code = 'withheld' THEN   -- it needs no operator, and the period's next release enqueues it again
+      l.health.code := c.code;
+      l.dismissed_at := p_at;
     END IF;
   ELSE
     l := lease.in_state(l, 'ready', p_at, p_at + coalesce(c.delay_ms, lease.backoff_ms(k, l.attempt)) * interval '1 ms');

@@ -37,7 +37,11 @@ def _field(command, name, value):
         return int(number) if number.denominator == 1 and abs(number) < 2**64 else text
     if name == "items" and isinstance(value, list):
         return [data(command, item) for item in value]
-    return "any" if (command, name) in (("fail", "reason"), ("fail", "code"), ("release", "reason"), ("report", "reason")) else value
+    return (
+        "any"
+        if (command, name) in (("fail", "reason"), ("fail", "code"), ("release", "reason"), ("report", "reason"))
+        else value
+    )
 
 
 def data(command, fields):

@@ -140,15 +140,54 @@ def test_redo_after_the_release__needs_a_new_approval_and_pays_nobody_again(mont
     month.redo({"same": 1, "more": 20, "late": 40, "new": 6})
     month.bank.fate = lambda _: "ok"
     month.payer.work(month.kind, "no")
-    errors = "SELECT 1 FROM lease.errors WHERE kind = %s AND error LIKE '%%is being redone%%'"
-    eventually(lambda: month.place.database.query(errors, [month.kind]), 60)
+    month.await_counts(sent=3, withheld=2)
+    assert (month.state(), month.problems("braked"), month.problems("dead")) == ("sending", [], [])
+    month.payer.stop()
     assert month.release(first, period) == "not_ready" and len(month.received()) == 3
     assert month.release(month.result()["seal"], period) == "finished"
+    month.payer.work(month.kind, "no")
     month.await_counts(sent=3, differs=2)
     assert month.received() == {"same": [1], "more": [2], "gone": [3], "late": [40], "new": [6]}
     for problem in month.problems("transfer_differs"):
         month.follow(problem, "dismiss")
     eventually(lambda: month.state() == "finished")
+
+
+def half_sent_and_started_over(month, **options):
+    """Its redo is refused."""
+    seal = sealed(month, {"a": 1, "b": 2, "late": 3}, **options)
+    month.bank.fate = lambda reference: "unavailable" if "late" in reference else "ok"
+    assert month.release(seal) == "finished"
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2, waiting=1)
+    month.ctl("start-over", month.run, "--discard", "--despite", month.release_job, *WHO).check(0)
+    month.app.query("UPDATE earning SET amount = '9'")
+    assert month.compute(**options).startswith("BasisChanged")
+    month.await_counts(sent=2, withheld=1)
+    month.payer.stop()
+    month.bank.fate = lambda _: "ok"
+    return seal, *month.problems("failed")
+
+
+def test_redo_that_kept_rows_block__is_taken_back_and_the_rest_is_sent(month):
+    seal, problem = half_sent_and_started_over(month, keep="royalty")
+    month.follow(problem, "--accept-change")
+    assert (month.compute(keep="royalty"), month.release(seal)) == ("finished", "finished")
+    month.ctl("pause", month.kind, *WHO).check(0)
+    month.await_counts(sent=2, waiting=1)
+    (paused,) = month.problems("paused")
+    assert "file" not in str(paused["choices"])
+    month.follow(paused, "resume")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=3)
+    assert month.received() == {"a": [1], "b": [2], "late": [3]}
+
+
+def test_period_that_is_closed_after_its_release__leaves_no_transfer_in_the_queue(month):
+    _, problem = half_sent_and_started_over(month, keep="royalty")
+    month.follow(problem, "--paid-elsewhere")
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    assert (month.counts(), month.state()) == ({"sent": 2, "withheld": 1}, "finished")
 
 
 def test_unknown_result_without_a_lookup__waits_for_a_person(month):

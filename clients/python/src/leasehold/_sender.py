@@ -29,6 +29,7 @@ _REASONS = {
     "refused": "refused, and nothing was paid",
     "undecided": "the bank may or may not have made it",
     "differs": "it was paid with another amount than is due now",
+    "withheld": "not sent, because its period is being redone or was closed",
 }
 _UNKNOWN = (
     "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a "
@@ -56,7 +57,7 @@ class Transfer:
 
 
 class _Ended(Exception):
-    """The item waits for an operator. The argument is a key of _REASONS."""
+    """The item waits for an operator, or for a new release. The argument is a key of _REASONS."""
 
 
 class Sender:
@@ -95,7 +96,7 @@ class Sender:
             try:
                 return _Attempt(self, item, transactions).run()
             except _Ended as ended:
-                log.warning("%s needs an operator: %s", item, reason := _REASONS[ended.args[0]])
+                log.warning("%s has ended: %s", item, reason := _REASONS[ended.args[0]])
                 item._give_up("fail", {"reason": reason, "retry": False, "code": ended.args[0]})
                 return None
             except (Rollback, LeaseLost):
@@ -111,7 +112,7 @@ class _Attempt:
         self._run = "/".join([*names, self._period])
         self._row: Row | None = None
         self._due: str | None = None
-        """None while the period is being redone."""
+        """None if the period is closed, or is being redone and has not been released again."""
         self._was_open = False
 
     def run(self) -> Json | None:
@@ -122,7 +123,7 @@ class _Attempt:
             row = self._begin(connection, driver)
         if row is None:
             if self._due is None:
-                _put_off(self._item, WAIT_S, f"{self._run} is being redone, and has not been released again")
+                raise _Ended("withheld")
             return {"nothing_due": True}
         if row.state == "begun":
             row = self._ask_bank(row)
@@ -136,7 +137,7 @@ class _Attempt:
         return None
 
     def _begin(self, connection: Any, driver: Any) -> Row | None:
-        """Takes the record over. None if there is nothing to do yet, or at all."""
+        """Takes the record over. None if there is nothing to send."""
         period, table = Record(self._run).read_period(driver) or JobRow(), Transfers(driver, self._run)
         seal = period.plan.get("seal", "") if period.state is PeriodState.FINISHED else ""
         self._due, self._row = table.read(seal, self._payee)
@@ -145,15 +146,16 @@ class _Attempt:
             raise LeaseLost(f"{self._item} has a successor")
         self._was_open = row.state in _OPEN
         if row.state not in ("sent", "confirmed"):
-            if self._due is None or not (self._was_open or Decimal(self._due)):
+            if self._was_open:
+                row = row._replace(state="begun" if self._sender._find else "undecided")
+            elif self._due is None or not Decimal(self._due):
                 return None
-            row = self._open(row, self._due)
+            else:
+                row = self._open(row, self._due)
         outbox.current().begin_work(connection, self._item.kind, [self._item.name])  # which makes the commit durable
         return self._write(driver, row._replace(fence=self._item.fence))
 
     def _open(self, row: Row, due: str) -> Row:
-        if self._was_open:
-            return row._replace(state="begun" if self._sender._find else "undecided")
         if Decimal(due) < 0:
             return row._replace(state="refused", amount=due, detail="its amount is negative")
         if row.state in ("refused", "denied"):  # a bank would replay its stored answer
@@ -165,7 +167,7 @@ class _Attempt:
         try:
             if self._sender._find and (found := _receipt_of(self._sender._find(transfer))):
                 return row._replace(state="confirmed", receipt=found)
-            if self._was_open and (self._differs(row) or row.sends >= SENDS_MAX):
+            if self._was_open and (self._due is None or self._differs(row) or row.sends >= SENDS_MAX):
                 return self._commit(row._replace(state="undecided"))
             self._item.check()
             is_sending = True

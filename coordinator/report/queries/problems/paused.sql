@@ -1,7 +1,9 @@
 SELECT k.kind AS subject, t.at AS since,
        concat('no leases are granted', '; paused by ' || (t.operator ->> 'actor'), ': ' || (t.operator ->> 'reason')) AS cause,
        'leasectl resume ' || k.kind AS command,
-       CASE WHEN has_outbox THEN
+       CASE WHEN EXISTS (SELECT FROM lease.releases AS r WHERE r.sends = k.kind) THEN
+              lease.choice('to send the transfers that wait', format('leasectl resume %s --actor NAME --reason TEXT', k.kind))
+            WHEN has_outbox THEN
               lease.choice('if files were deleted by mistake, to list those that can be saved',
                            format('leasectl outbox withdraw %s --dry-run --app-database URL', k.kind))
               || lease.choice('if all that wait should be deleted', format('leasectl resume %s --actor NAME --reason TEXT', k.kind),

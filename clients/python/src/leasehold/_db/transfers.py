@@ -67,6 +67,11 @@ class Transfers:
             yield page
             after = page[-1][0]
 
+    def sent(self, first: str, last: str) -> dict[str, str]:
+        """The amounts of the payees in that range who are paid, and need nothing more."""
+        query = f"SELECT payee, amount FROM {self._records} WHERE run = %s AND payee BETWEEN %s AND %s"
+        return {row[0]: row[1] for row in self._ask(f"{query} AND state = 'sent' AND detail IS NULL", first, last)}
+
     def replace_earlier(self, seal: str) -> None:
         """A payee whom only an earlier release knew is due 0, so that a Sender finds out whether it was paid."""
         for (earlier,) in self._ask(f"SELECT DISTINCT seal FROM {self._due} WHERE run = %s AND seal <> %s", seal):

@@ -62,6 +62,8 @@ class Findings(dict[Fact, str]):
             self[_STATES[self._row.state]] = "an operator or an earlier attempt has marked its output to be discarded"
         if Fact.MIXED in self and "outdated" in self._row.plan:
             self[Fact.OUTDATED] = self[Fact.MIXED] = "what it reads changed while its chunks ran"
+        elif Fact.MIXED in self and not self._row.plan and self._has_ended():  # leasectl's mark removes the plan
+            self[Fact.OUTDATED] = self[Fact.MIXED] = "an operator has started it over"
         self._add_parts()
         self._add_version()
 
@@ -136,6 +138,10 @@ class Findings(dict[Fact, str]):
                 self[Fact.REFUTED] = f"{label} returned false"
         except AssertionError as error:
             self[Fact.REFUTED] = f"{label} failed: {error}".removesuffix(": ")
+
+    def _has_ended(self) -> bool:
+        ended = (PartState.ENDED, PartState.COMPARED)
+        return bool(self._parts) and all(row.state in ended for row in self._parts.values())
 
     def _add_parts(self) -> None:
         committed, keys = {key for key, row in self._parts.items() if row.commits}, sum(self._keys, [])

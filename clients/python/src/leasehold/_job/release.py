@@ -102,17 +102,23 @@ class Release:
         return DONE
 
     def enqueue(self, chunk: Chunk) -> object:
-        """The last payee comes last and alone, so that its arrival shows that the outbox has sent them all."""
+        """The last payee comes last and alone, so that its arrival shows that the outbox has sent them all.
+
+        Any other who has been paid the same amount is left out, and so is never shown as waiting.
+        """
         run, seal = self._run_of(chunk), self._require_earlier(chunk)["seal"]
-        if not (page := Transfers(sql.driver_of(chunk.connection), run).page(seal, chunk.position)):
+        table = Transfers(sql.driver_of(chunk.connection), run)
+        if not (page := table.page(seal, chunk.position)):
             return DONE
-        by_amount = defaultdict(list)
+        by_amount, (last, last_amount), sent = defaultdict(list), page[-1], table.sent(page[0][0], page[-1][0])
         for payee, amount in page[:-1]:
-            by_amount[amount].append(payee)
-        for amount, payees in (*by_amount.items(), (page[-1][1], page[-1][:1])):
+            if sent.get(payee) != amount:
+                by_amount[amount].append(payee)
+        needs_last = sent.get(last) != last_amount or not table.page(seal, last)
+        for amount, payees in [*by_amount.items(), *[(last_amount, [last])] * needs_last]:
             payload = {"amount": amount if Decimal(amount) else "0", "seal": seal}
             self._outbox.enqueue_all(chunk.connection, [f"{run}/{payee}" for payee in payees], payload)
-        return page[-1][0]
+        return last
 
     def conclude(self, chunk: Chunk) -> Json:
         """The members of the period's plan that its result publishes."""

@@ -77,7 +77,7 @@ public final class Sender implements Handler<Item, Exception> {
             Link.LOG.warn("{} is put off: {}", item, end.reason());
             item.later(Duration.ofSeconds(end.delayS()), end.reason());
         } else if (end.reason() != null) {
-            Link.LOG.warn("{} needs an operator: {}", item, end.reason());
+            Link.LOG.warn("{} has ended: {}", item, end.reason());
             item.verdict = new Item.Verdict("fail", Wire.failure(end.reason(), false).put("code", end.code()));
         } else if (end.code() != null) {
             item.finish(Map.of(end.code(), true));

@@ -53,6 +53,13 @@ final class MemoryTransfers extends TransferTables {
     }
 
     @Override
+    public synchronized List<Due> sent(Connection connection, String run, String first, String last) {
+        return recordsOf(run).subMap(first, true, last, true).entrySet().stream()
+                .filter(one -> one.getValue().is("sent") && one.getValue().detail() == null)
+                .map(one -> new Due(one.getKey(), one.getValue().amount())).toList();
+    }
+
+    @Override
     public synchronized List<String> recorded(Connection connection, String run, String after) {
         return List.copyOf(recordsOf(run).tailMap(after, false).keySet());
     }

@@ -24,7 +24,8 @@ final class Findings {
         reversed = () -> record.plan().reversed();
         facts.addAll(record.facts(version));
         if (facts.contains(Fact.OUTDATED)) {
-            details.put(Fact.MIXED, "what it reads changed while its chunks ran");
+            details.put(Fact.MIXED, record.isWithdrawn() ? "an operator has started it over"
+                    : "what it reads changed while its chunks ran");
         }
         if (declared.output().isDeclared() && declared.after() == null) {
             facts.add(Fact.BUILT_IN);

@@ -47,7 +47,7 @@ final class PeriodRecord {
         Set<Fact> facts = EnumSet.noneOf(Fact.class);
         Map.of(State.Whole.MUST_START_OVER, Fact.MIXED, State.Whole.COMPLETE, Fact.COMPLETE, State.Whole.FINISHED,
                 Fact.FINISHED).forEach((state, fact) -> facts.addAll(is(state) ? Set.of(fact) : Set.of()));
-        if (is(State.Whole.MUST_START_OVER) && plan().json().has("outdated")) {
+        if (is(State.Whole.MUST_START_OVER) && (plan().json().has("outdated") || isWithdrawn())) {
             facts.add(Fact.OUTDATED);
         }
         if (hasOutput()) {
@@ -58,6 +58,12 @@ final class PeriodRecord {
             facts.add(version > plan().version() ? Fact.NEWER : Fact.OLDER);
         }
         return facts;
+    }
+
+    /** Whether leasectl, whose mark removes the plan, has started it over after all parts had ended. */
+    boolean isWithdrawn() {
+        return plan().json().isEmpty() && hasOutput()
+                && parts.values().stream().allMatch(row -> row.is(State.Part.DONE) || row.is(State.Part.ENDED));
     }
 
     boolean hasOutput() {

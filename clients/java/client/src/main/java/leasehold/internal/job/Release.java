@@ -9,6 +9,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import leasehold.JobPeriod;
@@ -153,7 +154,10 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         }
     }
 
-    /** The last payee comes last and alone, so that its arrival shows that the outbox has sent them all. */
+    /**
+     * The last payee comes last and alone, so that its arrival shows that the outbox has sent them all. Any other who
+     * has been paid the same amount is left out, and so is never shown as waiting.
+     */
     private String enqueue(Connection connection, String period, String after) throws SQLException {
         String seal = requireEarlier(connection, period).seal();
         List<Due> page = tables().page(connection, runOf(period), seal, after);
@@ -162,12 +166,16 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         }
         Due last = page.get(page.size() - 1);
         Map<String, List<String>> byAmount = new LinkedHashMap<>();
-        page.subList(0, page.size() - 1).forEach(due -> byAmount.computeIfAbsent(due.amount(), any -> new ArrayList<>())
-                .add(runOf(period) + "/" + due.payee()));
+        Set<Due> sent = Set.copyOf(tables().sent(connection, runOf(period), page.get(0).payee(), last.payee()));
+        page.subList(0, page.size() - 1).stream().filter(due -> !sent.contains(due)).forEach(due -> byAmount
+                .computeIfAbsent(due.amount(), any -> new ArrayList<>()).add(runOf(period) + "/" + due.payee()));
         for (Map.Entry<String, List<String>> group : byAmount.entrySet()) {
             outbox.enqueueAll(connection, group.getValue(), payloadOf(group.getKey(), seal), Duration.ZERO);
         }
-        outbox.enqueue(connection, runOf(period) + "/" + last.payee(), payloadOf(last.amount(), seal), Duration.ZERO);
+        if (!sent.contains(last) || tables().page(connection, runOf(period), seal, last.payee()).isEmpty()) {
+            outbox.enqueue(connection, runOf(period) + "/" + last.payee(), payloadOf(last.amount(), seal),
+                    Duration.ZERO);
+        }
         return last.payee();
     }
 

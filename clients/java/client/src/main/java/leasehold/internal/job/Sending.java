@@ -24,7 +24,8 @@ public final class Sending {
     private static final long WAIT_S = 10;
     private static final Map<String, String> REASONS = Map.of("refused", "refused, and nothing was paid",
             "undecided", "the bank may or may not have made it",
-            "differs", "it was paid with another amount than is due now");
+            "differs", "it was paid with another amount than is due now",
+            "withheld", "not sent, because its period is being redone or was closed");
     private static final String UNKNOWN = "not sent: the outbox in the worker's database has not sent this transfer. "
             + "It was withdrawn, or it comes from a copy of the database, from another application or from before a "
             + "restore";
@@ -45,7 +46,7 @@ public final class Sending {
     /** As the database has it, or null. */
     private TransferTables.Row stored;
     private TransferTables.Row row;
-    /** Null while the period is being redone. */
+    /** Null if the period is closed, or is being redone and has not been released again. */
     private BigDecimal due;
     /** Whether the bank may have had it before this attempt. */
     private boolean wasOpen;
@@ -85,7 +86,7 @@ public final class Sending {
         }
     }
 
-    /** Takes the record over, unless there is nothing to do yet, or at all. */
+    /** Takes the record over, unless there is nothing to send. */
     private void begin(Connection connection) throws SQLException {
         List<String> name = List.of(item.name());
         if (backend.outboxTable().lockSent(connection, item.kind(), name).isEmpty()) {
@@ -102,9 +103,8 @@ public final class Sending {
             throw new LeaseLostException(item + " has a successor", null);
         }
         wasOpen = row.is("begun", "undecided");
-        if (!row.is("sent", "confirmed") && (due == null || !wasOpen && due.signum() == 0)) {
-            end = due != null ? new End("nothing_due", null, 0)
-                    : new End(null, history.run() + " is being redone, and has not been released again", WAIT_S);
+        if (!wasOpen && !row.is("sent", "confirmed") && (due == null || due.signum() == 0)) {
+            end = due != null ? new End("nothing_due", null, 0) : new End("withheld", REASONS.get("withheld"), 0);
             return;
         }
         backend.outboxTable().beginWork(connection, item.kind(), name); // which makes the commit durable
@@ -129,7 +129,7 @@ public final class Sending {
         boolean isSending = false;
         try {
             String receipt = find == null ? null : receiptOf(find.call(transfer()));
-            if (receipt == null && wasOpen && (differs() || row.sends() >= SENDS_MAX)) {
+            if (receipt == null && wasOpen && (due == null || differs() || row.sends() >= SENDS_MAX)) {
                 commit(row.in("undecided", row.detail()));
                 return;
             }

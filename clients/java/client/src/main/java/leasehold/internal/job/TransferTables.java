@@ -66,6 +66,13 @@ public class TransferTables {
                 + PAGE, run, seal, after).stream().map(row -> new Due(row.get(0), row.get(1))).toList();
     }
 
+    /** The payees in that range who are paid, and need nothing more. */
+    public List<Due> sent(Connection connection, String run, String first, String last) throws SQLException {
+        return Dialect.query(connection, "SELECT payee, amount FROM leasehold_transfer WHERE run = ? AND payee "
+                + "BETWEEN ? AND ? AND state = 'sent' AND detail IS NULL", run, first, last).stream()
+                .map(row -> new Due(row.get(0), row.get(1))).toList();
+    }
+
     /** A page of the payees that have a record. */
     public List<String> recorded(Connection connection, String run, String after) throws SQLException {
         return firsts(Dialect.query(connection, "SELECT payee FROM leasehold_transfer WHERE run = ? AND payee > ? "
