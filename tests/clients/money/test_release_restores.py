@@ -68,9 +68,10 @@ def test_copy__releases_nothing_and_sends_nothing(month, request, tmp_path):
             errors = "SELECT 1 FROM lease.errors WHERE kind = %s AND error LIKE '%%this outbox is held%%'"
             eventually(lambda: month.place.database.query(errors, [month.kind]), 60)
             month.payer.stop()
-    assert month.received() == {}
-    original.work(month.kind, "no")
-    month.await_counts(sent=3)
+        month.payer = original  # on MySQL, dropping the copy also drops the server's gate
+        assert month.received() == {}
+        original.work(month.kind, "no")
+        month.await_counts(sent=3)
 
 
 def test_database_that_has_moved__releases_once_it_is_allowed(month, request, tmp_path):
