@@ -19,7 +19,7 @@ KIND = "settlement"
 PAGE = 2
 TABLES = [
     "CREATE TABLE earning (id int PRIMARY KEY, payee varchar(300){0}, amount varchar(30))",
-    "CREATE TABLE royalty (period varchar(20), payee varchar(300){0}, amount varchar(30), cents int, status varchar(9))",
+    "CREATE TABLE royalty (period varchar(20), payee varchar(300){0}, amount varchar(30), cents int, status char(9))",
     "CREATE TABLE booked (reference varchar(300){0}, amount varchar(30), receipt varchar(100))",
     "CREATE TABLE statement (period varchar(20), id int)",
     "CREATE TABLE exchange (factor int)",

@@ -10,8 +10,8 @@ from rule_tables import rows
 from waiting import eventually
 
 RULES = rows("transfers", 7)
-ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject, concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END,
-                                                             (l.health).code)
+ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject,
+                    concat_ws(' ', CASE j.state WHEN 'ready' THEN 'later' ELSE j.state END, (l.health).code)
                FROM lease.journal j JOIN lease.lease l ON (l.kind, l.lease) = (j.kind, j.subject)
               WHERE j.kind = %s AND j.event IN ('finished', 'failed', 'released') ORDER BY j.subject, j.number"""
 

@@ -26,8 +26,8 @@ _FAULTY = f"""SELECT sealed_payee, count(*), min(sealed_amount) FROM ({{}}) seal
         OR length(sealed_payee) > {transfers.PAYEE_BYTES} OR length(min(sealed_amount)) > {transfers.AMOUNT_CHARACTERS}
     LIMIT 1"""
 _HELD = (
-    "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run "
-    "'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
+    "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, "
+    "run 'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
 )
 
 
