@@ -45,7 +45,7 @@ BEGIN
         ('undone', undone, 'leasectl start-over %1$s --output-discarded %4$s', progress),
         ('undone_in_application', undone, 'leasectl start-over %1$s --output-discarded --app-database URL %4$s', progress),
         ('change_undone', 'once you have undone the change, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
-        ('accept_change', 'if its output must stay: to take a start-over back, or to compute the rest from the changed data or version',
+        ('accept_change', 'if its output must stay: to give up a redo, or to compute the rest from the changed data or version',
          'leasectl retry %1$s --accept-change %4$s', NULL),
         ('rest_paid', 'once you have checked who was paid, and have paid the others by other means',
          'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
