@@ -49,9 +49,14 @@ def blind(lane):
 
 
 def buffers(lane, query):
-    lane.query(query)  # fills the caches of the catalog
-    plan = lane.value("EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) " + query)[0]["Plan"]
-    return plan["Shared Hit Blocks"] + plan["Shared Read Blocks"]
+    """Of our tables and indexes. The catalog's do not count: another session can empty its caches at any time."""
+    ours = "SELECT sum(pg_stat_get_xact_blocks_fetched(oid)) FROM pg_class WHERE relnamespace = 'lease'::regnamespace"
+    lane.query(query)  # marks the index entries of dead rows
+    before = lane.value(ours)
+    lane.query(query)
+    count = int(lane.value(ours) - before)
+    assert count > 0
+    return count
 
 
 @pytest.mark.parametrize("zone", ["US/Legacy", "", "Asia/Seoul+999", "x'); --"])
