@@ -216,7 +216,7 @@ def test_page_of_a_release__counts_its_transfers_and_names_the_unpaid(browser, c
     cells = "return [...document.querySelectorAll('#transfers td')].map(cell => [cell.dataset.name, cell.innerText])"
     shown = [(name.lower(), text) for name, text in browser.run(cells)]
     assert {name for name, text in shown if text == "1"} == {"waiting", "sent", "refused", "undecided"}
-    assert {text.rpartition("/")[2] for name, text in shown if name == "id"} == {"2", HOSTILE}
+    assert {text.rpartition("/")[2] for name, text in shown if name == "transfer"} == {"2", HOSTILE}
     assert "7654" not in browser.text("main") and not browser.open(console.url(JOB)).all("#transfers")
 
 
