@@ -5,12 +5,12 @@ import dataclasses
 import itertools
 import json
 import os
-import pathlib
 import random
 
 import psycopg2
 import pytest
 
+from pages import snippet
 from rules import Meanwhile, claim, command, moment, request, resolve, waits_for_a_lock
 
 KIND = "delivery"
@@ -68,13 +68,12 @@ def test_requests__fill_bundles_up_to_their_size_and_bytes(lane):
 
 
 def test_query_for_lost_results__names_each_finished_item(lane):
-    page = (pathlib.Path(__file__).parents[2] / "docs/operating/new-kafka.md").read_text(encoding="utf-8")
     opt_in(lane)
     lane.decide(bulk(["a", "b", "정산"]), at=0)
     lane.decide(finish(take(lane, 1)[0], ["정산"]), at=0)
     lane.decide(finish(take(lane, 1)[0]), at=0)
     lane.query("SELECT lease.begin_rebuild(epoch, true) FROM lease.relay_take('a')")
-    assert [row[3] for row in lane.query(page.split("```sql")[1].split("```")[0])] == ["a", "b", "정산"]
+    assert [row[3] for row in lane.query(snippet("new-kafka.md", "lost-results"))] == ["a", "b", "정산"]
 
 
 def test_finish__retries_only_the_failed_items_with_their_payload(lane):

@@ -8,7 +8,9 @@ PAGES = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"), key=lambda p
 
 
 def path_of(name):
-    """The page with that file name, in whichever folder of docs/."""
+    """The page with that file name, in whichever folder of docs/. README.md is the project's."""
+    if name == "README.md":
+        return ROOT / name
     (found,) = (ROOT / "docs").glob(f"*/{name}")
     return found
 
@@ -41,3 +43,21 @@ def blocks(text, *languages):
     """(language, number of its first line, content) of each fenced block in one of these languages."""
     found = re.finditer(r"^```([a-z]+)\n(.*?)^```$", text, re.M | re.S)
     return [(match[1], text.count("\n", 0, match.start(2)) + 1, match[2]) for match in found if match[1] in languages]
+
+
+def named_blocks(page):
+    """The content of each fenced block that follows a line `<!-- block NAME -->`, by its name."""
+    text = path_of(page).read_text(encoding="utf-8")
+    found = re.findall(r"^<!-- block (\S+) -->\n```[a-z]+\n(.*?)^```$", text, re.M | re.S)
+    assert len(dict(found)) == text.count("<!-- block "), f"{page} repeats a block's name, or has a name with no block after it"
+    return dict(found)
+
+
+def snippet(page, name):
+    found = named_blocks(page)
+    assert name in found, f"{page} has no block named {name}"
+    return found[name]
+
+
+def snippets(page, *names):
+    return [snippet(page, name) for name in names]

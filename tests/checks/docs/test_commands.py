@@ -20,7 +20,7 @@ import pytest
 
 import harness
 from leasectl import small_topics
-from pages import PAGES, ROOT, blocks, path_of
+from pages import PAGES, ROOT, blocks, path_of, snippet
 from processes import is_gone
 from system import data_parent
 from waiting import eventually
@@ -281,7 +281,7 @@ def test_commands_of_a_page__do_what_it_says(page, place, world):
 
 
 def test_the_client_in_the_readme__finishes_its_settlement(place, tmp_path):
-    (_, _, program), _ = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
+    program = snippet("README.md", "settlement")
     environment = {**os.environ, **place.environment(), "PYTHONPATH": str(ROOT / "clients/python/src")}
     for _ in ("a first time", "with a new file"):
         for outcome in ("Outcome.FINISHED", "Outcome.ALREADY_FINISHED"):

@@ -3,6 +3,8 @@
 import pathlib
 import re
 
+from pages import named_blocks
+
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FACT = re.compile(r"(?<![A-Za-z0-9_-])F([0-9]{1,2})(?![A-Za-z0-9_-])|test_F([0-9]+)(?=_)|_F([0-9]+)(?=_)")
 
@@ -74,3 +76,10 @@ def test_sql_is_ascii():
     for path in sources("sql/migrations", "sql/functions", "sql/views", suffixes=(".sql",)):
         for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
             assert line.isascii(), f"{path.name}:{number}: {line}"
+
+
+def test_blocks_that_tests_name__are_on_their_pages():
+    """Most of those tests are slow, and would tell much later."""
+    code = "".join(path.read_text(encoding="utf-8") for path in sources("tests", suffixes=(".py",)))
+    for page, names in find_some(r'\bsnippets?\(\s*"([\w.-]+)",((?:\s*"[\w-]+",?)+)', code):
+        assert set(re.findall(r"[\w-]+", names)) <= set(named_blocks(page)), page

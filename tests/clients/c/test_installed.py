@@ -8,7 +8,7 @@ import subprocess
 import pytest
 
 import sanitizers
-from pages import path_of
+from pages import snippets
 from stranger import SAYS, settle
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -53,9 +53,7 @@ def test_installed__is_found_by_pkg_config(installed):
 
 
 def test_installed__compiles_the_example_of_the_documentation(installed):
-    blocks = re.findall(r"```c\n(.*?)```", path_of("c.md").read_text(), re.DOTALL)
-    assert len(blocks) == 2
-    for example in blocks:
+    for example in snippets("c.md", "worker", "run"):
         (installed / "example.c").write_text(example)
         run("cc", "-Wall", "-Wextra", "-Werror", "-std=gnu11", f"-I{installed}/include", "-c", "example.c", cwd=installed)
 

@@ -6,8 +6,8 @@ import pytest
 import conda
 from java_client import JAVA
 from kafka import JVM_QUICK
-from maven import copy, mvn, snippets
-from pages import ROOT
+from maven import copy, mvn
+from pages import ROOT, snippet, snippets
 from processes import Child, run
 from services import request, state_of
 from waiting import eventually
@@ -34,7 +34,7 @@ def serve(place, command, folder, is_done):
 
 
 def test_guides__need_at_most_ten_lines_for_a_run_and_a_worker():
-    programs = snippets("python.md", "python")[:2] + snippets("java.md", "java")[:2]
+    programs = snippets("python.md", "run", "worker") + snippets("java.md", "run", "worker")
     assert max(len(program.splitlines()) for program in programs) <= 10
 
 
@@ -52,10 +52,11 @@ def test_python__runs_the_guide(place, source, version, tmp_path):
         target = f"git+{clone.as_uri()}#subdirectory=clients/python"
     run([pip, "install", "--no-compile", target, "psycopg", "pytest"])
     assert list(tmp_path.glob("venv/lib/*/site-packages/leasehold/py.typed"))
-    (tmp_path / "test_guide.py").write_text(snippets("testing.md", "python")[0])
+    (tmp_path / "test_guide.py").write_text(snippet("testing.md", "kit"))
     run([tmp_path / "venv/bin/python", "-I", "-m", "pytest", "test_guide.py"], cwd=tmp_path)
     python = [tmp_path / "venv/bin/python", "-I", "-u", "-c"]
-    settle, deliver, refund, read = ([*python, program] for program in snippets("python.md", "python"))
+    programs = snippets("python.md", "run", "worker", "transaction", "results")
+    settle, deliver, refund, read = ([*python, program] for program in programs)
 
     assert "settling under fence" in run(settle, env=place.environment(), cwd=tmp_path)
     assert state_of(place, "2026-07") == "finished"
@@ -69,9 +70,9 @@ def test_python__runs_the_guide(place, source, version, tmp_path):
 
 
 def test_java__runs_the_guide(installed_java_client, place, tmp_path):
-    (tmp_path / "pom.xml").write_text(POM.format(*snippets("java.md", "xml")))
+    (tmp_path / "pom.xml").write_text(POM.format(snippet("java.md", "dependency")))
     mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
-    for file, program in zip(("Settle.java", "Deliver.java"), snippets("java.md", "java"), strict=False):
+    for file, program in zip(("Settle.java", "Deliver.java"), snippets("java.md", "run", "worker"), strict=True):
         (tmp_path / file).write_text(MAIN.format(program))
     java = [*JAVA, *JVM_QUICK, "-cp", "target/dependency/*"]
     assert "settling under fence" in run([*java, "Settle.java"], env=place.environment(), cwd=tmp_path)

@@ -10,7 +10,8 @@ import pytest
 
 from java_client import JAVA, ROOT
 from kafka import JVM_QUICK
-from maven import mvn, snippets
+from maven import mvn
+from pages import snippet
 
 POM = """<project><modelVersion>4.0.0</modelVersion><parent><groupId>org.springframework.boot</groupId>
 <artifactId>spring-boot-starter-parent</artifactId><version>{}</version></parent>
@@ -33,7 +34,7 @@ STARTER = "leasehold-spring-boot-starter"
     ],
 )
 def test_starter(installed_java_client, tmp_path, boot, status, message):
-    client, kit = (snippets(page, "xml")[0] for page in ("java.md", "testing-java.md"))
+    client, kit = (snippet(page, "dependency") for page in ("java.md", "testing-java.md"))
     (tmp_path / "pom.xml").write_text(POM.format(boot, client.replace("leasehold-client", STARTER) + kit))
     mvn(tmp_path, "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies")
     (tmp_path / "Main.java").write_text(MAIN)

@@ -5,8 +5,8 @@ from pathlib import Path
 
 from java_client import JAVA
 from kafka import JVM_QUICK
-from maven import snippets
 from outboxes import forwarding
+from pages import snippet, snippets
 from processes import run
 from shops import shop_on
 from spring_builds import compile_java, join, kit, libraries, run_junit, starter
@@ -25,8 +25,9 @@ def write_pages(folder):
     programs = []
     for page in ("spring", "money-spring", "spring-batch", "java"):
         name = '"royalties"' if page.endswith("spring") else f'"{page}"'
-        programs += [code.replace('"royalties"', name) for code in snippets(f"job-{page}.md", "java")]
-    seal = snippets("job-money-spring.md", "text")[0].replace('= "amount"', '= "rate"')
+        names = ["transfers"] if page == "money-spring" else ["job", "rehearsal"]
+        programs += [code.replace('"royalties"', name) for code in snippets(f"job-{page}.md", *names)]
+    seal = snippet("job-money-spring.md", "seal").replace('= "amount"', '= "rate"')
     programs[0] = programs[0].replace("output =", f"{seal} output =")
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
     (folder / "Pages.java").write_text(f"package shop; {imports} {' '.join(programs)}")
@@ -39,13 +40,13 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
     with shop_on("any_mysql", request) as shop:
         shop.query("DROP TABLE payout")
         shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(20), contract_id int, rate int)")
-        shop.query(snippets("job-spring.md", "sql")[0])
-        shop.query(snippets("job-money-spring.md", "sql")[0])
+        shop.query(snippet("job-spring.md", "unique"))
+        shop.query(snippet("job-money-spring.md", "approval"))
         shop.query("CREATE TABLE receipt (period varchar(20), payee varchar(20), number varchar(100))")
-        for command in snippets("money.md", "text")[1].splitlines()[:2]:
+        for command in snippet("money.md", "setup").splitlines()[:2]:
             place.ctl(*command.replace("URL", shop.url).split()[1:])
         shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
-        place.ctl(*snippets("job-spring.md", "text")[0].split()[1:-3], "--app-database", shop.url)
+        place.ctl(*snippet("job-spring.md", "guard").split()[1:-3], "--app-database", shop.url)
         settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
         settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
         command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]

@@ -10,7 +10,7 @@ import pytest
 from applications import python
 from java_client import JAVA
 from kafka import JVM_QUICK
-from maven import snippets
+from pages import snippet
 from shops import shop_on
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
 
@@ -42,7 +42,7 @@ def test_exit_status__is_0_only_when_nothing_is_owed(place, request, tmp_path, l
         place.ctl(verb, f"settlement/fees-{language}/{day}", "--actor", "ann", "--reason", "a test")
 
     day = str(datetime.datetime.now(zoneinfo.ZoneInfo("Asia/Seoul")).date() - datetime.timedelta(1))
-    (program,) = snippets("job-once.md", language)
+    program = snippet("job-once.md", language)
     program = program.replace("2026-06-01", day).replace('"fees",', f'"fees-{language}",')
     with shop_on("postgresql", request) as shop:
         shop.query("CREATE TABLE sale (id int, day text, amount int)")

@@ -14,8 +14,8 @@ import pytest
 
 from applications import python
 from frameworks import client_of, leasehold, stack_of, url_of
-from maven import snippets
 from outboxes import forwarding
+from pages import snippet, snippets
 from processes import run
 from royalties import execute
 from shops import shop_on
@@ -82,8 +82,8 @@ def for_today(program, name):
 @pytest.fixture
 def project(shop, tmp_path):
     """A Django project with the models and the jobs of the pages."""
-    model, jobs, _ = snippets("job-django.md", "python")
-    seal, approval, transfers = snippets("job-money.md", "python")
+    model, jobs = snippets("job-django.md", "models", "job")
+    seal, approval, transfers = snippets("job-money.md", "seal", "approval", "transfers")
     with stack_of(shop, "django") as stack:
         database = stack.connection.settings_dict
     files = {
@@ -93,7 +93,7 @@ def project(shop, tmp_path):
         "shop/bank.py": BANK,
         "shop/jobs.py": "from django.db.models import Sum\n" + jobs.replace("check=", f"{seal}check="),
         "shop/transfers.py": transfers,
-        "test_jobs.py": snippets("rehearsal.md", "python")[0],
+        "test_jobs.py": snippet("rehearsal.md", "rehearsal"),
     }
     (tmp_path / "shop").mkdir()
     for name, text in files.items():
@@ -113,7 +113,7 @@ def test_django__settles_and_then_sends(place, shop, project):
     place.ctl(
         "guard", "add", "shop_contract", "--type", "contract", "--child", "shop_share", "--app-database", shop.url
     )
-    for command in snippets("money.md", "text")[1].splitlines()[:2]:
+    for command in snippet("money.md", "setup").splitlines()[:2]:
         place.ctl(*command.replace("URL", shop.url).split()[1:])
     calls = f"""
 import os, signal, threading, time, leasehold
@@ -154,7 +154,7 @@ def test_rehearsal__passes_for_the_pages_job(project):
     assert "the job survived 16 failures" in run(command, cwd=project)
 
 
-@pytest.mark.parametrize("page", [0, 1], ids=["sqlalchemy", "driver"])
+@pytest.mark.parametrize("page", ["sqlalchemy", "driver"])
 def test_other_python(place, shop, tmp_path, page):
     (tmp_path / "shop").mkdir()
     (tmp_path / "shop/tables.py").write_text(TABLES)
@@ -162,7 +162,7 @@ def test_other_python(place, shop, tmp_path, page):
     shop.query("CREATE TABLE payout (id serial PRIMARY KEY, period varchar(10), contract_id int, amount int)")
     shop.query("INSERT INTO contract (id, rate) VALUES " + ", ".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
     shop.guard(place)
-    program = for_today(snippets("job-python.md", "python")[page], f"royalties-{page}")
+    program = for_today(snippet("job-python.md", page), f"royalties-{page}")
     environment = place.environment() | {"SHOP_URL": url_of(shop, "mysql+pymysql").render_as_string(False)}
     calls = "\nprint(settle_royalties().name, settle_royalties().name)"
     assert "FINISHED ALREADY_FINISHED" in run([*python(), "-c", program + calls], env=environment, cwd=tmp_path)
@@ -188,7 +188,7 @@ def test_ledger__ends_exact_after_a_start_over_a_correction_and_a_replay(place, 
             return ledger.execute(query).fetchall() if ledger.execute("PRAGMA table_info(entry)").fetchall() else []
 
     def consume(group, states):
-        program = snippets("job-results.md", "python")[0].replace('"royalties"', f'"{job}"')
+        program = snippet("job-results.md", "ledger").replace('"royalties"', f'"{job}"')
         command = [*python(), "-c", program.replace('"ledger",', f'"{job}-{group}",')]
         with subprocess.Popen(command, env=os.environ | place.environment(), cwd=tmp_path) as consumer:
             try:

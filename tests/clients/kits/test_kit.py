@@ -12,7 +12,7 @@ import pytest
 
 from applications import python
 from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
-from maven import snippets
+from pages import snippets
 from processes import run as run_program
 from royalties import execute
 from shops import pay, shop_on
@@ -168,7 +168,7 @@ def test_kit__is_refused_outside_a_test():
 
 
 def test_guide__passes(tmp_path):
-    for number, program in enumerate(snippets("testing.md", "python")):
+    for number, program in enumerate(snippets("testing.md", "kit", "transaction")):
         (tmp_path / f"test_{number}.py").write_text(program)
     assert "5 passed" in run_program([*python(), "-m", "pytest", "-p", "leasehold.testing._plugin"], cwd=tmp_path)
 

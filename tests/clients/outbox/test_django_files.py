@@ -15,7 +15,7 @@ from applications import python
 from cache import cached
 from java_client import ROOT
 from leasectl import Leasectl
-from pages import blocks
+from pages import snippet
 from processes import run
 from shops import shop_on
 
@@ -89,7 +89,7 @@ def test_project(request, bare_place, tmp_path, server, django):
 
 
 def test_readme__registers_its_model(tmp_path):
-    _, (_, _, model) = blocks((ROOT / "README.md").read_text(encoding="utf-8"), "python")
+    model = snippet("README.md", "model")
     (tmp_path / "files").mkdir()
     (tmp_path / "files/models.py").write_text(f"import leasehold.django\nfrom django.db import models\n{model}")
     settings = "INSTALLED_APPS = ['leasehold.django', 'files']\n"

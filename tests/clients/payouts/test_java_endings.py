@@ -7,7 +7,7 @@ import pytest
 
 from java_client import JAVA, classpath, jdbc_url
 from kafka import JVM_QUICK
-from maven import snippets
+from pages import snippets
 from processes import run
 from services import LONG, result_of, state_of, wait_for_state
 from waiting import eventually
@@ -62,7 +62,7 @@ def test_unused_grant__is_no_attempt_for_the_basis(place, services, mirror, name
 
 def test_guide__pays_and_watches(place, tmp_path):
     place.database.query("CREATE TABLE paid (); CREATE TABLE exchange_rate (month text, currency text, rate numeric)")
-    programs = [text for text in snippets("java.md", "java") if "payRoyalties" in text]
+    programs = snippets("java.md", "transaction", "basis")
     (tmp_path / "Guide.java").write_text(PROGRAM % textwrap.indent("".join(programs), " " * 12))
     java = [*JAVA, *JVM_QUICK, "-cp", classpath(), tmp_path / "Guide.java"]
     run([*java, jdbc_url(place.database.conninfo)], env=place.environment())

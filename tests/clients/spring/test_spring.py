@@ -15,7 +15,8 @@ import pytest
 import release
 from java_client import JAVA, jdbc_url
 from kafka import JVM_QUICK
-from maven import mvn, snippets
+from maven import mvn
+from pages import snippet
 from processes import Child, free_port
 from services import request, result_of, state_of, wait_for_state
 from waiting import eventually
@@ -31,10 +32,10 @@ def project(installed_java_client, tmp_path_factory):
     folder = shutil.copytree(released / "examples/spring", tmp_path_factory.mktemp("application") / "spring")
     sources, pom = folder / "src/main/java/royalties", folder / "pom.xml"
     shutil.copy(released / "tests/clients/TestEndpoints.java", sources)
-    version = re.search("<version>.*</version>", snippets("java.md", "xml")[0])[0]
+    version = re.search("<version>.*</version>", snippet("java.md", "dependency"))[0]
     pom.write_text(pom.read_text().replace("<version>0.1.0</version>", version))
     imports = "".join(f"import {name}.*;" for name in IMPORTS)
-    (sources / "Billing.java").write_text(f"package royalties; {imports} {snippets('spring.md', 'java')[0]}")
+    (sources / "Billing.java").write_text(f"package royalties; {imports} {snippet('spring.md', 'bean')}")
     mvn(folder, "package")
     return folder
 

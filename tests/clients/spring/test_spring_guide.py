@@ -15,7 +15,7 @@ from harness import Place
 from java_client import JAVA, jdbc_url
 from kafka import JVM_QUICK
 from leasectl import small_topics
-from maven import snippets
+from pages import snippets
 from processes import Child, free_port
 from services import result_of, state_of
 from shops import postgresql_shop
@@ -31,11 +31,11 @@ CLASSES = "leasehold.Leasehold leasehold.spring.* org.apache.ibatis.annotations.
 def build_server(boot, folder):
     packages = [*SPRING.split(), *(f"batch.{name}" for name in BATCH[boot].split())]
     imports = [*CLASSES.split(), *(f"org.springframework.{name}.*" for name in packages)]
-    code = "".join(snippets("spring.md", "java")[1:])
+    code = "".join(snippets("spring.md", "batch", "edits"))
     if boot == 3:
         code = code.replace("JobListener6", "JobListener").replace("lease(JobRepository", "lease(JobExplorer")
     (folder / "Guide.java").write_text("".join(["package web;", *(f"import {name};" for name in imports), code]))
-    (folder / "application.properties").write_text("".join(snippets("spring.md", "properties")))
+    (folder / "application.properties").write_text("".join(snippets("spring.md", "kafka", "monitoring")))
     classpath = starter() + libraries(boot, is_web=True)
     return join(
         [

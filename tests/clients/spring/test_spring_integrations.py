@@ -5,7 +5,7 @@ import pytest
 
 from applications import SCHEMA
 from java_client import ROOT, jdbc_url
-from maven import snippets
+from pages import snippet, snippets
 from processes import run
 from spring_builds import CLIENTS, kit, kotlin_beans, libraries, mysql_jdbc_url, run_junit, starter
 
@@ -19,8 +19,8 @@ pytestmark = pytest.mark.parametrize("boot", [3, 4])
 
 
 def junit(boot, folder, classes, environment):
-    guides = [snippets("spring.md", "java")[0], *snippets("shedlock.md", "java")]
-    guides += snippets("testing-java.md", "java")[:2]
+    guides = [snippet("spring.md", "bean"), snippet("shedlock.md", "bean")]
+    guides += snippets("testing-java.md", "spring", "unit")
     (folder / "Guides.java").write_text("".join(["package shop;", *(f"import {it}.*;" for it in IMPORTS), *guides]))
     (folder / "schema.sql").write_text('CREATE TABLE bill ("month" text, id int)')
     (folder / "application.properties").write_text(PROPERTIES)

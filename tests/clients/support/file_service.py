@@ -17,8 +17,8 @@ from cache import cached
 from java_client import JAVA, ROOT
 from kafka import JVM_QUICK, jars
 from leasectl import Leasectl
-from maven import snippets
 from outboxes import app_on
+from pages import named_blocks, snippet, snippets
 from processes import run
 from shops import mysql_shop, postgresql_shop
 from spring_builds import OPTIONAL, compile_java, join, libraries, starter
@@ -56,27 +56,29 @@ def django(page, shop, folder, environment):
     storages = cached(STORAGES.replace("==", "-"), lambda target: run([*pip, target]))
     path = join([ROOT / "clients/python/src", storages, folder, HOSTS, os.environ["PYTHONPATH"]])
     environment |= {"DATABASE": json.dumps(settings), "PYTHONPATH": path, "DJANGO_SETTINGS_MODULE": "settings"}
-    python, (models, *others) = [python_environment() / "bin/python", "-B"], snippets(f"{page}-django.md", "python")
+    python, code = [python_environment() / "bin/python", "-B"], named_blocks(f"{page}-django.md")
     (folder / "files").mkdir()
     (folder / "files/__init__.py").touch()
-    (folder / "files/models.py").write_text(models)
+    (folder / "files/models.py").write_text(code["models"])
     if page == "trash":
-        (folder / "files/service.py").write_text(*others)
+        (folder / "files/service.py").write_text(code["service"])
         run([*python, HOSTS / "host.py", "migrate"], env=environment)
         return [*python, HOSTS / "host.py"], "files_"
-    environment["PAGE_SETTINGS"] = others.pop(1)
+    environment["PAGE_SETTINGS"] = code["settings"]
     run([*python, "-m", "django", "makemigrations", "files"], env=environment)
-    for name, text in zip(("migrations/0002_outbox", "tests"), others, strict=True):
-        (folder / f"files/{name}.py").write_text(text)
+    (folder / "files/migrations/0002_outbox.py").write_text(code["migration"])
+    (folder / "files/tests.py").write_text(code["tests"])
     run([*python, "-m", "django", "migrate"], env=environment)
     return [*python, HOSTS / "documents.py"], "files_"
 
 
 def spring(page, shop, folder, environment):
-    for statement in filter(str.strip, "".join(snippets(f"{page}-spring.md", "sql")).split(";")):
+    tables = snippet("trash-spring.md", "tables") if page == "trash" else ""
+    names = ["service"] if page == "trash" else ["entity", "configuration"]
+    for statement in filter(str.strip, tables.split(";")):
         shop.query(statement)
     imports = "".join(f"import {name}.*;" for name in IMPORTS.split()) + "import java.sql.Connection;"
-    code = "".join(snippets(f"{page}-spring.md", "java")).replace(
+    code = "".join(snippets(f"{page}-spring.md", *names)).replace(
         "@StoredFile", '@StoredFile(delay = "${delay:604800}s")'
     )
     (folder / "Page.java").write_text(f"package shop; {imports} {code}")
@@ -120,7 +122,7 @@ class Site:
     def __init__(self, framework, place, app, store, folder):
         self.place, self.app, self.store = place, app, store
         self.shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
-        add_kind, install, forward = snippets("cleanup.md", "text")[0].splitlines()
+        add_kind, install, forward = snippet("cleanup.md", "setup").splitlines()
         assert forward == "leasectl outbox forward --app-database URL"
         self.run_command(add_kind)
         if (self.page, framework) != ("cleanup", django):  # whose migration does it
@@ -197,7 +199,7 @@ class Archive(Site):
         """The manual's command line that has these words. Returns its findings."""
         pages = (f"cleanup-{self.framework.__name__}.md", "cleanup-operations.md")
         start = "python manage.py " if self.framework is django else "java -jar app.jar "
-        lines = [line for page in pages for text in snippets(page, "text") for line in text.splitlines()]
+        lines = [line for page in pages for text in named_blocks(page).values() for line in text.splitlines()]
         line = next(line for line in lines if line.startswith(start) and words in line)
         said = run([*self.command, *line.removeprefix(start).split()], env=self.environment | environment)
         return [line.split("\t") for line in said.splitlines() if line.count("\t") == 3]

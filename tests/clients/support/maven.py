@@ -5,12 +5,8 @@ import shutil
 from pathlib import Path
 
 from kafka import JVM_QUICK, cache_folder
-from pages import ROOT, blocks, path_of
+from pages import ROOT, snippet
 from processes import run
-
-
-def snippets(page, language):
-    return [text for _, _, text in blocks(path_of(page).read_text(encoding="utf-8"), language)]
 
 
 def copy(path, clone):
@@ -25,4 +21,4 @@ def mvn(folder, *words):
 
 def install_client(clone):
     copy("clients/java", clone)
-    mvn(clone, *snippets("java.md", "sh")[0].split()[1:])
+    mvn(clone, *snippet("java.md", "install").split()[1:])

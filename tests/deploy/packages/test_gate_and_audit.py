@@ -5,7 +5,7 @@ import json
 
 import pytest
 
-from pages import ROOT, blocks
+from pages import ROOT, snippets
 from processes import run
 
 
@@ -29,9 +29,7 @@ def grants(small_place, tmp_path):
 
 
 def test_gate__runs_the_documented_program(root, small_place, grants):
-    page = (ROOT / "docs/basics/gates.md").read_text(encoding="utf-8")
-    ((_, _, program),) = blocks(page, "c")
-    (command,) = [text for _, _, text in blocks(page, "sh") if text.startswith("cc ")]
+    program, command = snippets("gates.md", "verdict", "compile")
     uses_reader = "#include <common/results_reader.h>\nvoid *linked = results_reader_poll;\n"
     (root / "verdict.c").write_text(program + uses_reader)
     found = {"PKG_CONFIG_SYSROOT_DIR": str(root), "PKG_CONFIG_PATH": str(next(root.rglob("pkgconfig")))}
