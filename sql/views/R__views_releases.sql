@@ -84,10 +84,13 @@ CREATE OR REPLACE VIEW lease.unsent_periods AS
 COMMENT ON VIEW lease.unsent_periods IS 'The periods that were released six hours ago or earlier, and still have waiting transfers.';
 
 -- For `leasectl outbox restored`: those of the items, a JSON array, that are transfers. It shows amounts, so lease_reader may
--- not call it.
-CREATE OR REPLACE FUNCTION lease.transfer_amounts(p_kind text, p_keys json) RETURNS TABLE (lease text, amount text)
+-- not call it. `leasectl transfer resolve --paid-elsewhere` begins the reason of its retry with those words.
+CREATE OR REPLACE FUNCTION lease.transfer_amounts(p_kind text, p_keys json) RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-  SELECT k.key, p.payload ->> 'amount' FROM json_array_elements_text(p_keys) k (key), lease.read_payload(p_kind, k.key) p
+  SELECT k.key, p.payload ->> 'amount',
+         EXISTS (SELECT FROM lease.journal j WHERE j.subject = k.key AND j.kind = p_kind
+                    AND CASE WHEN j.event = 'retried' THEN starts_with(j.payload::json ->> 'reason', 'transfer resolve --paid-elsewhere: ') END)
+    FROM json_array_elements_text(p_keys) k (key), lease.read_payload(p_kind, k.key) p
    WHERE p.payload ->> 'seal' IS NOT NULL AND p.payload ->> 'amount' <> '0'
 $$;
 

@@ -59,6 +59,19 @@ bool transfer_record_resolve(struct app_db *db, const char *reference, bool was_
     return is_ok;
 }
 
+bool transfer_record_pay(struct app_db *db, const char *reference, const struct transfer_record *record,
+                         const char *receipt, const char *who, struct error *error) {
+    struct buf run = BUF_INIT;
+    const char *payee = NULL, *sql = embedded_query(record->state.size > 0 ? "transfer_paid" : "transfer_paid_new");
+    bool is_ok = split(reference, &run, &payee, error) &&
+                 app_job_query(db, sql,
+                               (const char *const[]){buf_text(&run), payee, buf_text(&record->due), receipt, who,
+                                                     TRANSFER_PAID_ELSEWHERE},
+                               6, NULL, error);
+    buf_release(&run);
+    return is_ok;
+}
+
 /* A dump may be older than the table. A login that may not create one can still use it. */
 static bool require_table(struct app_db *db, struct error *error) {
     struct buf sql = BUF_INIT;
@@ -76,10 +89,10 @@ bool transfer_record_mark_begun(struct app_db *db, const struct db_result *trans
     buf_append_byte(&rows, '[');
     for (size_t row = 0; row < db_rows(transfers); row++) {
         buf_append_text(&rows, row > 0 ? ",[" : "[");
-        for (size_t column = 0; column < 3; column++) {
+        for (size_t column = 0; column < 4; column++) {
             const char *text = db_text(transfers, row, column, NULL);
             buf_json_string(&rows, text, strlen(text));
-            buf_append_byte(&rows, column < 2 ? ',' : ']');
+            buf_append_byte(&rows, column < 3 ? ',' : ']');
         }
     }
     buf_append_byte(&rows, ']');

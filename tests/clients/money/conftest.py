@@ -103,9 +103,9 @@ class Month:
     def state(self):
         return self.ctl("jobs", f"{KIND}/{self.release_job}", "-o", "json").json[0]["state"]
 
-    def problems(self, code):
+    def problems(self, code, ending=""):
         found = self.ctl("stuck", "--problem", code, "-n", "1000", "-o", "json").json
-        return [one for one in found if self.tag in one["subject"]]
+        return [one for one in found if self.tag in one["subject"] and one["subject"].endswith(ending)]
 
     def follow(self, problem, word):
         """Runs the whole command of the one choice that has the word."""

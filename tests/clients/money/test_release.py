@@ -190,6 +190,58 @@ def test_period_that_is_closed_after_its_release__leaves_no_transfer_in_the_queu
     assert (month.counts(), month.state()) == ({"sent": 2, "withheld": 1}, "finished")
 
 
+def test_refused_transfers__are_not_sent_by_a_later_release(month):
+    sealed(month, {"by-hand": 1, "dismissed": 2, "listed": 3, "negative": -4})
+    month.bank.fate = lambda _: "refused"
+    assert month.release() == "finished"
+    month.payer.work(month.kind, "yes")
+    month.await_counts(refused=4)
+    month.follow(month.problems("transfer_refused", "/by-hand")[0], "--paid-elsewhere")
+    for payee in ("dismissed", "negative"):
+        month.ctl("dismiss", f"{month.kind}/{month.run}/{payee}", *WHO).check(0)
+    month.await_counts(sent=1, dropped=2, refused=1)
+    month.bank.fate = lambda _: "ok"
+    month.redo({"by-hand": 1, "dismissed": 2, "listed": 30, "negative": 4})
+    assert month.release() == "finished"
+    eventually(month.received, 60, every=0.2)
+    month.await_counts(sent=2, refused=2)
+    assert month.received() == {"negative": [4]}
+    month.follow(month.problems("transfer_refused", "/listed")[0], "retry")
+    month.await_counts(sent=3, refused=1)
+    assert month.received() == {"negative": [4], "listed": [30]}
+    assert sorted(month.app.query("SELECT amount FROM booked")) == [("1",), ("30",), ("4",)]
+
+
+def test_payment_by_hand__is_recorded_only_for_a_transfer_that_nobody_sends(month):
+    def pay(payee):
+        done = month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/{payee}", "--paid-elsewhere", *WHO)
+        return done.code, done.err
+
+    sealed(month, {"cancelled": 1, "error": 2, "ok": 3})
+    month.bank.fate = lambda reference: reference.rpartition("/")[2]
+    assert month.release() == "finished"
+    eventually(lambda: len(month.ctl("transfer", "ls", f"{KIND}/{month.release_job}/2026-06", "-o", "json").json) == 3)
+    assert pay("cancelled")[0] == 1 and "is waiting to be sent" in pay("cancelled")[1]
+    month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(0)
+    assert pay("cancelled") == (0, "leasectl: recorded 1 as paid elsewhere; the retry only books it, and no release sends it\n")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2, undecided=1)
+    for payee, cause in {"error": "is undecided", "ok": "is sent", "cancelled": "is sent", "x": "no release"}.items():
+        assert pay(payee)[0] == 1 and cause in pay(payee)[1]
+    assert month.received() == {"ok": [3]}
+
+
+def test_withheld_transfer_that_is_paid_by_hand__is_not_sent_by_the_next_release(month):
+    seal, problem = half_sent_and_started_over(month, keep="royalty")
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/late", "--paid-elsewhere", *WHO).check(0)
+    month.follow(problem, "--accept-change")
+    assert (month.compute(keep="royalty"), month.release(seal)) == ("finished", "finished")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=3)
+    assert month.received() == {"a": [1], "b": [2]}
+
+
 def test_unknown_result_without_a_lookup__waits_for_a_person(month):
     sealed(month, {"unanswered": 1, "lost": 2, "error": 3})
     month.bank.fate, month.bank.forgets = lambda reference: reference.rpartition("/")[2], True

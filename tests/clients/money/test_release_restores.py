@@ -54,6 +54,28 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     assert month.received() == {payee: [amount] for payee, amount in PAYEES.items()}
 
 
+def test_restore__keeps_a_payment_by_hand_that_the_bank_cannot_find(month):
+    month.earn(PAYEES)
+    assert (month.compute(), month.release()) == ("finished", "finished")
+    dump = month.app.dump()
+    month.bank.fate = lambda reference: "refused" if reference.endswith("/bo") else "ok"
+    month.payer.work(month.kind, "yes")
+    month.await_counts(sent=2, refused=1)
+    month.follow(*month.problems("transfer_refused"), "--paid-elsewhere")
+    month.await_counts(sent=3)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    month.payer.stop()
+
+    month.bank.fate = lambda _: "ok"
+    month.app.forwarding.kill()
+    month.app.load(dump)
+    month.app.forwarding = month.app.forwarder(month.place)
+    month.follow(*eventually(lambda: month.problems("outbox_held"), 45, every=0.5), "restored")
+    month.payer.work(month.kind, "yes")
+    eventually(lambda: len(month.app.query("SELECT * FROM booked")) == 3, 60, every=0.2)
+    assert month.received() == {"ann": [1], "cy": [3]}
+
+
 def test_copy__releases_nothing_and_sends_nothing(month, request, tmp_path):
     month.earn(PAYEES)
     assert month.release() == "not_ready" and month.compute() == "finished"

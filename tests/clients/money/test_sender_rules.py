@@ -47,10 +47,11 @@ def prepare(month):
                     record.split()[0],
                     "60" if "other" in record else "70",
                     25 * ("spent" in record),
+                    int("earlier" not in record),
                 )
                 month.app.query(
-                    "INSERT INTO leasehold_transfer (run, payee, state, amount, sends, fence, key_number, failures) "
-                    "VALUES (%s, %s, %s, %s, %s, 0, 0, 0)",
+                    "INSERT INTO leasehold_transfer (run, payee, state, amount, sends, generation, fence, key_number, "
+                    "failures) VALUES (%s, %s, %s, %s, %s, %s, 0, 0, 0)",
                     *values,
                 )
     month.app.query(
@@ -80,7 +81,7 @@ def test_each_rule(month):
     eventually(lambda: len(query(ENDINGS, [month.kind])) == len(RULES), 90, "each has had an attempt", every=0.2)
     endings = dict(query(ENDINGS, [month.kind]))
     assert [
-        [*rule[:4], *observe(month, reference, rule[1].replace("redone", "70")), endings[reference]]
+        [*rule[:4], *observe(month, reference, rule[1] if rule[1][-1].isdigit() else "70"), endings[reference]]
         for reference, rule in by_reference.items()
     ] == RULES
     assert query("SELECT 1 FROM lease.journal j WHERE strpos(j::text, %s) > 0", [ACCOUNT]) == []

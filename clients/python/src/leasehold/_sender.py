@@ -117,7 +117,9 @@ class _Attempt:
 
     def run(self) -> Json | None:
         with self._transactions.begin(self._item._attempt) as (connection, driver, _):
-            if not outbox.current().lock_sent(connection, self._item.kind, [self._item.name]):
+            is_in_outbox = outbox.current().lock_sent(connection, self._item.kind, [self._item.name])
+            self._read(driver)
+            if not is_in_outbox and not (self._row and self._row.state == "confirmed"):  # which needs no bank
                 self._item.fail(_UNKNOWN, retry=False)
                 return None
             row = self._begin(connection, driver)
@@ -136,11 +138,13 @@ class _Attempt:
             raise _Ended("differs")
         return None
 
-    def _begin(self, connection: Any, driver: Any) -> Row | None:
-        """Takes the record over. None if there is nothing to send."""
+    def _read(self, driver: Any) -> None:
         period, table = Record(self._run).read_period(driver) or JobRow(), Transfers(driver, self._run)
         seal = period.plan.get("seal", "") if period.state is PeriodState.FINISHED else ""
         self._due, self._row = table.read(seal, self._payee)
+
+    def _begin(self, connection: Any, driver: Any) -> Row | None:
+        """Takes the record over. None if there is nothing to send."""
         row = self._row or Row("unsent", "0")
         if row.fence > self._item.fence:
             raise LeaseLost(f"{self._item} has a successor")
@@ -153,11 +157,13 @@ class _Attempt:
             else:
                 row = self._open(row, self._due)
         outbox.current().begin_work(connection, self._item.kind, [self._item.name])  # which makes the commit durable
-        return self._write(driver, row._replace(fence=self._item.fence))
+        return self._write(driver, row._replace(fence=self._item.fence, generation=self._item.generation))
 
     def _open(self, row: Row, due: str) -> Row:
         if Decimal(due) < 0:
             return row._replace(state="refused", amount=due, detail="its amount is negative")
+        if row.state == "refused" and row.generation != self._item.generation and Decimal(row.amount) > 0:
+            return row._replace(amount=due)  # no operator's retry, and the payee may have been paid by other means
         if row.state in ("refused", "denied"):  # a bank would replay its stored answer
             row = row._replace(key_number=row.key_number + 1, sends=0, failures=0)
         return row._replace(state="begun", amount=due)

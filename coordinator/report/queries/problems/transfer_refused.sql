@@ -2,7 +2,7 @@ SELECT kind || '/' || lease AS subject, since,
        'it was refused, and nothing was paid; ''leasectl transfer ls'' with --app-database gives the reason' AS cause,
        'leasectl show ' || item AS command,
        lease.choice('once the cause is corrected, to send it under a new key', format('leasectl retry %s --actor NAME --reason TEXT', item))
-       || lease.choice('if the payee is paid by other means, or in a later period', format('leasectl dismiss %s --actor NAME --reason TEXT', item))
-         AS choices
+       || lease.choice('before you pay the payee by other means, or add the amount to a later period',
+                       format('leasectl transfer resolve %s --paid-elsewhere --app-database URL --actor NAME --reason TEXT', item)) AS choices
   FROM lease.dead_transfers, lease.shell_word(kind || '/' || lease) AS item
  WHERE code = 'refused' ORDER BY since

@@ -13,7 +13,7 @@ COLUMNS = {
     "PRIMARY KEY (run, seal, payee)",
     "transfer": "run varchar(300), payee varchar(200), state varchar(10) NOT NULL, amount varchar(50) NOT NULL, "
     "fence bigint NOT NULL, key_number int NOT NULL, sends int NOT NULL, failures int NOT NULL, receipt varchar(500), "
-    "detail varchar(1000), resolved_by varchar(1000), PRIMARY KEY (run, payee)",
+    "detail varchar(1000), resolved_by varchar(1000), generation bigint NOT NULL DEFAULT 0, PRIMARY KEY (run, payee)",
 }
 
 
@@ -29,6 +29,7 @@ class Row(NamedTuple):
     failures: int = 0
     receipt: str | None = None
     detail: str | None = None
+    generation: int = 0
 
 
 def name_of(table: str) -> str:

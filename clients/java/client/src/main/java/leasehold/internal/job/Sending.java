@@ -89,16 +89,17 @@ public final class Sending {
     /** Takes the record over, unless there is nothing to send. */
     private void begin(Connection connection) throws SQLException {
         List<String> name = List.of(item.name());
-        if (backend.outboxTable().lockSent(connection, item.kind(), name).isEmpty()) {
-            end = new End(null, UNKNOWN, 0);
-            return;
-        }
+        boolean isInOutbox = !backend.outboxTable().lockSent(connection, item.kind(), name).isEmpty();
         Row sealed = history.table().readPeriods(connection, List.of(history.run())).get(history.run());
         String seal = sealed != null && sealed.is(State.Whole.FINISHED) ? Plan.of(sealed).seal() : null;
         String amount = seal == null ? null : backend.transferTables().due(connection, history.run(), seal, payee);
         due = amount == null ? null : new BigDecimal(amount);
         stored = backend.transferTables().read(connection, history.run(), payee);
-        row = Objects.requireNonNullElse(stored, new TransferTables.Row("unsent", "0", 0, 0, 0, 0, null, null));
+        row = Objects.requireNonNullElse(stored, new TransferTables.Row("unsent", "0", 0, 0, 0, 0, null, null, 0));
+        if (!isInOutbox && !row.is("confirmed")) { // which needs no bank
+            end = new End(null, UNKNOWN, 0);
+            return;
+        }
         if (row.fence() > item.fence()) {
             throw new LeaseLostException(item + " has a successor", null);
         }
@@ -108,21 +109,22 @@ public final class Sending {
             return;
         }
         backend.outboxTable().beginWork(connection, item.kind(), name); // which makes the commit durable
-        write(connection, open(amount));
+        write(connection, open(amount).of(item.fence(), item.generation()));
     }
 
     private TransferTables.Row open(String amount) {
         if (wasOpen || row.is("sent", "confirmed")) {
-            return new TransferTables.Row(!wasOpen ? row.state() : find != null ? "begun" : "undecided", row.amount(),
-                    item.fence(), row.keyNumber(), row.sends(), row.failures(), row.receipt(), row.detail());
+            return row.in(!wasOpen ? row.state() : find != null ? "begun" : "undecided", row.detail());
         }
+        TransferTables.Row next = row.with(amount, null);
         if (due.signum() < 0) {
-            return new TransferTables.Row("refused", amount, item.fence(), row.keyNumber(), row.sends(),
-                    row.failures(), null, "its amount is negative");
+            return next.in("refused", "its amount is negative");
+        }
+        if (row.is("refused") && row.generation() != item.generation() && !row.amount().startsWith("-")) {
+            return next; // no operator's retry, and the payee may have been paid by other means
         }
         boolean needsKey = row.is("refused", "denied"); // a bank would replay its stored answer
-        return new TransferTables.Row("begun", amount, item.fence(), row.keyNumber() + (needsKey ? 1 : 0),
-                needsKey ? 0 : row.sends(), needsKey ? 0 : row.failures(), null, row.detail());
+        return (needsKey ? next.counted(row.keyNumber() + 1, 0, 0) : next).in("begun", row.detail());
     }
 
     private void askBank() {
@@ -138,8 +140,7 @@ public final class Sending {
                 isSending = true;
                 receipt = receiptOf(send.call(transfer()));
             }
-            row = new TransferTables.Row("confirmed", row.amount(), row.fence(), row.keyNumber(), row.sends(),
-                    row.failures(), receipt, row.detail());
+            row = row.with(row.amount(), receipt).in("confirmed", row.detail());
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (Exception error) {
@@ -173,8 +174,7 @@ public final class Sending {
     /** The error's text may have an account number, so only the application's database gets it. */
     private void fail(String state, int sends, String function, Exception error) {
         long delayS = Math.min(1L << Math.min(row.failures(), 30), DELAY_MAX_S);
-        commit(new TransferTables.Row(state, row.amount(), row.fence(), row.keyNumber(), row.sends() + sends,
-                row.failures() + 1, row.receipt(), detailOf(error)));
+        commit(row.counted(row.keyNumber(), row.sends() + sends, row.failures() + 1).in(state, detailOf(error)));
         String place = error.getStackTrace().length == 0 ? "" : " at " + error.getStackTrace()[0];
         end = new End(null, function + " raised " + error.getClass().getSimpleName() + place + "; its record has the "
                 + "message", delayS);

@@ -23,7 +23,7 @@ public class TransferTables {
             "leasehold_transfer", "run varchar(300), payee varchar(200), state varchar(10) NOT NULL, "
                     + "amount varchar(50) NOT NULL, fence bigint NOT NULL, key_number int NOT NULL, "
                     + "sends int NOT NULL, failures int NOT NULL, receipt varchar(500), detail varchar(1000), "
-                    + "resolved_by varchar(1000), PRIMARY KEY (run, payee)");
+                    + "resolved_by varchar(1000), generation bigint NOT NULL DEFAULT 0, PRIMARY KEY (run, payee)");
     private static final String OF_COPY = " FROM leasehold_due WHERE run = ? AND seal = ?";
 
     public record Due(String payee, String amount) {}
@@ -34,13 +34,26 @@ public class TransferTables {
      * @param sends under this key, with an unknown result
      */
     public record Row(String state, String amount, long fence, int keyNumber, int sends, int failures, String receipt,
-            String detail) {
+            String detail, long generation) {
         public boolean is(String... states) {
             return List.of(states).contains(state);
         }
 
         public Row in(String newState, String newDetail) {
-            return new Row(newState, amount, fence, keyNumber, sends, failures, receipt, newDetail);
+            return new Row(newState, amount, fence, keyNumber, sends, failures, receipt, newDetail, generation);
+        }
+
+        /** As an attempt takes it over. */
+        public Row of(long newFence, long newGeneration) {
+            return new Row(state, amount, newFence, keyNumber, sends, failures, receipt, detail, newGeneration);
+        }
+
+        public Row with(String newAmount, String newReceipt) {
+            return new Row(state, newAmount, fence, keyNumber, sends, failures, newReceipt, detail, generation);
+        }
+
+        public Row counted(int newKeyNumber, int newSends, int newFailures) {
+            return new Row(state, amount, fence, newKeyNumber, newSends, newFailures, receipt, detail, generation);
         }
     }
 
@@ -100,10 +113,11 @@ public class TransferTables {
 
     /** Null if there is none. */
     public Row read(Connection connection, String run, String payee) throws SQLException {
-        return Dialect.query(connection, "SELECT state, amount, fence, key_number, sends, failures, receipt, detail "
-                + "FROM leasehold_transfer WHERE run = ? AND payee = ?", run, payee).stream()
+        return Dialect.query(connection, "SELECT state, amount, fence, key_number, sends, failures, receipt, detail, "
+                + "generation FROM leasehold_transfer WHERE run = ? AND payee = ?", run, payee).stream()
                 .map(row -> new Row(row.get(0), row.get(1), Long.parseLong(row.get(2)), Integer.parseInt(row.get(3)),
-                        Integer.parseInt(row.get(4)), Integer.parseInt(row.get(5)), row.get(6), row.get(7)))
+                        Integer.parseInt(row.get(4)), Integer.parseInt(row.get(5)), row.get(6), row.get(7),
+                        Long.parseLong(row.get(8))))
                 .findFirst().orElse(null);
     }
 
@@ -111,12 +125,12 @@ public class TransferTables {
     public boolean write(Connection connection, String run, String payee, Row last, Row row) throws SQLException {
         String sql = last == null
                 ? "INSERT INTO leasehold_transfer (state, amount, fence, key_number, sends, failures, receipt, detail, "
-                        + "run, payee) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+                        + "generation, run, payee) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
                 : "UPDATE leasehold_transfer SET state = ?, amount = ?, fence = ?, key_number = ?, sends = ?, "
-                        + "failures = ?, receipt = ?, detail = ? WHERE run = ? AND payee = ? AND fence = ? "
-                        + "AND state = ?";
+                        + "failures = ?, receipt = ?, detail = ?, generation = ? WHERE run = ? AND payee = ? "
+                        + "AND fence = ? AND state = ?";
         Object[] values = Stream.concat(Stream.of(row.state, row.amount, row.fence, row.keyNumber, row.sends,
-                row.failures, row.receipt, row.detail, run, payee),
+                row.failures, row.receipt, row.detail, row.generation, run, payee),
                 last == null ? Stream.empty() : Stream.of(last.fence, last.state)).toArray();
         return row.equals(last) || Interceptor.exempt(() -> {
             try (PreparedStatement statement = connection.prepareStatement(sql)) {
