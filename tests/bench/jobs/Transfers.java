@@ -62,7 +62,7 @@ record Transfers(Leasehold client, JdbcTemplate jdbc, String kind) {
     private void send(String period, boolean hasLookup) throws InterruptedException {
         var recorded = new Semaphore(0);
         Sender sender = new Sender(Transfers::callBank).record((connection, transfer, receipt) -> recorded.release());
-        Worker worker = client.worker(kind).concurrency(THREADS)
+        Worker worker = client.worker(kind).concurrency(THREADS).prefetch(2 * THREADS)
                 .start(hasLookup ? sender.find(Transfers::callBank) : sender);
         release(period);
         if (!recorded.tryAcquire(jdbc.queryForObject("SELECT count(*) FROM contract", int.class), 1, TimeUnit.HOURS)) {

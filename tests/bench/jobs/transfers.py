@@ -47,7 +47,7 @@ def release(period, _):
 
 def send(period, find):
     sender = leasehold.Sender(call_bank, find=find, record=lambda *_: recorded.release())
-    with client.worker(KIND, sender, concurrency=THREADS):
+    with client.worker(KIND, sender, concurrency=THREADS, prefetch=2 * THREADS):
         release(period, None)
         for _ in range(query("SELECT count(*) FROM contract")[0][0]):
             assert recorded.acquire(timeout=120)

@@ -116,13 +116,13 @@ class _Attempt:
         self._was_open = False
 
     def run(self) -> Json | None:
-        with self._transactions.begin(self._item._attempt) as (connection, driver, _):
-            is_in_outbox = outbox.current().lock_sent(connection, self._item.kind, [self._item.name])
+        with self._transactions.begin(self._item._attempt) as (_, driver, _):  # which passes no framework's hooks
+            is_in_outbox = outbox.current().lock_sent(driver, self._item.kind, [self._item.name])
             self._read(driver)
             if not is_in_outbox and not (self._row and self._row.state == "confirmed"):  # which needs no bank
                 self._item.fail(_UNKNOWN, retry=False)
                 return None
-            row = self._begin(connection, driver)
+            row = self._begin(driver)
         if row is None:
             if self._due is None:
                 raise _Ended("withheld")
@@ -143,7 +143,7 @@ class _Attempt:
         seal = period.plan.get("seal", "") if period.state is PeriodState.FINISHED else ""
         self._due, self._row = table.read(seal, self._payee)
 
-    def _begin(self, connection: Any, driver: Any) -> Row | None:
+    def _begin(self, driver: Any) -> Row | None:
         """Takes the record over. None if there is nothing to send."""
         row = self._row or Row("unsent", "0")
         if row.fence > self._item.fence:
@@ -156,7 +156,7 @@ class _Attempt:
                 return None
             else:
                 row = self._open(row, self._due)
-        outbox.current().begin_work(connection, self._item.kind, [self._item.name])  # which makes the commit durable
+        outbox.current().begin_work(driver, self._item.kind, [self._item.name])  # which makes the commit durable
         return self._write(driver, row._replace(fence=self._item.fence, generation=self._item.generation))
 
     def _open(self, row: Row, due: str) -> Row:
