@@ -18,7 +18,8 @@ void transfer_record_release(struct transfer_record *record);
 bool transfer_record_resolve(struct app_db *db, const char *reference, bool was_sent, const char *receipt,
                              const char *who, struct error *error) MUST_USE;
 
-/* Records what is due as paid, with this detail, unless the bank has the transfer or may have it. `record` is as read. */
+/* Records what is due as paid, with this detail, unless the bank has the transfer or may have it. `record` is as read.
+ */
 #define TRANSFER_PAID_ELSEWHERE "paid elsewhere"
 bool transfer_record_pay(struct app_db *db, const char *reference, const struct transfer_record *record,
                          const char *receipt, const char *who, struct error *error) MUST_USE;

@@ -86,10 +86,11 @@ const struct cli_command command_transfer_ls = {
     .name = "transfer ls",
     .usage = "KIND/JOB/PERIOD [--state STATE] [--app-database URL] [--limit N]",
     .summary = "list the transfers of a released period",
-    .help = "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
-            "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
-            "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
-            "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
+    .help =
+        "JOB is the release. Transfers that need an operator come first. Those that are still in the outbox are\n"
+        "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
+        "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
+        "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
     .examples = "$ leasectl transfer ls settlement/transfers/2026-06 --state unpaid\n  shows who is not paid yet\n",
     .options =
         (const struct argument_option[]){{"state", 's', "STATE", "only this state; unpaid is any but sent and dropped"},

@@ -27,8 +27,8 @@ static bool read_verdict(const struct arguments *arguments, struct verdict *verd
     if (arguments_has(arguments, "sent") + is_unpaid + is_elsewhere != 1)
         return error_set(error, ERROR_REJECT, "usage", "give one of --sent, --not-sent and --paid-elsewhere");
     if (verdict->receipt != NULL && (is_unpaid || strlen(verdict->receipt) > RECEIPT_MAX))
-        return error_set(error, ERROR_REJECT, "usage", "--receipt has at most %d bytes, and does not go with --not-sent",
-                         RECEIPT_MAX);
+        return error_set(error, ERROR_REJECT, "usage",
+                         "--receipt has at most %d bytes, and does not go with --not-sent", RECEIPT_MAX);
     if (!word_check_who(arguments, error) || !word_read_who(arguments, &actor, &reason, error))
         return false;
     if (is_elsewhere && strlen(reason) > PAID_REASON_MAX)
@@ -55,8 +55,9 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
         return cli_fail(cli, CLI_NO, "'leasectl stuck --problem transfer_undecided' lists the undecided transfers",
                         "%s is not undecided: its record in this database is %s", verdict->reference,
                         state->size > 0 ? buf_text(state) : "missing");
-    cli_note(cli, "%s", was_sent ? "recorded as sent; the retry only books it, and calls no bank"
-                                 : "recorded as not sent; the retry sends it under a new key");
+    cli_note(cli, "%s",
+             was_sent ? "recorded as sent; the retry only books it, and calls no bank"
+                      : "recorded as not sent; the retry sends it under a new key");
     return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
 }
 

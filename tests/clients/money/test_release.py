@@ -223,7 +223,10 @@ def test_payment_by_hand__is_recorded_only_for_a_transfer_that_nobody_sends(mont
     eventually(lambda: len(month.ctl("transfer", "ls", f"{KIND}/{month.release_job}/2026-06", "-o", "json").json) == 3)
     assert pay("cancelled")[0] == 1 and "is waiting to be sent" in pay("cancelled")[1]
     month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(0)
-    assert pay("cancelled") == (0, "leasectl: recorded 1 as paid elsewhere; the retry only books it, and no release sends it\n")
+    assert pay("cancelled") == (
+        0,
+        "leasectl: recorded 1 as paid elsewhere; the retry only books it, and no release sends it\n",
+    )
     month.payer.work(month.kind, "no")
     month.await_counts(sent=2, undecided=1)
     for payee, cause in {"error": "is undecided", "ok": "is sent", "cancelled": "is sent", "x": "no release"}.items():
@@ -235,11 +238,12 @@ def test_withheld_transfer_that_is_paid_by_hand__is_not_sent_by_the_next_release
     seal, problem = half_sent_and_started_over(month, keep="royalty")
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
     month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/late", "--paid-elsewhere", *WHO).check(0)
-    month.follow(problem, "--accept-change")
-    assert (month.compute(keep="royalty"), month.release(seal)) == ("finished", "finished")
     month.payer.work(month.kind, "no")
     month.await_counts(sent=3)
-    assert month.received() == {"a": [1], "b": [2]}
+    month.follow(problem, "--accept-change")
+    assert (month.compute(keep="royalty"), month.release(seal)) == ("finished", "finished")
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    assert (month.counts(), month.received()) == ({"sent": 3}, {"a": [1], "b": [2]})
 
 
 def test_unknown_result_without_a_lookup__waits_for_a_person(month):
