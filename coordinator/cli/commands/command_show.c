@@ -96,6 +96,7 @@ const struct cli_command command_show = {
         "For a run it shows the progress, the problem and the first late edits of its rows. With --app-database,\n"
         "the late edits are those of the guard there, and `record` has a job's committed chunks and positions.\n"
         "An item in a bundle has the bundle's state, holder and fence.\n"
+        "A finished deletion may have kept its file: 'leasectl outbox fate' tells what became of it, and why.\n"
         "For its history, use 'leasectl timeline'. Exit code 1 if there is no such lease.\n",
     .examples =
         "$ leasectl show settlement/2026-10\n"

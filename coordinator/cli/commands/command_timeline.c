@@ -25,7 +25,7 @@ const struct cli_command command_timeline = {
         "Shows a lease's journal entries, oldest first: results, expiries and operator actions, with the\n"
         "holder, fence and command position (topic/partition@offset). Refusals are included, so a late finish\n"
         "appears as `stale` after the newer grant. Journal numbers order events across leases. Entries older\n"
-        "than the journal's retention period are deleted.\n",
+        "than the journal's retention period are deleted. For what became of a file, use 'leasectl outbox fate'.\n",
     .examples =
         "$ leasectl timeline settlement/2026-10\n"
         "  the full history of a settlement\n"

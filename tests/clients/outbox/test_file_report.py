@@ -2,13 +2,15 @@
 """The report of a plain Deleter, and its check of declared columns, on each server."""
 
 import json
+import re
 import secrets
 from urllib.parse import quote, unquote
 
 import psycopg2
+import pymysql
 import pytest
 
-from folders import DAY, Folder
+from folders import DAY, Folder, among_tenants
 from frameworks import leasehold
 from leasectl import Leasectl
 from outboxes import SERVERS, app_on
@@ -135,6 +137,61 @@ def test_columns__refuse_to_answer_without_sight_of_all_rows(site, schema):
     assert f"{schema}.document.file cannot be" in answer_after(f"CREATE TABLE {schema}.document (file text)")
     assert answer_after("SELECT 1", "public.document.file") == ["a"]
     assert "sees no column document.path" in answer_after("SELECT 1", "document.path")
+
+
+def test_columns__find_a_key_that_is_no_part_of_its_value(site):
+    site.use("a.png")
+    in_use = leasehold.Columns(leasehold.Column("document.file", key=lambda name: f"images/{name}"))
+    with site.connect() as connection:
+        assert list(in_use(connection, ["images/a.png", "images/b.png"])) == ["images/a.png"]
+
+
+def test_report__names_the_schemas_that_keep_files_or_cannot_be_read(site, caplog):
+    site.app.query("DROP TABLE document"), site.put("own.png", "tenant.png", "backup.png")
+    user, password = among_tenants(site.app)
+    login = site.shop.login | {"user": user, "password": password}
+
+    def findings(*ignore, is_strict=True, **options):
+        columns = leasehold.Columns("document.file", ignore=ignore)
+        columns._scope = columns._scope._replace(is_strict=is_strict)
+        driver = pymysql if site.app.is_mysql else psycopg2
+        with leasehold.testing.Kit():  # for its outbox
+            deleter = leasehold.Deleter(columns, site.store, database=lambda: driver.connect(**login))
+            found = report(site, deleter, **options)
+        return [f"{its_type} {re.sub('_.*', '', subject)}" for its_type, subject in found if its_type != "total"]
+
+    with pytest.raises(leasehold.LeaseError, match=r"secret_\w+.document.file cannot be checked"):
+        findings()
+    assert findings(is_strict=False) == ["unchecked secret", "elsewhere backup", "elsewhere tenant"]
+    with pytest.raises(leasehold.LeaseError, match="nothing was queued, because secret"):
+        findings(is_strict=False, queue="")
+    assert caplog.text.count("may be deleted, because secret") == 1
+    assert findings("secret*", "backup*", queue="") == ["orphan backup.png", "elsewhere tenant"]
+
+
+def test_report__reads_each_column_once(site, monkeypatch):
+    names, queries = [f"{number}.png" for number in range(2500)], []
+    site.put(*names), site.use(names[0]), site.app.query("CREATE TABLE post (body text)")
+    site.app.query("INSERT INTO post VALUES (%s)", " ".join(names[:2000:2]))
+    stream = leasehold._files.columns.stream
+    monkeypatch.setattr(leasehold._files.columns, "stream", lambda *call: queries.append(call[1]) or stream(*call))
+    monkeypatch.setattr(leasehold._files.columns, "_matches", None)
+    found = report(site, site.deleter(leasehold.Column("post.body", contains=True)))
+    assert of_type(found, "orphan").keys() == set(names) - set(names[:2000:2]) and len(queries) == 2
+
+
+@pytest.mark.parametrize("limit", ["search.ROWS_MAX", "report.PAGE"])
+def test_report__queues_nothing_if_a_column_may_name_more_orphans(site, monkeypatch, limit):
+    site.put("used.png", "a.png", "b.png", "c.png"), site.use("used.png")
+    site.app.query("CREATE TABLE history (file text)")
+    site.app.query("INSERT INTO history VALUES ('a.png'), ('b.png'), ('c.png')")
+    monkeypatch.setattr(f"leasehold._files.{limit}", 2)
+    with pytest.raises(leasehold.LeaseError, match="history.file names orphans"):
+        report(site, site.deleter(), queue="")
+    assert site.app.keys() == []
+    columns = leasehold.Columns("document.file", ignore="*.history.*")
+    report(site, leasehold.Deleter(columns, site.store, database=site.connect), queue="")
+    assert site.app.keys() == ["a.png", "b.png", "c.png"]
 
 
 def test_report__queues_nothing_in_doubt(site):

@@ -6,7 +6,8 @@ from pathlib import Path
 import pytest
 
 from file_service import lock_waits
-from outboxes import App, app_on
+from folders import among_tenants
+from outboxes import SERVERS, App, app_on
 from shops import mysql_shop, postgresql_shop, shop_on
 from spring_builds import kit, libraries, run_junit, starter
 
@@ -45,11 +46,25 @@ def test_deleter_on_a_server(request, small_place, server, boot, level):
     ("server", "boot", "level"), [("postgresql", 3, "READ_COMMITTED"), ("any_mysql", 4, "REPEATABLE_READ")]
 )
 def test_file_kind_on_a_server(request, small_place, server, boot, level):
-    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 5
+    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 6
 
 
 def test_file_kind_on_h2_without_the_kit(tmp_path):
     assert junit(4, "WithoutAnOutbox", {"STORE": str(tmp_path)}, "FileKindTest") == 1
+
+
+@pytest.mark.parametrize("server", SERVERS)
+def test_tenants(request, tmp_path, server):
+    with app_on(server, request) as app:
+        login, password = among_tenants(app)
+        url = (mysql_shop if app.is_mysql else postgresql_shop)(app.database).jdbc_url.partition("?")[0]
+        environment = {"SPRING_DATASOURCE_URL": f"{url}?user={login}&password={password}", "STORE": str(tmp_path)}
+        environment["SPRING_DATASOURCE_URL"] += "&allowPublicKeyRetrieval=true" * app.is_mysql
+        for name, count in ("Released", 3), ("WithAFileKind", 1), ("WithoutAnOutbox", 1):
+            assert junit(4, name, environment, "TenantsTest") == count
+        if not app.is_mysql:
+            app.query("ALTER TABLE document ENABLE ROW LEVEL SECURITY")
+            assert junit(4, "WithHiddenRows", environment, "TenantsTest") == 1
 
 
 def on_a_server(request, small_place, server, boot, level, source):

@@ -8,10 +8,15 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import leasehold.internal.files.Catalog;
+import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.files.Mentions;
 import leasehold.internal.files.Quarantine;
+import leasehold.internal.files.Scope;
+import leasehold.internal.files.Sieve;
 import leasehold.internal.link.Wire;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
@@ -30,11 +35,30 @@ public final class FileRulesProbe {
             answers.add(switch (cells.get(0)) {
                 case "catalog" -> Catalog.POSTGRESQL + Catalog.MYSQL_SELECT + Catalog.MYSQL_NAMED + Catalog.MYSQL_TEXTS;
                 case "mention" -> List.of(new Mentions(List.of(cells.get(1), "other.pdf")).find(cells.get(2)),
-                        Mentions.likePattern(cells.get(1)));
+                        Mentions.likePattern(cells.get(1)), passesSieve(cells.get(1), cells.get(2)));
+                case "places" -> select(cells.get(1).equals("strict"), cells.get(2));
                 default -> delete(cells.get(1).equals("on"), cells.get(2), cells.get(3).equals("used"), cells.get(4));
             });
         }
         Wire.JSON.writeValue(new File(files[1]), answers);
+    }
+
+    private static boolean passesSieve(String name, String text) {
+        var sieve = new Sieve();
+        sieve.add(Mentions.stemOf(name));
+        return sieve.find(text).contains(Mentions.stemOf(name));
+    }
+
+    private static String select(boolean isStrict, String schemas) {
+        List<Place> found = Stream.of(schemas.split(" ")).map(one -> new Place(one.replace("!", "") + ".t.c", "", "",
+                one.endsWith("!") ? "hidden" : null, one.startsWith("own"))).toList();
+        try {
+            return new Scope(List.of(Scope.glob("backup.*"), Scope.glob("own.*")), isStrict).select("t.c", found)
+                    .stream().filter(place -> place.obstacle() == null).map(Place::label)
+                    .collect(Collectors.joining(" "));
+        } catch (LeaseException refusal) {
+            return refusal.getMessage();
+        }
     }
 
     /** The outcome, the fate and the other events. */

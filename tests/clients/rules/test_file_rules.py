@@ -1,5 +1,5 @@
 # ctest: LABEL client-rules TIMEOUT 600 TAKES 5
-"""Both Deleters follow every row of deletions.txt and mentions.txt, in their kits and on a real folder."""
+"""Both Deleters follow every row of deletions.txt, mentions.txt and places.txt, in their kits and on a real folder."""
 
 import functools
 import json
@@ -17,7 +17,7 @@ from spring_builds import compile_java, join, kit, libraries, starter
 
 KEY = "docs/a"
 PATHS = {"live": KEY, "copy": f".quarantine/{KEY}"}
-DELETIONS, MENTIONS = rows("deletions", 8), rows("mentions", 3)
+DELETIONS, MENTIONS, PLACES = rows("deletions", 8), rows("mentions", 3), rows("places", 3)
 files = leasehold._files
 
 
@@ -39,6 +39,7 @@ def java(tmp_path_factory):
     new_folder = functools.partial(tmp_path_factory.mktemp, "files")
     questions = {"catalog": ["catalog"]} | {tuple(row): ["mention", *row[:2]] for row in MENTIONS}
     questions |= {tuple(row): ["deletion", *row[:3], str(fill(new_folder(), row[3]))] for row in DELETIONS}
+    questions |= {tuple(row): ["places", *row[:2]] for row in PLACES}
     asked, answered = new_folder() / "asked.json", new_folder() / "answered.json"
     asked.write_text(json.dumps(list(questions.values())))
     classpath = starter() + kit() + libraries(3)
@@ -87,11 +88,33 @@ def test_deletion(request, tmp_path, client, row):
 def test_mention(request, client, row):
     name, text, answer = row
     if client == "java":
-        _, (found, pattern) = request.getfixturevalue("java")[tuple(row)]
+        _, (found, pattern, passes) = request.getfixturevalue("java")[tuple(row)]
     else:
         found, pattern = files.mentions.Mentions([name, "other.pdf"]).find(text), files.mentions.like_pattern(name)
-    assert list(found) == [name] * (answer == "yes")
+        (sieve := files.mentions.Sieve()).add(stem := files.mentions.stem_of(name))
+        passes = stem in sieve.find(text)
+    assert list(found) == [name] * (answer == "yes") and passes == (answer == "yes")
     assert answer == "no" or re.fullmatch(".*".join(map(re.escape, pattern.split("%"))), text)
+
+
+def select_in_python(settings, schemas):
+    found = [
+        files.catalog.Place(f"{one.strip('!')}.t.c", "", "", "hidden" if "!" in one else None, one.startswith("own"))
+        for one in schemas.split()
+    ]
+    try:
+        places = files.scope.Scope(("backup.*", "own.*"), settings == "strict").select("t.c", found)
+    except leasehold.LeaseError as refusal:
+        return str(refusal)
+    return " ".join(place.label for place in places if not place.obstacle)
+
+
+@pytest.mark.parametrize("row", PLACES, ids=lambda row: " ".join(row[:2]))
+@pytest.mark.parametrize("client", ["python", "java"])
+def test_places(request, client, row):
+    said = request.getfixturevalue("java")[tuple(row)][1] if client == "java" else select_in_python(*row[:2])
+    cause = re.match(r"no file is deleted, because (?:this login sees )?(no column|\w+)", said)
+    assert (f"stopped by {cause[1]}" if cause else said.replace(".t.c", "")) == row[2]
 
 
 def test_catalog__gets_the_same_statements(java):

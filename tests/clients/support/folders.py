@@ -10,6 +10,32 @@ from waiting import eventually
 DAY = 86400
 
 
+def among_tenants(app):
+    """Creates the table `document` in four schemas, each with a row for its own file. Returns the name and password of
+    a login that may read those of the application, `tenant_…` and `backup_…`, but not that of `secret_…`."""
+    login, password = f"worker_{(suffix := secrets.token_hex(3))}", secrets.token_hex(8)
+    own = app.database.name if app.is_mysql else "public"
+    if app.is_mysql:  # through a role, which the catalog must take into account
+        app.query(f"CREATE ROLE {(role := f'reader_{suffix}')}")
+        app.query(f"CREATE USER {login} IDENTIFIED BY '{password}'"), app.query(f"GRANT {role} TO {login}")
+        app.query(f"SET DEFAULT ROLE {role} {'FOR' if app.database.server.is_mariadb else 'TO'} {login}")
+        app.ending.callback(app.query, f"DROP ROLE {role}"), app.ending.callback(app.query, f"DROP USER {login}")
+    else:
+        app.query(f"CREATE ROLE {(role := login)} LOGIN PASSWORD '{password}'")
+        app.ending.callback(app.query, f"DROP OWNED BY {role}; DROP ROLE {role}")
+    for name, rights in ("own", "ALL"), ("tenant", "SELECT"), ("backup", "SELECT"), ("secret", "INSERT"):
+        schema = own if name == "own" else f"{name}_{suffix}"
+        if name != "own":
+            app.query(f"CREATE SCHEMA {schema}")
+            app.ending.callback(app.query, f"DROP SCHEMA {schema}{' CASCADE' * (not app.is_mysql)}")
+        app.query(f"CREATE TABLE {schema}.document (id bigint, file varchar(200))")
+        app.query(f"INSERT INTO {schema}.document VALUES (1, '{name}.png'), (2, 'own.png')")
+        app.query(f"GRANT {rights} ON {schema}.{'*' if app.is_mysql else 'document'} TO {role}")
+        if not app.is_mysql:
+            app.query(f"GRANT ALL ON SCHEMA {schema} TO {role}")
+    return login, password
+
+
 class Folder:
     def __init__(self, app, path):
         self.app, self.path, self.kind = app, path, f"files-{secrets.token_hex(3)}"

@@ -43,6 +43,8 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.test.context.TestPropertySource;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.transaction.support.TransactionTemplate;
 import org.springframework.util.FileSystemUtils;
 
@@ -58,6 +60,7 @@ abstract class FileKindTest {
     @Autowired TransactionTemplate transactions;
     @Autowired EntityManager entities;
     @Autowired JdbcTemplate jdbc;
+    @Autowired FileKind kind;
 
     @SpringBootApplication
     static class Application {
@@ -109,6 +112,7 @@ abstract class FileKindTest {
             persist(1, CDN + "a", post -> post.images.add(CDN + "b"));
             edit(1, post -> post.cover = CDN + "c");
             edit(1, entities::remove);
+            kind.enqueue("a");
             assertEquals(0, jdbc.queryForObject("SELECT count(*) FROM post", Integer.class));
         }
     }
@@ -202,6 +206,36 @@ abstract class FileKindTest {
         }
 
         @Test
+        void queuesALibrarysDeletionsWhereverItMakesThem() throws Exception {
+            List.of("alone", "rolled back", "after the commit", "defaults/a").forEach(OnServer::put);
+            persist(1, put("shared"), post -> { });
+            persist(2, put("dropped"), post -> { });
+            List.of("alone", "shared", "defaults/a").forEach(kind::enqueue);
+            transactions.executeWithoutResult(status -> {
+                entities.remove(entities.find(Post.class, 1));
+                entities.flush();
+                kind.enqueue("rolled back");
+                status.setRollbackOnly();
+            });
+            edit(2, post -> {
+                post.cover = null;
+                entities.flush();
+                kind.enqueue("dropped");
+                TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                    @Override
+                    public void afterCommit() {
+                        kind.enqueue("after the commit");
+                    }
+                });
+            });
+            assertThrows(IllegalArgumentException.class, () -> kind.enqueue("line\nbreak"));
+            assertEquals(5, count("due_at > CURRENT_DATE + INTERVAL '5' DAY"));
+            endDelays();
+            assertEquals(Set.of("shared", "defaults/a", ".quarantine/alone", ".quarantine/rolled back",
+                    ".quarantine/dropped", ".quarantine/after the commit"), stored());
+        }
+
+        @Test
         void letsTransactionsShareAFile() {
             overlap(() -> persist(1, CDN + "shared", post -> { }), () -> persist(2, CDN + "shared", post -> { }));
             persist(3, CDN + "defaults/a", post -> { });
@@ -242,6 +276,8 @@ abstract class FileKindTest {
             awaitOnlyPurges();
             assertEquals(Set.of("orphan\t1", "a/Lost.png", "in text.png", "used", "wanted", ".quarantine/named",
                     ".quarantine/orphan.png", ".quarantine/stray"), stored());
+            Set<String> declared = report(new Deleter(columns.containing("post.body"), Store.of(FOLDER)));
+            assertEquals(List.of(), declared.stream().filter(line -> line.matches(".*(in text|body).*")).toList());
         }
 
         Set<String> report(Deleter deleter) throws Exception {

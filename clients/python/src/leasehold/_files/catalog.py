@@ -17,7 +17,8 @@ POSTGRESQL = """
                      SELECT FROM unnest(p.polroles) r
                       WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) IS NOT TRUE
                 THEN 'row-level security hides rows from this login: give it BYPASSRLS, or a policy USING (true)'
-           END
+           END,
+           CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END
       FROM (SELECT ?::name AS s, ?::name AS t, ?::name AS c) asked, pg_class c
       JOIN pg_namespace n ON n.oid = c.relnamespace
       JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
@@ -34,13 +35,18 @@ POSTGRESQL = """
 MYSQL_SELECT = """
     SELECT CONCAT_WS('.', table_schema, table_name, column_name),
            CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`'),
-           CONCAT('`', REPLACE(column_name, '`', '``'), '`'), NULL
+           CONCAT('`', REPLACE(column_name, '`', '``'), '`'),
+           CASE WHEN table_schema <> DATABASE() AND FIND_IN_SET('select', privileges) = 0
+                THEN 'this login may not read it: grant it SELECT' END,
+           CASE WHEN table_schema = DATABASE() THEN 'own' END
       FROM information_schema.columns
      WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
        AND table_schema NOT IN ('lease_gate', 'lease_guard')"""
 MYSQL_NAMED = """
        AND (table_schema = COALESCE(?, DATABASE()) OR ? IS NULL AND table_schema NOT IN (
-             SELECT o.table_schema FROM information_schema.tables o WHERE o.table_name = 'leasehold_outbox'))
+             SELECT o.table_schema FROM information_schema.tables o
+              WHERE o.table_name = 'leasehold_outbox' OR o.table_name = ? AND o.table_type = 'VIEW')
+             AND data_type REGEXP 'char|text|binary|blob|json')
        AND table_name = ? AND column_name = ? ORDER BY 1"""
 MYSQL_TEXTS = """
        AND data_type IN ('char', 'varchar', 'tinytext', 'text', 'mediumtext', 'longtext', 'json')
@@ -57,16 +63,20 @@ class Place(NamedTuple):
     """This and `table` are SQL."""
     obstacle: str | None
     """Why some of its rows cannot be seen, with the remedy."""
+    is_own: bool
+    """False if it only has the name of a table, in a schema that the application's own statement would not read."""
 
 
 def places_of(connection: sql.Connection, schema: str | None, table: str, column: str) -> list[Place]:
     """Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy."""
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect == sql.POSTGRESQL:
-        return _ask(connection, POSTGRESQL, schema, table, column)
-    if dialect == sql.MYSQL:
-        return _ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, column)
-    return [Place(f"{table}.{column}", f"`{table}`", f"`{column}`", None)]  # SQLite, under the test kit
+        places = _ask(connection, POSTGRESQL, schema, table, column)
+    elif dialect == sql.MYSQL:
+        places = _ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column)
+    else:
+        places = [Place(f"{table}.{column}", f"`{table}`", f"`{column}`", None, True)]  # SQLite, under the test kit
+    return [place._replace(is_own=True) for place in places] if schema else places
 
 
 def text_places(connection: sql.Connection) -> list[Place]:
@@ -78,4 +88,5 @@ def text_places(connection: sql.Connection) -> list[Place]:
 
 def _ask(connection: sql.Connection, query: str, *parameters: str | None) -> list[Place]:
     query = query.replace(" ?", " %s").replace("(?", "(%s")
-    return [Place(*map(sql.text_of, row)) for row in sql.rows(connection, query, parameters)]
+    rows = (map(sql.text_of, row) for row in sql.rows(connection, query, parameters))
+    return [Place(label, table, value, obstacle, bool(own)) for label, table, value, obstacle, own in rows]

@@ -4,17 +4,23 @@ import html
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from urllib.parse import unquote
 
 _WORD = re.compile(r"[^\W_]+")
 _UP_TO_LAST_WORD = re.compile(r".*[^\W_]", re.DOTALL)
 _JSON_ESCAPE = re.compile(r"\\+(?:u([0-9a-fA-F]{4})|([/\"])|[nrt])")  # JSON within JSON has more backslashes
+_SIEVE_BITS, _SIEVE_WORDS = 1 << 27, 1 << 12  # with 16 MB and 10^7 names, one word in seven passes by chance
 
 
 def like_pattern(name: str) -> str:
     """Matches every text that mentions the name, because no encoding changes these characters."""
     return "%".join(["", *re.findall(r"[A-Za-z0-9.-]+", unicodedata.normalize("NFC", name)), ""])
+
+
+def stem_of(name: str) -> str:
+    """The name as it is looked for: up to its last word, if it has one."""
+    return found[0] if (found := _UP_TO_LAST_WORD.match(plain := _plain(name))) else plain
 
 
 class Mentions:
@@ -23,24 +29,56 @@ class Mentions:
     def __init__(self, names: Iterable[str]) -> None:
         self._names: dict[str, list[str]] = defaultdict(list)
         self._lengths: dict[str, set[int]] = defaultdict(set)
-        self._wordless: list[str] = []
+        self._wordless: set[str] = set()
         for name in names:
-            if found := _UP_TO_LAST_WORD.match(_plain(name)):
-                self._names[found[0]].append(name)
-                self._lengths[_WORD.findall(found[0])[-1]].add(len(found[0]))
+            self._names[stem := stem_of(name)].append(name)
+            if words := _WORD.findall(stem):
+                self._lengths[words[-1]].add(len(stem))
             else:
-                self._wordless.append(name)
+                self._wordless.add(stem)
 
     def find(self, value: str) -> set[str]:
-        found: set[str] = set()
-        for text in map(_plain, _readings(value)):
-            found.update(name for name in self._wordless if _plain(name) in text)
-            for word in _WORD.finditer(text):
-                for length in self._lengths.get(word[0], ()):
-                    start = word.end() - length
-                    if start == 0 or (start > 0 and not (text[start - 1].isalnum() and text[start].isalnum())):
-                        found.update(self._names.get(text[start : word.end()], ()))
-        return found
+        stems = _stems_in(value, self._lengths.get, self._wordless)
+        return {name for stem in stems for name in self._names.get(stem, ())}
+
+
+class Sieve:
+    """As `Mentions`, for any number of names in fixed memory. It finds their stems, and a few others by chance."""
+
+    def __init__(self) -> None:
+        self._bits = bytearray(_SIEVE_BITS // 8)
+        self._lengths: dict[int, set[int]] = defaultdict(set)
+        self._wordless: set[str] = set()
+
+    def add(self, stem: str) -> None:
+        if words := _WORD.findall(stem):
+            self._lengths[hash(words[-1]) % _SIEVE_WORDS].add(len(stem))
+        else:
+            self._wordless.add(stem)
+        for text in stem, *words[-1:]:
+            at, bit = divmod(hash(text) % _SIEVE_BITS, 8)
+            self._bits[at] |= 1 << bit
+
+    def find(self, value: str) -> set[str]:
+        return set(filter(self._has, _stems_in(value, self._lengths_of, self._wordless)))
+
+    def _lengths_of(self, word: str) -> set[int] | None:
+        return self._lengths.get(hash(word) % _SIEVE_WORDS) if self._has(word) else None
+
+    def _has(self, text: str) -> bool:
+        at, bit = divmod(hash(text) % _SIEVE_BITS, 8)
+        return bool(self._bits[at] >> bit & 1)
+
+
+def _stems_in(value: str, lengths_of: Callable[[str], set[int] | None], wordless: set[str]) -> Iterator[str]:
+    """Each part of the text that could be a stem, by its last word and its length."""
+    for text in map(_plain, _readings(value)):
+        yield from (stem for stem in wordless if stem in text)
+        for word in _WORD.finditer(text):
+            for length in lengths_of(word[0]) or ():
+                start = word.end() - length
+                if start == 0 or (start > 0 and not (text[start - 1].isalnum() and text[start].isalnum())):
+                    yield text[start : word.end()]
 
 
 def _plain(text: str) -> str:

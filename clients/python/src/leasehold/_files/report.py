@@ -15,14 +15,15 @@ from .._errors import LeaseError
 from .._outbox import Outbox, is_key
 from .columns import Columns
 from .finding import Finding
+from .mentions import Sieve, stem_of
 from .search import Search
 from .store import Store
 
 T = TypeVar("T")
 PAGE = 100_000
-"""The most keys that are in memory for one pass over the columns, or for the search."""
-_PARTS, _USED_SAMPLE, _PROGRESS_EVERY = 128, 10_000, 50_000
-_OBJECT, _COPY, _QUEUED, _ROW = range(4)
+"""The most keys that are in memory for the search, or for a restore's pass over the columns."""
+_PARTS, _USED_SAMPLE, _PROGRESS_EVERY, _KEYS_PER_CHECK = 128, 10_000, 50_000, 1000
+_OBJECT, _COPY, _QUEUED, _ROW, _USE, _MENTION = range(6)
 Facts = dict[int, Any]
 
 
@@ -51,39 +52,66 @@ class Report:
         self._used_names: set[str] = set()
         self._unused_names: set[str] = set()
         self._unlisted: set[str] = set()
+        self._unchecked: dict[str, str] = {}
+        self._counts_elsewhere, self._bytes_elsewhere = Counter[str](), Counter[str]()
+        self._columns = site.columns or Columns()
+        self._sieve = Sieve() if any(column._contains for column in self._columns._columns) else None
 
     def run(self, queue: str | None) -> Iterator[Finding]:
         with contextlib.ExitStack() as files:
-            self._strays, *parts = (files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(_PARTS + 1))
-            for key, fact, value in self._read():
-                print(json.dumps([key, fact, value]), file=parts[hash(key) % _PARTS])
-            for finding in self._compare(parts):
+            self._strays, *self._parts = (files.enter_context(tempfile.TemporaryFile("w+")) for _ in range(_PARTS + 1))
+            self._read_store()
+            self._read_database()
+            for finding in self._compare():
                 self._counts[finding.type] += 1
                 self._bytes[finding.type] += finding.size or 0
                 yield finding
-            with self._site.begin() as connection:
-                declared = self._site.columns._labels(connection) if self._site.columns else set()
-            search = Search(self._used_names | self._unused_names, self._site.begin)
-            yield from search.run(declared, self._progress)
+            yield from (Finding("unchecked", label, None, obstacle) for label, obstacle in self._unchecked.items())
+            for label, count in sorted(self._counts_elsewhere.items()):
+                detail = f"keeps {count} of the files, which your own schema does not name"
+                yield Finding("elsewhere", label, self._bytes_elsewhere[label], detail)
+            search = Search(self._used_names, self._unused_names, self._site.begin)
+            yield from search.run(self._columns, self._progress)
             for name in "used", "queued", "quarantined", "orphan", "missing":
                 yield Finding("total", name, self._bytes[name], str(self._counts[name]))
             if queue is not None:
+                self._refuse_in_doubt(search)
                 yield from self._queue(queue, search.found)
 
-    def _read(self) -> Iterator[tuple[str, int, object]]:
+    def _read_store(self) -> None:
         store, old, is_empty = self._site.store, time.time() - self._delay, True
         for key, size, changed in self._counted(listing(store, ""), "objects"):
-            original, is_empty = store._original(key), False
-            yield (original, _COPY, size) if original else (key, _OBJECT, [size, changed <= old])
+            if original := store._original(key):
+                self._note(original, _COPY, size)
+            else:
+                self._note(key, _OBJECT, [size, changed <= old])
+            is_empty = False
         if is_empty:
             raise LeaseError("the store lists no file, so nothing was queued: check its bucket or folder")
+
+    def _read_database(self) -> None:
+        """The columns come last, when the sieve has every name."""
         with self._site.begin() as connection:
             for key in self._counted(outbox.current().keys(connection, self._outbox.kind), "queued keys"):
-                yield key, _QUEUED, True
-            for key, label in self._counted(
-                self._site.columns._stored(connection) if self._site.columns else (), "rows"
-            ):
-                yield key, _ROW, label
+                self._note(key, _QUEUED, True)
+            for sort, value, place in self._counted(self._columns._uses(connection), "rows"):
+                if sort == "unchecked":
+                    self._unchecked[place.label] = value
+                elif sort != "text":
+                    self._note(value, _ROW if sort == "key" else _USE, [place.is_own, place.label])
+                elif self._sieve:
+                    for stem in self._sieve.find(value):
+                        self._write(stem, [stem, _MENTION, [place.is_own, place.label]])
+
+    def _note(self, key: str, fact: int, value: object) -> None:
+        """A key's facts go to the same part as the mentions of its name."""
+        stem = stem_of(self._site.store._name_of(key)) if self._sieve else key
+        if self._sieve and fact in (_OBJECT, _COPY, _QUEUED):
+            self._sieve.add(stem)
+        self._write(stem, [key, fact, value])
+
+    def _write(self, stem: str, row: list[object]) -> None:
+        self._parts[hash(stem) % _PARTS].write(json.dumps(row) + "\n")
 
     def _counted(self, things: Iterable[T], name: str) -> Iterator[T]:
         count = 0
@@ -93,20 +121,39 @@ class Report:
             yield thing
         self._progress(f"read all {count} {name}")
 
-    def _compare(self, parts: list[Any]) -> Iterator[Finding]:
-        """A key that no row holds may still be in use, so it gets the worker's check."""
+    def _compare(self) -> Iterator[Finding]:
+        """A key that no column names may still be kept by a pattern, or by the application's own check."""
         doubtful: dict[str, Facts] = {}
-        for key, facts in self._counted((pair for part in parts for pair in _facts_in(part)), "keys"):
-            if _ROW in facts:
-                yield from self._judge(key, facts, True, facts[_ROW])
-            else:
+        for key, facts in self._counted((pair for part in self._parts for pair in self._facts_in(part)), "keys"):
+            if _USE not in facts:
                 doubtful[key] = facts
-            if len(doubtful) == PAGE:
+            else:
+                is_own, label = facts[_USE]
+                if not is_own and _OBJECT in facts:
+                    self._counts_elsewhere[label] += 1
+                    self._bytes_elsewhere[label] += facts[_OBJECT][0]
+                yield from self._judge(key, facts, True, label)
+            if len(doubtful) == _KEYS_PER_CHECK:
                 yield from self._check(doubtful)
         yield from self._check(doubtful)
 
+    def _facts_in(self, part: Any) -> Iterator[tuple[str, Facts]]:
+        part.seek(0)
+        found: dict[str, Facts] = defaultdict(dict)
+        mentions: dict[str, Facts] = defaultdict(dict)
+        for key, fact, value in map(json.loads, part):
+            facts = (mentions if fact == _MENTION else found)[key]
+            facts.setdefault(fact, value)
+            if fact in (_ROW, _USE, _MENTION):
+                _add_use(facts, value)
+        for key, facts in found.items():
+            if mentions and (mention := mentions.get(stem_of(self._site.store._name_of(key)))):
+                _add_use(facts, mention[_USE])
+            if facts.keys() != {_USE}:
+                yield key, facts
+
     def _check(self, doubtful: dict[str, Facts]) -> Iterator[Finding]:
-        used = self._site.find_used(list(doubtful))
+        used = (self._columns._named_in_code if self._site.columns else self._site.find_used)(list(doubtful))
         for key, facts in doubtful.items():
             yield from self._judge(key, facts, key in used, used.get(key))
         doubtful.clear()
@@ -142,13 +189,23 @@ class Report:
             return not self._site.store.exists(key)
         return True
 
-    def _queue(self, prefix: str, mentioned: set[str]) -> Iterator[Finding]:
+    def _refuse_in_doubt(self, search: Search) -> None:
+        for label, obstacle in self._unchecked.items():
+            raise LeaseError(f"nothing was queued, because {label} cannot be checked: {obstacle}")
+        for label, is_read in search.naming_unused.items():
+            if not is_read or len(self._unused_names) == PAGE:
+                raise LeaseError(
+                    f"nothing was queued, because {label} names orphans, and the search cannot tell all of them: "
+                    "declare that column, or ignore it if its rows need no file"
+                )
         used, missing = self._counts["used"], self._counts["missing"]
         if used == 0 or missing > used or len(self._unlisted) == PAGE:
             raise LeaseError(
                 f"nothing was queued, because the store has {used} of the files in use and lacks {missing}: check "
                 "that the store and the database belong together, and that the columns hold keys and not URLs"
             )
+
+    def _queue(self, prefix: str, mentioned: set[str]) -> Iterator[Finding]:
         self._strays.seek(0)
         count, keys = 0, []
         for key in map(json.loads, self._strays):
@@ -181,9 +238,7 @@ def _base_of(name: str) -> str:
     return unicodedata.normalize("NFC", name.rpartition("/")[2]).lower()
 
 
-def _facts_in(part: Any) -> Iterable[tuple[str, Facts]]:
-    part.seek(0)
-    found: dict[str, Facts] = defaultdict(dict)
-    for key, fact, value in map(json.loads, part):
-        found[key].setdefault(fact, value)
-    return found.items()
+def _add_use(facts: Facts, use: list[Any]) -> None:
+    """A use is whether a place is the application's own, and its label. The first own one is the reason."""
+    if _USE not in facts or use[0] > facts[_USE][0]:
+        facts[_USE] = use

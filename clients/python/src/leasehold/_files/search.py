@@ -8,6 +8,7 @@ from contextlib import AbstractContextManager
 from .._db import sql
 from .._db.stream import stream
 from . import catalog
+from .columns import Columns
 from .finding import Finding
 from .mentions import Mentions
 
@@ -16,14 +17,19 @@ _SHORTEST = 4  # a shorter name, like a number, occurs anywhere by chance
 
 
 class Search:
-    def __init__(self, names: set[str], begin: Callable[[], AbstractContextManager[sql.Connection]]) -> None:
-        self._mentions = Mentions(name for name in names if len(name) >= _SHORTEST and not name.isdigit())
-        self._begin = begin
+    def __init__(
+        self, used: set[str], unused: set[str], begin: Callable[[], AbstractContextManager[sql.Connection]]
+    ) -> None:
+        self._mentions = Mentions(name for name in used | unused if len(name) >= _SHORTEST and not name.isdigit())
+        self._unused, self._begin = unused, begin
         self.found: set[str] = set()
+        self.naming_unused: dict[str, bool] = {}
+        """The columns that name an unused file, and whether each was read in full."""
 
-    def run(self, declared: set[str], progress: Callable[[str], object]) -> Iterator[Finding]:
+    def run(self, columns: Columns, progress: Callable[[str], object]) -> Iterator[Finding]:
         with self._begin() as connection:
-            places = [place for place in catalog.text_places(connection) if place.label not in declared]
+            declared, places = columns._labels(connection), catalog.text_places(connection)
+        places = [place for place in places if place.label not in declared and not columns._scope.ignores(place)]
         end = time.monotonic() + TOTAL_S
         for number, place in enumerate(places, 1):
             progress(f"searching column {number} of {len(places)}")
@@ -50,6 +56,8 @@ class Search:
         except Exception as error:
             obstacle = obstacle or str(error).strip()
         self.found |= names
+        if not names.isdisjoint(self._unused):
+            self.naming_unused[place.label] = not obstacle
         if names:
             verb = "contains" if contains else "holds"
             yield Finding("column", place.label, None, f"{verb} {len(names)} of the names, such as {min(names)}")

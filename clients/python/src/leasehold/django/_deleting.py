@@ -1,6 +1,7 @@
 """The worker's side: whether any model or declared column still refers to a file."""
 
 import contextlib
+import itertools
 import os
 from collections import defaultdict
 from collections.abc import Iterator
@@ -14,9 +15,13 @@ from django.db.backends.utils import split_identifier
 from django.dispatch import Signal
 
 from .._deleter import Deleter
-from .._files.columns import Column, Columns
+from .._files.columns import Column, Columns, Use
+from .._files.scope import Scope
 from . import _files
 from ._storages import Storages, locate
+
+_STRICT_SETTINGS = "LEASEHOLD_FILES_COLUMNS", "LEASEHOLD_FILES_IGNORE", "LEASEHOLD_FILES_ROUTE"
+_USES_AT_ONCE = 1000
 
 file_deleted = Signal()
 """The worker sends it after each deletion, at least once, with `storage` and `name`."""
@@ -43,41 +48,75 @@ class _References(Columns):
     """A declared column's names count for every storage."""
 
     def __init__(self) -> None:
-        keep = getattr(settings, "LEASEHOLD_FILES_KEEP", ())
-        super().__init__(*getattr(settings, "LEASEHOLD_FILES_COLUMNS", ()), keep=keep)
+        keep, ignore = getattr(settings, "LEASEHOLD_FILES_KEEP", ()), getattr(settings, "LEASEHOLD_FILES_IGNORE", ())
+        super().__init__(*getattr(settings, "LEASEHOLD_FILES_COLUMNS", ()), keep=keep, ignore=ignore)
+        has_quarantine = getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None) is not None
+        is_strict = has_quarantine or any(getattr(settings, name, None) for name in _STRICT_SETTINGS)
+        self._scope = self._scope._replace(is_strict=is_strict)
 
-    def __call__(self, db: Any, keys: list[str]) -> dict[str, str]:
-        by_label: dict[str, dict[str, str]] = defaultdict(dict)
-        for key in keys:
-            label, name = _files.split(key)
-            by_label[label][name] = key
-        used, fields = dict[str, str](), _columns(db.alias)
-        for label, keys_by_name in by_label.items():
-            try:
-                storage = _files.storage_of(label)
-            except _files.BadKey:  # which the deletion reports for these keys alone
-                continue
-            found = super().__call__(db, list(keys_by_name))
-            for field, alias in fields:
-                names = _files.names_in(field.storage, storage, list(keys_by_name))
-                found |= {names[name]: reason for name, reason in _referenced(field, alias, list(names)).items()}
+    def _named_in_code(self, keys: list[str]) -> dict[str, str]:
+        used: dict[str, str] = {}
+        for storage, keys_by_name in _by_storage(keys):
+            found = super()._named_in_code(list(keys_by_name))
+            for field in (field for field in _files.all_fields() if _files.overlap(field.storage, storage)):
+                defaults = _files.defaults_of(field) | {str(field.get_default())}
+                found |= dict.fromkeys(_files.names_in(storage, field.storage, defaults), f"the default of {field}")
             used |= {key: found[name] for name, key in keys_by_name.items() if name in found}
         return used
 
-    def _stored(self, db: Any) -> Iterator[tuple[str, str]]:
-        """A declared column does not tell its storage, so with several it is left to the check."""
+    def _named_in_columns(self, db: Any, keys: list[str]) -> dict[str, str]:
+        used, fields = dict[str, str](), _columns(db.alias)
+        for storage, keys_by_name in _by_storage(keys):
+            found = super()._named_in_columns(db, list(keys_by_name))
+            for field, alias in fields:
+                names = _files.names_in(field.storage, storage, keys_by_name)
+                found |= {names[name]: why for name, why in _referenced(field, alias, list(names), self._scope).items()}
+            used |= {key: found[name] for name, key in keys_by_name.items() if name in found}
+        return used
+
+    def _uses(self, db: Any) -> Iterator[Use]:
+        """A declared column does not tell its storage, so with several its names are only possible keys of each."""
         watched = _files.watched()
-        for name, label in super()._stored(db) if len(watched) == 1 else ():
-            yield _files.key_of(min(watched), name), label
+        for use in super()._uses(db):
+            if use.sort in ("text", "unchecked"):
+                yield use
+            else:
+                sort = use.sort if len(watched) == 1 else "possible key"
+                yield from (Use(sort, _files.key_of(prefix, use.value), use.place) for prefix in watched)
         for field, alias in _columns(db.alias):
-            if _files.is_watched(field.storage):
-                prefix = _files.prefix_of(field.storage)
-                for name, label in _column_of(field)._stored(connections[alias]):
-                    yield _files.key_of(prefix, name), label
+            if near := {prefix: one for prefix, one in watched.items() if _files.overlap(field.storage, one)}:
+                uses = _column_of(field)._uses(connections[alias], self._scope)
+                while some := list(itertools.islice(uses, _USES_AT_ONCE)):
+                    yield from _as_keys(some, field.storage, near)
 
     def _labels(self, db: Any) -> set[str]:
         fields = (field for field, alias in _columns(db.alias) if alias == db.alias)
         return super()._labels(db) | Columns(*map(_column_of, fields))._labels(db)
+
+
+def _by_storage(keys: list[str]) -> Iterator[tuple[Any, dict[str, str]]]:
+    """Each storage, with its keys by name."""
+    by_label: dict[str, dict[str, str]] = defaultdict(dict)
+    for key in keys:
+        label, name = _files.split(key)
+        by_label[label][name] = key
+    for label, keys_by_name in by_label.items():
+        try:
+            storage = _files.storage_of(label)
+        except _files.BadKey:  # which the deletion reports for these keys alone
+            continue
+        yield storage, keys_by_name
+
+
+def _as_keys(uses: list[Use], storage: Any, watched: dict[str, Any]) -> Iterator[Use]:
+    """The names in a field of this storage, as the keys of each watched storage that may have their files."""
+    yield from (use for use in uses if use.sort == "unchecked")
+    rows = [use for use in uses if use.sort != "unchecked"]
+    for prefix, other in watched.items():
+        is_same = _files.is_same(storage, other)
+        theirs = {ours: name for name, ours in _files.names_in(other, storage, (use.value for use in rows)).items()}
+        for use in (use for use in rows if use.value in theirs):
+            yield Use("key" if is_same else "possible key", _files.key_of(prefix, theirs[use.value]), use.place)
 
 
 def _column_of(field: Any) -> Column:
@@ -110,12 +149,9 @@ def _columns(own: str) -> list[tuple[Any, str]]:
     return [(field, alias) for field in _files.all_fields() for alias in connections if has_table(alias, field.model)]
 
 
-def _referenced(field: Any, alias: str, names: list[str]) -> dict[str, str]:
+def _referenced(field: Any, alias: str, names: list[str], scope: Scope) -> dict[str, str]:
     """Compares exactly, because the column's collation may ignore case, accents and trailing spaces."""
-    if not names:
-        return {}
-    defaults = _files.defaults_of(field) | {str(field.get_default())}
-    found = dict.fromkeys(defaults, f"the default of {field}") | _column_of(field)._find(connections[alias], names)
+    found = _column_of(field)._find(connections[alias], names, scope)
     if isinstance(field.storage, FileSystemStorage):  # the file system may be as lenient as the collation
         others = {_identity(field.storage, name): found[name] for name in found.keys() - names}
         others.pop(None, None)

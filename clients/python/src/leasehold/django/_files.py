@@ -1,9 +1,12 @@
 """The registered fields, and how a file is named: in a field, in a storage and in the outbox."""
 
 import functools
+import logging
 import os
 import re
-from collections.abc import Callable
+import threading
+import time
+from collections.abc import Callable, Iterable
 from fnmatch import fnmatchcase
 from typing import Any
 from urllib.parse import quote, unquote
@@ -26,6 +29,7 @@ _ESCAPED = re.compile("[%\x00-\x1f\x7f-\x9f]")
 delays: dict[Any, float] = {}
 """Each registered field, with the seconds for which its files outlive their last reference."""
 _installed: set[tuple[object, ...]] = set()
+_migrating = threading.Event()
 
 
 class BadKey(LookupError):
@@ -49,20 +53,27 @@ def is_ready(alias: str) -> bool:
     address = tuple(map(connections[alias].settings_dict.get, ("ENGINE", "HOST", "PORT", "NAME")))
     if address not in _installed:
         if not outbox.is_installed(connections[alias]):
-            _warn_of_no_outbox(alias)
+            _tell_of_no_outbox(alias, _migrating.is_set(), time.monotonic() // 60)
             return False
         _installed.add(address)
     return True
 
 
-def forget_outboxes(**_: object) -> None:
+def begin_migrations(**_: object) -> None:
     """A migration may be building a new database under a known name."""
     _installed.clear()
+    _migrating.set()
 
 
-@functools.cache
-def _warn_of_no_outbox(alias: str) -> None:
-    log.warning("the database %s has no outbox, so no file is queued until InstallOutbox() has been migrated", alias)
+def end_migrations(**_: object) -> None:
+    _migrating.clear()
+
+
+@functools.lru_cache
+def _tell_of_no_outbox(alias: str, is_migrating: bool, _minute: float) -> None:
+    """An older migration is expected to lack it. Anywhere else it is a fault, but no reason to fail a user's save."""
+    text = "the database %s has no outbox, so files that are dropped now stay: migrate InstallOutbox(), and then run "
+    log.log(logging.INFO if is_migrating else logging.ERROR, text + "report_files", alias)
 
 
 def databases() -> list[str]:
@@ -85,13 +96,21 @@ def root_of(storage: Any) -> tuple[str, str] | None:
     return None
 
 
-def names_in(other: Any, storage: Any, names: list[str]) -> dict[str, str]:
+def names_in(other: Any, storage: Any, names: Iterable[str]) -> dict[str, str]:
     """Maps what the other storage would call these files to their names. If in doubt, the two are the same."""
     ours, theirs = root_of(storage), root_of(other)
     if ours is None or theirs is None:
         return {name: name for name in names}
     paths = {ours[1] + name: name for name in names if ours[0] == theirs[0]}
     return {path.removeprefix(theirs[1]): name for path, name in paths.items() if path.startswith(theirs[1])}
+
+
+def overlap(one: Any, other: Any) -> bool:
+    """Whether a file may be in both storages."""
+    ours, theirs = root_of(one), root_of(other)
+    if ours is None or theirs is None:
+        return True
+    return ours[0] == theirs[0] and (ours[1].startswith(theirs[1]) or theirs[1].startswith(ours[1]))
 
 
 def unwrapped(storage: Any) -> Any:

@@ -2,7 +2,7 @@
 
 from django.apps import AppConfig
 from django.core import checks
-from django.db.models.signals import pre_migrate
+from django.db.models.signals import post_migrate, pre_migrate
 
 from . import _checks, _files, _uploads
 
@@ -12,5 +12,6 @@ class LeaseholdConfig(AppConfig):  # type: ignore[misc]
 
     def ready(self) -> None:
         checks.register(_checks.check, checks.Tags.models)
-        pre_migrate.connect(_files.forget_outboxes)
+        pre_migrate.connect(_files.begin_migrations)
+        post_migrate.connect(_files.end_migrations)
         _uploads.route_deletions()

@@ -16,7 +16,7 @@ from django.test.utils import CaptureQueriesContext
 import leasehold
 from archive.models import Comment, Document, Link, Scan
 from archive.tests import TABLE, Stage, on_a_server, query, stored, upload
-from leasehold.django import file_deleted
+from leasehold.django import _files, file_deleted
 
 
 def at_once(*transactions):
@@ -93,6 +93,15 @@ class OnAServer(Stage, TransactionTestCase):
                 leasehold.Outbox("files").enqueue(connection, "archive.scan.file:queued-9999", delay=60)
         Scan.objects.create(file="queued-9999")
         self.assertEqual(query(f"SELECT name FROM {TABLE}"), [])
+
+    def test_a_missing_outbox_is_an_error_outside_migrations(self):
+        self.assertFalse(_files._migrating.is_set())
+        self.enterContext(mock.patch("leasehold._db.outbox.is_installed", return_value=False))
+        for change, level in (_files.begin_migrations, "INFO"), (_files.end_migrations, "ERROR"):
+            change(), _files._tell_of_no_outbox.cache_clear()
+            with self.assertLogs("leasehold") as logged:
+                Document.objects.create(file="a").delete()
+            self.assertEqual({record.levelname for record in logged.records}, {level})
 
     def test_async_code_stores_and_drops_a_file(self):
         Document.objects.create(file=upload("a")).delete()

@@ -3,14 +3,17 @@
 import io
 import os
 import shutil
+import unittest
+from unittest import mock
 
 from django.core.files.storage import default_storage
 from django.core.management import CommandError, call_command
+from django.db import connection
 from django.test import TransactionTestCase, override_settings
 
 import leasehold.testing
 from archive.models import Comment, Document, Link, Note, Scan
-from archive.tests import IS_SERVER, stored, upload
+from archive.tests import IS_SERVER, query, stored, upload
 from leasehold.django import deleter, file_deleted, register
 
 
@@ -83,6 +86,26 @@ class Quarantine(TransactionTestCase):
             stored(), [".quarantine/old/100%.pdf", "in text.pdf", "inner/linked.pdf", "named.png", "used.pdf"]
         )
         self.assertRaisesRegex(CommandError, "1 of 1 files", command, "restore_files", "default:unknown")
+
+    @unittest.skipUnless(connection.vendor == "postgresql", "MySQL hides a database that the login may not use")
+    @override_settings(LEASEHOLD_FILES_QUARANTINE=None)
+    def test_an_unreadable_schema_stops_only_later_settings(self):
+        role = f"worker_{os.getpid()}"
+        query(f"CREATE ROLE {role}; GRANT ALL ON ALL TABLES IN SCHEMA public TO {role}")
+        query(f"GRANT CREATE ON SCHEMA public TO {role}")  # for the kit's table
+        query("CREATE SCHEMA secret; CREATE TABLE secret.archive_document (file text)")
+        self.addCleanup(query, f"RESET ROLE; DROP SCHEMA secret CASCADE; DROP OWNED BY {role}; DROP ROLE {role}")
+        self.enterContext(mock.patch.dict(connection.settings_dict["OPTIONS"], options=f"-c role={role}"))
+        Document.objects.create(file=upload("used")), Document.objects.create(file=upload("unused")).delete()
+        query(f"SET ROLE {role}")
+        with self.assertLogs("leasehold", "WARNING") as logged:
+            self.assertIn(("unchecked", "secret.archive_document.file"), command("report_files"))
+            self.assertEqual((self.work(), stored(), len(logged.output)), ({"deleted": 1}, ["used"], 1))
+        for setting in {"QUARANTINE": 60}, {"COLUMNS": ["archive_comment.text"]}, {"IGNORE": ["x"]}, {"ROUTE": ["x"]}:
+            with override_settings(**{f"LEASEHOLD_FILES_{name}": value for name, value in setting.items()}):
+                self.assertRaisesRegex(CommandError, "no file is deleted, because secret", command, "report_files")
+        with override_settings(LEASEHOLD_FILES_IGNORE=["secret.*"]):
+            self.assertEqual(command("report_files"), [("missing", "default:none.png")])
 
     @override_settings(LEASEHOLD_FILES_ROUTE=["documents/*"], LEASEHOLD_FILES_QUARANTINE=None)
     def test_a_library_s_deletion_is_queued(self):

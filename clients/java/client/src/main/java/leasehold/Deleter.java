@@ -259,8 +259,9 @@ public final class Deleter implements Handler<Batch, Exception> {
             }
             return used;
         };
-        return new Site(kind, client.outbox(kind), store, transactions, check,
-                columns == null ? List.of() : columns.columns, quarantine != null);
+        var declared = columns == null ? new Site.Declared(List.of(), new FileColumns().scope, check)
+                : new Site.Declared(columns.columns, columns.scope, columns::namedInCode);
+        return new Site(kind, client.outbox(kind), store, transactions, check, declared, quarantine != null);
     }
 
     /** The lease checks the commit; it may be null. */

@@ -13,6 +13,7 @@ import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.internal.files.Column;
+import leasehold.internal.files.Scope;
 
 /**
  * A check for a {@link Deleter} that searches these columns, and remembers which of them has kept a file. A column is
@@ -20,15 +21,17 @@ import leasehold.internal.files.Column;
  */
 public final class FileColumns implements Deleter.InUse {
     final List<Column> columns;
+    final Scope scope;
     private final Map<String, Pattern> kept;
 
     public FileColumns() {
-        this(List.of(), Map.of());
+        this(List.of(), Map.of(), new Scope(List.of(), true));
     }
 
-    private FileColumns(List<Column> columns, Map<String, Pattern> kept) {
+    private FileColumns(List<Column> columns, Map<String, Pattern> kept, Scope scope) {
         this.columns = columns;
         this.kept = kept;
+        this.scope = scope;
     }
 
     /** Adds a column whose values are keys. */
@@ -37,8 +40,8 @@ public final class FileColumns implements Deleter.InUse {
     }
 
     /**
-     * Adds a column of values such as URLs. {@code key} returns the key that a value contains, or null for a file of
-     * another store. The check cannot use an index.
+     * Adds a column of values such as URLs. {@code key} returns a value's key, or null for a file of another store.
+     * The check cannot use an index.
      */
     public FileColumns holding(String column, UnaryOperator<String> key) {
         return with(Column.named(column, false, Objects.requireNonNull(key)));
@@ -53,14 +56,28 @@ public final class FileColumns implements Deleter.InUse {
     public FileColumns keep(String... patterns) {
         Map<String, Pattern> all = new HashMap<>(kept);
         for (String pattern : patterns) {
-            all.put(pattern, Pattern.compile(Pattern.quote(pattern).replace("*", "\\E.*\\Q"), Pattern.DOTALL));
+            all.put(pattern, Scope.glob(pattern));
         }
-        return new FileColumns(columns, all);
+        return new FileColumns(columns, all, scope);
+    }
+
+    /**
+     * Adds patterns of the schema.table.column whose rows need no file, such as backup.*. They never apply to an added
+     * column in the connection's own schema.
+     */
+    public FileColumns ignore(String... patterns) {
+        var all = Stream.concat(scope.ignore().stream(), Stream.of(patterns).map(Scope::glob)).toList();
+        return with(new Scope(all, scope.isStrict()));
     }
 
     /** For framework integrations. */
     public FileColumns with(Column column) {
-        return new FileColumns(Stream.concat(columns.stream(), Stream.of(column)).toList(), kept);
+        return new FileColumns(Stream.concat(columns.stream(), Stream.of(column)).toList(), kept, scope);
+    }
+
+    /** For framework integrations. */
+    public FileColumns with(Scope other) {
+        return new FileColumns(columns, kept, other);
     }
 
     /** The pattern of {@link #keep} that the key matches. */
@@ -70,12 +87,17 @@ public final class FileColumns implements Deleter.InUse {
 
     @Override
     public Collection<Map.Entry<String, String>> find(Connection connection, List<String> keys) throws SQLException {
-        Map<String, String> found = new HashMap<>();
-        keys.forEach(key -> patternOf(key).ifPresent(pattern -> found.put(key, "the pattern " + pattern)));
+        Map<String, String> found = namedInCode(keys);
         for (Column column : columns) {
-            column.find(connection, keys.stream().filter(key -> !found.containsKey(key)).toList())
+            column.find(connection, keys.stream().filter(key -> !found.containsKey(key)).toList(), scope)
                     .forEach(found::putIfAbsent);
         }
         return new ArrayList<>(found.entrySet());
+    }
+
+    Map<String, String> namedInCode(List<String> keys) {
+        Map<String, String> found = new HashMap<>();
+        keys.forEach(key -> patternOf(key).ifPresent(pattern -> found.put(key, "the pattern " + pattern)));
+        return found;
     }
 }

@@ -13,9 +13,11 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import leasehold.Leasehold;
 import leasehold.Outbox;
 import leasehold.TooLateException;
+import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
 import org.hibernate.SharedSessionContract;
@@ -40,6 +42,7 @@ final class FileKeys {
     private final Map<SharedSessionContract, Unconfirmed> unconfirmed =
             Collections.synchronizedMap(new WeakHashMap<>());
     private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private final AtomicLong minuteOfError = new AtomicLong(Long.MIN_VALUE);
     private volatile boolean isInstalled;
 
     FileKeys(Leasehold client, Map<String, FileKind> settings) {
@@ -65,6 +68,12 @@ final class FileKeys {
         Map<String, Change> changes = unsent.remove(session);
         if (changes != null) {
             changes.forEach((kind, change) -> session.doWork(connection -> send(session, connection, kind, change)));
+        }
+    }
+
+    void drop(Connection connection, String kind, String key, Duration delay) throws SQLException {
+        if (hasOutbox(client.outbox(kind).table(), connection)) {
+            client.outbox(kind).enqueue(connection, key, null, delay);
         }
     }
 
@@ -122,12 +131,18 @@ final class FileKeys {
         }
     }
 
-    /** H2 has none, nor has a database before its migration. Files that are dropped there stay. */
+    /** H2 can have none. On a server its lack is a fault, but no reason to fail a user's save. */
     private boolean hasOutbox(OutboxTable table, Connection connection) throws SQLException {
         isInstalled = isInstalled || table.isInstalled(connection);
-        if (!isInstalled && !hasWarned.getAndSet(true)) {
-            Link.LOG.warn("the database has no outbox, so no @StoredFile is queued: run 'leasectl outbox install' on "
-                    + "PostgreSQL, MySQL or MariaDB, or use the test kit");
+        if (!isInstalled && Dialect.of(connection) != Dialect.OTHER) {
+            long minute = Link.now() / 60_000;
+            if (minuteOfError.getAndSet(minute) != minute) {
+                Link.LOG.error("the database has no outbox, so files that are dropped now stay: run 'leasectl outbox "
+                        + "install', and then the report");
+            }
+        } else if (!isInstalled && !hasWarned.getAndSet(true)) {
+            Link.LOG.warn("this database can have no outbox, so no @StoredFile is queued: use PostgreSQL, MySQL, "
+                    + "MariaDB or the test kit");
         }
         return isInstalled;
     }

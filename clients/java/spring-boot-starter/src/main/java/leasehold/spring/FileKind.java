@@ -8,6 +8,7 @@ import java.util.function.UnaryOperator;
 import leasehold.FileColumns;
 import leasehold.Handler;
 import leasehold.Store;
+import leasehold.internal.jdbc.OutboxTable;
 
 /**
  * A bean with the settings for the {@link StoredFile} attributes of one kind. With a store, it also runs the kind's
@@ -22,6 +23,7 @@ public final class FileKind {
     UnaryOperator<String> key;
     Handler<String, Exception> after = any -> { };
     int concurrency = 4;
+    volatile FileQueue queue;
 
     public FileKind(String name) {
         this.name = Objects.requireNonNull(name);
@@ -39,7 +41,7 @@ public final class FileKind {
     }
 
     /**
-     * For columns of values such as URLs: returns the key that a value contains, or null for a file of another store.
+     * For columns of values such as URLs: returns a value's key, or null for a file of another store.
      * It applies to the marked attributes and to those of {@link #holding}.
      */
     public FileKind key(UnaryOperator<String> keyOfValue) {
@@ -65,6 +67,12 @@ public final class FileKind {
         return this;
     }
 
+    /** Adds patterns of the schema.table.column whose rows need no file, such as backup.*. */
+    public FileKind ignore(String... patterns) {
+        columns = columns.ignore(patterns);
+        return this;
+    }
+
     /** Follows each deletion, at least once. */
     public FileKind after(Handler<String, Exception> hook) {
         after = hook;
@@ -75,5 +83,22 @@ public final class FileKind {
     public FileKind concurrency(int threads) {
         concurrency = threads;
         return this;
+    }
+
+    /**
+     * Takes the place of a deletion in the store, for a library or code of your own. The key gets the longest delay of
+     * the marked attributes, and the usual check. In a transaction, it is queued when that has ended, in either way.
+     */
+    public void enqueue(String fileKey) {
+        if (queue == null) {
+            throw new IllegalStateException("the FileKind " + name + " must be a bean of a started application");
+        }
+        if (!OutboxTable.isKey(fileKey)) {
+            throw new IllegalArgumentException(
+                    "invalid key '" + fileKey + "': it must have 1 to 1200 bytes and no control characters");
+        }
+        if (columns.patternOf(fileKey).isEmpty()) {
+            queue.add(fileKey);
+        }
     }
 }

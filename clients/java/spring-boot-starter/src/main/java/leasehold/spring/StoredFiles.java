@@ -16,6 +16,7 @@ import leasehold.Handler;
 import leasehold.Leasehold;
 import leasehold.Worker;
 import leasehold.internal.files.Column;
+import leasehold.internal.files.Scope;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -24,7 +25,11 @@ import org.springframework.orm.jpa.EntityManagerFactoryInfo;
 
 /** Finds the {@link StoredFile} attributes of each persistence unit, follows their changes, and checks their keys. */
 final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingleton {
-    private record Kind(DataSource database, Map<String, FileColumn> columns) {}
+    private record Kind(DataSource database, Map<String, FileColumn> columns) {
+        Duration longestDelay() {
+            return columns.values().stream().map(FileColumn::delay).max(Comparator.naturalOrder()).orElseThrow();
+        }
+    }
 
     private final ConfigurableListableBeanFactory beans;
     private final Leasehold client;
@@ -49,15 +54,18 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
                 follow(hibernate, info.getDataSource());
             }
         }
-        settings.keySet().forEach(name -> require(kinds.containsKey(name),
-                "the FileKind " + name + " needs an entity with @StoredFile(kind = \"" + name + "\")"));
+        settings.forEach((name, options) -> {
+            require(kinds.containsKey(name),
+                    "the FileKind " + name + " needs an entity with @StoredFile(kind = \"" + name + "\")");
+            options.queue = new FileQueue(new FileKeys(client, Map.of()), kinds.get(name).database, name,
+                    kinds.get(name).longestDelay());
+        });
         var command = new FileCommand(beans.getBean(Environment.class));
         if (command.isAsked()) {
             require(settingsOf(command.kind()).store != null,
                     "leasehold.files.command needs a FileKind bean with a store, for the kind " + command.kind());
-            Duration delay = kinds.get(command.kind()).columns.values().stream().map(FileColumn::delay)
-                    .max(Comparator.naturalOrder()).orElseThrow();
-            command.runAndHalt(client, deleterOf(settingsOf(command.kind()), null), delay);
+            command.runAndHalt(client, deleterOf(settingsOf(command.kind()), null),
+                    kinds.get(command.kind()).longestDelay());
         }
     }
 
@@ -81,7 +89,8 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
 
     private Deleter deleterOf(FileKind options, Handler<String, Exception> delete) {
         Kind kind = kinds.get(options.name);
-        FileColumns columns = options.columns;
+        FileColumns columns = settings.containsKey(options.name) ? options.columns
+                : options.columns.with(new Scope(List.of(), false));
         for (FileColumn marked : kind.columns.values()) {
             columns = columns.with(new Column(marked.table(), marked.column(), false, options.key));
         }

@@ -20,7 +20,8 @@ public final class Catalog {
                          SELECT FROM unnest(p.polroles) r
                           WHERE CASE r WHEN 0 THEN true ELSE pg_has_role(r, 'USAGE') END)) IS NOT TRUE
                     THEN 'row-level security hides rows from this login: give it BYPASSRLS, or a policy USING (true)'
-               END
+               END,
+               CASE WHEN pg_table_is_visible(c.oid) THEN 'own' END
           FROM (SELECT ?::name AS s, ?::name AS t, ?::name AS c) asked, pg_class c
           JOIN pg_namespace n ON n.oid = c.relnamespace
           JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
@@ -38,14 +39,19 @@ public final class Catalog {
     public static final String MYSQL_SELECT = """
         SELECT CONCAT_WS('.', table_schema, table_name, column_name),
                CONCAT('`', REPLACE(table_schema, '`', '``'), '`.`', REPLACE(table_name, '`', '``'), '`'),
-               CONCAT('`', REPLACE(column_name, '`', '``'), '`'), NULL
+               CONCAT('`', REPLACE(column_name, '`', '``'), '`'),
+               CASE WHEN table_schema <> DATABASE() AND FIND_IN_SET('select', privileges) = 0
+                    THEN 'this login may not read it: grant it SELECT' END,
+               CASE WHEN table_schema = DATABASE() THEN 'own' END
           FROM information_schema.columns
          WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')
            AND table_schema NOT IN ('lease_gate', 'lease_guard')
         """;
     public static final String MYSQL_NAMED = """
            AND (table_schema = COALESCE(?, DATABASE()) OR ? IS NULL AND table_schema NOT IN (
-                 SELECT o.table_schema FROM information_schema.tables o WHERE o.table_name = 'leasehold_outbox'))
+                 SELECT o.table_schema FROM information_schema.tables o
+                  WHERE o.table_name = 'leasehold_outbox' OR o.table_name = ? AND o.table_type = 'VIEW')
+                 AND data_type REGEXP 'char|text|binary|blob|json')
            AND table_name = ? AND column_name = ? ORDER BY 1
         """;
     public static final String MYSQL_TEXTS = """
@@ -58,16 +64,21 @@ public final class Catalog {
      * A column in one schema. The table and the value are SQL.
      *
      * @param obstacle why some of its rows cannot be seen, with the remedy, or null
+     * @param isOwn false if it only has the name of a table, in a schema that the application's own statement would not
+     *     read
      */
-    record Place(String label, String table, String value, String obstacle) {}
+    public record Place(String label, String table, String value, String obstacle, boolean isOwn) {}
 
     private Catalog() {}
 
     /** Without a schema, those of all tenants. On MySQL, a database with an outbox of its own is taken for a copy. */
     static List<Place> placesOf(Connection connection, String schema, String table, String column)
             throws SQLException {
-        return Dialect.of(connection) == Dialect.POSTGRESQL ? ask(connection, POSTGRESQL, schema, table, column)
-                : ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, column);
+        List<Place> places = Dialect.of(connection) == Dialect.POSTGRESQL
+                ? ask(connection, POSTGRESQL, schema, table, column)
+                : ask(connection, MYSQL_SELECT + MYSQL_NAMED, schema, schema, table, table, column);
+        return schema == null ? places
+                : places.stream().map(one -> new Place(one.label, one.table, one.value, one.obstacle, true)).toList();
     }
 
     static List<Place> textPlaces(Connection connection) throws SQLException {
@@ -80,6 +91,6 @@ public final class Catalog {
 
     private static List<Place> ask(Connection connection, String sql, Object... arguments) throws SQLException {
         return Dialect.query(connection, sql, arguments).stream()
-                .map(row -> new Place(row.get(0), row.get(1), row.get(2), row.get(3))).toList();
+                .map(row -> new Place(row.get(0), row.get(1), row.get(2), row.get(3), row.get(4) != null)).toList();
     }
 }

@@ -9,11 +9,9 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
-import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Rows;
@@ -31,6 +29,14 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     /** MySQL's errors for a key that an older column could not even hold. */
     private static final List<Integer> NOT_IN_CHARSET = List.of(1267, 1270, 1271, 3988);
 
+    /** The store should have each key. A possible key keeps a file if there is one, and so does a name in a text. */
+    enum Sort { KEY, POSSIBLE_KEY, TEXT, UNCHECKED }
+
+    /** What the report learns from a column. */
+    interface Uses {
+        void add(Sort sort, String value, Place place);
+    }
+
     public static Column named(String name, boolean contains, UnaryOperator<String> key) {
         if (!name.matches("[^.(]+(\\.[^.]+){1,2}")) {
             throw new IllegalArgumentException(
@@ -40,51 +46,57 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         return new Column(name.substring(0, dot), name.substring(dot + 1), contains, key);
     }
 
-    /** Each of the keys that it has, with the place. A lenient collation adds other spellings. */
-    public Map<String, String> find(Connection connection, List<String> keys) throws SQLException {
+    /** Each of the keys that it has, with the first place. A lenient collation adds other spellings. */
+    public Map<String, String> find(Connection connection, List<String> keys, Scope scope) throws SQLException {
         Map<String, String> found = new HashMap<>();
         boolean isFew = keys.size() <= NAMES_PER_QUERY;
         Set<String> asked = new HashSet<>(keys);
         Mentions mentions = contains ? new Mentions(keys) : null;
-        for (Place place : keys.isEmpty() ? List.<Place>of() : places(connection)) {
-            if (isFew && !contains && key == null) {
-                matches(connection, place, keys).forEach(value -> found.put(value, place.label()));
+        // LIKE cannot narrow the rows for a key function, because that may add to a value or decode it in any way.
+        List<String> patterns =
+                isFew && contains ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
+        for (Place place : keys.isEmpty() ? List.<Place>of() : scope.select(table + "." + column, places(connection))) {
+            if (place.obstacle() != null) {
                 continue;
             }
-            List<String> patterns = isFew ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
+            if (isFew && !contains && key == null) {
+                matches(connection, place, keys).forEach(value -> found.putIfAbsent(value, place.label()));
+                continue;
+            }
             values(connection, place, patterns, value ->
                     (contains ? mentions.find(value).stream() : Stream.of(value, keyIn(value)).filter(asked::contains))
-                            .forEach(named -> found.put(named, place.label())));
+                            .forEach(named -> found.putIfAbsent(named, place.label())));
         }
         return found;
     }
 
-    /** The key and the place of each row. Text that merely contains keys cannot tell. */
-    void stored(Connection connection, BiConsumer<String, String> each) throws SQLException {
-        for (Place place : contains ? List.<Place>of() : places(connection)) {
-            values(connection, place, List.of(), value -> Stream.ofNullable(keyIn(value))
-                    .filter(named -> !named.isEmpty()).forEach(named -> each.accept(named, place.label())));
+    /** All that {@link #find} could find, in one pass. */
+    void uses(Connection connection, Scope scope, Uses uses) throws SQLException {
+        for (Place place : scope.select(table + "." + column, places(connection))) {
+            if (place.obstacle() != null) {
+                uses.add(Sort.UNCHECKED, place.obstacle(), place);
+                continue;
+            }
+            values(connection, place, List.of(), value -> {
+                String named = keyIn(value);
+                if (named != null && !named.isEmpty()) {
+                    uses.add(contains ? Sort.TEXT : Sort.KEY, named, place);
+                }
+                if (!value.equals(named)) {
+                    uses.add(Sort.POSSIBLE_KEY, value, place);
+                }
+            });
         }
     }
 
-    /** Throws unless all their rows can be seen. The catalog lacks an entity's subselect, and the test kit's H2. */
+    /** The catalog lacks an entity's subselect, and the test kit's H2. */
     List<Place> places(Connection connection) throws SQLException {
         if (table.strip().startsWith("(") || Dialect.of(connection) == Dialect.OTHER) {
-            return List.of(new Place(table + "." + column, table + " t", column, null));
+            return List.of(new Place(table + "." + column, table + " t", column, null, true));
         }
         String[] parts = unquoted(table).split("\\.");
-        List<Place> places = Catalog.placesOf(connection, parts.length > 1 ? parts[parts.length - 2] : null,
-                parts[parts.length - 1], unquoted(column));
-        if (places.isEmpty()) {
-            throw new LeaseException("no file is deleted, because this login sees no column " + table + "." + column);
-        }
-        for (Place place : places) {
-            if (place.obstacle() != null) {
-                throw new LeaseException(
-                        "no file is deleted, because " + place.label() + " cannot be checked: " + place.obstacle());
-            }
-        }
-        return places;
+        return Catalog.placesOf(connection, parts.length > 1 ? parts[parts.length - 2] : null, parts[parts.length - 1],
+                unquoted(column));
     }
 
     private String keyIn(String value) {

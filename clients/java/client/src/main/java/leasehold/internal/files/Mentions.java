@@ -9,7 +9,9 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -41,16 +43,26 @@ public final class Mentions {
 
     private final Map<String, List<String>> names = new HashMap<>();
     private final Map<String, Set<Integer>> lengths = new HashMap<>();
-    private final List<String> wordless = new ArrayList<>();
+    private final Set<String> wordless = new HashSet<>();
 
     public Mentions(Collection<String> all) {
         for (String name : all) {
-            String text = plain(name);
-            WORD.matcher(text).results().reduce((earlier, later) -> later).ifPresentOrElse(last -> {
-                names.computeIfAbsent(text.substring(0, last.end()), any -> new ArrayList<>()).add(name);
-                lengths.computeIfAbsent(last.group(), any -> new HashSet<>()).add(last.end());
-            }, () -> wordless.add(name));
+            String stem = stemOf(name);
+            names.computeIfAbsent(stem, any -> new ArrayList<>()).add(name);
+            lastWord(stem).ifPresentOrElse(
+                    last -> lengths.computeIfAbsent(last.group(), any -> new HashSet<>()).add(stem.length()),
+                    () -> wordless.add(stem));
         }
+    }
+
+    /** The name as it is looked for: up to its last word, if it has one. */
+    public static String stemOf(String name) {
+        String text = plain(name);
+        return lastWord(text).map(last -> text.substring(0, last.end())).orElse(text);
+    }
+
+    static Optional<MatchResult> lastWord(String text) {
+        return WORD.matcher(text).results().reduce((earlier, later) -> later);
     }
 
     /** Matches every text that mentions the name. */
@@ -61,28 +73,38 @@ public final class Mentions {
 
     public Set<String> find(String value) {
         Set<String> found = new HashSet<>();
-        String text = value;
-        findIn(plain(text), found);
-        for (Encoding encoding : ENCODINGS) {
-            if (text.indexOf(encoding.sign) >= 0) {
-                text = encoding.escape.matcher(text).replaceAll(encoding.meaning.andThen(Matcher::quoteReplacement));
-                findIn(plain(text), found);
-            }
-        }
+        stemsIn(value, word -> lengths.getOrDefault(word, Set.of()), wordless,
+                stem -> found.addAll(names.getOrDefault(stem, List.of())));
         return found;
     }
 
-    private void findIn(String text, Set<String> found) {
-        wordless.stream().filter(name -> text.contains(plain(name))).forEach(found::add);
-        for (Matcher word = WORD.matcher(text); word.find();) {
-            for (int length : lengths.getOrDefault(word.group(), Set.of())) {
-                int start = word.end() - length;
-                if (start == 0 || start > 0 && !(Character.isLetterOrDigit(text.codePointBefore(start))
-                        && Character.isLetterOrDigit(text.codePointAt(start)))) {
-                    found.addAll(names.getOrDefault(text.substring(start, word.end()), List.of()));
+    /** Each part of the text that could be a stem, by its last word and its length. */
+    static void stemsIn(String value, Function<String, Set<Integer>> lengths, Set<String> wordless,
+            Consumer<String> each) {
+        for (String text : readings(value)) {
+            wordless.stream().filter(text::contains).forEach(each);
+            for (Matcher word = WORD.matcher(text); word.find();) {
+                for (int length : lengths.apply(word.group())) {
+                    int start = word.end() - length;
+                    if (start == 0 || start > 0 && !(Character.isLetterOrDigit(text.codePointBefore(start))
+                            && Character.isLetterOrDigit(text.codePointAt(start)))) {
+                        each.accept(text.substring(start, word.end()));
+                    }
                 }
             }
         }
+    }
+
+    private static List<String> readings(String value) {
+        List<String> readings = new ArrayList<>(List.of(plain(value)));
+        String text = value;
+        for (Encoding encoding : ENCODINGS) {
+            if (text.indexOf(encoding.sign) >= 0) {
+                text = encoding.escape.matcher(text).replaceAll(encoding.meaning.andThen(Matcher::quoteReplacement));
+                readings.add(plain(text));
+            }
+        }
+        return readings;
     }
 
     private static String plain(String text) {

@@ -8,11 +8,14 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
+import java.util.LongSummaryStatistics;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
 import leasehold.Finding;
 import leasehold.LeaseException;
+import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.OutboxTable;
 
 /** Compares the store, the columns and the outbox. Each is read once into temporary files, so memory stays flat. */
@@ -20,6 +23,7 @@ public final class Report {
     private static final int PARTS = 128;
     private static final int USED_SAMPLE = 10_000;
     private static final int PROGRESS_EVERY = 50_000;
+    private static final int KEYS_PER_CHECK = 1000;
 
     /** What is known of a key. A size is null if there is no such object. */
     private static final class Facts {
@@ -27,17 +31,30 @@ public final class Report {
         Long copySize;
         boolean isOld;
         boolean isQueued;
+        boolean hasRow;
+        /** The first of the application's own that names it, or else the first. */
         String column;
+        boolean isOwn;
 
-        void add(String fact, String value) {
-            switch (fact) {
+        void add(String[] row) {
+            switch (row[1]) {
                 case "old", "new" -> {
-                    size = Long.valueOf(value);
-                    isOld = fact.equals("old");
+                    size = Long.valueOf(row[2]);
+                    isOld = row[1].equals("old");
                 }
-                case "copy" -> copySize = Long.valueOf(value);
+                case "copy" -> copySize = Long.valueOf(row[2]);
                 case "queued" -> isQueued = true;
-                default -> column = column == null ? value : column;
+                default -> {
+                    hasRow |= row[1].equals("row");
+                    addUse(row[2], Boolean.parseBoolean(row[3]));
+                }
+            }
+        }
+
+        void addUse(String label, boolean isOwnPlace) {
+            if (column == null || isOwnPlace && !isOwn) {
+                column = label;
+                isOwn = isOwnPlace;
             }
         }
     }
@@ -52,6 +69,9 @@ public final class Report {
     private final Set<String> names = new HashSet<>();
     private final Set<String> unlisted = new HashSet<>();
     private final List<Spool> parts = new ArrayList<>();
+    private final Map<String, String> unchecked = new TreeMap<>();
+    private final Map<String, LongSummaryStatistics> elsewhere = new TreeMap<>();
+    private final Sieve sieve;
     private Spool strays;
 
     public Report(Site site, Duration delay, Consumer<Finding> out, Consumer<String> progress) {
@@ -59,6 +79,7 @@ public final class Report {
         this.delay = delay;
         this.out = out;
         this.progress = progress;
+        sieve = site.declared().columns().stream().anyMatch(Column::contains) ? new Sieve() : null;
     }
 
     /** {@code queue} is the prefix of the orphans to queue, or null. */
@@ -70,13 +91,16 @@ public final class Report {
             }
             read();
             compare();
-            names.addAll(usedNames);
-            var search = new Search(site, names);
+            unchecked.forEach((label, obstacle) -> out.accept(new Finding("unchecked", label, null, obstacle)));
+            elsewhere.forEach((label, sizes) -> out.accept(new Finding("elsewhere", label, sizes.getSum(),
+                    "keeps " + sizes.getCount() + " of the files, which your own schema does not name")));
+            var search = new Search(site, usedNames, names);
             search.run(out, progress);
             for (String type : List.of("used", "queued", "quarantined", "orphan", "missing")) {
                 out.accept(new Finding("total", type, bytes.getOrDefault(type, 0L), String.valueOf(countOf(type))));
             }
             if (queue != null) {
+                refuseInDoubt(search);
                 queue(queue, search.found);
             }
         } finally {
@@ -86,6 +110,7 @@ public final class Report {
         }
     }
 
+    /** The columns come last, when the sieve has every name. */
     private void read() throws Exception {
         Instant old = Instant.now().minus(delay);
         site.list("", one -> {
@@ -99,16 +124,39 @@ public final class Report {
         progress.accept("read all " + countOf("objects") + " objects");
         site.database().inTransaction(connection -> {
             site.outbox().table().keys(connection, site.kind(), key -> note("queued keys", key, "queued", ""));
-            for (Column column : site.columns()) {
-                column.stored(connection, (key, label) -> note("rows", key, "row", label));
+            for (Column column : site.declared().columns()) {
+                column.uses(connection, site.declared().scope(), this::noteUse);
             }
         });
         progress.accept("read all " + countOf("rows") + " rows");
     }
 
     private void note(String source, String key, String fact, String value) {
-        parts.get(Math.floorMod(key.hashCode() * 0x9E3779B9 >>> 16, PARTS)).add(key, fact, value);
+        String stem = stemOf(key);
+        if (sieve != null) {
+            sieve.add(stem);
+        }
+        partOf(stem).add(key, fact, value);
         tick(source);
+    }
+
+    private void noteUse(Column.Sort sort, String value, Place place) {
+        String isOwn = String.valueOf(place.isOwn());
+        switch (sort) {
+            case UNCHECKED -> unchecked.put(place.label(), value);
+            case TEXT -> sieve.find(value).forEach(stem -> partOf(stem).add(stem, "mention", place.label(), isOwn));
+            default -> partOf(stemOf(value)).add(value, sort == Column.Sort.KEY ? "row" : "use", place.label(), isOwn);
+        }
+        tick("rows");
+    }
+
+    /** A key's facts go to the same part as the mentions of its name. */
+    private String stemOf(String key) {
+        return sieve == null ? key : Mentions.stemOf(key);
+    }
+
+    private Spool partOf(String stem) {
+        return parts.get(Math.floorMod(stem.hashCode() * 0x9E3779B9 >>> 16, PARTS));
     }
 
     private void tick(String source) {
@@ -117,17 +165,19 @@ public final class Report {
         }
     }
 
-    /** A key that no row holds may still be in use, so it gets the worker's check. */
+    /** A key that no column names may still be kept by a pattern, or by the application's own check. */
     private void compare() throws Exception {
         Map<String, Facts> doubtful = new HashMap<>();
         for (Spool part : parts) {
-            Map<String, Facts> all = new HashMap<>();
-            part.read(row -> all.computeIfAbsent(row[0], any -> new Facts()).add(row[1], row[2]));
-            for (Map.Entry<String, Facts> one : all.entrySet()) {
+            for (Map.Entry<String, Facts> one : factsIn(part).entrySet()) {
+                Facts facts = one.getValue();
                 tick("keys");
-                if (one.getValue().column != null) {
-                    judge(one.getKey(), one.getValue(), true, one.getValue().column);
-                } else if (doubtful.put(one.getKey(), one.getValue()) == null && doubtful.size() == Site.PAGE) {
+                if (facts.column != null) {
+                    if (!facts.isOwn && facts.size != null) {
+                        elsewhere.computeIfAbsent(facts.column, any -> new LongSummaryStatistics()).accept(facts.size);
+                    }
+                    judge(one.getKey(), facts, true, facts.column);
+                } else if (doubtful.put(one.getKey(), facts) == null && doubtful.size() == KEYS_PER_CHECK) {
                     check(doubtful);
                 }
             }
@@ -135,8 +185,23 @@ public final class Report {
         check(doubtful);
     }
 
+    private Map<String, Facts> factsIn(Spool part) throws Exception {
+        Map<String, Facts> all = new HashMap<>();
+        Map<String, Facts> mentions = new HashMap<>();
+        part.read(row -> (row[1].equals("mention") ? mentions : all).computeIfAbsent(row[0], any -> new Facts())
+                .add(row));
+        all.values().removeIf(one -> one.size == null && one.copySize == null && !one.isQueued && !one.hasRow);
+        all.forEach((key, facts) -> {
+            Facts mention = mentions.get(stemOf(key));
+            if (mention != null) {
+                facts.addUse(mention.column, mention.isOwn);
+            }
+        });
+        return all;
+    }
+
     private void check(Map<String, Facts> doubtful) throws Exception {
-        Map<String, String> used = site.check().findUsed(List.copyOf(doubtful.keySet()));
+        Map<String, String> used = site.declared().rest().findUsed(List.copyOf(doubtful.keySet()));
         doubtful.forEach((key, facts) -> judge(key, facts, used.containsKey(key), used.get(key)));
         doubtful.clear();
     }
@@ -161,7 +226,7 @@ public final class Report {
         } else if (!isUsed) {
             tell("orphan", key, facts.size, facts.isOld ? "older than the delay" : "newer than the delay");
         }
-        if (facts.column != null && facts.size == null && facts.copySize == null) {
+        if (facts.hasRow && facts.size == null && facts.copySize == null) {
             if (unlisted.size() < Site.PAGE) {
                 unlisted.add(baseOf(key));
             }
@@ -180,12 +245,24 @@ public final class Report {
         }
     }
 
-    private void queue(String prefix, Set<String> mentioned) throws Exception {
+    private void refuseInDoubt(Search search) {
+        unchecked.forEach((label, obstacle) -> {
+            throw new LeaseException("nothing was queued, because " + label + " cannot be checked: " + obstacle);
+        });
+        search.namingUnused.forEach((label, isRead) -> {
+            if (!isRead || names.size() == Site.PAGE) {
+                throw new LeaseException("nothing was queued, because " + label + " names orphans, and the search "
+                        + "cannot tell all of them: declare that column, or ignore it if its rows need no file");
+            }
+        });
         if (countOf("used") == 0 || countOf("missing") > countOf("used") || unlisted.size() == Site.PAGE) {
             throw new LeaseException("nothing was queued, because the store has " + countOf("used") + " of the files "
                     + "in use and lacks " + countOf("missing") + ": check that the store and the database belong "
                     + "together, and that the columns hold keys and not URLs");
         }
+    }
+
+    private void queue(String prefix, Set<String> mentioned) throws Exception {
         List<String> keys = new ArrayList<>();
         strays.read(row -> {
             String key = row[0];

@@ -5,8 +5,11 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import leasehold.Finding;
 import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.Rows;
@@ -21,23 +24,29 @@ final class Search {
     private static final int SHORTEST = 4;
 
     final Set<String> found = new HashSet<>();
+    /** The columns that name an unused file, and whether each was read in full. */
+    final Map<String, Boolean> namingUnused = new TreeMap<>();
     private final Site site;
+    private final Set<String> unused;
     private final Mentions mentions;
 
-    Search(Site site, Set<String> names) {
+    Search(Site site, Set<String> used, Set<String> unused) {
         this.site = site;
-        mentions = new Mentions(
-                names.stream().filter(name -> name.length() >= SHORTEST && !name.matches("\\d+")).toList());
+        this.unused = unused;
+        mentions = new Mentions(Stream.concat(used.stream(), unused.stream())
+                .filter(name -> name.length() >= SHORTEST && !name.matches("\\d+")).toList());
     }
 
     void run(Consumer<Finding> out, Consumer<String> progress) throws Exception {
         List<Place> places = new ArrayList<>();
+        Set<String> declared = new HashSet<>();
         site.database().inTransaction(connection -> {
             places.addAll(Catalog.textPlaces(connection));
-            for (Column column : site.columns()) {
-                places.removeAll(new HashSet<>(column.places(connection)));
+            for (Column column : site.declared().columns()) {
+                column.places(connection).forEach(place -> declared.add(place.label()));
             }
         });
+        places.removeIf(place -> declared.contains(place.label()) || site.declared().scope().ignores(place));
         long end = Link.now() + TOTAL_S * 1000L;
         for (int i = 0; i < places.size(); i++) {
             progress.accept("searching column " + (i + 1) + " of " + places.size());
@@ -72,6 +81,9 @@ final class Search {
                 obstacle = obstacle != null ? obstacle : error.getMessage();
             }
             found.addAll(names);
+            if (names.stream().anyMatch(unused::contains)) {
+                namingUnused.put(place.label(), obstacle == null);
+            }
             if (!names.isEmpty()) {
                 out.accept(new Finding("column", place.label(), null, (contains ? "contains " : "holds ")
                         + names.size() + " of the names, such as " + Collections.min(names)));

@@ -11,10 +11,13 @@ import leasehold.Outbox;
 import leasehold.Store;
 
 /** A Deleter's parts, for its report and its restore. */
-public record Site(String kind, Outbox outbox, Store store, Database database, Check check, List<Column> columns,
+public record Site(String kind, Outbox outbox, Store store, Database database, Check check, Declared declared,
         boolean hasQuarantine) {
-    /** The most keys that are in memory for one pass over the columns, or for the search. */
+    /** The most keys that are in memory for the search, or for a restore's pass over the columns. */
     static final int PAGE = 100_000;
+
+    /** The columns of the check, if it tells them, and the rest of it. */
+    public record Declared(List<Column> columns, Scope scope, Check rest) {}
 
     public interface Database {
         void inTransaction(Handler<Connection, Exception> work) throws Exception;

@@ -1,0 +1,52 @@
+package leasehold.internal.files;
+
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import leasehold.LeaseException;
+import leasehold.internal.files.Catalog.Place;
+import leasehold.internal.link.Link;
+
+/**
+ * Which tables of one name the check reads. The rules are in tests/clients/rules/places.txt.
+ *
+ * @param isStrict false for the settings of 0.5.0, which read no other schema and so cannot be stopped by one
+ */
+public record Scope(List<Pattern> ignore, boolean isStrict) {
+    private static final Set<String> WARNED = ConcurrentHashMap.newKeySet();
+
+    /** In the pattern, * matches any text. */
+    public static Pattern glob(String pattern) {
+        return Pattern.compile(Pattern.quote(pattern).replace("*", "\\E.*\\Q"), Pattern.DOTALL);
+    }
+
+    boolean ignores(Place place) {
+        return ignore.stream().anyMatch(pattern -> pattern.matcher(place.label()).matches());
+    }
+
+    /** The application's own come first. One that still has an obstacle is not to be read. */
+    public List<Place> select(String name, List<Place> found) {
+        List<Place> own = found.stream().filter(Place::isOwn).toList();
+        List<Place> places =
+                Stream.concat(own.stream(), found.stream().filter(one -> !one.isOwn() && !ignores(one))).toList();
+        if (places.isEmpty()) {
+            throw new LeaseException("no file is deleted, because this login sees no column " + name);
+        }
+        for (Place place : places.stream().filter(one -> one.obstacle() != null).toList()) {
+            String cause = place.label() + " cannot be checked: " + place.obstacle();
+            if (place.isOwn()) {
+                throw new LeaseException("no file is deleted, because " + cause);
+            }
+            if (isStrict || own.isEmpty()) {
+                throw new LeaseException(
+                        "no file is deleted, because " + cause + ". If its rows need no file, ignore that column");
+            }
+            if (WARNED.add(cause)) {
+                Link.LOG.warn("a file that only another schema uses may be deleted, because {}", cause);
+            }
+        }
+        return places;
+    }
+}

@@ -1,0 +1,38 @@
+"""Which tables of one name the check reads. The rules are in tests/clients/rules/places.txt."""
+
+import functools
+from fnmatch import fnmatchcase
+from typing import NamedTuple
+
+from .._errors import LeaseError
+from .._link.kafka import log
+from .catalog import Place
+
+
+class Scope(NamedTuple):
+    ignore: tuple[str, ...] = ()
+    is_strict: bool = True
+    """False for the settings of 0.5.0, which read no other schema and so cannot be stopped by one."""
+
+    def ignores(self, place: Place) -> bool:
+        return any(fnmatchcase(place.label, pattern) for pattern in self.ignore)
+
+    def select(self, name: str, found: list[Place]) -> list[Place]:
+        """The application's own come first. One that still has an obstacle is not to be read."""
+        own = [place for place in found if place.is_own]
+        places = own + [place for place in found if not (place.is_own or self.ignores(place))]
+        if not places:
+            raise LeaseError(f"no file is deleted, because this login sees no column {name}")
+        for place in (place for place in places if place.obstacle):
+            cause = f"{place.label} cannot be checked: {place.obstacle}"
+            if place.is_own:
+                raise LeaseError(f"no file is deleted, because {cause}")
+            if self.is_strict or not own:
+                raise LeaseError(f"no file is deleted, because {cause}. If its rows need no file, ignore that column")
+            _warn_once(cause)
+        return places
+
+
+@functools.cache
+def _warn_once(cause: str) -> None:
+    log.warning("a file that only another schema uses may be deleted, because %s", cause)
