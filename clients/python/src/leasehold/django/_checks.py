@@ -50,7 +50,8 @@ def _of_a_field(field: Any) -> Iterator[tuple[int, Any, str, str]]:
         for function in filter(_calls_a_storage, _run_at_a_deletion(field.model)):
             text = f"{function.__module__}.{function.__qualname__} seems to delete files at once, even shared ones."
             yield 6, field, text, "Remove it, or list the field's folder in LEASEHOLD_FILES_ROUTE."
-    if field.attr_class.delete not in (FieldFile.delete, ImageFieldFile.delete) and not file_deleted.has_listeners():
+    deleting = {one for one in field.attr_class.__mro__ if "delete" in vars(one)}  # Django's may come first
+    if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
         text = "Its files have their own delete(), which the worker does not call, so thumbnails may stay for good."
         yield 7, field, text, "Delete them in a receiver of leasehold.django.file_deleted."
 

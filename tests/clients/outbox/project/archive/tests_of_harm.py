@@ -10,6 +10,7 @@ import django
 from django.core import checks
 from django.db import connection, transaction
 from django.db.models import signals
+from django.db.models.fields.files import FieldFile, ImageFieldFile
 from django.test import SimpleTestCase, TestCase, TransactionTestCase, override_settings
 from django.test.utils import CaptureQueriesContext
 
@@ -159,7 +160,8 @@ class WithoutADatabase(SimpleTestCase):
 
     def test_files_with_thumbnails_are_named(self):
         field = Scan._meta.get_field("file")
-        with mock.patch.object(field, "attr_class", type("Picture", (field.attr_class,), {"delete": lambda _: None})):
+        thumbnailed = type("Thumbnailed", (FieldFile,), {"delete": lambda _: None})
+        with mock.patch.object(field, "attr_class", type("Picture", (ImageFieldFile, thumbnailed), {})):
             self.assertEqual(self.warnings(), {"W007"})
             file_deleted.connect(receiver := lambda **_: None)
             self.addCleanup(file_deleted.disconnect, receiver)
