@@ -51,6 +51,7 @@ SEEN = [(re.compile(r"^(leasectl \w+ (\S+) .*--fence) \d+"), r"\1 $(fence \2)"),
 # Whoever waits for an answer waits longer here, and no lease lapses: the machine may be busy.
 PATIENCE = [(re.compile(r"^(leasectl send .*--wait)(?![=\w])"), r"\1=200"), (re.compile(r"^(leasectl (release|resolve|hold)) "), r"\1 --wait 200 "),
             (re.compile(r"^(lease-royalty) "), r"\1 --ttl-ms 600000 --answer-ms 200000 ")]
+KCAT_TOPIC = re.compile(r"\bkcat .*? -t ")
 PREAMBLE = """
 fence() { psql "$LEASE_DATABASE" -Atc "SELECT fence FROM lease.leases WHERE kind = '${1%%/*}' AND lease = '${1#*/}'"; }
 letter() { psql "$LEASE_DATABASE" -Atc "SELECT max(number) FROM lease.dead_letters"; }
@@ -80,7 +81,7 @@ def is_whole(text):
         shlex.split(text, comments=True)
     except ValueError:
         return False
-    return not text.endswith("\\")
+    return not text.endswith(("\\", "|"))
 
 
 def commands_of(page):
@@ -170,6 +171,7 @@ class World:
                            ("https://inbox.example", f"http://127.0.0.1:{self.inbox.getsockname()[1]}"),
                            ("CREATE ROLE coordinator LOGIN PASSWORD '…'", f"DROP ROLE coordinator; CREATE ROLE coordinator LOGIN PASSWORD '{PASSWORD}'")):
             text = text.replace(name, here)
+        text = KCAT_TOPIC.sub(r"\g<0>${LEASE_TOPIC_PREFIX}", text)
         for pattern, here in seen + PATIENCE:
             text = pattern.sub(here, text)
         return text
