@@ -33,6 +33,8 @@ COPY deploy/lease-ready /usr/local/bin/
 RUN chmod 755 /usr/local/bin/lease-ready
 # Where a worker that removes files finds them; a volume takes over who owns it. Nothing may lie here: by that a worker knows that no volume is there.
 RUN install --directory --owner=10001 --group=10001 /srv/files
+# The working directory of Compose's leasectl, for saved grants. Its volume takes over the owner and the mode.
+RUN install --directory --owner=10001 --group=10001 --mode=700 /var/lib/leasectl
 # A number, not a name: orchestrators that insist on a non-root user can check it without reading the image.
 USER 10001:10001
 EXPOSE 9464

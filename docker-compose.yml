@@ -224,7 +224,19 @@ services:
       <<: *environment
       LEASE_DATABASE_FILE: /run/secrets/admin_database
       LEASE_APP_DATABASE:
-    volumes: ["init-secrets:/run/secrets:ro"]
+    # Each command has a new container, so a grant that one saves with --grant-to reaches the next through this volume.
+    working_dir: /var/lib/leasectl
+    volumes: ["init-secrets:/run/secrets:ro", "leasectl-files:/var/lib/leasectl"]
+    restart: "no"
+
+  # A stock Kafka client, for a host that has none: docker compose run --rm -T kcat -b kafka:19092 -L
+  kcat:
+    <<: *contained
+    profiles: [tools]
+    build: {context: ., dockerfile: examples/Dockerfile}
+    read_only: true
+    entrypoint: [kcat]
+    command: [-h]
     restart: "no"
 
   demo:
@@ -396,7 +408,7 @@ services:
   prometheus:
     <<: *contained
     profiles: [metrics]
-    image: prom/prometheus:v2.53.0
+    image: prom/prometheus:v3.13.2
     read_only: true
     depends_on:
       secrets: {condition: service_completed_successfully}
@@ -415,7 +427,7 @@ services:
   grafana:
     <<: *contained
     profiles: [metrics]
-    image: grafana/grafana:11.1.0
+    image: grafana/grafana:13.4.1
     read_only: true
     tmpfs: [/tmp]
     environment:
@@ -440,6 +452,7 @@ volumes:
   kafka-data:
   mysql-data:
   files:
+  leasectl-files:
   prometheus-data:
   grafana-data:
   postgres-secrets:

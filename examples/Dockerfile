@@ -1,7 +1,7 @@
-# The programs in python/, for the profiles of docker-compose.yml.
+# The programs in python/, and kcat, for the profiles of docker-compose.yml.
 FROM debian:bookworm-slim
 RUN apt-get update \
- && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3-confluent-kafka \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3-confluent-kafka kcat \
  && rm -rf /var/lib/apt/lists/*
 COPY clients/python/src/leasehold /examples/leasehold
 COPY examples/python/*.py /examples/

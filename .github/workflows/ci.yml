@@ -27,7 +27,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: .ci/compose
       - if: failure()
         run: docker compose --project-name leasehold-ci --profile '*' logs --no-color --tail 100

@@ -33,17 +33,17 @@ jobs:
     steps:
       - name: Install what the checkout and micromamba need
         run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl git procps
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the linters and the upgrade tests read the releases
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run "$SUITE"
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ inputs.suite }}
           path: |

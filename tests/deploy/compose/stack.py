@@ -40,6 +40,12 @@ class Stack:
         """Runs docker compose and returns what it printed; raises with that when it fails."""
         return run(self.engine.command("compose", *self.profiles, *words), env=self.engine.environment, cwd=self.project, limit=limit)
 
+    def run_tool(self, service, *words, stdin="", limit=600):
+        """`docker compose run --rm`, as the manual has it; returns (exit code, standard output)."""
+        done = subprocess.run(self.engine.command("compose", "run", "--rm", "-T", service, *words), env=self.engine.environment, cwd=self.project,
+                              input=stdin, stdout=subprocess.PIPE, text=True, timeout=limit)
+        return done.returncode, done.stdout
+
     def up(self, *words):
         self.compose("up", "--detach", *words, limit=600)
 

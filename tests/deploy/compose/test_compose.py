@@ -42,7 +42,7 @@ def project():
 @pytest.fixture(scope="module")
 def stack(project, request):
     with Engine("host") as builder:
-        images.build(builder, project, tell)
+        images.build(builder, project, tell, ("demo", "tools"))
         builder.docker("image", "rm", "leasehold:local")      # `up` must build it, here from the cache of layers
     assert not os.path.exists(f"{project}/deploy/secrets")
     with stacks.running(project, tell, lambda: request.session.testsfailed) as stack:
@@ -139,6 +139,32 @@ def test_a_command_gets_its_result(stack):
 def test_a_second_run_is_refused(stack):
     code, result = start(stack, "coordinator-2", "run-1", "bob")
     assert (code, result["outcome"], result["held_by"]["holder"]) == (1, "held", "alice")
+
+
+def test_the_demo_pays_exactly(stack):
+    code, said = stack.run_tool("demo")
+    print(said)
+    assert code == 0 and "http://localhost:9466" in said
+
+
+def test_leasectl_hands_a_grant_to_its_next_container(stack):
+    assert stack.run_tool("leasectl", "send", "settlement.start", "by-hand", "holder=ann", "ttl_ms=600000", "--wait=60", "--grant-to", "g.json")[0] == 0
+    code, said = stack.run_tool("leasectl", "send", "settlement.finish", "--grant", "g.json", "--wait=60", "-o", "json")
+    assert (code, json.loads(said)["outcome"]) == (0, "finished")
+
+
+def test_leasectl_reads_standard_input_and_the_database(stack):
+    assert stack.run_tool("leasectl", "request", "cleanup", stdin="file-1\n")[0] == 0
+    code, said = stack.run_tool("leasectl", "show", "cleanup/file-1")
+    assert code == 0 and "ready" in said
+
+
+def test_kcat_sends_a_command_and_reads_its_grant(stack):
+    event = {"specversion": "1.0", "id": "1", "source": "/test", "type": "settlement.start", "subject": "by-kcat", "data": {"holder": "cat"}}
+    kcat = ("kcat", "-b", "kafka:19092")
+    assert stack.run_tool(*kcat, "-P", "-t", "settlement.events", "-k", "by-kcat", "-H", "content-type=application/cloudevents+json",
+                          stdin=json.dumps(event))[0] == 0
+    eventually(lambda: '"by-kcat"' in stack.run_tool(*kcat, "-Ceq", "-t", "lease.grants")[1], UP_LIMIT, "its grant is read", every=1)
 
 
 def test_results_go_on_when_a_coordinator_is_killed(stack):
