@@ -197,7 +197,8 @@ services:
     environment:
       <<: *environment
       LEASE_DATABASE_FILE: /run/secrets/admin_database
-    volumes: ["init-secrets:/run/secrets"]
+    # The second is leasectl's. Without a service here that has it, `down --volumes` would leave it behind.
+    volumes: ["init-secrets:/run/secrets", "leasectl-files:/var/lib/leasectl"]
     # Longer than a server that has just become healthy may need to answer on a busy machine.
     command: [sh, -ec, "leasectl migrate --wait 120; leasectl topics apply --wait 120"]
     depends_on:
