@@ -248,6 +248,8 @@ def test_a_topic_denied_in_the_metadata_stops_only_its_own_kind(kafka_place, sec
     assert stage.ask("cleanup", "request", "file-1", {})["outcome"] == "requested"
     permit(broker, [read])
     assert stage.answer_to(waiting)["outcome"] == "granted"
+    eventually(lambda: stage.coordinator.metric("lease_topics_missing") == 0, 60, "it reports the denial no longer")
+    stage.coordinator.wait_ready()
     assert stage.coordinator.stop()
 
 

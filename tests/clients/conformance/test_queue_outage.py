@@ -3,6 +3,7 @@
 
 import re
 from collections import Counter
+from itertools import pairwise
 
 import pytest
 
@@ -41,6 +42,9 @@ def test_outage__a_start_granted_meanwhile_does_not_log_that_it_waits_for_itself
     mirror.forwards = lambda command: True
     assert waiter.wait_for("answer")["status"] == "accepted"
     assert set(re.findall(r"waits for \S+ of (\S+)", waiter.log_tail())) == {holder.holder}
+    # It may name the holder again after another obstacle, such as a locked row, but never twice in a row.
+    obstacles = re.findall(r"waits for (.*)", waiter.log_tail())
+    assert all(one != after for one, after in pairwise(obstacles)), obstacles
 
 
 def test_outage__longer_than_the_wait_ends_it(place, mirror, services, name):
