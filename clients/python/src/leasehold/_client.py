@@ -12,6 +12,7 @@ from . import _async, _backend, _frameworks
 from ._attempt.attempt import Terms
 from ._attempt.unmanaged import OBSERVERS
 from ._basis.basis import RunBasis
+from ._basis.watch import Watches
 from ._batch import Batch
 from ._db.database import Source
 from ._deleter import Deleter
@@ -34,6 +35,7 @@ from ._link.link import Link
 from ._results import Results
 from ._run import Run, Runs
 from ._start import start as start_run
+from ._types import DatabaseSource, OutputColumn
 from ._wire import Json, check_name, check_payload, fields, millis, reason_of, split
 from ._worker import Worker, WorkerOptions
 
@@ -59,7 +61,7 @@ class Client:
         topic_prefix: str | None = None,
         kafka: Mapping[str, Any] | None = None,
         answer_timeout: float = 30,
-        database: Source = None,
+        database: DatabaseSource = None,
     ) -> None:
         brokers = brokers or os.environ.get("LEASE_BROKERS", "localhost:9092")
         prefix = os.environ.get("LEASE_TOPIC_PREFIX", "") if topic_prefix is None else topic_prefix
@@ -106,8 +108,8 @@ class Client:
         expect_every: float | None = None,
         scheduled: bool = False,
         require_guarded: bool = False,
-        database: Source = None,
-        watch: Any = None,
+        database: DatabaseSource = None,
+        watch: Watches = None,
         compare_sparingly: bool = False,
         ttl: float = 30,
         timeout: float = 3600,
@@ -156,8 +158,8 @@ class Client:
         work: Work | Mapping[str, Work],
         *,
         reads: str | Iterable[str] | Callable[[Period], str | Iterable[str]],
-        watch: Any = None,
-        output: Any = None,
+        watch: Watches | Callable[[Period], Watches] = None,
+        output: OutputColumn | Sequence[OutputColumn] | None = None,
         seal: Seal | None = None,
         keep: str | Iterable[str] = (),
         allow_empty: bool = False,
@@ -171,8 +173,8 @@ class Client:
         start: Any = 0,
         parts: int | Mapping[str, int] = 1,
         dispatch: Callable[[list[Part]], object] | None = None,
-        database: Source = None,
-        guard_database: Source = None,
+        database: DatabaseSource = None,
+        guard_database: DatabaseSource = None,
         expect_every: float | None = None,
         kind: str = "settlement",
         wait: float = 60,
@@ -230,7 +232,7 @@ class Client:
         after: str,
         to: str,
         approved: Callable[[PeriodResult], bool] | None = None,
-        database: Source = None,
+        database: DatabaseSource = None,
         kind: str = "settlement",
         ttl: float = 30,
     ) -> Outcome:
@@ -262,7 +264,7 @@ class Client:
         return self._call(job, period, source, [], Terms(ttl, RELEASE_TIMEOUT_S, None), 60, None, release.prepare)
 
     def result_of(
-        self, name: str, period: str, *, database: Source = None, kind: str = "settlement"
+        self, name: str, period: str, *, database: DatabaseSource = None, kind: str = "settlement"
     ) -> PeriodResult | None:
         """What the job has recorded of that period, for an approval. None unless it has finished. Needs no Kafka."""
         return read_result(self._database_of_job(database), f"{kind}/{name}", period)

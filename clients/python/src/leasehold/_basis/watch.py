@@ -5,17 +5,18 @@ import hashlib
 import re
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, TypeAlias, TypeVar
 
 from .._attempt.checks import Route
 from .._db import sql, statements
 from .._db.database import Database, Source, impatient
 from .._errors import LeaseError, NotCommitted
 from .._link.link import clock
+from .._types import DatabaseSource, Query
 from . import digest
 from .selects import as_literal, bind_times, has_time
 
@@ -43,10 +44,13 @@ class Watch:
     `primary` names its primary.
     """
 
-    query: Any
+    query: Query
     parameters: Any = None
-    database: Source = None
-    primary: Source = None
+    database: DatabaseSource = None
+    primary: DatabaseSource = None
+
+
+Watches: TypeAlias = Query | Watch | Sequence[Query | Watch] | None
 
 
 def spell(query: Any, parameters: Any, source: Source) -> tuple[str | None, Any]:

@@ -17,7 +17,7 @@ from .bridge import Bridge
 T = TypeVar("T")
 
 Source = Any
-"""A Django alias, a SQLAlchemy engine, or a function that opens a connection."""
+"""A `DatabaseSource` inside the client, where `check_source` and duck typing tell its forms apart."""
 
 LOCK_S = 30  # how long a read waits for a table lock, which the run's own transaction may hold
 RETRY_S = 0.2

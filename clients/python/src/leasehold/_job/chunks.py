@@ -17,10 +17,10 @@ from .._attempt.checks import Basis, Check, ChunkScope, Hold, Moment, Route, chu
 from .._attempt.ledger import Fact
 from .._basis import pin
 from .._db import sql
-from .._db.database import Source
 from .._errors import BasisChanged, CheckFailed, LeaseError, LeaseLost, NotCommitted
 from .._frameworks import hooks
 from .._link.kafka import log
+from .._types import DatabaseSource
 from .._wire import Json, encode
 from .calendar import Period, period_in
 from .notes import Note, Sampler
@@ -126,7 +126,7 @@ class Part:
     count: int
     start: str
 
-    def run(self, work: Work, database: Source = None) -> None:
+    def run(self, work: Work, database: DatabaseSource = None) -> None:
         """Commits its remaining chunks in this process. `database` is the job's; in Django it defaults to "default"."""
         attempt = stand_in({"kind": self.kind, "lease": self.name, "fence": self.fence, "claim_id": self.claim_id})
         attempt.basis = _Verified(attempt) if self.has_pin else Basis()

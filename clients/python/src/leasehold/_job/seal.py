@@ -8,6 +8,7 @@ from typing import Any
 
 from .._basis import digest
 from .._db import sql
+from .._types import OutputColumn
 from .._wire import Json
 from .calendar import Period
 from .entries import Condition, column_text, expression_of, parse, rows_in, table_in
@@ -25,9 +26,9 @@ class Seal:
     """
 
     _: KW_ONLY
-    payee: Any
-    amount: Any
-    also: Sequence[Any] = ()
+    payee: OutputColumn
+    amount: OutputColumn
+    also: Sequence[OutputColumn] = ()
 
     def _describe(self, output: Sequence[str]) -> Json:
         """As a plan stores it."""
