@@ -4,7 +4,7 @@ RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends default-jdk-headless maven
 COPY clients/java /src/java
 COPY examples/spring /src/app
-RUN mvn --quiet --batch-mode -f /src/java install --projects spring-boot-starter --also-make \
+RUN mvn --quiet --batch-mode -f /src/java install -Dmaven.javadoc.skip --projects spring-boot-starter --also-make \
  && mvn --quiet --batch-mode -f /src/app package
 
 FROM debian:trixie-slim

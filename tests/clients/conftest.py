@@ -57,4 +57,6 @@ def mirror(place, services):
 
 @pytest.fixture(scope="session")
 def installed_java_client(tmp_path_factory):
-    install_client(tmp_path_factory.mktemp("clone"))
+    clone = tmp_path_factory.mktemp("clone")
+    install_client(clone)
+    return clone

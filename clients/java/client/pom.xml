@@ -8,7 +8,15 @@
   </parent>
   <artifactId>leasehold-client</artifactId>
   <description>Client for the Leasehold lease coordinator</description>
+  <properties>
+    <module.name>leasehold.client</module.name>
+  </properties>
   <dependencies>
+    <dependency>
+      <groupId>org.jspecify</groupId>
+      <artifactId>jspecify</artifactId>
+      <version>1.0.0</version>
+    </dependency>
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>

@@ -9,6 +9,9 @@
   <artifactId>leasehold-spring-boot-starter</artifactId>
   <description>Leasehold for Spring Boot 3 and 4</description>
   <properties>
+    <module.name>leasehold.spring.boot.starter</module.name>
+    <batch6.version>6.1.0</batch6.version>
+    <boot4.version>4.2.0</boot4.version>
     <and>${path.separator}${project.build.directory}/dependency/</and>
   </properties>
   <dependencyManagement>
@@ -113,17 +116,17 @@
                 <artifactItem>
                   <groupId>org.springframework.batch</groupId>
                   <artifactId>spring-batch-core</artifactId>
-                  <version>6.1.0</version>
+                  <version>${batch6.version}</version>
                 </artifactItem>
                 <artifactItem>
                   <groupId>org.springframework.batch</groupId>
                   <artifactId>spring-batch-infrastructure</artifactId>
-                  <version>6.1.0</version>
+                  <version>${batch6.version}</version>
                 </artifactItem>
                 <artifactItem>
                   <groupId>org.springframework.boot</groupId>
                   <artifactId>spring-boot-health</artifactId>
-                  <version>4.2.0</version>
+                  <version>${boot4.version}</version>
                 </artifactItem>
               </artifactItems>
               <stripVersion>true</stripVersion>
@@ -147,6 +150,28 @@
               <version>3.5.16</version>
             </path>
           </annotationProcessorPaths>
+        </configuration>
+      </plugin>
+      <plugin>
+        <artifactId>maven-javadoc-plugin</artifactId>
+        <configuration>
+          <additionalDependencies>
+            <additionalDependency>
+              <groupId>org.springframework.batch</groupId>
+              <artifactId>spring-batch-core</artifactId>
+              <version>${batch6.version}</version>
+            </additionalDependency>
+            <additionalDependency>
+              <groupId>org.springframework.batch</groupId>
+              <artifactId>spring-batch-infrastructure</artifactId>
+              <version>${batch6.version}</version>
+            </additionalDependency>
+            <additionalDependency>
+              <groupId>org.springframework.boot</groupId>
+              <artifactId>spring-boot-health</artifactId>
+              <version>${boot4.version}</version>
+            </additionalDependency>
+          </additionalDependencies>
         </configuration>
       </plugin>
     </plugins>

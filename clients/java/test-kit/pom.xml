@@ -8,6 +8,9 @@
   </parent>
   <artifactId>leasehold-test</artifactId>
   <description>An in-process Leasehold for an application's tests</description>
+  <properties>
+    <module.name>leasehold.test</module.name>
+  </properties>
   <dependencyManagement>
     <dependencies>
       <dependency>

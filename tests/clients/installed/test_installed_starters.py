@@ -49,3 +49,20 @@ def test_starter(installed_java_client, tmp_path, boot, status, message):
     documented = re.findall(r"`(leasehold\.[a-z-]+)", (ROOT / "docs/clients/java.md").read_text(encoding="utf-8"))
     assert {one["name"] for one in properties} <= set(documented) and len(properties) == 11
     assert all(one["description"] for one in properties)
+
+
+@pytest.mark.parametrize(
+    ("folder", "module", "public"),
+    [
+        ("client", "leasehold.client", "leasehold/Run"),
+        ("spring-boot-starter", "leasehold.spring.boot.starter", "leasehold/spring/RowLeasedException"),
+        ("test-kit", "leasehold.test", "leasehold/TestLeasehold"),
+    ],
+)
+def test_artifact__has_a_module_name_nullness_sources_and_javadoc(installed_java_client, folder, module, public):
+    (sources,) = installed_java_client.glob(f"clients/java/{folder}/target/*-sources.jar")
+    jar, javadoc = (zipfile.ZipFile(str(sources).replace("-sources", name)) for name in ("", "-javadoc"))
+    assert f"Automatic-Module-Name: {module}" in jar.read("META-INF/MANIFEST.MF").decode().splitlines()
+    assert b"org/jspecify/annotations/Nullable" in jar.read(f"{public}.class")
+    assert f"{public}.java" in zipfile.ZipFile(sources).namelist()
+    assert f"{public}.html" in javadoc.namelist() and not any("internal" in name for name in javadoc.namelist())

@@ -2,8 +2,11 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** Guarded or watched rows changed: the run finished all the same, or its commit or a later attempt was refused. */
+@NullMarked
 public final class BasisChangedException extends LeaseException {
     private final JsonNode result;
 
@@ -16,7 +19,7 @@ public final class BasisChangedException extends LeaseException {
         this.result = result;
     }
 
-    public BasisChangedException(String message, Throwable cause) {
+    public BasisChangedException(@Nullable String message, @Nullable Throwable cause) {
         super(message, cause);
         result = Wire.object();
     }

@@ -20,8 +20,11 @@ import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** A bundle, or a single item. Returning finishes the items that were not failed; an exception fails all. */
+@NullMarked
 public final class Batch {
     private record Failure(String reason, boolean retry) {}
 
@@ -53,7 +56,7 @@ public final class Batch {
          * Fails this item alone. If {@link Batch#once} has returned it, this also throws to roll back the transaction,
          * and the others are retried.
          */
-        public void fail(String reason, boolean retry) {
+        public void fail(@Nullable String reason, boolean retry) {
             giveUp(Objects.toString(reason, ""), retry);
             if (isRecorded) {
                 throw new Rollback(name());

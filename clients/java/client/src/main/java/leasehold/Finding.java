@@ -4,6 +4,8 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A line of {@link Deleter#report} or {@link Deleter#restore}. As a string, its fields are separated by tabs.
@@ -11,7 +13,8 @@ import java.util.stream.Stream;
  * @param subject a key, or a column
  * @param size in bytes, or null
  */
-public record Finding(String type, String subject, Long size, String detail) {
+@NullMarked
+public record Finding(String type, String subject, @Nullable Long size, String detail) {
     private static final Pattern HIDDEN = Pattern.compile("[\\\\\\p{Cc}]");
 
     @Override

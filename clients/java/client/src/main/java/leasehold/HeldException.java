@@ -2,30 +2,33 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Instant;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** Another lease is in the way. Lease, holder and expiry are null if it is a row lock ({@code busy}). */
+@NullMarked
 public final class HeldException extends RefusedException {
     HeldException(JsonNode result) {
         super(result);
     }
 
-    public String lease() {
+    public @Nullable String lease() {
         return blocker("lease");
     }
 
-    public String resource() {
+    public @Nullable String resource() {
         return blocker("resource");
     }
 
-    public String holder() {
+    public @Nullable String holder() {
         return blocker("holder");
     }
 
-    public Instant until() {
+    public @Nullable Instant until() {
         return blocker("until") == null ? null : Instant.parse(blocker("until"));
     }
 
-    private String blocker(String field) {
+    private @Nullable String blocker(String field) {
         return result().path("held_by").path(field).textValue();
     }
 }

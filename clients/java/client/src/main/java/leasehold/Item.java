@@ -13,12 +13,15 @@ import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * An item of a pool. Returning from the handler finishes it, and an exception fails the attempt. The methods here
  * choose another ending, which is sent when the handler returns. After {@code once} has returned true, {@code fail}
  * and {@code release} also throw, to roll back its transaction if that is still open.
  */
+@NullMarked
 public final class Item extends Lease {
     record Verdict(String verb, ObjectNode data) {}
 
@@ -55,18 +58,18 @@ public final class Item extends Lease {
      * Reports success, even if the lease has expired, unless the work did not commit. The result is null or maps to a
      * JSON object.
      */
-    public void finish(Object result) {
+    public void finish(@Nullable Object result) {
         attempt.ledger.acceptExceptions();
         verdict = new Verdict("finish", toResult(result));
     }
 
     /** Fails the attempt. Without {@code retry} the item is dead. */
-    public void fail(String reason, boolean retry) {
+    public void fail(@Nullable String reason, boolean retry) {
         giveUp("fail", Wire.failure(reason, retry));
     }
 
     /** Fails the attempt, with a delay that replaces the kind's backoff. */
-    public void fail(String reason, Duration delay) {
+    public void fail(@Nullable String reason, Duration delay) {
         long delayMs = Wire.checkRange("delay in milliseconds", delay.toMillis(), 0, TimeUnit.DAYS.toMillis(30));
         giveUp("fail", Wire.failure(reason, true).put("delay_ms", delayMs));
     }
@@ -82,7 +85,7 @@ public final class Item extends Lease {
     }
 
     /** The same, with a reason that operators see as they see a failure's. It may be null. */
-    public void later(Duration delay, String reason) {
+    public void later(Duration delay, @Nullable String reason) {
         long delayMs = Wire.checkRange("delay in milliseconds", delay.toMillis(), 1, TimeUnit.DAYS.toMillis(30));
         verdict = new Verdict("release", Wire.object().put("delay_ms", delayMs));
         if (reason != null) {

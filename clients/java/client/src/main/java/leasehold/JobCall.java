@@ -37,8 +37,11 @@ import leasehold.internal.job.Reporter;
 import leasehold.internal.job.Sealed;
 import leasehold.internal.job.Span;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
+@NullMarked
 public final class JobCall {
     private static final int NAME_BYTES = 100;
 
@@ -89,7 +92,7 @@ public final class JobCall {
     }
 
     /** Adds a query whose rows must be the same for all of the period's chunks. */
-    public JobCall watch(String sql, Object... parameters) {
+    public JobCall watch(String sql, @Nullable Object... parameters) {
         return watch(any -> new Query(sql, parameters));
     }
 
@@ -177,13 +180,13 @@ public final class JobCall {
     }
 
     /** The database with the guarded rows and the output. The default is the client's. */
-    public JobCall database(DataSource source) {
+    public JobCall database(@Nullable DataSource source) {
         database = source;
         return this;
     }
 
     /** Says that the chunks read this replica of the database. See {@link RunBuilder#replica}. */
-    public JobCall replica(DataSource source) {
+    public JobCall replica(@Nullable DataSource source) {
         replica = source;
         return with(run -> run.replica(source));
     }

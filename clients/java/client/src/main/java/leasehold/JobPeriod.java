@@ -12,23 +12,26 @@ import leasehold.internal.job.Chunks;
 import leasehold.internal.job.Period;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One period of a job, as its code sees it. Each chunk commits exactly once. The code around the chunks runs again in
  * every attempt, so write the output only inside them. Thread-safe.
  */
+@NullMarked
 public final class JobPeriod {
     /** The work of one transaction. A checked exception is rethrown as the cause of a LeaseException. */
     @FunctionalInterface
     public interface Chunk<P> {
         /** Returns the position for the next call, or null if nothing is left. */
-        P call(P after) throws Exception;
+        @Nullable P call(P after) throws Exception;
     }
 
     @FunctionalInterface
     public interface PartChunk<P> {
         /** Like {@link Chunk#call}. Parts are numbered from 0. */
-        P call(int part, P after) throws Exception;
+        @Nullable P call(int part, P after) throws Exception;
     }
 
     @FunctionalInterface
@@ -100,7 +103,7 @@ public final class JobPeriod {
      * Declares a sum for the period's published result. It is computed after the checks, in their transaction. It must
      * be a BigDecimal, BigInteger, Long or Integer; null counts as 0.
      */
-    public void total(String name, Callable<? extends Number> sum) {
+    public void total(String name, Callable<? extends @Nullable Number> sum) {
         attempt.total(name, sum);
     }
 

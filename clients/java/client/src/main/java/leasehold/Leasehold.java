@@ -20,8 +20,11 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Payloads;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** A thread-safe connection to Leasehold, opened on first use. */
+@NullMarked
 public final class Leasehold implements AutoCloseable {
     /** Brokers and topic prefix default to LEASE_BROKERS and LEASE_TOPIC_PREFIX. */
     public static final class Builder {
@@ -68,7 +71,7 @@ public final class Leasehold implements AutoCloseable {
         }
 
         /** The default for {@link RunBuilder#database}. */
-        public Builder database(DataSource database) {
+        public Builder database(@Nullable DataSource database) {
             this.database = database;
             return this;
         }
@@ -80,7 +83,7 @@ public final class Leasehold implements AutoCloseable {
         }
 
         /** The application's own mapper, for payloads and results. */
-        public Builder mapper(Mapper mapper) {
+        public Builder mapper(@Nullable Mapper mapper) {
             this.mapper = mapper;
             return this;
         }

@@ -8,11 +8,14 @@ import java.util.Collection;
 import java.util.List;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Requests items of one pool kind if the application's transaction commits, through the outbox in its own database.
  * The key becomes the item's name. The forms without a connection use the thread's Spring transaction. Immutable.
  */
+@NullMarked
 public final class Outbox {
     private static final Duration DELAY_MAX = Duration.ofDays(365_000);
 
@@ -36,11 +39,12 @@ public final class Outbox {
      * Replaces a waiting row with this key, delay and payload included. After one that was sent, it is new work. The
      * payload is null or maps to a JSON object.
      */
-    public void enqueue(Connection connection, String key, Object payload, Duration delay) throws SQLException {
+    public void enqueue(Connection connection, String key, @Nullable Object payload, Duration delay)
+            throws SQLException {
         enqueueAll(connection, List.of(key), payload, delay);
     }
 
-    public void enqueue(String key, Object payload, Duration delay) {
+    public void enqueue(String key, @Nullable Object payload, Duration delay) {
         inTransaction(connection -> {
             enqueue(connection, key, payload, delay);
             return null;
@@ -48,7 +52,7 @@ public final class Outbox {
     }
 
     /** Enqueues any number of keys, with one statement for thousands. */
-    public void enqueueAll(Connection connection, Collection<String> keys, Object payload, Duration delay)
+    public void enqueueAll(Connection connection, Collection<String> keys, @Nullable Object payload, Duration delay)
             throws SQLException {
         checkDelay(delay);
         JsonNode json = Wire.payload("payload", client.payloads.toTree(payload)).get("payload");
@@ -56,7 +60,7 @@ public final class Outbox {
         client.backend.outboxTable().store(connection, kind, OutboxTable.ordered(keys), json, delay);
     }
 
-    public void enqueueAll(Collection<String> keys, Object payload, Duration delay) {
+    public void enqueueAll(Collection<String> keys, @Nullable Object payload, Duration delay) {
         inTransaction(connection -> {
             enqueueAll(connection, keys, payload, delay);
             return null;

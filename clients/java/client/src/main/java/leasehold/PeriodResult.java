@@ -3,6 +3,8 @@ package leasehold;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a job has recorded of a finished period.
@@ -11,7 +13,8 @@ import java.util.Map;
  * @param doubts why the amounts may be wrong, also if an operator has dismissed that
  * @param accepted the changes that operators accepted halfway
  */
-public record PeriodResult(String period, String seal, int version, Map<String, Long> rows,
+@NullMarked
+public record PeriodResult(String period, @Nullable String seal, int version, Map<String, Long> rows,
         Map<String, BigDecimal> totals, List<String> doubts, List<Accepted> accepted) {
     public record Accepted(String actor, String change) {}
 }

@@ -16,8 +16,11 @@ import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
+@NullMarked
 public final class Pool {
     private final Leasehold client;
     private final String kind;
@@ -46,7 +49,7 @@ public final class Pool {
     }
 
     /** Adds an item unless it is already waiting. Throws RefusedException if a worker has it or it has ended. */
-    public void request(String name, Object payload) {
+    public void request(String name, @Nullable Object payload) {
         client.link().call(kind, "request", name, field(payload).setAll(options), "requested");
     }
 
@@ -83,7 +86,7 @@ public final class Pool {
     }
 
     /** Requests an item if the connection's transaction commits. Needs the role lease_producer, and not Kafka. */
-    public void enqueue(Connection connection, String name, Object payload) throws SQLException {
+    public void enqueue(Connection connection, String name, @Nullable Object payload) throws SQLException {
         if (client.backend.isInProcess()) {
             JsonNode data = field(payload).setAll(options);
             client.backend.checkRequest(name, data);

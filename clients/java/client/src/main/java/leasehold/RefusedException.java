@@ -4,8 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** The coordinator refused a command and changed nothing. */
+@NullMarked
 public class RefusedException extends LeaseException {
     private final JsonNode result;
 
@@ -19,7 +22,7 @@ public class RefusedException extends LeaseException {
     }
 
     /** A stable code, or null. */
-    public String reason() {
+    public @Nullable String reason() {
         return result.path("reason").textValue();
     }
 

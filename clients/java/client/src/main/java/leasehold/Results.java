@@ -21,8 +21,11 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.Header;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** Returns each record of lease.results once, and none of a grant whose successor it has seen. Not thread-safe. */
+@NullMarked
 public final class Results implements AutoCloseable {
     /** How far a partition was read. */
     public record Position(long offset, long number, long epoch) {}
@@ -64,7 +67,7 @@ public final class Results implements AutoCloseable {
     }
 
     /** Returns null after the timeout. Throws LeaseException if Kafka has deleted results that were not read. */
-    public Result poll(Duration timeout) {
+    public @Nullable Result poll(Duration timeout) {
         long since = Link.now();
         try {
             do {

@@ -11,11 +11,14 @@ import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A run in progress. Call {@link #finish} last in its try block: closing a run that has not ended fails it. If one of
  * its managed transactions is open, the ending is sent when that transaction ends.
  */
+@NullMarked
 public final class Run extends Lease implements AutoCloseable {
     private final RunAttempt run;
     /** The effects that this attempt has recorded; null unless it is afresh. */
@@ -38,12 +41,12 @@ public final class Run extends Lease implements AutoCloseable {
      * Whether covered rows were edited since the generation's first attempt: "unchanged" or "changed". Null if there
      * is nothing to compare. After "changed", the finish will report that too.
      */
-    public String basis() {
+    public @Nullable String basis() {
         return run.basis;
     }
 
     /** The last recorded step, which may be a predecessor's, or null. */
-    public String step() {
+    public @Nullable String step() {
         return run.step;
     }
 
@@ -86,13 +89,13 @@ public final class Run extends Lease implements AutoCloseable {
      * Reports success, even after an expiry. Throws BasisChangedException if guarded or watched rows changed since the
      * first attempt. If the work did not commit, fails the run and throws NotCommittedException.
      */
-    public void finish(Object result) {
+    public void finish(@Nullable Object result) {
         run.ledger.acceptExceptions();
         finishWith(toResult(result));
     }
 
     /** Reports failure. With {@code retry} the generation stays open for another attempt. */
-    public void fail(String reason, boolean retry) {
+    public void fail(@Nullable String reason, boolean retry) {
         run.giveUp("fail", Wire.failure(reason, retry), "failed");
     }
 
@@ -102,7 +105,7 @@ public final class Run extends Lease implements AutoCloseable {
     }
 
     /** For code that wraps work: unless the run has ended, fails it with the error, or finishes it if that is null. */
-    public void complete(Throwable error) {
+    public void complete(@Nullable Throwable error) {
         if (run.hasReached(Attempt.Phase.CLOSING)) {
             return;
         }

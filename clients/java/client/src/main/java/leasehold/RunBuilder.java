@@ -28,8 +28,11 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Start;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** The options of a run. Nothing is sent before {@link #start} or {@link #execute}. */
+@NullMarked
 public final class RunBuilder {
     /** The source is null for the run's database. */
     private record Watched(DataSource source, Query query) {}
@@ -77,20 +80,20 @@ public final class RunBuilder {
      * commit. Pass the pool of the primary server. Without this call, Spring's DataSource is used if it has a guard of
      * one of the resources; null prevents that.
      */
-    public RunBuilder database(DataSource database) {
+    public RunBuilder database(@Nullable DataSource database) {
         this.database = database;
         isDatabaseChosen = true;
         return this;
     }
 
     /** Refuses commits, and reports a changed basis, once the query's rows in the run's database have changed. */
-    public RunBuilder watch(String sql, Object... parameters) {
+    public RunBuilder watch(String sql, @Nullable Object... parameters) {
         watches.add(new Watched(null, new Query(sql, parameters.clone())));
         return this;
     }
 
     /** The same, in any database. */
-    public RunBuilder watch(DataSource source, String sql, Object... parameters) {
+    public RunBuilder watch(DataSource source, String sql, @Nullable Object... parameters) {
         watches.add(new Watched(Objects.requireNonNull(source), new Query(sql, parameters.clone())));
         return this;
     }
@@ -102,12 +105,12 @@ public final class RunBuilder {
     }
 
     /** Says that the work reads this replica of the run's database. Watched queries must give the same rows on both. */
-    public RunBuilder replica(DataSource replica) {
+    public RunBuilder replica(@Nullable DataSource replica) {
         this.replica = replica;
         return this;
     }
 
-    public RunBuilder payload(Object payload) {
+    public RunBuilder payload(@Nullable Object payload) {
         options.setAll(Wire.payload("payload", client.payloads.toTree(payload)));
         return this;
     }

@@ -1,16 +1,20 @@
 package leasehold;
 
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
+
 /** Connects the client to a tracing library, through W3C {@code traceparent} values. */
+@NullMarked
 public interface Tracing {
     Tracing NONE = new Tracing() { };
 
     /** The calling thread's context, which its commands then carry. Null if it has none. */
-    default String traceparent() {
+    default @Nullable String traceparent() {
         return null;
     }
 
     /** Calls an item's handler in a span. The parent is that of the item's request, or null. */
-    default void inSpan(Item item, String traceparent, Handler<Item, ?> handler) throws Exception {
+    default void inSpan(Item item, @Nullable String traceparent, Handler<Item, ?> handler) throws Exception {
         handler.handle(item);
     }
 }

@@ -16,8 +16,11 @@ import java.util.stream.Stream;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 
 /** A coordinator in this process, for an application's tests. Its clients are the real ones. Thread-safe. */
+@NullMarked
 public final class TestLeasehold implements AutoCloseable {
     /** For framework integrations: what the kit needs to know of the thread's transaction. */
     public interface Transactions {
@@ -87,7 +90,7 @@ public final class TestLeasehold implements AutoCloseable {
     }
 
     /** A granted item, for a direct call of a handler. The payload may be null. */
-    public Item item(String kind, String name, Object payload) {
+    public Item item(String kind, String name, @Nullable Object payload) {
         Item item;
         synchronized (backend) {
             LeaseRow row = backend.decisions.obtain(kind, name, true);
@@ -199,7 +202,7 @@ public final class TestLeasehold implements AutoCloseable {
     }
 
     /** What a job has last reported about a period, such as "waiting: …". Null if nothing is in its way. */
-    public String report(String kind, String name) {
+    public @Nullable String report(String kind, String name) {
         synchronized (backend) {
             return backend.decisions.reports.get(kind + "/" + name);
         }
@@ -257,7 +260,7 @@ public final class TestLeasehold implements AutoCloseable {
     }
 
     /** One of free, ready, held, finished, failed, dead and cancelled. Null for a name that was never used. */
-    public String state(String kind, String name) {
+    public @Nullable String state(String kind, String name) {
         synchronized (backend) {
             backend.outbox.forward(null);
             LeaseRow row = backend.decisions.rows.get(kind + "/" + name);
@@ -266,14 +269,14 @@ public final class TestLeasehold implements AutoCloseable {
     }
 
     /** What the work passed to {@code finish}, or null. */
-    public JsonNode result(String kind, String name) {
+    public @Nullable JsonNode result(String kind, String name) {
         synchronized (backend) {
             return row(kind, name).result;
         }
     }
 
     /** What the item was requested with, or null. */
-    public JsonNode payload(String kind, String name) {
+    public @Nullable JsonNode payload(String kind, String name) {
         synchronized (backend) {
             return row(kind, name).payload;
         }

@@ -5,6 +5,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import leasehold.Leasehold;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
@@ -20,10 +22,11 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param workersEnabled Whether item handlers start.
  */
 @ConfigurationProperties("leasehold")
+@NullMarked
 public record LeaseholdProperties(
-        List<String> brokers,
-        String topicPrefix,
-        String name,
+        @Nullable List<String> brokers,
+        @Nullable String topicPrefix,
+        @Nullable String name,
         @DefaultValue Map<String, String> kafka,
         @DefaultValue("30s") Duration answerTimeout,
         @DefaultValue("30s") Duration drainTimeout,

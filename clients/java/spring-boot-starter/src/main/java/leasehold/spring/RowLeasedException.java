@@ -8,9 +8,12 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import org.jspecify.annotations.NullMarked;
+import org.jspecify.annotations.Nullable;
 import org.springframework.dao.ConcurrencyFailureException;
 
 /** An edit met a row that a live run covers (SQLSTATE LE010). A detail is null if the database did not give it. */
+@NullMarked
 public final class RowLeasedException extends ConcurrencyFailureException {
     private static final Pattern DETAIL = Pattern.compile("Type (?<type>[^,]+), id (?<id>.*); kind (?<kind>[^,]+), "
             + "run (?<run>.*), holder (?<holder>.*); fence \\d+; since [^;]+; (until (?<until>[-\\d:.T]+Z))?");
@@ -24,31 +27,31 @@ public final class RowLeasedException extends ConcurrencyFailureException {
     }
 
     /** Looks for LE010 among the causes of an exception that Spring has not translated. */
-    public static Optional<RowLeasedException> find(Throwable error) {
+    public static Optional<RowLeasedException> find(@Nullable Throwable error) {
         return Stream.iterate(error, Objects::nonNull, Throwable::getCause)
                 .filter(cause -> cause instanceof SQLException sql && "LE010".equals(sql.getSQLState()))
                 .reduce((outer, inner) -> inner)
                 .map(cause -> new RowLeasedException((SQLException) cause));
     }
 
-    public String resource() {
+    public @Nullable String resource() {
         return detail("type") == null ? null : detail("type") + "/" + detail("id");
     }
 
-    public String kind() {
+    public @Nullable String kind() {
         return detail("kind");
     }
 
-    public String run() {
+    public @Nullable String run() {
         return detail("run");
     }
 
-    public String holder() {
+    public @Nullable String holder() {
         return detail("holder");
     }
 
     /** When the lease expires unless it is renewed. */
-    public Instant until() {
+    public @Nullable Instant until() {
         return detail("until") == null ? null : Instant.parse(detail("until"));
     }
 
