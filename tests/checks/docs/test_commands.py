@@ -41,7 +41,7 @@ NEEDS_A_CASE = [
     (r"leasectl (cases|resolve|release|extend) +\S+/\S+ .*--(root|fence|unfenced)", "needs a case of that name: integration/test_cli_cases.py, and docs/basics/tutorial.md"),
 ]
 STAYS = re.compile(r"lease-(coordinator|worker) ")      # runs until it is stopped
-DATABASES, LOGINS = ("lease", "files", "royalty"), ("lease_admin", "coordinator", "worker")
+DATABASES, LOGINS = ("lease", "files", "royalty", "shop"), ("lease_admin", "coordinator", "worker")
 PASSWORD = "secret"
 SHOWN = 8        # commands before one that does not end
 LIMIT = 300      # seconds for a page, on a machine that is busy
