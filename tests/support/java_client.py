@@ -11,15 +11,7 @@ from processes import run
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = "clients/java/client/src/main/java"
-LIBRARIES = (
-    "kafka-clients",
-    "jackson-core",
-    "jackson-databind",
-    "jackson-annotations",
-    "slf4j-api",
-    "lz4-java",
-    "jspecify",
-)
+LIBRARIES = ("kafka-clients", "jackson-core", "jackson-databind", "jackson-annotations", "slf4j-api", "lz4-java")
 JAVA = ["env", "LC_ALL=C.UTF-8", "java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:-UsePerfData"]
 
 

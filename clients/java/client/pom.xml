@@ -13,11 +13,6 @@
   </properties>
   <dependencies>
     <dependency>
-      <groupId>org.jspecify</groupId>
-      <artifactId>jspecify</artifactId>
-      <version>1.0.0</version>
-    </dependency>
-    <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
       <!-- The oldest supported line, as in Spring Boot 3.5. Classes compiled against 4.1 do not load with it. -->

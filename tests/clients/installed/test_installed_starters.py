@@ -63,6 +63,6 @@ def test_artifact__has_a_module_name_nullness_sources_and_javadoc(installed_java
     (sources,) = installed_java_client.glob(f"clients/java/{folder}/target/*-sources.jar")
     jar, javadoc = (zipfile.ZipFile(str(sources).replace("-sources", name)) for name in ("", "-javadoc"))
     assert f"Automatic-Module-Name: {module}" in jar.read("META-INF/MANIFEST.MF").decode().splitlines()
-    assert b"org/jspecify/annotations/Nullable" in jar.read(f"{public}.class")
+    assert b"leasehold/annotation/Nullable" in jar.read(f"{public}.class")
     assert f"{public}.java" in zipfile.ZipFile(sources).namelist()
     assert f"{public}.html" in javadoc.namelist() and not any("internal" in name for name in javadoc.namelist())

@@ -70,7 +70,7 @@ def starter(modules=MODULES):
 
 def kit(modules=MODULES):
     folder = modules / "test-kit/src/main"
-    classpath = starter(modules) + libraries(3) + sorted(Path(jars(name="spring-4-api")).glob("jspecify-*.jar"))
+    classpath = starter(modules) + libraries(3)
     return [compile_java("kit", sorted(folder.rglob("*.java")), classpath), folder / "resources"]
 
 

@@ -1,10 +1,8 @@
 package leasehold;
 
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 
 /** A {@link Sender}'s {@code send} throws it if the request certainly was not carried out, and may succeed later. */
-@NullMarked
 public final class BankUnavailableException extends RuntimeException {
     public BankUnavailableException(@Nullable String message) {
         super(message);

@@ -1,12 +1,10 @@
 package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import leasehold.annotation.Nullable;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** Guarded or watched rows changed: the run finished all the same, or its commit or a later attempt was refused. */
-@NullMarked
 public final class BasisChangedException extends LeaseException {
     private final JsonNode result;
 

@@ -15,16 +15,14 @@ import java.util.UUID;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** A bundle, or a single item. Returning finishes the items that were not failed; an exception fails all. */
-@NullMarked
 public final class Batch {
     private record Failure(String reason, boolean retry) {}
 

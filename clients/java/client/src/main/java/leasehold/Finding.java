@@ -4,8 +4,7 @@ import java.util.Objects;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 
 /**
  * A line of {@link Deleter#report} or {@link Deleter#restore}. As a string, its fields are separated by tabs.
@@ -13,7 +12,6 @@ import org.jspecify.annotations.Nullable;
  * @param subject a key, or a column
  * @param size in bytes, or null
  */
-@NullMarked
 public record Finding(String type, String subject, @Nullable Long size, String detail) {
     private static final Pattern HIDDEN = Pattern.compile("[\\\\\\p{Cc}]");
 

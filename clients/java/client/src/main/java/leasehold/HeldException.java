@@ -2,11 +2,9 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Instant;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 
 /** Another lease is in the way. Lease, holder and expiry are null if it is a row lock ({@code busy}). */
-@NullMarked
 public final class HeldException extends RefusedException {
     HeldException(JsonNode result) {
         super(result);

@@ -7,21 +7,19 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.BundledAttempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /**
  * An item of a pool. Returning from the handler finishes it, and an exception fails the attempt. The methods here
  * choose another ending, which is sent when the handler returns. After {@code once} has returned true, {@code fail}
  * and {@code release} also throw, to roll back its transaction if that is still open.
  */
-@NullMarked
 public final class Item extends Lease {
     record Verdict(String verb, ObjectNode data) {}
 

@@ -5,10 +5,8 @@ import java.time.Instant;
 import java.time.ZoneId;
 import leasehold.internal.job.Calendar;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
 
 /** The periods that a job owes: each is due when it has ended. Immutable. An invalid value throws at once. */
-@NullMarked
 public final class JobCalendar {
     private static final Duration LATE_AFTER = Duration.ofHours(12);
 

@@ -18,6 +18,7 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import javax.sql.DataSource;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.ColumnTime;
@@ -37,11 +38,8 @@ import leasehold.internal.job.Reporter;
 import leasehold.internal.job.Sealed;
 import leasehold.internal.job.Span;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
-@NullMarked
 public final class JobCall {
     private static final int NAME_BYTES = 100;
 

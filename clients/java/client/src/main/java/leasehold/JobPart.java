@@ -7,10 +7,8 @@ import leasehold.internal.attempt.Checks;
 import leasehold.internal.job.Chunks;
 import leasehold.internal.job.History;
 import leasehold.internal.job.RemotePart;
-import org.jspecify.annotations.NullMarked;
 
 /** A part of a job for another process. It holds no secret; send it as JSON, or serialized. */
-@NullMarked
 public record JobPart(Permit permit, String period, String name) implements Serializable {
     /** The value for the fence column of a fenced table. */
     public long fence() {

@@ -8,18 +8,16 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicReference;
+import leasehold.annotation.Nullable;
 import leasehold.internal.job.Chunks;
 import leasehold.internal.job.Period;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One period of a job, as its code sees it. Each chunk commits exactly once. The code around the chunks runs again in
  * every attempt, so write the output only inside them. Thread-safe.
  */
-@NullMarked
 public final class JobPeriod {
     /** The work of one transaction. A checked exception is rethrown as the cause of a LeaseException. */
     @FunctionalInterface

@@ -21,10 +21,8 @@ import leasehold.internal.jdbc.Unmanaged;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
 
 /** A grant. Pass its fence and claim id to whatever you write to. Thread-safe. */
-@NullMarked
 public abstract class Lease {
     final Leasehold client;
     final Attempt attempt;

@@ -1,10 +1,8 @@
 package leasehold;
 
 import java.time.Duration;
-import org.jspecify.annotations.NullMarked;
 
 /** For metrics. The client's own threads call these methods, which must return at once and not throw. */
-@NullMarked
 public interface LeaseObserver {
     /** The outcome is finished, failed, released, lost or unanswered, or the coordinator's refusal of the ending. */
     default void runEnded(String kind, String outcome, Duration held) {}

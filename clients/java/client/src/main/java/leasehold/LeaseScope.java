@@ -2,10 +2,8 @@ package leasehold;
 
 import java.util.List;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
 
 /** Marks a thread as doing a lease's work, until it is closed on that thread. */
-@NullMarked
 public final class LeaseScope implements AutoCloseable {
     private static final ThreadLocal<List<Lease>> LEASES = ThreadLocal.withInitial(List::of);
 

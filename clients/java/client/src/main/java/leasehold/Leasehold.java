@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import javax.sql.DataSource;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Renewals;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.backend.KafkaBackend;
@@ -20,11 +21,8 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Payloads;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** A thread-safe connection to Leasehold, opened on first use. */
-@NullMarked
 public final class Leasehold implements AutoCloseable {
     /** Brokers and topic prefix default to LEASE_BROKERS and LEASE_TOPIC_PREFIX. */
     public static final class Builder {

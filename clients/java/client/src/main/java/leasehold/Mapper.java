@@ -2,10 +2,8 @@ package leasehold;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.IOException;
-import org.jspecify.annotations.NullMarked;
 
 /** Maps payloads and results to JSON and back, in place of the client's own Jackson settings. */
-@NullMarked
 public interface Mapper {
     String write(Object value) throws IOException;
 

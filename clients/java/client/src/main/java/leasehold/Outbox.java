@@ -6,16 +6,14 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import leasehold.annotation.Nullable;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Requests items of one pool kind if the application's transaction commits, through the outbox in its own database.
  * The key becomes the item's name. The forms without a connection use the thread's Spring transaction. Immutable.
  */
-@NullMarked
 public final class Outbox {
     private static final Duration DELAY_MAX = Duration.ofDays(365_000);
 

@@ -3,8 +3,7 @@ package leasehold;
 import java.math.BigDecimal;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 
 /**
  * What a job has recorded of a finished period.
@@ -13,7 +12,6 @@ import org.jspecify.annotations.Nullable;
  * @param doubts why the amounts may be wrong, also if an operator has dismissed that
  * @param accepted the changes that operators accepted halfway
  */
-@NullMarked
 public record PeriodResult(String period, @Nullable String seal, int version, Map<String, Long> rows,
         Map<String, BigDecimal> totals, List<String> doubts, List<Accepted> accepted) {
     public record Accepted(String actor, String change) {}

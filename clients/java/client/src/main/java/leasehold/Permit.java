@@ -8,7 +8,6 @@ import java.util.Objects;
 import java.util.UUID;
 import leasehold.internal.basis.Verifier;
 import leasehold.internal.jdbc.Gate;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * What another process needs to write through the gate for a lease. It holds no secret and needs no client. The holder
@@ -17,7 +16,6 @@ import org.jspecify.annotations.NullMarked;
  * @param hasPin whether its calls also verify the run in the database's guard. Null, as in stored permits of 0.3.0,
  *     means false
  */
-@NullMarked
 public record Permit(String kind, String name, long fence, UUID claimId, long generation, Boolean hasPin)
         implements Serializable {
     public Permit {

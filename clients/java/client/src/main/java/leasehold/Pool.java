@@ -14,13 +14,11 @@ import java.util.Objects;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
+import leasehold.annotation.Nullable;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** Adds items of one kind. Immutable. A payload is null or maps to a JSON object. */
-@NullMarked
 public final class Pool {
     private final Leasehold client;
     private final String kind;

@@ -3,12 +3,10 @@ package leasehold;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import leasehold.annotation.Nullable;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** The coordinator refused a command and changed nothing. */
-@NullMarked
 public class RefusedException extends LeaseException {
     private final JsonNode result;
 

@@ -11,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
+import leasehold.annotation.Nullable;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Kafka;
@@ -21,11 +22,8 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.Header;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** Returns each record of lease.results once, and none of a grant whose successor it has seen. Not thread-safe. */
-@NullMarked
 public final class Results implements AutoCloseable {
     /** How far a partition was read. */
     public record Position(long offset, long number, long epoch) {}

@@ -6,19 +6,17 @@ import java.sql.SQLException;
 import java.util.Collections;
 import java.util.Set;
 import java.util.concurrent.ConcurrentSkipListSet;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.RunAttempt;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A run in progress. Call {@link #finish} last in its try block: closing a run that has not ended fails it. If one of
  * its managed transactions is open, the ending is sent when that transaction ends.
  */
-@NullMarked
 public final class Run extends Lease implements AutoCloseable {
     private final RunAttempt run;
     /** The effects that this attempt has recorded; null unless it is afresh. */

@@ -14,6 +14,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Renewals;
@@ -28,11 +29,8 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Start;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** The options of a run. Nothing is sent before {@link #start} or {@link #execute}. */
-@NullMarked
 public final class RunBuilder {
     /** The source is null for the run's database. */
     private record Watched(DataSource source, Query query) {}

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
 import javax.sql.DataSource;
+import leasehold.annotation.Nullable;
 import leasehold.internal.job.Sending;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -15,13 +16,13 @@ public final class Sender implements Handler<Item, Exception> {
     @FunctionalInterface
     public interface BankCall {
         /** Returns the bank's receipt, or null. */
-        String call(Transfer transfer) throws Exception;
+        @Nullable String call(Transfer transfer) throws Exception;
     }
 
     /** In Spring, repositories and templates are in the same transaction as the connection. */
     @FunctionalInterface
     public interface Recorder {
-        void record(Connection connection, Transfer transfer, String receipt) throws Exception;
+        void record(Connection connection, Transfer transfer, @Nullable String receipt) throws Exception;
     }
 
     private final BankCall send;

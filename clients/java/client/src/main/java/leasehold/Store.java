@@ -4,10 +4,8 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.function.Consumer;
 import leasehold.internal.files.Folder;
-import org.jspecify.annotations.NullMarked;
 
 /** What a {@link Deleter} needs for its quarantine and its report. The quarantine is the folder .quarantine/. */
-@NullMarked
 public interface Store {
     /** An object of a listing, with the time of its last change. */
     record Listed(String key, long size, Instant changed) {}

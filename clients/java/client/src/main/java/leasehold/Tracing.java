@@ -1,10 +1,8 @@
 package leasehold;
 
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 
 /** Connects the client to a tracing library, through W3C {@code traceparent} values. */
-@NullMarked
 public interface Tracing {
     Tracing NONE = new Tracing() { };
 

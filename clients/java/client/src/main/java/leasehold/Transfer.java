@@ -1,7 +1,6 @@
 package leasehold;
 
 import java.math.BigDecimal;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * What a {@link Sender} asks the bank for.
@@ -10,5 +9,4 @@ import org.jspecify.annotations.NullMarked;
  *        find the transfer by it
  * @param key the idempotency key, a UUID; it changes only when the transfer is known not to have been made
  */
-@NullMarked
 public record Transfer(String reference, String period, String payee, BigDecimal amount, String key) {}

@@ -20,10 +20,8 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Demand;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
 
 /** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
-@NullMarked
 public final class Worker implements AutoCloseable {
     private static final int HUNG_MAX = 256; // each keeps a thread, and perhaps a database connection
 

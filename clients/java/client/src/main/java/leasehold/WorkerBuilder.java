@@ -5,10 +5,8 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
 
 /** The options of a worker. Nothing is claimed before {@link #start} or {@link #startBatches}. */
-@NullMarked
 public final class WorkerBuilder {
     final Leasehold client;
     final String kind;

@@ -19,14 +19,12 @@ import leasehold.Play.Part;
 import leasehold.Play.Place;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
 
 /**
  * Runs a job with and without crashes and edits, and compares the application's tables. It cannot find an error that
  * the undisturbed run also makes. Its public methods are the options of {@link TestLeasehold#rehearse}.
  * Not thread-safe.
  */
-@NullMarked
 public final class Rehearsal {
     /**
      * What a rehearsal has shown.

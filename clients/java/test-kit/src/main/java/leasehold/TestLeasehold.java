@@ -13,14 +13,12 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import leasehold.annotation.Nullable;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
 
 /** A coordinator in this process, for an application's tests. Its clients are the real ones. Thread-safe. */
-@NullMarked
 public final class TestLeasehold implements AutoCloseable {
     /** For framework integrations: what the kit needs to know of the thread's transaction. */
     public interface Transactions {

@@ -1,10 +1,8 @@
 package leasehold.spring;
 
 import leasehold.JobPeriod;
-import org.jspecify.annotations.NullMarked;
 
 /** The period of the {@link LeasedJob} method that this thread is in. */
-@NullMarked
 public final class CurrentJob {
     static final ThreadLocal<JobPeriod> PERIOD = new ThreadLocal<>();
 

@@ -1,10 +1,8 @@
 package leasehold.spring;
 
 import leasehold.Run;
-import org.jspecify.annotations.NullMarked;
 
 /** The run of the {@link Leased} method that this thread is in. */
-@NullMarked
 public final class CurrentRun {
     static final ThreadLocal<Run> RUN = new ThreadLocal<>();
 

@@ -5,8 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import leasehold.Leasehold;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
@@ -22,7 +21,6 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * @param workersEnabled Whether item handlers start.
  */
 @ConfigurationProperties("leasehold")
-@NullMarked
 public record LeaseholdProperties(
         @Nullable List<String> brokers,
         @Nullable String topicPrefix,

@@ -8,12 +8,10 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.jspecify.annotations.NullMarked;
-import org.jspecify.annotations.Nullable;
+import leasehold.annotation.Nullable;
 import org.springframework.dao.ConcurrencyFailureException;
 
 /** An edit met a row that a live run covers (SQLSTATE LE010). A detail is null if the database did not give it. */
-@NullMarked
 public final class RowLeasedException extends ConcurrencyFailureException {
     private static final Pattern DETAIL = Pattern.compile("Type (?<type>[^,]+), id (?<id>.*); kind (?<kind>[^,]+), "
             + "run (?<run>.*), holder (?<holder>.*); fence \\d+; since [^;]+; (until (?<until>[-\\d:.T]+Z))?");
