@@ -25,6 +25,7 @@ from ._item import is_undone
 from ._job.transactions import Transactions
 from ._link.kafka import log
 from ._outbox import check_delay
+from ._types import DatabaseSource
 
 T = TypeVar("T")
 Loop = asyncio.AbstractEventLoop | None
@@ -66,12 +67,12 @@ class Deleter:
         delete: Callable[[str], object] | Store,
         *,
         forget: Callable[[Any, list[str]], object] | None = None,
-        database: Source = None,
+        database: DatabaseSource = None,
         permanent: tuple[type[Exception], ...] = (),
         quarantine: float | None = None,
         after: Callable[[str], object] | None = None,
     ) -> None:
-        self._database = _frameworks.default_database() if database is None else database
+        self._database: Source = _frameworks.default_database() if database is None else database
         if self._database is None:
             raise ValueError("a Deleter needs the database of the outbox: pass database=")
         check_source(self._database)

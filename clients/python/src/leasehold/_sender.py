@@ -20,6 +20,7 @@ from ._job.record import PeriodState, Record
 from ._job.record import Row as JobRow
 from ._job.transactions import Transactions
 from ._link.kafka import log
+from ._types import DatabaseSource
 from ._wire import Json, reason_of
 
 SENDS_MAX = 25  # under one key, with an unknown result; with the delays, that takes an hour and a half
@@ -78,9 +79,9 @@ class Sender:
         *,
         find: Callable[[Transfer], Any] | None = None,
         record: Callable[[Any, Transfer, str | None], object] | None = None,
-        database: Source = None,
+        database: DatabaseSource = None,
     ) -> None:
-        self._database = _frameworks.default_database() if database is None else database
+        self._database: Source = _frameworks.default_database() if database is None else database
         if self._database is None:
             raise ValueError("a Sender needs the database of its job: pass database=")
         check_source(self._database)
