@@ -95,7 +95,9 @@ static enum cli_exit run(struct cli *cli) {
     if (!has_fates)
         return cli_fail(cli, CLI_CONFIGURATION, "run 'leasectl outbox install'", "this needs version 3 of the outbox");
     if (count < keys)
-        return cli_fail(cli, CLI_NO, "in Django, a key begins with its storage, as in default:documents/a.pdf",
+        return cli_fail(cli, CLI_NO,
+                        "give the store's exact key: no URL, and the same Unicode form (NFC or NFD). In Django, it "
+                        "begins with its storage, as in default:documents/a.pdf",
                         "%zu of %zu keys are not queued, and no checking worker has had them in the last 400 days",
                         keys - count, keys);
     return CLI_YES;

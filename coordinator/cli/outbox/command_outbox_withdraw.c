@@ -162,7 +162,7 @@ static enum cli_exit withdraw(struct outbox_action *action) {
     }
     cli_note(cli,
              "%zu are withdrawn, and their files can be taken back into use. %zu more may have begun. Deletions that "
-             "have finished are not counted",
+             "have finished are not counted; the client's restore command brings back those in quarantine",
              count, begun);
     cli_note(cli,
              "%s is paused. When the mistake is mended, 'leasectl outbox withdraw %s --requeue --app-database URL "

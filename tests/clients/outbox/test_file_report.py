@@ -84,7 +84,7 @@ def test_report__changes_nothing_and_its_advice_keeps_the_files(site, schema):
     assert site.app.keys() == ["dropped", "logo.png", "shared"] and site.app.keys("due_at < NOW()") == []
 
 
-@pytest.mark.parametrize("count", [3, 1500], ids=["narrowed", "in one pass"])
+@pytest.mark.parametrize("count", [3, 100, 1500], ids=["narrowed", "a bundle", "in one pass"])
 def test_columns__find_urls_texts_and_tenants(site, schema, count):
     site.app.query(f"CREATE TABLE {schema}.document AS SELECT 'of a tenant' AS file")
     site.app.query("CREATE TABLE member (avatar varchar(200), bio text)")
@@ -144,6 +144,24 @@ def test_columns__find_a_key_that_is_no_part_of_its_value(site):
     in_use = leasehold.Columns(leasehold.Column("document.file", key=lambda name: f"images/{name}"))
     with site.connect() as connection:
         assert list(in_use(connection, ["images/a.png", "images/b.png"])) == ["images/a.png"]
+
+
+def test_columns__name_the_value_that_a_key_function_fails_for(site):
+    site.use("100%.png")
+    in_use = leasehold.Columns(leasehold.Column("document.file", key=lambda name: name % ()))
+    with site.connect() as connection, pytest.raises(leasehold.LeaseError, match=r"document\.file .* '100%\.png'"):
+        in_use(connection, ["a.png"])
+
+
+def test_columns__ask_the_server_for_no_pattern_of_a_whole_bundle(site, monkeypatch):
+    site.use("see 7.png")
+    queries, stream = [], leasehold._files.columns.stream
+    monkeypatch.setattr(leasehold._files.columns, "stream", lambda *call: queries.append(call[1]) or stream(*call))
+    in_use = leasehold.Columns(leasehold.Column("document.file", contains=True))
+    with site.connect() as connection:
+        for keys in ["7.png", "8.png"], [f"{number}.png" for number in range(100)]:
+            assert list(in_use(connection, keys)) == ["7.png"]
+    assert [query.count(" LIKE ") for query in queries] == [2, 0]
 
 
 def test_report__names_the_schemas_that_keep_files_or_cannot_be_read(site, caplog):

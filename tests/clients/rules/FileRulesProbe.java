@@ -37,7 +37,7 @@ public final class FileRulesProbe {
                 case "mention" -> List.of(new Mentions(List.of(cells.get(1), "other.pdf")).find(cells.get(2)),
                         Mentions.likePattern(cells.get(1)), passesSieve(cells.get(1), cells.get(2)));
                 case "places" -> select(cells.get(1).equals("strict"), cells.get(2));
-                default -> delete(cells.get(1).equals("on"), cells.get(2), cells.get(3).equals("used"), cells.get(4));
+                default -> delete(cells.get(1), cells.get(2), cells.get(3).equals("used"), cells.get(4));
             });
         }
         Wire.JSON.writeValue(new File(files[1]), answers);
@@ -62,7 +62,7 @@ public final class FileRulesProbe {
     }
 
     /** The outcome, the fate and the other events. */
-    private static List<Object> delete(boolean hasQuarantine, String item, boolean isUsed, String folder)
+    private static List<Object> delete(String quarantine, String item, boolean isUsed, String folder)
             throws Exception {
         List<String> outcomes = new ArrayList<>();
         List<String> events = new ArrayList<>();
@@ -73,7 +73,12 @@ public final class FileRulesProbe {
             }
         });
         var deleter = new Deleter((connection, keys) -> isUsed ? keys : List.of(), Store.of(Path.of(folder)))
-                .forget((connection, keys) -> events.add("forget")).after(key -> events.add("after"));
+                .forget((connection, keys) -> events.add("forget")).after(key -> {
+                    events.add("after");
+                    if (quarantine.equals("broken")) {
+                        throw new IllegalStateException("the hook is broken");
+                    }
+                });
         try (var kit = new TestLeasehold(options); Connection connection = DATABASE.getConnection()) {
             Object payload = item.equals("purge") ? Map.of("leasehold.purge", true) : null;
             connection.setAutoCommit(false);
@@ -81,7 +86,10 @@ public final class FileRulesProbe {
                 kit.client().outbox("files").enqueue(connection, KEY, payload, Duration.ZERO);
             }
             String state = kit.handleBatch(kit.item("files", KEY, payload),
-                    hasQuarantine ? deleter.quarantine(Duration.ofDays(30)) : deleter);
+                    quarantine.equals("off") ? deleter : deleter.quarantine(Duration.ofDays(30)));
+            if (events.contains("after") && !state.equals("finished")) {
+                events.add("retry");
+            }
             kit.forward("files");
             if (state.equals("finished") && kit.state("files", KEY).equals("ready")
                     && Quarantine.PURGE.equals(kit.payload("files", KEY))) {

@@ -55,9 +55,9 @@ def delete_in_python(folder, database, quarantine, item, check):
         lambda _, keys: keys if check == "used" else [],
         leasehold.FolderStore(folder),
         database=connect,
-        quarantine=86400 if quarantine == "on" else None,
+        quarantine=None if quarantine == "off" else 86400,
         forget=lambda *_: events.append("forget"),
-        after=lambda _: events.append("after"),
+        after=lambda _: events.append("after") or 1 / (quarantine != "broken"),
     )
     with leasehold.testing.Kit() as own, connect() as connection:
         if item == "stranger":
@@ -66,6 +66,7 @@ def delete_in_python(folder, database, quarantine, item, check):
             leasehold.Outbox("files").enqueue(connection, KEY, {"leasehold.purge": True} if item == "purge" else None)
             connection.commit()
         has_finished = own.work("files", deleter) == {"finished": 1}
+        events += ["retry"] * ("after" in events and not has_finished)
         own.forward("files")
         if has_finished and (record := own.lease("files", KEY)).state == "ready":
             events.append("purge" if record.payload == files.quarantine.PURGE else "other")

@@ -200,7 +200,11 @@ class Deleter:
             with contextlib.suppress(FileNotFoundError):
                 _require_done(_finished(self._delete(key), loop), "delete")
         if fate.name == "deleted" and self._after:
-            _require_done(_finished(self._after(key), loop), "after")
+            try:
+                _require_done(_finished(self._after(key), loop), "after")
+            except Exception as error:  # the file is gone all the same, which its fate must say
+                log.warning("%s is deleted, but `after` has failed: %r", key, error)
+                entry.fail(error, retry=not isinstance(error, self._permanent))
         return fate
 
     def _record(self, batch: Batch, fates: dict[Fate, list[str]], loop: Loop) -> None:

@@ -6,12 +6,14 @@ from typing import Literal, NamedTuple
 
 from .._db import sql
 from .._db.stream import stream
+from .._errors import LeaseError
 from . import catalog
 from .catalog import Place
 from .mentions import Mentions, like_pattern
 from .scope import Scope
 
 _NAMES_PER_QUERY = 1000  # for more, one pass over the column is cheaper than many that may lack an index
+_PATTERNS_PER_QUERY = 10  # the server reads each text once for each; for more, we search it faster ourselves
 _NOT_IN_CHARSET = (1267, 1270, 1271, 3988)  # MySQL's errors for a name that an older column could not even hold
 
 
@@ -49,7 +51,7 @@ class Column:
         is_few, asked = len(keys) <= _NAMES_PER_QUERY, set(keys)
         mentions = Mentions(keys) if self._contains else None
         # LIKE cannot narrow the rows for a key function, because that may add to a value or decode it in any way.
-        patterns = sorted(set(map(like_pattern, keys))) if is_few and mentions else []
+        patterns = sorted(set(map(like_pattern, keys))) if mentions and len(keys) <= _PATTERNS_PER_QUERY else []
         for place in scope.select(self._name, self._places(connection)) if keys else ():
             if place.obstacle:
                 continue
@@ -76,7 +78,11 @@ class Column:
                     yield Use("possible key", value, place)
 
     def _key_in(self, value: str) -> str | None:
-        return self._key(value) if self._key else value
+        try:
+            return self._key(value) if self._key else value
+        except Exception as error:
+            cause = f"the key function of {self._name} fails for the value {value[:200]!r}: {error!r}"
+            raise LeaseError(f"no file is deleted, because {cause}") from error
 
 
 class Columns:
@@ -117,16 +123,10 @@ def values(connection: sql.Connection, place: Place, patterns: list[str]) -> Ite
     """Those that match one of the LIKE patterns, or all."""
     query = f"SELECT {place.value} FROM {place.table} WHERE "
     if patterns:
-        query = query.replace("%", "%%") + _any_of([f"{place.value.replace('%', '%%')} LIKE %s"] * len(patterns))
+        query = query.replace("%", "%%") + " OR ".join([f"{place.value.replace('%', '%%')} LIKE %s"] * len(patterns))
     else:
         query += f"{place.value} IS NOT NULL"
     return (str(sql.text_of(value)) for (value,) in stream(connection, query, patterns) if value)
-
-
-def _any_of(conditions: list[str]) -> str:
-    """In groups, because SQLite limits an expression's depth."""
-    groups = (" OR ".join(conditions[at : at + 100]) for at in range(0, len(conditions), 100))
-    return " OR ".join(f"({group})" for group in groups)
 
 
 def _matches(connection: sql.Connection, place: Place, keys: list[str]) -> list[str]:

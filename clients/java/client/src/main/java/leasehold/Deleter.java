@@ -218,7 +218,14 @@ public final class Deleter implements Handler<Batch, Exception> {
         }
         Fate fate = quarantine == null ? deleteNow(key) : Quarantine.remove(store, key, isPurge(entry));
         if (fate.name().equals("deleted")) {
-            after.handle(key);
+            try {
+                after.handle(key);
+            } catch (InterruptedException interrupt) {
+                throw interrupt;
+            } catch (Exception error) { // the file is gone all the same, which its fate must say
+                Link.LOG.warn("{} is deleted, but `after` has failed: {}", key, error.toString());
+                entry.fail(error.toString(), !isPermanent.test(error));
+            }
         }
         return fate;
     }

@@ -12,9 +12,11 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
+import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Rows;
+import leasehold.internal.link.Wire;
 
 /**
  * A column that names files. It is read with plain SQL, because filters and soft deletion hide rows whose files must
@@ -26,6 +28,8 @@ import leasehold.internal.jdbc.Rows;
 public record Column(String table, String column, boolean contains, UnaryOperator<String> key) {
     /** For more, one pass over the column is cheaper than many that may lack an index. */
     private static final int NAMES_PER_QUERY = 1000;
+    /** The server reads each text once for each. For more, we search it faster ourselves. */
+    private static final int PATTERNS_PER_QUERY = 10;
     /** MySQL's errors for a key that an older column could not even hold. */
     private static final List<Integer> NOT_IN_CHARSET = List.of(1267, 1270, 1271, 3988);
 
@@ -53,8 +57,8 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         Set<String> asked = new HashSet<>(keys);
         Mentions mentions = contains ? new Mentions(keys) : null;
         // LIKE cannot narrow the rows for a key function, because that may add to a value or decode it in any way.
-        List<String> patterns =
-                isFew && contains ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
+        List<String> patterns = contains && keys.size() <= PATTERNS_PER_QUERY
+                ? keys.stream().map(Mentions::likePattern).distinct().toList() : List.of();
         for (Place place : keys.isEmpty() ? List.<Place>of() : scope.select(table + "." + column, places(connection))) {
             if (place.obstacle() != null) {
                 continue;
@@ -100,7 +104,12 @@ public record Column(String table, String column, boolean contains, UnaryOperato
     }
 
     private String keyIn(String value) {
-        return key == null ? value : key.apply(value);
+        try {
+            return key == null ? value : key.apply(value);
+        } catch (RuntimeException error) {
+            throw new LeaseException("no file is deleted, because the key function of " + table + "." + column
+                    + " fails for the value '" + Wire.reason(value, 200) + "': " + error, error);
+        }
     }
 
     private static String unquoted(String name) {
