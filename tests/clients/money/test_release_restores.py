@@ -24,6 +24,12 @@ def payer(request, app, bank, place, tmp_path):
         yield payer
 
 
+def follow_restore_advice(month):
+    """`stuck` reads both databases in turn, so it lists the outbox twice if a forwarder reports it in between."""
+    (problem,) = eventually(lambda: len(found := month.problems("outbox_held")) == 1 and found, 45, every=0.5)
+    month.follow(problem, "restored")
+
+
 @pytest.mark.parametrize(("moment", "lookup"), [("sealed", "no"), ("released", "no"), ("released", "yes")])
 def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(month, moment, lookup):
     month.earn(PAYEES)
@@ -41,8 +47,7 @@ def test_restore__pays_nobody_again_although_the_bank_has_forgotten_its_keys(mon
     month.app.load(dump)
     month.app.forwarding = month.app.forwarder(month.place)
     month.release()
-    (problem,) = eventually(lambda: month.problems("outbox_held"), 45, every=0.5)
-    month.follow(problem, "restored")
+    follow_restore_advice(month)
     eventually(lambda: month.release() in ("finished", "already_finished"), 60, every=0.5)
     month.payer.work(month.kind, lookup)
     if lookup == "no":
@@ -70,7 +75,7 @@ def test_restore__keeps_a_payment_by_hand_that_the_bank_cannot_find(month):
     month.app.forwarding.kill()
     month.app.load(dump)
     month.app.forwarding = month.app.forwarder(month.place)
-    month.follow(*eventually(lambda: month.problems("outbox_held"), 45, every=0.5), "restored")
+    follow_restore_advice(month)
     month.payer.work(month.kind, "yes")
     eventually(lambda: len(month.app.query("SELECT * FROM booked")) == 3, 60, every=0.2)
     assert month.received() == {"ann": [1], "cy": [3]}
