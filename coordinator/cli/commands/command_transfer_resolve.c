@@ -15,7 +15,7 @@ enum { RECEIPT_MAX = 500, PAID_REASON_MAX = 400 };
 struct verdict {
     char kind[LISTING_NAME_SIZE];
     const char *reference, *receipt;
-    struct buf who;
+    struct buf who, item_state;
     struct app_db *db;
     struct transfer_record record;
 };
@@ -61,8 +61,8 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
 }
 
-/* Only an item that has ended can be retried, and only its retry leaves the mark. */
-static bool has_ended(struct cli *cli, const struct verdict *verdict, bool *ret_has_ended, struct error *error) {
+/* As lease.transfers has it. Only an item that has ended can be retried, and only its retry leaves the mark. */
+static bool read_item_state(struct cli *cli, struct verdict *verdict, struct error *error) {
     struct db *db = NULL;
     struct db_result *rows = NULL;
     struct db_params params;
@@ -71,7 +71,7 @@ static bool has_ended(struct cli *cli, const struct verdict *verdict, bool *ret_
     db_param_text(&params, verdict->reference);
     bool is_ok = cli_connect(cli, 0, CLI_QUERY_MS, &db, error) &&
                  db_query_text(db, embedded_query("transfer_state"), &params, &rows, error);
-    *ret_has_ended = is_ok && db_rows(rows) > 0 && strcmp(db_text(rows, 0, 0, NULL), "waiting") != 0;
+    buf_append_text(&verdict->item_state, is_ok && db_rows(rows) > 0 ? db_text(rows, 0, 0, NULL) : "waiting");
     db_result_free(rows);
     db_params_release(&params);
     db_free(db);
@@ -87,35 +87,59 @@ static bool compose_marked(struct compose *compose, const struct arguments *argu
             error_set(error, ERROR_REJECT, "usage", "--reason is no valid text"));
 }
 
+static bool is_among(const struct buf *state, const char *const *states) {
+    while (*states != NULL && strcmp(buf_text(state), *states) != 0)
+        states++;
+    return *states != NULL;
+}
+
+static bool is_paid_elsewhere(const struct transfer_record *record) {
+    return strcmp(buf_text(&record->detail), TRANSFER_PAID_ELSEWHERE) == 0;
+}
+
+static enum cli_exit fail_as_paid(struct cli *cli, const struct verdict *verdict, const struct buf *state) {
+    return cli_fail(cli, CLI_NO, "do not pay it: 'leasectl transfer ls' with --app-database says more",
+                    "%s has been paid, or may have been: it is %s", verdict->reference, buf_text(state));
+}
+
+/* Success tells the operator to pay, so it comes once. A repetition only makes up for a retry that has failed. */
 static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     struct transfer_record *record = &verdict->record;
     struct error error;
-    bool is_over = false;
-    if (!has_ended(cli, verdict, &is_over, &error))
+    if (!read_item_state(cli, verdict, &error))
         return cli_fail_with(cli, &error);
     if (!transfer_record_read(verdict->db, verdict->reference, record, &error))
         return fail_in_record(cli, &error);
     if (record->due.size == 0)
         return cli_fail(cli, CLI_NO, "'leasectl transfer ls' gives the names of a period's transfers",
                         "no release in this database has %s", verdict->reference);
-    if (!is_over)
+    bool is_waiting = strcmp(buf_text(&verdict->item_state), "waiting") == 0;
+    if (is_paid_elsewhere(record)) {
+        enum cli_exit code = is_waiting ? CLI_YES : word_send_command(cli, LEASE_COMMAND_RETRY, compose_marked, NULL);
+        return code != CLI_YES ? code
+                               : cli_fail(cli, CLI_NO, "pay only if the operator in its resolved_by has not paid",
+                                          "%s is recorded as paid elsewhere already", verdict->reference);
+    }
+    if (!is_among(&record->state, (const char *const[]){"", "unsent", "refused", "denied", NULL}))
+        return fail_as_paid(cli, verdict, &record->state);
+    if (is_among(&verdict->item_state, (const char *const[]){"sent", "undecided", "differs", NULL}))
+        return fail_as_paid(cli, verdict, &verdict->item_state); /* a restore has lost its record */
+    if (is_waiting)
         return cli_fail(cli, CLI_NO, "do not pay it yet: stop it with 'leasectl cancel', and repeat this command",
                         "%s is waiting to be sent, or has been purged", verdict->reference);
     if (!transfer_record_pay(verdict->db, verdict->reference, record, verdict->receipt, buf_text(&verdict->who),
                              &error) ||
         !transfer_record_read(verdict->db, verdict->reference, record, &error))
         return fail_in_record(cli, &error);
-    if (strcmp(buf_text(&record->detail), TRANSFER_PAID_ELSEWHERE) != 0)
-        return cli_fail(cli, CLI_NO, "do not pay it: 'leasectl transfer ls' with --app-database says more",
-                        "%s has been paid, or may have been: its record is %s", verdict->reference,
-                        buf_text(&record->state));
+    if (!is_paid_elsewhere(record))
+        return fail_as_paid(cli, verdict, &record->state);
     cli_note(cli, "recorded %s as paid elsewhere; the retry only books it, and no release sends it",
              buf_text(&record->amount));
     return word_send_command(cli, LEASE_COMMAND_RETRY, compose_marked, NULL);
 }
 
 static enum cli_exit run_resolve(struct cli *cli) {
-    struct verdict verdict = {.who = BUF_INIT};
+    struct verdict verdict = {.who = BUF_INIT, .item_state = BUF_INIT};
     struct error error;
     enum cli_exit code;
     if (!read_verdict(&cli->arguments, &verdict, &error))
@@ -130,6 +154,7 @@ static enum cli_exit run_resolve(struct cli *cli) {
     app_db_free(verdict.db);
     transfer_record_release(&verdict.record);
     buf_release(&verdict.who);
+    buf_release(&verdict.item_state);
     return code;
 }
 

@@ -227,10 +227,16 @@ def test_payment_by_hand__is_recorded_only_for_a_transfer_that_nobody_sends(mont
         0,
         "leasectl: recorded 1 as paid elsewhere; the retry only books it, and no release sends it\n",
     )
+    assert pay("cancelled")[0] == 1 and "is recorded as paid elsewhere already" in pay("cancelled")[1]
+    month.ctl("cancel", f"{month.kind}/{month.run}/cancelled", *WHO).check(0)
+    assert pay("cancelled")[0] == 1
     month.payer.work(month.kind, "no")
     month.await_counts(sent=2, undecided=1)
     for payee, cause in {"error": "is undecided", "ok": "is sent", "cancelled": "is sent", "x": "no release"}.items():
         assert pay(payee)[0] == 1 and cause in pay(payee)[1]
+    month.app.query("DELETE FROM leasehold_transfer WHERE run = %s", month.run)  # as a restore does
+    assert [pay(payee)[0] for payee in ("error", "ok")] == [1, 1]
+    assert month.app.query("SELECT payee FROM leasehold_transfer WHERE run = %s", month.run) == []
     assert month.received() == {"ok": [3]}
 
 
