@@ -20,8 +20,8 @@ BEGIN
       USING ERRCODE = '42501', HINT = 'Load the file as the owner of these schemas.';
   ELSIF pg_catalog.to_regprocedure('lease_guard.version()') IS NOT NULL THEN
     EXECUTE 'SELECT lease_guard.version()' INTO v_loaded;
-    IF v_loaded > 3 THEN
-      RAISE EXCEPTION 'this file is version 3 of the guard, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
+    IF v_loaded > 4 THEN
+      RAISE EXCEPTION 'this file is version 4 of the guard, and version % is loaded', v_loaded USING ERRCODE = 'LE102';
     END IF;
     -- With a fact that the catalog lacks, the next pin generates the guard's functions again if they are outdated.
     UPDATE lease.guarded SET facts = facts || ROW(0, 'reloaded', '', '')::lease.guard_fact;
@@ -151,4 +151,4 @@ CREATE UNLOGGED TABLE IF NOT EXISTS lease.pin_wait (
   not_before timestamptz NOT NULL DEFAULT '-infinity'
 );
 
-CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 3';
+CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT 4';

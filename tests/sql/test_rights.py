@@ -20,7 +20,7 @@ CALLABLE = LOOKS | {"apply", "reap", "housekeep", "check_server", "jump", "take_
             "watch_inputs", "attend", "fix_open_start"}
 # Whoever makes a partition of a guarded table has to be able to name its triggers, and whoever edits it evaluates their WHEN: what is there for
 # that tells nobody anything. So does guard_tree, which views call; names in it are qualified one by one.
-IS_OPEN = "proname IN ('guard_row', 'guard_truncate', 'guard_columns', 'guard_stamper', 'guard_tree')"
+IS_OPEN = "proname IN ('guard_row', 'guard_truncate', 'guard_columns', 'guard_stamper', 'guard_tree', 'needs_row_trigger')"
 
 
 @pytest.fixture(name="coordinator")
@@ -78,7 +78,7 @@ def test_the_reader_may_call_what_looks_and_the_public_nothing(lane):
 def test_F10_every_function_with_the_owners_rights_pins_its_search_path(lane):
     """Those without a pin run only inside of one that has it: nobody may call them."""
     loose = lane.query("SELECT oid::regprocedure::text, prosecdef, has_function_privilege('lease_coordinator', oid, 'EXECUTE') FROM pg_proc "
-                       "WHERE pronamespace = 'lease'::regnamespace AND proname <> 'guard_tree' AND NOT coalesce('search_path=pg_catalog, pg_temp' = ANY (proconfig), false)")
+                       "WHERE pronamespace = 'lease'::regnamespace AND proname NOT IN ('guard_tree', 'needs_row_trigger') AND NOT coalesce('search_path=pg_catalog, pg_temp' = ANY (proconfig), false)")
     assert [row for row in loose if row[1] or row[2]] == []
 
 

@@ -262,7 +262,7 @@ def test_lifetime__a_copy_of_the_schema_takes_writes_and_a_new_guard(database, s
                 is None
             )
         assert edit(writer, "SELECT lease.add_guard('album_contract', 'album-contract', '{rate}', '{track}')") is None
-        assert copy.value("SELECT count(*) FROM pg_trigger WHERE tgname ~ '^lease_guard'") == 4
+        assert copy.value("SELECT count(*) FROM pg_trigger WHERE tgname ~ '^lease_guard'") == 10
         writer.close()
     finally:
         copy.drop()

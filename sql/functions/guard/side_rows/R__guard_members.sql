@@ -16,7 +16,7 @@ LANGUAGE sql STABLE AS $$
   SELECT format('lease_stamp.%I', concat_ws('.', m.type, m.no, p_suffix))
 $$;
 
--- The name of its row trigger. The TRUNCATE trigger has '.truncate' after it.
+-- The name of its row trigger. The others have their event after it, as in '.truncate'.
 CREATE OR REPLACE FUNCTION lease.member_trigger(m lease.guard_member) RETURNS text
 LANGUAGE sql STABLE AS $$ SELECT concat_ws('.', 'lease_guard', m.type, m.no) $$;
 

@@ -15,9 +15,9 @@ BEGIN
       SELECT v.kind, c.oid::text, v.value
         FROM lease.guard_tree(m.relation) r JOIN pg_class c ON c.oid = r
        CROSS JOIN LATERAL (
-         SELECT max(t.oid || ' ' || t.xmin) FILTER (WHERE t.tgname = lease.member_trigger(m)) AS on_rows,
-                max(t.oid || ' ' || t.xmin) FILTER (WHERE t.tgname = lease.member_trigger(m) || '.truncate') AS on_truncate
-           FROM pg_trigger t WHERE t.tgrelid = c.oid AND starts_with(t.tgname, 'lease_guard.')) t
+         SELECT string_agg(t.oid || ' ' || t.xmin, ' ' ORDER BY t.tgname) FILTER (WHERE t.tgname !~ 'truncate$') AS on_rows,
+                max(t.oid || ' ' || t.xmin) FILTER (WHERE t.tgname ~ 'truncate$') AS on_truncate
+           FROM pg_trigger t WHERE t.tgrelid = c.oid AND starts_with(t.tgname || '.', lease.member_trigger(m) || '.')) t
        CROSS JOIN LATERAL (VALUES
          ('triggers', concat(t.on_rows, ' ', c.relpersistence)),
          ('truncation', coalesce(t.on_truncate, c.relfilenode::text)),
@@ -105,6 +105,7 @@ RETURNS TABLE (relation regclass, code text, finding text) LANGUAGE sql STABLE A
   SELECT r, v.code, v.finding FROM lease.guard_tree(m.relation) r JOIN pg_class c ON c.oid = r
    CROSS JOIN LATERAL (
      SELECT bool_or(t.tgname = lease.member_trigger(m)) AS has_row_trigger, count(*) AS present,
+            CASE WHEN bool_or(t.tgqual IS NOT NULL) THEN 5 WHEN r = m.relation THEN 2 END AS needed,
             bool_or(t.tgenabled = 'D') AS is_disabled, bool_or(t.tgenabled IN ('O', 'R')) AS is_weak
        FROM pg_trigger t WHERE t.tgrelid = r AND starts_with(t.tgname || '.', lease.member_trigger(m) || '.')) t
    CROSS JOIN LATERAL (VALUES
@@ -112,7 +113,7 @@ RETURNS TABLE (relation regclass, code text, finding text) LANGUAGE sql STABLE A
      (c.relkind = 'f', 'foreign_partition', 'its rows are on another server'),
      (c.relpersistence = 'u', 'unlogged', 'it is unlogged: a crash empties it, even under a live lease'),
      (c.relrowsecurity, 'row_security', 'row-level security can hide rows from the guard'),
-     (t.has_row_trigger IS NOT TRUE OR r = m.relation AND t.present < 2,
+     (t.has_row_trigger IS NOT TRUE OR t.present < t.needed,
       'trigger_missing', 'a trigger of the guard is missing'),
      (t.is_disabled, 'trigger_disabled', 'a trigger of the guard is disabled'),
      (t.is_weak, 'trigger_not_always', 'a trigger of the guard is not enabled ALWAYS'),

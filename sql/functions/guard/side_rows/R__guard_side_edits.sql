@@ -184,6 +184,7 @@ BEGIN
     IF FOUND THEN
       RETURN NULL;
     END IF;
+    PERFORM set_config('lease.has_reused_id', 'on', true);
   END IF;
   SELECT r.fence INTO v_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type FOR SHARE;
   IF NOT FOUND THEN
@@ -191,6 +192,43 @@ BEGIN
     SELECT r.fence INTO v_fence FROM lease.side_row r WHERE r.id = p_id AND r.type = p_type;
   END IF;
   RETURN v_fence;
+END
+$$;
+
+-- Does for many edits under READ COMMITTED what the full check does for one that no run cares about. p_ids: their
+-- resources, each once; an UPDATE has kept them. Returns false if the edits need the full check after all.
+-- A fence is looked up after its row is locked, with a snapshot that shows its run.
+CREATE OR REPLACE FUNCTION lease.pass_rows(p_type text, p_no int, p_operation text, p_ids text[]) RETURNS boolean
+LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan AS $$
+DECLARE
+  v_fence bigint;
+  v_fences bigint[];
+  v_count bigint;
+BEGIN
+  PERFORM pg_advisory_xact_lock_shared(lease.table_lock_class(), hashtext(p_type));
+  SELECT s.fence INTO v_fence FROM lease.guard_stripe s
+   WHERE s.type = p_type AND s.no = 0 AND (s.wanted_until > clock_timestamp()) IS NOT TRUE;
+  IF NOT FOUND OR v_fence IS NOT NULL AND lease.is_heeded(v_fence) THEN
+    RETURN false;
+  ELSIF p_no = 0 AND p_operation = 'INSERT' THEN
+    INSERT INTO lease.side_row (id, type) SELECT i, p_type FROM unnest(p_ids) i WHERE lease.gets_side_row(i)
+    ON CONFLICT DO NOTHING;
+    GET DIAGNOSTICS v_count = ROW_COUNT;
+  ELSE
+    SELECT count(*), array_agg(q.fence) FILTER (WHERE q.fence IS NOT NULL) INTO v_count, v_fences
+      FROM (SELECT r.fence FROM lease.side_row r WHERE r.id = ANY (p_ids) AND r.type = p_type FOR SHARE) q;
+  END IF;
+  IF v_count < cardinality(array_remove(p_ids, NULL)) THEN
+    RETURN false;
+  ELSIF v_fences IS NOT NULL THEN
+    IF EXISTS (SELECT FROM (SELECT DISTINCT unnest(v_fences) OFFSET 0) f (fence) WHERE lease.is_heeded(f.fence)) THEN
+      RETURN false;
+    END IF;
+  END IF;
+  IF p_no = 0 AND p_operation = 'DELETE' THEN
+    PERFORM lease.retire_id(p_type, i, p_operation) FROM unnest(p_ids) i;
+  END IF;
+  RETURN true;
 END
 $$;
 
@@ -249,11 +287,13 @@ BEGIN
 END
 $$;
 
--- No row has this id any more, unless the same UPDATE gave it to another one.
+-- No row has this id any more, unless the same statement gave it to another one. The trigger for a statement's inserts
+-- can fire before that for its deletes.
 CREATE OR REPLACE FUNCTION lease.retire_id(p_type text, p_id text, p_operation text) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
-  IF p_operation = 'UPDATE' AND lease.side_missing(p_type, ARRAY[p_id]) IS NULL THEN
+  IF (p_operation = 'UPDATE' OR current_setting('lease.has_reused_id', true) IS NOT DISTINCT FROM 'on')
+     AND lease.side_missing(p_type, ARRAY[p_id]) IS NULL THEN
     RETURN;
   END IF;
   PERFORM lease.delete_side_row(p_type, p_id);

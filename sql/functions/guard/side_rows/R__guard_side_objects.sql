@@ -1,7 +1,7 @@
 SET LOCAL ROLE lease_owner;
 
--- Creates and drops what a guard with side rows consists of. Each member gets two triggers and, in lease_stamp:
---   "<type>.<no>.trigger"   the function of both triggers
+-- Creates and drops what a guard with side rows consists of. Each member gets triggers and, in lease_stamp:
+--   "<type>.<no>.trigger"   the function of all its triggers
 --   "<type>.<no>.ids"       the resources that a row belongs to
 --   "<type>.0.absent"       the least id that no row has
 -- Only triggers and privileges need the tables' owner. A start can generate the functions.
@@ -20,7 +20,7 @@ BEGIN
    CROSS JOIN LATERAL lease.text_of_trigger(m) t (body)
    CROSS JOIN LATERAL (VALUES
      ('trigger', '() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp '
-                 'SET enable_seqscan = off', t.body),
+                 'SET enable_seqscan = off SET jit = off', t.body),
      ('ids', format('(r%s record) RETURNS text[] %s SET lock_timeout = 100', m.no, v_settings),
       split_part(t.body, E'\n', 1) || E'\n' || lease.text_of_ids(m)),
      ('absent', format('(text[]) RETURNS text %s SET enable_seqscan = off SET enable_hashjoin = off '
@@ -53,42 +53,6 @@ BEGIN
   PERFORM lease.mark_relinked(p_type, '*')
     WHERE EXISTS (SELECT FROM lease.guarded g WHERE g.type = p_type AND g.facts IS NOT NULL);
 END
-$$;
-
--- AFTER, because a user's BEFORE trigger may still change the row. Under a foreign key, nothing refers to a new
--- reference. Triggers that are in order are left alone.
-CREATE OR REPLACE FUNCTION lease.create_member_triggers(m lease.guard_member) RETURNS void
-LANGUAGE plpgsql AS $$
-DECLARE
-  v_name constant text := lease.member_trigger(m);
-  v_statement text;
-BEGIN
-  IF NOT EXISTS (SELECT FROM pg_trigger t WHERE t.tgrelid = m.relation AND t.tgname = v_name) THEN
-    EXECUTE format('CREATE TRIGGER %I AFTER %s UPDATE OR DELETE ON %s FOR EACH ROW EXECUTE FUNCTION %s()', v_name,
-                   CASE WHEN m.role <> 'reference' OR m.foreign_key IS NULL THEN 'INSERT OR' END, m.relation,
-                   lease.member_object(m, 'trigger'));
-  END IF;
-  FOR v_statement IN
-    SELECT concat(CASE WHEN t.oid IS NULL AND w.name <> v_name THEN
-                    format('CREATE TRIGGER %I BEFORE TRUNCATE ON %s EXECUTE FUNCTION %s(); ', w.name, r,
-                           lease.member_object(m, 'trigger')) END,
-                  format('ALTER TABLE ONLY %s ENABLE ALWAYS TRIGGER %I', r, w.name))
-      FROM lease.guard_tree(m.relation) r CROSS JOIN unnest(ARRAY[v_name, v_name || '.truncate']) w (name)
-      LEFT JOIN pg_trigger t ON t.tgrelid = r AND t.tgname = w.name
-     WHERE t.tgenabled IS DISTINCT FROM 'A'
-  LOOP
-    EXECUTE v_statement;
-  END LOOP;
-END
-$$;
-
--- The type's triggers on tables that are no longer its members.
-CREATE OR REPLACE FUNCTION lease.stray_triggers(p_type text) RETURNS TABLE (relation regclass, name name)
-LANGUAGE sql STABLE AS $$
-  SELECT t.tgrelid::regclass, t.tgname FROM pg_trigger t
-   WHERE starts_with(t.tgname, concat('lease_guard.', p_type, '.')) AND t.tgparentid = 0
-     AND NOT EXISTS (SELECT FROM lease.guard_member m, lease.guard_tree(m.relation) r
-                      WHERE m.type = p_type AND r = t.tgrelid AND starts_with(t.tgname || '.', lease.member_trigger(m) || '.'))
 $$;
 
 -- The schemas of a table, and of the types and collations of its columns.
