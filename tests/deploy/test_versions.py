@@ -17,7 +17,7 @@ from postgres import VERSIONS, program_folder
 from system import temporary_folder
 
 FILES = ("sql/test_lanes.py", "sql/test_items.py", "sql/test_line.py", "sql/test_rights.py", "sql/guard/test_matrix.py",
-         "sql/guard/test_related_rows.py")
+         "sql/guard/test_related_rows.py", "sql/guard/test_statements.py", "sql/guard/test_subscriber.py")
 INSTALLED = program_folder().split("/")[-2]
 
 
@@ -51,3 +51,9 @@ def test_a_release_that_loses_rows_is_refused(started):
     with pytest.raises(psycopg2.Error) as caught:
         database.query("SELECT * FROM lease.check_server((SELECT schema_version FROM lease.setting), 0, 0, true, '{}', '{}')")
     assert caught.value.pgcode == "LE008" and "18.2 or later" in caught.value.diag.message_hint
+
+
+def test_a_release_whose_transition_tables_lose_rows_keeps_the_row_trigger(started):
+    merge = "sql/guard/test_statements.py::test_merge__beside_a_writing_with_clause_is_checked"
+    subprocess.run([sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", merge], cwd=TESTS, check=True, timeout=600,
+                   env={**os.environ, "LEASE_TEST_DATABASE": started("18.1").conninfo()})

@@ -98,7 +98,7 @@ def test_bulk__that_an_expired_run_admits_is_recorded_row_by_row(lane):
 
 def test_rows__that_one_statement_replaces_keep_their_side_rows(lane):
     lane.query(
-        "WITH gone AS (DELETE FROM deal WHERE id < 4 RETURNING id) INSERT INTO deal SELECT id FROM gone WHERE id < 3"
+        "WITH gone AS (DELETE FROM deal WHERE id < 4 RETURNING id) INSERT INTO deal SELECT id FROM gone LIMIT 2"
     )
     assert lane.query("SELECT id FROM lease.side_row WHERE id::int < 5 ORDER BY 1") == [("1",), ("2",), ("4",)]
 

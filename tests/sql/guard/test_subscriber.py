@@ -61,6 +61,7 @@ def test_subscriber__of_all_tables_is_warned_of_and_goes_on_with_its_own_guard(b
         leasectl_for(build, source.uri())(*add, "--replicas-ready").check(YES)
         source.query("INSERT INTO deal VALUES (1, 70); UPDATE deal SET rate = 60")
         rules.eventually(lambda: copy.query("SELECT rate FROM deal") == [(60,)], 60, "the writes arrive")
+        assert copy.query("SELECT id FROM lease.side_row") == [("1",)], "its own guard has seen them"
         source.query("CREATE OR REPLACE FUNCTION lease_guard.version() RETURNS int LANGUAGE sql AS 'SELECT 1'")
         source.query("CREATE TABLE paid (fence bigint)")
         upgraded = leasectl_for(build, source.uri())("guard", "fence", "paid")
