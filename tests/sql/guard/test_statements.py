@@ -33,7 +33,8 @@ MERGE = (
     "MERGE INTO deal d USING (VALUES (1), (2)) v (id) ON d.id = v.id WHEN MATCHED THEN UPDATE SET rate = 1"
 )
 PARENTS = {
-    "partition": "CREATE TABLE parent (LIKE deal) PARTITION BY RANGE (id); ALTER TABLE parent ATTACH PARTITION deal DEFAULT",
+    "partition": "CREATE TABLE parent (LIKE deal) PARTITION BY RANGE (id);"
+    "ALTER TABLE parent ATTACH PARTITION deal DEFAULT",
     "heir": "CREATE TABLE parent (LIKE deal); ALTER TABLE deal INHERIT parent",
 }
 
@@ -74,6 +75,9 @@ def test_bulk__reads_the_guard_once_for_each_page_also_over_the_fences_of_ended_
         lane.query(sql, (ROWS,))
         assert scans_of(lane, "lease.guard_stripe") - before == 3, sql
     assert lane.value("SELECT count(*) FROM lease.side_row") == 2 * ROWS
+    before = scans_of(lane, "lease.guard_stripe")
+    lane.query("DELETE FROM deal")
+    assert scans_of(lane, "lease.guard_stripe") - before < 20
 
 
 def test_statements__take_no_transaction_id_of_their_own(lane):
@@ -97,9 +101,7 @@ def test_bulk__that_an_expired_run_admits_is_recorded_row_by_row(lane):
 
 
 def test_rows__that_one_statement_replaces_keep_their_side_rows(lane):
-    lane.query(
-        "WITH gone AS (DELETE FROM deal WHERE id < 4 RETURNING id) INSERT INTO deal SELECT id FROM gone LIMIT 2"
-    )
+    lane.query("WITH gone AS (DELETE FROM deal WHERE id < 4 RETURNING id) INSERT INTO deal SELECT id FROM gone LIMIT 2")
     assert lane.query("SELECT id FROM lease.side_row WHERE id::int < 5 ORDER BY 1") == [("1",), ("2",), ("4",)]
 
 
@@ -130,8 +132,8 @@ def test_parent__that_the_table_gets_later_is_no_way_around(database, lane, conn
 def test_table__that_becomes_a_partition_under_its_own_name_is_repaired(database, lane):
     database.query(
         "ALTER TABLE cut RENAME TO first_cuts; CREATE TABLE cut (LIKE first_cuts) PARTITION BY RANGE (id);"
-        "ALTER TABLE cut ADD FOREIGN KEY (deal_id) REFERENCES deal; ALTER TABLE cut ATTACH PARTITION first_cuts DEFAULT;"
-        "SELECT lease.repair_guard('deal')"
+        "ALTER TABLE cut ADD FOREIGN KEY (deal_id) REFERENCES deal;"
+        "ALTER TABLE cut ATTACH PARTITION first_cuts DEFAULT; SELECT lease.repair_guard('deal')"
     )
     assert (triggers_of(database, "cut"), triggers_of(database, "first_cuts")) == (2, 2)
     assert run_over(lane, "r", "deal/1")
@@ -150,11 +152,28 @@ def test_damage__to_any_trigger_is_found_and_repaired(database, lane, event, dam
     assert {edit(lane, BULK[f"child {one}"], (2,)) for one in ("insert", "update", "delete")} == {"LE010"}
 
 
+def test_privilege__that_editors_have_lost_is_reported_and_repaired(database, lane, connect):
+    """As after a restore without privileges, into a database that gives PUBLIC none."""
+    database.query("GRANT ALL ON deal TO PUBLIC; REVOKE ALL ON FUNCTION lease.needs_row_trigger FROM PUBLIC")
+    editor, grant = connect(database, database.login("lease_reader")), run_over(lane, "r", "deal/9")
+    assert edit(editor, BULK["update"], (2,)) == "42501"
+    ((code, remedy),) = database.query("SELECT DISTINCT code, remedy FROM lease.guard_findings WHERE NOT is_advice")
+    database.query(remedy)
+    assert (code, edit(editor, BULK["update"], (2,))) == ("edits_denied", None)
+    assert result(lane, grant.says("finish"))["basis"] == "unchanged"
+
+
 def test_table__whose_rows_others_look_up_keeps_to_the_row_trigger(database):
     database.query("CREATE TABLE tax (cut_id int REFERENCES cut); SELECT lease.guard_related('deal', 'tax', 'child')")
     assert [triggers_of(database, table) for table in ("deal", "cut", "tax")] == [5, 2, 2]
     database.query("SELECT lease.ignore_related('deal', 'tax')")
     assert [triggers_of(database, table) for table in ("deal", "cut", "tax")] == [5, 5, 0]
+
+
+@pytest.mark.parametrize("key", ["timestamptz", "date", "numeric", "float8", "char(9)"])
+def test_key__whose_text_can_vary_keeps_to_the_row_trigger(database, key):
+    database.query(f"CREATE TABLE odd (n int, k {key}, PRIMARY KEY (n, k)); SELECT lease.add_guard('odd', 'odd')")
+    assert triggers_of(database, "odd") == 2
 
 
 def test_migration__that_makes_a_child_look_up_its_parent_leaves_it_guarded(database, lane):

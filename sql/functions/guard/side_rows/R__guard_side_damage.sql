@@ -105,7 +105,7 @@ RETURNS TABLE (relation regclass, code text, finding text) LANGUAGE sql STABLE A
   SELECT r, v.code, v.finding FROM lease.guard_tree(m.relation) r JOIN pg_class c ON c.oid = r
    CROSS JOIN LATERAL (
      SELECT bool_or(t.tgname = lease.member_trigger(m)) AS has_row_trigger, count(*) AS present,
-            CASE WHEN bool_or(t.tgqual IS NOT NULL) THEN 5 WHEN r = m.relation THEN 2 END AS needed,
+            bool_or(t.tgqual IS NOT NULL) AS has_condition,
             bool_or(t.tgenabled = 'D') AS is_disabled, bool_or(t.tgenabled IN ('O', 'R')) AS is_weak
        FROM pg_trigger t WHERE t.tgrelid = r AND starts_with(t.tgname || '.', lease.member_trigger(m) || '.')) t
    CROSS JOIN LATERAL (VALUES
@@ -113,10 +113,12 @@ RETURNS TABLE (relation regclass, code text, finding text) LANGUAGE sql STABLE A
      (c.relkind = 'f', 'foreign_partition', 'its rows are on another server'),
      (c.relpersistence = 'u', 'unlogged', 'it is unlogged: a crash empties it, even under a live lease'),
      (c.relrowsecurity, 'row_security', 'row-level security can hide rows from the guard'),
-     (t.has_row_trigger IS NOT TRUE OR t.present < t.needed,
+     (t.has_row_trigger IS NOT TRUE OR t.present < CASE WHEN t.has_condition THEN 5 WHEN r = m.relation THEN 2 END,
       'trigger_missing', 'a trigger of the guard is missing'),
      (t.is_disabled, 'trigger_disabled', 'a trigger of the guard is disabled'),
      (t.is_weak, 'trigger_not_always', 'a trigger of the guard is not enabled ALWAYS'),
+     (CASE WHEN t.has_condition THEN NOT has_function_privilege('public', 'lease.needs_row_trigger(regclass)', 'EXECUTE') END,
+      'edits_denied', 'other logins cannot edit it, because PUBLIC may not execute lease.needs_row_trigger'),
      (r = m.relation AND NOT (has_table_privilege(lease.guard_owner(), r, 'SELECT')
                               AND has_schema_privilege(lease.guard_owner(), c.relnamespace, 'USAGE')),
       'privilege_missing', format('%I can no longer read it', lease.guard_owner())),
@@ -169,7 +171,7 @@ BEGIN
       RETURN NEXT;
     ELSE
       RETURN QUERY
-      SELECT m.no, d.relation, declared_name, d.code, d.finding, d.code NOT IN ('table_renamed', 'column_renamed')
+      SELECT m.no, d.relation, declared_name, d.code, d.finding, d.code NOT IN ('table_renamed', 'column_renamed', 'edits_denied')
         FROM (SELECT * FROM lease.damage_of_parts(m) UNION ALL SELECT m.relation, * FROM lease.damage_of_columns(m)) d;
     END IF;
   END LOOP;

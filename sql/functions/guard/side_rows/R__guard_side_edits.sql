@@ -214,13 +214,17 @@ BEGIN
     INSERT INTO lease.side_row (id, type) SELECT i, p_type FROM unnest(p_ids) i WHERE lease.gets_side_row(i)
     ON CONFLICT DO NOTHING;
     GET DIAGNOSTICS v_count = ROW_COUNT;
-  ELSE
-    SELECT count(*), array_agg(q.fence) FILTER (WHERE q.fence IS NOT NULL) INTO v_count, v_fences
-      FROM (SELECT r.fence FROM lease.side_row r WHERE r.id = ANY (p_ids) AND r.type = p_type FOR SHARE) q;
+    RETURN v_count = cardinality(p_ids);
   END IF;
-  IF v_count < cardinality(array_remove(p_ids, NULL)) THEN
-    RETURN false;
-  ELSIF v_fences IS NOT NULL THEN
+  SELECT count(*), array_agg(q.fence) FILTER (WHERE q.fence IS NOT NULL) INTO v_count, v_fences
+    FROM (SELECT r.fence FROM lease.side_row r WHERE r.id = ANY (p_ids) AND r.type = p_type FOR SHARE) q;
+  IF v_count < cardinality(p_ids) THEN
+    IF v_count < (SELECT count(*) FROM unnest(p_ids) i WHERE lease.gets_side_row(i)) THEN   -- as in a cascading delete
+      PERFORM lease.hold_starts(p_type);
+      v_fences := ARRAY(SELECT r.fence FROM lease.side_row r WHERE r.id = ANY (p_ids) AND r.type = p_type AND r.fence IS NOT NULL);
+    END IF;
+  END IF;
+  IF v_fences IS NOT NULL THEN
     IF EXISTS (SELECT FROM (SELECT DISTINCT unnest(v_fences) OFFSET 0) f (fence) WHERE lease.is_heeded(f.fence)) THEN
       RETURN false;
     END IF;

@@ -6,6 +6,7 @@ SET LOCAL ROLE lease_owner;
 
 -- Whether the member gets triggers for statements:
 -- - A partition's edits fire none of its parent's.
+-- - Its rows must spell their ids, and alike in every session.
 -- - lease.note_relink relies on the order of the rows, which these triggers do not keep.
 -- - These versions of PostgreSQL leave out of the transition tables what a MERGE beside a writing WITH clause changes.
 CREATE OR REPLACE FUNCTION lease.takes_statement_triggers(m lease.guard_member) RETURNS boolean
@@ -13,7 +14,7 @@ LANGUAGE plpgsql STABLE AS $$
 BEGIN
   RETURN EXISTS (SELECT FROM pg_class c WHERE c.oid = m.relation AND c.relkind = 'r')
      AND NOT EXISTS (SELECT FROM pg_inherits h WHERE h.inhrelid = m.relation)
-     AND lease.access_of(m) = 'spelled'
+     AND (SELECT bool_and(lease.spelling_of(m.relation, c) IS NOT NULL) FROM unnest(lease.id_columns(m)) c) IS TRUE
      AND NOT EXISTS (SELECT FROM lease.guard_member x
                       WHERE x.type = m.type AND x.parent_no = m.no AND lease.access_of(x) = 'looked_up')
      AND NOT current_setting('server_version_num')::int
@@ -60,6 +61,9 @@ DECLARE
   v_part regclass;
   v_statement text;
 BEGIN
+  IF NOT has_function_privilege('public', 'lease.needs_row_trigger(regclass)', 'EXECUTE') THEN
+    GRANT EXECUTE ON FUNCTION lease.needs_row_trigger TO PUBLIC;
+  END IF;
   FOR v_part IN SELECT lease.guard_tree(m.relation) LOOP
     FOR v_statement IN
       SELECT concat(CASE WHEN t.oid IS NULL THEN
