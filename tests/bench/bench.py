@@ -1,6 +1,6 @@
 """The benchmarks: interleaved runs of lease-bench, medians, and one table with each figure beside its aim.
 
-    bench.py [--json FILE] [--smoke] [--only NAME ...] [--rounds N] [--contracts N] [--release VERSION]
+    bench.py [--json FILE] [--save | --smoke] [--only NAME ...] [--rounds N] [--contracts N] [--release VERSION]
 
 Runs on the system that `./dev bench` has started (LEASE_TEST_BROKERS, LEASE_TEST_DATABASE, LEASE_TEST_BIN). A ratio compares
 two things measured in turn in the same run on the same machine; the absolute figures behind it stand beside it.
@@ -16,6 +16,7 @@ import tempfile
 
 sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../clients/support"))
 
+import bulk_costs
 import job_costs
 import release
 import transfer_costs
@@ -34,79 +35,7 @@ from ctl import ctl
 from rebuild_costs import rebuild
 from rounds import cpu_s, in_turn, postmaster_of, ratio_of
 from runs import runs
-
-# name, aim, which way is better, what is measured
-ROWS = [
-    ("settlement_1000_vs_none", 1.25, "lower", "a settlement job in chunks of 1,000, against the same work without Leasehold"),
-    ("settlement_vs_none", 1.5, "lower", "the same in chunks of 100"),
-    ("verify_20_vs_2_tables", 2, "lower", "a commit's check of a guard with 20 tables, against one with 2"),
-    ("settlement_10x_vs_1x", 12, "lower", "the job over ten times the contracts, also with a partitioned table"),
-    ("fenced_bulk_vs_none", 2.5, "lower", "1,000 rows into a fenced table: the worse of PostgreSQL and MySQL"),
-    ("busy_start_s", 5, "lower", "what 50 edits a second add to a start over 20,000 rows"),
-    ("transfers_vs_none", 1.5, "lower", "10,000 transfers to a bank that answers in 50 ms, on 32 threads, against a plain loop"),
-    ("release_10x_vs_1x", 12, "lower", "releasing 10^6 payouts against 10^5"),
-    ("release_rss_10x_vs_1x", 1.2, "lower", "the largest resident memory of the process that does so"),
-    ("outbox_vs_peer", 0.7, "higher", "committed outbox rows → finished bundled items, against graphile-worker's enqueue and work"),
-    ("outbox_mysql_vs_postgres", 0.5, "higher", "the same from MySQL, against PostgreSQL"),
-    ("outbox_latency_p50_ms", 250, "lower", "an outbox row committed → its handler begun"),
-    ("outbox_again_vs_first", 1.5, "lower", "bundled keys that are sent a second time, against their first"),
-    ("registered_save_vs_none", 1.3, "lower", "a Django save that changes no file, against that of an unregistered model"),
-    ("registered_create_statements", 10, "lower", "the statements for 10,000 new rows with files"),
-    ("report_10x_vs_1x", 12, "lower", "the report on 10^6 files and rows, against 10^5"),
-    ("runs_alone_vs_etcd", 0.2, "higher", "start-and-end pairs a second on one thread of the Java client, against etcd's mutex"),
-    ("runs_parallel_vs_etcd", 0.4, "higher", "the same on 64 threads, each with its own names"),
-    ("runs_contended_vs_etcd", 1, "higher", "the same for 8 holders that queue for one name"),
-    ("runs_alone_vs_release", None, "higher", "one thread, against the latest release"),
-    ("runs_parallel_vs_release", None, "higher", "64 threads, likewise"),
-    ("runs_contended_vs_release", None, "higher", "8 holders, likewise"),
-    ("idle_start_vs_steady", 3, "lower", "a start after 12 idle seconds against one in a loop: the worst of Java, Python and C"),
-    ("full_path_vs_sql", 0.8, "higher", "Kafka → PostgreSQL → Kafka, one lane, against the same batches on one bare connection"),
-    ("full_path_vs_release", None, "higher", "the same against the latest release"),
-    ("latency_vs_floor", 2.3, "lower", "a lone command, produced → result consumed, against two bare hops and a bare commit"),
-    ("latency_vs_release", None, "lower", "the same against the latest release"),
-    ("leases_1e6_vs_1e4", 0.9, "higher", "throughput with 10^6 leases present against 10^4"),
-    ("renew_1e6_vs_1", 1.2, "lower", "renewing a run over 10^6 contracts against one over 1"),
-    ("finish_1e6_vs_1", 1.2, "lower", "finishing it"),
-    ("start_vs_update", 1.5, "lower", "starting a run over 10,000 contracts against a plain UPDATE of the same rows"),
-    ("start_1e6_vs_update", 1.5, "lower", "the same over 10^6 contracts, a whole guarded table, against plain UPDATEs of the same rows"),
-    ("hot_key_events_per_s", None, "higher", "events of one single lease through the full path"),
-    ("rss_mb", 64, "lower", "the coordinator's largest resident memory under full load"),
-    ("old_snapshot_vs_none", 2, "lower", "database CPU per item after 100,000 items, with an open REPEATABLE READ transaction and without"),
-    ("stored_bytes_per_item", 1500, "lower", "tables and indexes in PostgreSQL for a finished cleanup item"),
-    ("retained_10x_vs_1x", 1.2, "lower", "what lease.state, lease.resource and the SQL gate keep after purging ten times the items"),
-    ("rebuild_rss_10x_vs_1x", 1.2, "lower", "the coordinator's largest resident memory while it rebuilds lease.state: 10^6 leases against 10^5"),
-    ("rebuild_10x_vs_1x", 12, "lower", "the time of that rebuild: 10^6 leases against 10^5"),
-    ("table_start_1e6_vs_1", 2, "lower", "a start over a whole guarded table as one resource: 10^6 rows against one"),
-    ("guard_vs_none", 1.4, "lower", "a single-row edit of a guarded row that no run covers against the same table without a guard"),
-    ("bulk_guard_vs_none", 5, "lower", "the same for 1,000 rows in one statement"),
-    ("mysql_guard_vs_none", 1.4, "lower", "a single-row edit with its commit, guarded against unguarded: the worse of MySQL and MariaDB"),
-    ("mysql_bulk_guard_vs_none", 10, "lower", "the same for 10,000 rows in one statement, without the commit"),
-    ("fence_vs_none", None, "lower", "an insert of one row with its commit, into a fenced table against a plain one"),
-    ("bulk_fence_vs_none", None, "lower", "the same for 1,000 rows in one statement"),
-    ("mysql_fence_vs_none", None, "lower", "an insert of one row with its commit, fenced against plain: the worse of MySQL and MariaDB"),
-    ("mysql_bulk_fence_vs_none", None, "lower", "the same for 1,000 rows in one statement"),
-    ("popular_reference_vs_rare", 3, "lower", "an edit of a reference with 20,000 referrers against one with a single referrer, with no run live"),
-    ("add_guard_blocks_ms", 250, "lower", "the longest wait of an edit while a guard is added to 10^6 rows"),
-    ("standalone_vs_built_in", 1.1, "lower", "a single-row edit under the standalone guard against one in the coordinator's database"),
-    ("dead_stamp_us", 10, "lower", "what the stamp of a run that has finished adds to an edit of its row"),
-    ("lapse_to_edit_ms", 10, "lower", "from a killed run's expiry to the first edit that is let through"),
-    ("longest_gap_ms", 250, "lower", "the longest wait of another lease's renewal or start while a run covers a whole table"),
-    ("line_vs_demand", 2, "lower", "a start in line, from the holder's finish to its grant, against a pool item that is given back"),
-    ("ctl_ls_ms", 50, "lower", "leasectl ls with 10^6 leases and 10^7 decisions there, start to end of the program"),
-    ("ctl_who_ms", 50, "lower", "leasectl who, likewise"),
-    ("ctl_stuck_ms", 50, "lower", "leasectl stuck, likewise"),
-    ("ctl_timeline_ms", 50, "lower", "leasectl timeline, likewise"),
-    ("ctl_console_ms", 50, "lower", "the slowest page of the console, likewise"),
-    ("retry_gap_ms", 250, "lower", "the slowest renewal, from sending to commit, while leasectl retries 100,000 dead items"),
-    ("items_vs_release", None, "higher", "pool items against the latest release: the lower of delivery and cleanup"),
-    ("java_vs_c", 0.8, "higher", "pool items a second with the Java client, against the C library"),
-    ("python_vs_c", 0.4, "higher", "the same with the Python client"),
-    ("items_vs_peer", 0.3, "higher", "pool items that ask for nothing, against the faster of two job libraries"),
-    ("bundled_items_vs_peer", 1.5, "higher", "the same in bundles of 1,000"),
-    ("bundled_with_enqueue_vs_peer", 1.5, "higher", "the same, with enqueueing timed on both sides"),
-    ("bundled_rss_mb", 64, "lower", "the coordinator's largest resident memory meanwhile"),
-    ("item_latency_p50_ms", 6, "lower", "an item's request sent → its handler begun, on an idle system"),
-]
+from saved_figures import ROWS, save
 
 
 class Sizes:
@@ -305,8 +234,8 @@ def hot(bench):
     yield "hot_key_events_per_s", rate, f"{bench.sizes.hot:,} renewals of one lease"
 
 
-PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files} | job_costs.PARTS | transfer_costs.PARTS
-BY_NAME = ("guard", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
+PARTS = {"throughput": throughput, "latency": latency, "size": size, "covered": covered, "hot": hot, "history": history, "rebuild": rebuild, "guard": guard, "bulk": bulk_costs.bulk, "mysql": mysql_costs, "fence": fence_costs, "line": line, "workers": workers, "ctl": ctl, "runs": runs, "outbox": outbox, "files": files} | job_costs.PARTS | transfer_costs.PARTS
+BY_NAME = ("guard", "bulk", "mysql", "fence", "workers", "ctl", "runs", "outbox", "files", *job_costs.PARTS, *transfer_costs.PARTS)      # run only when asked for
 
 
 def show(found):
@@ -323,7 +252,9 @@ def show(found):
 def main():
     parser = argparse.ArgumentParser(prog="./dev bench --", description=__doc__.splitlines()[0])
     parser.add_argument("--json", help="also write the rows to this file")
-    parser.add_argument("--smoke", action="store_true", help="just enough to see that everything works; the figures mean nothing")
+    earnest = parser.add_mutually_exclusive_group()
+    earnest.add_argument("--save", action="store_true", help="make these the manual's figures, in tests/bench/figures.json")
+    earnest.add_argument("--smoke", action="store_true", help="just enough to see that everything works; the figures mean nothing")
     parser.add_argument("--only", nargs="+", choices=sorted(PARTS), help=f"these parts only (without it: all but {', '.join(BY_NAME)})")
     parser.add_argument("--rounds", type=int, help="how often the sides of a ratio take turns (3)")
     parser.add_argument("--contracts", type=int, help="the size of a settlement (100000)")
@@ -338,8 +269,11 @@ def main():
         bench = Bench(folder, sizes)
         for part in options.only or [part for part in PARTS if part not in BY_NAME]:
             bench.tell(f"{part} ...")
-            for name, value, behind in PARTS[part](bench):
-                found[name] = (value, behind)
+            measured = {name: (value, behind) for name, value, behind in PARTS[part](bench)}
+            found |= measured
+            if options.save:
+                changed = [f" --{name} {getattr(options, name)}" for name in ("rounds", "contracts", "release") if getattr(options, name)]
+                save(measured, f"./dev bench -- --only {part}{''.join(changed)}", bench.postgres.version())
     show(found)
     if options.json:
         rows = [{"name": name, "value": round(found[name][0], 4), "aim": aim, "better": better}

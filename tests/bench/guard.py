@@ -339,15 +339,16 @@ def whole_table_us(place, rows):
 
 def guard(bench):
     small, large = bench.sizes.few, bench.sizes.many
-    edits, bulks, starts, figures = [], [], [], []
+    edits, bulks, starts, figures, bulk_figures, start_figures = [], [], [], [], [], []
     for rows in (small, large):
         place = guarded_place(bench, rows)
         alone, alone_guarded, free, guarded, update, start = cost_of(place, rows, bench.sizes.guard_rounds)
         edits.append(alone_guarded / alone)
         bulks.append(guarded / free)
         starts.append(start / update)
-        figures.append(f"{rows:,}: {alone_guarded:.0f} µs against {alone:.0f} alone, {guarded:.1f} against {free:.1f} a row in bulk ({guarded / free:.1f} times)")
-        bench.tell(f"  {rows:,} rows: an edit {figures[-1]}; a start over {min(START_ROWS, rows):,} {start / 1000:.1f} ms, an UPDATE {update / 1000:.1f} ms")
+        figures.append(f"table of {rows:,}: {alone_guarded:.0f} µs against {alone:.0f}")
+        bulk_figures.append(f"table of {rows:,}: {guarded:.1f} µs a row against {free:.1f}")
+        start_figures.append(f"table of {rows:,}: {start / 1000:.0f} ms against {update / 1000:.0f}")
         if rows == small:
             dead = dead_stamp_us(place, bench.sizes.guard_rounds)
             late = lapse_to_edit_ms(place)
@@ -357,9 +358,9 @@ def guard(bench):
             whole, whole_update = whole_table_us(place, rows)
         place.close()
     yield "guard_vs_none", max(edits), "; ".join(figures)
-    yield "bulk_guard_vs_none", max(bulks), f"{bulks[0]:.1f} in a table of {small:,}, {bulks[1]:.1f} in one of {large:,}"
+    yield "bulk_guard_vs_none", max(bulks), "; ".join(bulk_figures)
     yield from guard_changes(bench)
-    yield "start_vs_update", max(starts), f"{starts[0]:.2f} in a table of {small:,}, {starts[1]:.2f} in one of {large:,}"
+    yield "guarded_start_vs_update", max(starts), "; ".join(start_figures)
     yield "start_1e6_vs_update", whole / whole_update, f"{whole / 1e6:.1f} s against {whole_update / 1e6:.1f} s, {COVER:,} rows at a time"
     yield "table_start_1e6_vs_1", table / single, f"{table / 1000:.1f} ms for {large:,} rows against {single / 1000:.1f} ms for one"
     yield "dead_stamp_us", dead, "added to an edit, of 1,000 in one statement"

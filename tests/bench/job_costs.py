@@ -1,5 +1,6 @@
 """What protection costs a settlement job in Spring and Django, on PostgreSQL and MySQL, and a start under traffic."""
 
+import collections
 import contextlib
 import itertools
 import json
@@ -94,10 +95,10 @@ def settler(place, shop, framework, mode):
         environment["SPRING_AUTOCONFIGURE_EXCLUDE"] = "leasehold.spring.LeaseholdAutoConfiguration"
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
 
-    def settle(chunk, contracts):
+    def settle(chunk, contracts, kind="job"):
         shop.query("TRUNCATE payout")
         before = cpu_s(shop.server_pid) + cpu_s(process.pid)
-        print(f"job-{uuid.uuid4().hex[:8]} {chunk} {contracts}", file=process.stdin, flush=True)
+        print(f"{kind}-{uuid.uuid4().hex[:8]} {chunk} {contracts}", file=process.stdin, flush=True)
         line = next((line for line in process.stdout if line.startswith("settled ")), None)
         assert line, f"{framework.__name__} has ended"
         used = cpu_s(shop.server_pid) + cpu_s(process.pid) - before
@@ -149,23 +150,28 @@ def compare(ours, others):
 
 
 def settlements(bench):
-    rows, contracts = {1000: "settlement_1000_vs_none", 100: "settlement_vs_none"}, bench.sizes.contracts
-    cases = {chunk: {} for chunk in rows}
+    """The job seals its payouts if its name begins with `sealed`."""
+    rows = {
+        1000: {"settlement_1000_vs_none": "job", "settlement_sealed_vs_none": "sealed"},
+        100: {"settlement_vs_none": "job"},
+    }
+    cases, contracts = collections.defaultdict(dict), bench.sizes.contracts
     with servers(bench) as (place, shops):
         for server, create in shops.items():
             shop = fill(create(), place, contracts)
             for framework in (django, spring):
-                label = f"{framework.__name__} on {server}"
+                label = f"{framework.__name__.title()} on {server}"
                 with settler(place, shop, framework, "plain") as plain, settler(place, shop, framework, "job") as job:
-                    for chunk in rows:
-                        passes = {job: [], plain: []}
+                    for chunk, kinds in rows.items():
+                        passes = {kind: [] for kind in ("plain", *kinds.values())}
                         for number in range(bench.sizes.rounds):
-                            for side in in_turn(passes, number):
-                                passes[side].append(side(chunk, contracts))
-                        cases[chunk][label] = compare(*passes.values())
-                        bench.tell(f"  {label}, chunks of {chunk}: {cases[chunk][label][1]}")
-    for chunk, name in rows.items():
-        yield worst(name, cases[chunk])
+                            for kind in in_turn(passes, number):
+                                passes[kind].append((plain if kind == "plain" else job)(chunk, contracts, kind))
+                        for name, kind in kinds.items():
+                            cases[name][label] = compare(passes[kind], passes["plain"])
+                            bench.tell(f"  {label}, {name}: {cases[name][label][1]}")
+    for name, found in cases.items():
+        yield worst(name, found)
 
 
 def growth(bench):
@@ -182,7 +188,7 @@ def growth(bench):
                 small, large = passes
                 text = f"{large.seconds:.0f} s, CPU {large.cpu_s:.0f} s and {large.megabytes:.0f} MB against "
                 text += f"{small.seconds:.1f}, {small.cpu_s:.1f} and {small.megabytes:.0f}"
-                label = f"{framework.__name__} on {server}{', partitioned' * is_partitioned}"
+                label = f"{framework.__name__.title()} on {server}{', partitioned' * is_partitioned}"
                 cases[label] = large.seconds / small.seconds, text
                 bench.tell(f"  {label}: {text}")
     yield worst("settlement_10x_vs_1x", cases)

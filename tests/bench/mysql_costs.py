@@ -42,7 +42,7 @@ def edit_costs(shop, rounds):
 
 
 def pin_costs(shop):
-    """Medians over a pin of BULK_ROWS rows, as text."""
+    """The median milliseconds of each call over a pin of BULK_ROWS rows."""
     times = {"pin": [], "verify": [], "compare": [], "close": []}
     for _ in range(5):
         pin = shop.pin()
@@ -50,7 +50,7 @@ def pin_costs(shop):
         times["verify"].append(seconds(pin.verify, shop.sql, False))
         times["compare"].append(seconds(pin.verify, shop.sql, True))
         times["close"].append(seconds(pin.close))
-    return ", ".join(f"{name} {statistics.median(values) * 1000:.0f} ms" for name, values in times.items())
+    return {name: statistics.median(values) * 1000 for name, values in times.items()}
 
 
 def measure(bench, flavor):
@@ -61,9 +61,7 @@ def measure(bench, flavor):
             database.script(TABLE.format(name=name, rows=ROWS))
         with contextlib.closing(Shop(database, bench.build)) as shop:
             shop.guard("contract", "--type", "contract", "--columns", "rate,payee")
-            costs = edit_costs(shop, bench.sizes.guard_rounds)
-            bench.tell(f"  {flavor}, {BULK_ROWS:,} rows: {pin_costs(shop)}")
-        return costs
+            return *edit_costs(shop, bench.sizes.guard_rounds), pin_costs(shop)
     finally:
         server.kill()
 
@@ -75,3 +73,8 @@ def mysql_costs(bench):
         pairs = {name: costs[index] for name, costs in found.items()}
         figures = "; ".join(f"{name}: {guarded:.1f} µs against {free:.1f}" for name, (free, guarded) in pairs.items())
         yield row, max(guarded / free for free, guarded in pairs.values()), figures
+    pins = {name: costs[2] for name, costs in found.items()}
+    figures = "; ".join(
+        f"{name}: {', '.join(f'{call} {ms:.0f} ms' for call, ms in pin.items())}" for name, pin in pins.items()
+    )
+    yield "mysql_pin_ms", max(pin["pin"] for pin in pins.values()), figures

@@ -67,7 +67,8 @@ def measure(bench, database, is_mysql):
         for worker in (timed, Process([*our_words(bench, place, 16, BUNDLED), "batch"])):
             app.ending.callback(worker.end)
             worker.go()
-        items_s(place, app, next(names), sizes.few)
+        for _ in range(1 if is_mysql else 3):  # the broker's JVM compiles for that long; it stays warm for MySQL
+            items_s(place, app, next(names), items)
         for waiting in (0, sizes.many):
             for kind in (BUNDLED, SINGLE) if waiting else ():
                 insert(app, kind, "waiting", waiting // 2, "2999-01-01").commit()

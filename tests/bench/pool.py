@@ -257,7 +257,8 @@ def workers(bench):
     ours = max(rates["ours", count] for count in PROCESSES)
     if libraries:
         fastest = max((rate, name, count) for (name, count), rate in rates.items() if name != "ours")
-        yield "items_vs_peer", ours / fastest[0], f"{ours:,.0f}/s against {fastest[0]:,.0f}/s ({fastest[1]}, {fastest[2]} processes)"
+        yield "items_vs_peer", ours / fastest[0], f"{ours:,.0f}/s against " + " and ".join(
+            f"{max(rates[name, count] for count in PROCESSES):,.0f}/s ({name})" for name, _, _ in libraries)
         yield from bundled(bench, items, peers)
     if bench.sizes.with_release:
         old = bench.released()

@@ -35,4 +35,5 @@ def in_turn(sides, number):
 def ratio_of(ours, others):
     """The median of the rounds' ratios, and it as text with their range."""
     ratios = [one / other for one, other in zip(ours, others, strict=True)]
-    return (median := statistics.median(ratios)), f"{median:.2f} ({min(ratios):.2f} to {max(ratios):.2f})"
+    spread = f" ({min(ratios):.2f} to {max(ratios):.2f})" if len(ratios) > 1 else ""
+    return (median := statistics.median(ratios)), f"{median:.2f}{spread}"

@@ -16,6 +16,7 @@ import leasehold.Every;
 import leasehold.JobPeriod;
 import leasehold.spring.CurrentJob;
 import leasehold.spring.LeasedJob;
+import leasehold.spring.Seal;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
@@ -37,7 +38,9 @@ class Settlement {
                 int size = input.nextInt();
                 int last = input.nextInt();
                 long began = System.nanoTime();
-                if (mode[0].equals("job")) {
+                if (name.startsWith("sealed")) {
+                    royalties.sealed(name, month, size, last);
+                } else if (mode[0].equals("job")) {
                     royalties.job(name, month, size, last);
                 } else {
                     royalties.plain(month, size, last);
@@ -64,6 +67,12 @@ class Royalties {
         JobPeriod job = CurrentJob.get();
         job.inChunks(0, after -> after < last ? pay(job.period(), after, size) : null);
         job.check("one payout per share", () -> isAllPaid(job.period(), last));
+    }
+
+    @LeasedJob(name = "#{#name}", every = Every.MONTH, first = "#{#month}", zone = "UTC", version = 1,
+            reads = "contract/*", output = "payout.period", seal = @Seal(payee = "share_id", amount = "amount"))
+    public void sealed(String name, String month, int size, int last) {
+        job(name, month, size, last);
     }
 
     public void plain(String month, int size, int last) {

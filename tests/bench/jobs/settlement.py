@@ -76,6 +76,7 @@ def job(name):
             reads="contract/*",
             output=Payout.period,
             check=lambda chunk: all_paid(chunk.period),
+            seal=leasehold.Seal(payee=Payout.share_id, amount=Payout.amount) if name.startswith("sealed") else None,
             version=1,
         )
 
