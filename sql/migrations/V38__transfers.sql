@@ -17,6 +17,13 @@ CREATE TABLE lease.follower (
 COMMENT ON TABLE lease.follower IS 'The jobs that come after another, with or without a calendar. They may have sent money.';
 INSERT INTO lease.follower SELECT c.kind, c.job, c.after FROM lease.calendar c WHERE c.after IS NOT NULL;
 
+-- Without these, the planner expects nearly every lease in the index lease_job, and reads the whole table instead.
+CREATE STATISTICS lease.health_failed_at ON ((health).failed_at) FROM lease.lease;
+CREATE STATISTICS lease.health_expect_every_ms ON ((health).expect_every_ms) FROM lease.lease;
+CREATE STATISTICS lease.health_unfinished_since ON ((health).unfinished_since) FROM lease.lease;
+CREATE STATISTICS lease.health_job ON ((health).job) FROM lease.lease;
+ANALYZE (SKIP_LOCKED) lease.lease;
+
 UPDATE lease.setting SET schema_version = 38;
 
 RESET ROLE;
