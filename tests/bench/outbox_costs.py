@@ -78,7 +78,10 @@ def measure(bench, database, is_mysql):
 
 
 def outbox(bench):
-    """The peer runs on PostgreSQL, so MySQL is compared with our own rate there."""
+    """The peer runs first, because it reaches only half of its rate right after one of our rounds.
+
+    It runs on PostgreSQL, so MySQL is compared with our own rate there.
+    """
     items, cases = bench.sizes.items, {}
     peer, _, install, left = LIBRARIES[0]
     theirs = items / min(sum(peer_seconds(bench, install(), left, count, items)) for count in PROCESSES)
