@@ -332,6 +332,8 @@ CREATE TABLE lease.item_serial (
   kind text COLLATE "C" NOT NULL,
   lease text COLLATE "C" NOT NULL,
   serial bigint NOT NULL,
+  earlier_serial bigint,   -- of the last request before it that was granted
+  earlier_granted_at timestamp with time zone,
   CONSTRAINT item_serial_pkey PRIMARY KEY (lease, kind)
 );
 

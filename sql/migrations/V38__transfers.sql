@@ -1,4 +1,4 @@
--- What sealed periods, their releases and accepted changes need.
+-- What sealed periods, their releases, accepted changes and restored outboxes need.
 SET LOCAL ROLE lease_owner;
 
 ALTER TYPE lease.health ADD ATTRIBUTE accepted_by text;
@@ -16,6 +16,9 @@ CREATE TABLE lease.follower (
 );
 COMMENT ON TABLE lease.follower IS 'The jobs that come after another, with or without a calendar. They may have sent money.';
 INSERT INTO lease.follower SELECT c.kind, c.job, c.after FROM lease.calendar c WHERE c.after IS NOT NULL;
+
+ALTER TABLE lease.item_serial ADD COLUMN earlier_serial bigint, ADD COLUMN earlier_granted_at timestamptz;
+COMMENT ON COLUMN lease.item_serial.earlier_serial IS 'of the last request before it that was granted';
 
 -- Without these, the planner expects nearly every lease in the index lease_job, and reads the whole table instead.
 CREATE STATISTICS lease.health_failed_at ON ((health).failed_at) FROM lease.lease;

@@ -21,11 +21,11 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
 COMMENT ON VIEW lease.outbox_sources IS 'The outboxes that feed each kind, and those that are held.';
 
 CREATE OR REPLACE VIEW lease.outbox_items AS
-  SELECT s.kind, s.lease, s.serial, l.state, l.since AS granted_at, b.bundle
+  SELECT s.kind, s.lease, s.serial, l.state, l.since AS granted_at, b.bundle, s.earlier_serial, s.earlier_granted_at
     FROM lease.item_serial s
     LEFT JOIN LATERAL (SELECT x.bundle FROM lease.bundled_item x WHERE x.lease = s.lease AND x.kind = s.kind LIMIT 1) b ON true
     JOIN LATERAL (SELECT x.state, x.since FROM lease.lease x WHERE x.kind = s.kind AND x.lease = coalesce(b.bundle, s.lease) LIMIT 1) l ON true;
-COMMENT ON VIEW lease.outbox_items IS 'The items that an outbox requested, with their last grant, if any.';
+COMMENT ON VIEW lease.outbox_items IS 'The items that an outbox requested, with their last grant, if any, and that of an earlier request for the name.';
 
 GRANT SELECT ON lease.outbox_sources, lease.outbox_items TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -33,6 +33,19 @@ BEGIN
 END
 $$;
 
+-- New work for a name forgets its last grant. After a restore of the outbox, that grant tells that its file may be gone.
+-- Every row conflicts: unlike an UPDATE with a join, this finds each by its key under any plan.
+CREATE OR REPLACE FUNCTION lease.note_earlier_grants(p_kind text, p_names text[]) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO lease.item_serial
+  SELECT DISTINCT o.kind, o.lease, o.serial, o.serial, o.granted_at
+    FROM unnest(p_names) u (name), LATERAL (SELECT * FROM lease.outbox_items x WHERE x.lease = u.name AND x.kind = p_kind LIMIT 1) o
+   WHERE o.granted_at IS NOT NULL
+  ON CONFLICT (lease, kind) DO UPDATE SET earlier_serial = EXCLUDED.earlier_serial, earlier_granted_at = EXCLUDED.earlier_granted_at;
+END
+$$;
+
 -- The phase of lease.apply before the routing: leaves in each bulk request only the names that are new work, once in a batch.
 -- Locks: bundles, so that one transaction at a time judges serials.
 CREATE OR REPLACE FUNCTION lease.sort_serials(p_batch lease.batch, INOUT inputs lease.input[], p_at timestamptz)
@@ -57,6 +70,7 @@ BEGIN
               FROM unnest(c.names, c.payloads, c.serials) WITH ORDINALITY u (name, payload, serial, no)
               FULL JOIN lease.judge_serials(c, p_batch.kinds[array_position(p_batch.kind_names, c.kind)],
                                             coalesce(p_at, clock_timestamp())) j ON j.no = u.no) q;
+    PERFORM lease.note_earlier_grants(c.kind, c.names);
     c.again := NULL;
     inputs[i] := c;
   END LOOP;

@@ -143,6 +143,37 @@ def test_a_restore__is_held_until_it_is_settled(place, app, kind, client):
     assert sorted(done) == ["sent 계약서", "trash"] and held(place, kind) == [] and stuck(place, app) == {}
 
 
+@pytest.mark.parametrize("bundle", [[], ["--bundle", 100]], ids=["single", "bundled"])
+def test_a_restore__lists_what_ran_before_its_key_was_sent_again(place, app, client, bundle):
+    """As a quarantined file's key is for its purge. That request has not begun, but the file is gone."""
+
+    def run(keys):
+        with client.batch_worker(kind, lambda _: None):
+            enqueue(app, kind, keys)
+            eventually(lambda: not set(keys) & set(app.keys()), 60)
+
+    kind, keys = f"files-{secrets.token_hex(3)}", ["before", "trash", "later"]
+    place.ctl("kind", "add", kind, "--mode", "pool", *bundle)
+    forwarder = app.forwarder(place)
+    run(["before", "first"])
+    enqueue(app, kind, ["trash"], delay=3600)
+    table = "leasehold_source" if app.is_mysql else "lease_outbox.source"
+    ((serial,),) = place.database.query("SELECT max(serial) FROM lease.outbox_items WHERE kind = %s", (kind,))
+    eventually(lambda: app.query(f"SELECT 1 FROM {table} WHERE kind = %s AND mark > %s", kind, serial), 60)
+    dump = app.dump()
+    run(["trash", "later"])
+    enqueue(app, kind, keys)
+    waiting = "SELECT lease FROM lease.outbox_items WHERE kind = %s AND state = 'ready'"
+    eventually(lambda: len(place.database.query(waiting, (kind,))) == len(keys), 60)
+    assert forwarder.stop()
+    app.load(dump)
+
+    rows = outbox(place, app, "restored", kind, *WHO).check(0).json
+    fates = {row["key"]: (row["fate"], bool(row.get("granted_at"))) for row in rows}
+    assert fates == {"before": ("cancelled", False), "trash": ("again", True), "later": ("no_row", True)}
+    assert place.database.query(waiting, (kind,)) == []
+
+
 @pytest.mark.parametrize("has_bundles", [False, True], ids=["single", "bundled"])
 def test_withdraw__saves_all_that_has_not_begun(place, app, client, has_bundles):
     kind, keys = f"files-{secrets.token_hex(3)}", [f"파일 {n:05}" for n in range(22000 if has_bundles else 300)]
