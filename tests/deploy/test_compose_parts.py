@@ -111,11 +111,12 @@ def test_a_power_cut__loses_a_published_finish_unless_the_broker_flushes(request
         stage.coordinator.child.kill()
         cut_power(broker, tmp_path / "flushed")
         broker.resume()
+        # Read before the coordinator starts, because it rebuilds a lease.state that has lost records.
+        for topic, field in (("lease.results", "outcome"), ("lease.state", "state")):
+            records = read_topic(broker.brokers, place.prefix, topic)
+            assert any((record.value or {}).get(field) == "finished" for record in records) == flushes, topic
         stage.coordinator.start(wait=flushes)
         if flushes:
             place.ctl("send", "settlement.start", "next", "holder=a", "--wait=120")
         else:
             eventually(lambda: "halted" in [row["problem"] for row in place.ctl_json("stuck")], 120)
-        for topic, field in (("lease.results", "outcome"), ("lease.state", "state")):
-            records = read_topic(broker.brokers, place.prefix, topic)
-            assert any((record.value or {}).get(field) == "finished" for record in records) == flushes, topic
