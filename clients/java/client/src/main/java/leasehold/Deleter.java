@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import javax.sql.DataSource;
+import leasehold.annotation.Nullable;
 import leasehold.internal.files.Quarantine;
 import leasehold.internal.files.Quarantine.Fate;
 import leasehold.internal.files.Report;
@@ -118,8 +119,8 @@ public final class Deleter implements Handler<Batch, Exception> {
      *
      * @param queue null, or a prefix: at the end, its orphans that are older than the delay are queued with that delay
      */
-    public void report(Leasehold client, String kind, String queue, Duration delay, Consumer<Finding> findings,
-            Consumer<String> progress) throws Exception {
+    public void report(Leasehold client, String kind, @Nullable String queue, Duration delay,
+            Consumer<Finding> findings, Consumer<String> progress) throws Exception {
         new Report(site(client, kind), Outbox.checkDelay(delay), findings, progress).run(queue);
     }
 

@@ -12,6 +12,7 @@ import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import leasehold.annotation.Nullable;
 import leasehold.internal.files.Column;
 import leasehold.internal.files.Scope;
 
@@ -43,7 +44,7 @@ public final class FileColumns implements Deleter.InUse {
      * Adds a column of values such as URLs. {@code key} returns a value's key, or null for a file of another store.
      * The check cannot use an index.
      */
-    public FileColumns holding(String column, UnaryOperator<String> key) {
+    public FileColumns holding(String column, UnaryOperator<@Nullable String> key) {
         return with(Column.named(column, false, Objects.requireNonNull(key)));
     }
 

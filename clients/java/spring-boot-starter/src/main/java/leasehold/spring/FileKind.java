@@ -8,6 +8,7 @@ import java.util.function.UnaryOperator;
 import leasehold.FileColumns;
 import leasehold.Handler;
 import leasehold.Store;
+import leasehold.annotation.Nullable;
 import leasehold.internal.jdbc.OutboxTable;
 
 /**
@@ -44,7 +45,7 @@ public final class FileKind {
      * For columns of values such as URLs: returns a value's key, or null for a file of another store.
      * It applies to the marked attributes and to those of {@link #holding}.
      */
-    public FileKind key(UnaryOperator<String> keyOfValue) {
+    public FileKind key(UnaryOperator<@Nullable String> keyOfValue) {
         key = keyOfValue;
         return this;
     }

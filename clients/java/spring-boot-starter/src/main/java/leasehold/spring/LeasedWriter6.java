@@ -3,6 +3,7 @@ package leasehold.spring;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import leasehold.annotation.Nullable;
 import org.springframework.batch.core.ExitStatus;
 import org.springframework.batch.core.listener.ChunkListener;
 import org.springframework.batch.core.listener.ItemProcessListener;
@@ -60,7 +61,7 @@ public record LeasedWriter6<T>(Function<T, ?> key, ItemWriter<T> writer) impleme
     }
 
     @Override
-    public ExitStatus afterStep(StepExecution step) {
+    public @Nullable ExitStatus afterStep(StepExecution step) {
         return WriterListeners.find(writer, StepExecutionListener.class).map(own -> own.afterStep(step)).orElse(null);
     }
 
@@ -115,7 +116,7 @@ public record LeasedWriter6<T>(Function<T, ?> key, ItemWriter<T> writer) impleme
     }
 
     @Override
-    public void afterProcess(Object item, T result) {
+    public void afterProcess(Object item, @Nullable T result) {
         asProcessListener(own -> own.afterProcess(item, result));
     }
 
