@@ -31,7 +31,7 @@ suppress_warnings = ["misc.highlighting_failure"]  # an ellipsis in SQL, or a ps
 
 default_role = "literal"
 autodoc_mock_imports = ["confluent_kafka", "pytest"]
-autodoc_default_options = {"members": True, "undoc-members": True, "member-order": "bysource"}
+autodoc_default_options = {"members": True, "undoc-members": True, "show-inheritance": True, "member-order": "bysource"}
 autodoc_preserve_defaults = True
 python_maximum_signature_line_length = 88
 toc_object_entries_show_parents = "hide"

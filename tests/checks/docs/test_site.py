@@ -55,7 +55,7 @@ def test_search__finds_a_page_and_a_class(site, browser):
 
 def test_references__have_the_public_names(site, browser):
     browser.open(f"{site}/docs/reference/python-api.html")
-    for name in ("Client.settle", "django.register", "testing.Kit"):
+    for name in ("Client.settle", "Chunk.period", "Lease.fence", "django.register", "testing.Kit"):
         assert browser.all(f'[id="leasehold.{name}"]'), name
     browser.open(f"{site}/docs/reference/java-api.html").find('a[href*="javadoc/leasehold-client/"]').click()
     browser.wait_text("body", "JobCalendar")

@@ -79,6 +79,12 @@ class _Bundled(Item):
 class Batch:
     """A bundle, or a single item. Returning finishes the items that were not failed; an exception fails all."""
 
+    items: tuple[Entry, ...]
+    fence: int
+    claim_id: str
+    check: Callable[[], None]
+    """As `Lease.check`."""
+
     def __init__(self, lease: Item) -> None:
         self.fence, self.claim_id, self.check = lease.fence, lease.claim_id, lease.check
         alone: Json = {"lease": lease.name, "payload": lease.payload}

@@ -1,5 +1,6 @@
 """The exceptions of this package."""
 
+from datetime import datetime
 from typing import Any
 
 from ._wire import Json, parse_time
@@ -36,11 +37,15 @@ class Rollback(Exception):
 class Refused(LeaseError):
     """The coordinator refused a command and changed nothing. `result` is its whole answer."""
 
+    result: Json
+    outcome: str
+    reason: str | None
+
     def __init__(self, result: Json) -> None:
         super().__init__(result)
         self.result = result
-        self.outcome: str = result["outcome"]
-        self.reason: str | None = result.get("reason")
+        self.outcome = result["outcome"]
+        self.reason = result.get("reason")
 
     def __str__(self) -> str:
         details = {key: self.result[key] for key in ("state", "reason", "field", "detail") if key in self.result}
@@ -52,12 +57,17 @@ class Refused(LeaseError):
 class Held(Refused):
     """Another lease is in the way. Holder and expiry are None if it is a row lock (`busy`)."""
 
+    lease: str | None
+    resource: str | None
+    holder: str | None
+    until: datetime | None
+
     def __init__(self, result: Json) -> None:
         super().__init__(result)
         blocker = result.get("held_by", {})
-        self.lease: str | None = blocker.get("lease")
-        self.resource: str | None = blocker.get("resource")
-        self.holder: str | None = blocker.get("holder")
+        self.lease = blocker.get("lease")
+        self.resource = blocker.get("resource")
+        self.holder = blocker.get("holder")
         self.until = parse_time(blocker["until"]) if "until" in blocker else None
 
 
@@ -71,10 +81,14 @@ class BasisChanged(LeaseError):
     If `has_finished`, the run's output is committed and needs a check. Otherwise a start or a commit was refused.
     """
 
+    result: Json
+    changes: list[Json]
+    has_finished: bool
+
     def __init__(self, result: Json, cause: str | None = None) -> None:
         super().__init__(result, cause)
         self.result = result
-        self.changes: list[Json] = result.get("changes", [])
+        self.changes = result.get("changes", [])
         self.has_finished = cause is None
 
     @classmethod
@@ -92,6 +106,8 @@ class BasisChanged(LeaseError):
 
 class CheckFailed(LeaseError):
     """A job's result is wrong, so its period has failed until `leasectl retry`."""
+
+    reason: str
 
     def __init__(self, run: str, reason: str) -> None:
         super().__init__(run, reason)

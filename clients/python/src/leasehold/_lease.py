@@ -22,16 +22,26 @@ from ._wire import Json, check_payload, fields, reason_of
 class Lease:
     """A grant. Pass `fence` and `claim_id` to whatever you write to."""
 
+    kind: str
+    name: str
+    holder: str
+    fence: int
+    claim_id: str
+    attempt: int
+    generation: int
+    payload: Json
+    traceparent: str | None
+
     def __init__(self, grant: Json, asked: float, terms: Terms) -> None:
-        self.kind: str = grant["kind"]
-        self.name: str = grant["lease"]
-        self.holder: str = grant["holder"]
-        self.fence: int = grant["fence"]
-        self.claim_id: str = grant["claim_id"]
-        self.attempt: int = grant.get("attempt", 1)
-        self.generation: int = grant.get("generation", 1)
-        self.payload: Json = grant.get("payload", {})
-        self.traceparent: str | None = None if grant.get("traceparent") == UNSAMPLED else grant.get("traceparent")
+        self.kind = grant["kind"]
+        self.name = grant["lease"]
+        self.holder = grant["holder"]
+        self.fence = grant["fence"]
+        self.claim_id = grant["claim_id"]
+        self.attempt = grant.get("attempt", 1)
+        self.generation = grant.get("generation", 1)
+        self.payload = grant.get("payload", {})
+        self.traceparent = None if grant.get("traceparent") == UNSAMPLED else grant.get("traceparent")
         self._is_bundle, self._has_pin = "count" in grant, False
         self._attempt = Attempt(grant, asked, terms)
 

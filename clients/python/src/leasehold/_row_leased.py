@@ -23,13 +23,18 @@ class RowLeased(LeaseError):
     A detail is None if the database did not give it. MySQL ends a long name with "...", and has "?" for an emoji.
     """
 
+    resource: str | None
+    kind: str | None
+    run: str | None
+    holder: str | None
+
     def __init__(self, message: str, detail: str = "") -> None:
         super().__init__(message, detail)
         found = _POSTGRESQL.search(detail) or _MYSQL.match(message)
         self.resource = f"{found['type']}/{found['id']}" if found else None
-        self.kind: str | None = found["kind"] if found else None
-        self.run: str | None = found["run"] if found else None
-        self.holder: str | None = found["holder"] if found else None
+        self.kind = found["kind"] if found else None
+        self.run = found["run"] if found else None
+        self.holder = found["holder"] if found else None
         self.until = parse_time(found["until"]) if found and found["until"] else None
         """When the lease expires unless it is renewed."""
 

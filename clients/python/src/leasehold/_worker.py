@@ -41,6 +41,8 @@ class WorkerOptions(TypedDict, total=False):
 class Worker:
     """Works in the background from its creation by `Client.worker` until `close`."""
 
+    holder: str
+
     def __init__(
         self,
         connect: Callable[[], Link],

@@ -27,6 +27,8 @@ _READINGS = {
 class Period:
     """A period of a job. With a calendar, it lasts from `start` until just before `end`."""
 
+    name: str
+
     def __init__(self, name: str, bounds: tuple[datetime, datetime] | None = None) -> None:
         self.name, self._bounds = name, bounds
 

@@ -48,6 +48,13 @@ DONE: Final = Done.DONE
 class Chunk:
     """One transaction of a job. Write on `connection`, and leave the commit to the job."""
 
+    period: str
+    """The period's name, such as "2026-06"."""
+    fence: int
+    part: int
+    """Which of the job's `parts` this chunk belongs to, from 0."""
+    parts: int
+
     def __init__(self, part: "Part", position: Any, connection: Any, period: Period | None = None) -> None:
         self.period, self.fence, self.part, self.parts = part.period, part.fence, part.number, part.count
         self._position = position

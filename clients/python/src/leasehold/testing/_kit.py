@@ -44,6 +44,8 @@ class Kit:
     Each item gets `attempts` before it is dead. Only code that pytest or unittest has called can enter a kit.
     """
 
+    client: Client
+
     def __init__(self, *, attempts: int = 5) -> None:
         self.client = Client(name="test")
         self._coordinator = Coordinator(attempts, self._publish)
