@@ -73,6 +73,16 @@ TOPICS = ("settlement.events", "cleanup.events", "file-write.events", "delivery.
           "lease.grants", "lease.state", "lease.dead-letters")
 
 
+def all_problems(ctl):
+    """The rows of `stuck`. It shows five of each problem, and then a row `...`, whatever its --limit."""
+    def rows(*words):
+        return ctl("stuck", "-o", "json", "--limit", "100000", *words).json
+
+    first = rows()
+    cut = [row["problem"] for row in first if row["subject"] == "..."]
+    return [row for row in first if row["problem"] not in cut] + [row for code in cut for row in rows("--problem", code)]
+
+
 def small_topics(place, partitions=3, copies=1):
     """The topics with few partitions, for tests that look at records and not at the topics: quick to make."""
     admin = place.kafka.admin()

@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from frameworks import client_of, django, leasehold, sqlalchemy, stack_of
-from leasectl import DATA, PERMISSION, YES, Leasectl
+from leasectl import DATA, PERMISSION, YES, Leasectl, all_problems
 from royalties import CONTRACTS, Royalties, execute, royalty_shop
 from services import result_of, state_of
 from shops import Shop
@@ -60,8 +60,7 @@ def operate(place, job, *words):
 
 
 def stuck(place, job):
-    lines = place.ctl("stuck", "-o", "jsonl", "--limit", "1000", ok=(0, 1)).splitlines()
-    return " ".join(str(row) for row in map(json.loads, lines) if job.name in row["subject"])
+    return " ".join(str(row) for row in all_problems(Leasectl.of(place)) if job.name in row["subject"])
 
 
 def test_finished_period__returns_without_the_coordinator(place, job):

@@ -13,7 +13,7 @@ from mysql import MARIADB
 from mysql_fixtures import running_server
 from royalties import CONTRACTS, execute, fill, royalty_shop
 from shops import Shop, mysql_shop
-from test_python_job import ALL_AT_60, ALL_AT_70, client  # noqa: F401
+from test_python_job import ALL_AT_60, ALL_AT_70, client, stuck  # noqa: F401
 from test_python_plan import JUNE, MAY, Planned, since
 
 Outcome, slow = leasehold.Outcome, pytest.mark.slow
@@ -96,7 +96,7 @@ def test_read(job, caplog, read, options, table):
 def test_read__of_an_earlier_attempt_stays_in_stuck_until_a_period_does_without(job):
     job.fail_at(20, doing(job, "SELECT * FROM exchange"), period=MAY)
     job(period=MAY)
-    assert f"settlement/{job.name}" in job.place.ctl("stuck", "-o", "jsonl", "--limit", "1000") and reported(job)
+    assert f"settlement/{job.name}" in stuck(job.place, job) and reported(job)
     job(period=since(2))
     assert reported(job) == []
 

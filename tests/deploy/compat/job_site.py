@@ -9,7 +9,7 @@ from types import SimpleNamespace
 
 from fixtures import folder_of
 from job_programs import CRASHED, Archive, Jobs
-from leasectl import YES
+from leasectl import YES, all_problems
 from outboxes import app_on
 from place import Place
 from rolling import released_deployment
@@ -116,7 +116,7 @@ def upgraded_site(commit, request, postgres, kafka, build):
 
 
 def problems(site, job):
-    found = site.new.ctl("stuck", "-o", "json", "--limit", "1000").json
+    found = all_problems(site.new.ctl)
     return [(row["problem"], row["subject"]) for row in found if f"settlement/{job}" in row["subject"]]
 
 

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.UUID;
@@ -84,8 +85,22 @@ abstract class Books {
     }
 
     String stuck() throws Exception {
-        return leasectl(List.of("stuck", "-o", "jsonl", "--limit", "1000")).lines()
-                .filter(line -> line.contains(name.substring(3))).collect(Collectors.joining("\n"));
+        return problemsOf(name.substring(3));
+    }
+
+    /** The rows of stuck that have the text. It shows five of each problem, and then a row "...". */
+    static String problemsOf(String text) throws Exception {
+        var rows = new LinkedHashMap<String, String>();
+        for (String row : leasectl(List.of("stuck", "-o", "jsonl", "--limit", "1000")).lines().toList()) {
+            String code = row.replaceFirst(".*?\"problem\":\"(\\w+)\".*", "$1");
+            if (row.contains("\"subject\":\"...\"")) {
+                rows.put(code, leasectl(List.of("stuck", "-o", "jsonl", "--limit", "100000", "--problem", code)));
+            } else {
+                rows.merge(code, row + "\n", String::concat);
+            }
+        }
+        return String.join("", rows.values()).lines().filter(row -> row.contains(text))
+                .collect(Collectors.joining("\n"));
     }
 
     void operate(String command, String... more) throws Exception {

@@ -83,8 +83,7 @@ class BoundsTest {
     }
 
     private String problems() throws Exception {
-        return String.join("\n", Books.leasectl(List.of("stuck", "-o", "jsonl", "--limit", "1000")).lines()
-                .filter(line -> line.contains(name)).toList());
+        return Books.problemsOf(name);
     }
 
     private void assertPaysAndWatchesThePeriod(Billing billing, Function<ZonedDateTime, Object> spell)
