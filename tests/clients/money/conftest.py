@@ -35,7 +35,7 @@ def payer(request, app, bank, place):
 
 
 class Month:
-    """One period of a sealed job, its release and its kind, all with new names."""
+    """One period of a sealed job, its release and its kind, all with new names. A file may add at most 100 kinds."""
 
     period = "2026-06"
 
