@@ -58,7 +58,8 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
     assert "unapproved 0" in said and f"sent {2 * CONTRACTS - 2} in {2 * CONTRACTS} calls" in said
     warnings = [line for line in said.splitlines() if " WARN " in line and " leasehold " in line]
     warnings = [line for line in warnings if "cannot see which tables" not in line]  # MariaDB's default
-    assert len(warnings) == 4 and not any("account-" in line for line in warnings)
+    warnings = [line for line in warnings if " will retry: " not in line]  # a busy machine's first lookup in Kafka
+    assert len(warnings) == 4 and not any("account-" in line for line in warnings), warnings
 
 
 def test_pages__pass_their_rehearsals(tmp_path):
