@@ -1,4 +1,4 @@
-# ctest: LABEL mysql,slow TIMEOUT 5400 TAKES 2000
+# ctest: LABEL mysql,slow TIMEOUT 5400 TAKES 2000 BUSY
 """A year of a job, its release and its Senders on two hosts, under random faults and deployments.
 
 The operator does only what `stuck` says. The bank has a lookup for odd payees, and none for even ones. The hosts' clock

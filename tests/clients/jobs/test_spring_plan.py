@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 500
+# ctest: LABEL clients TIMEOUT 1800 TAKES 350
 """Jobs with a calendar and declared output in Java: the JUnit tests of java/, and an application that is ended."""
 
 import datetime
@@ -9,14 +9,11 @@ import pytest
 
 from java_client import JAVA
 from kafka import JVM_QUICK
-from mysql import MARIADB
-from mysql_fixtures import running_server
 from processes import Child
-from royalties import CONTRACTS, fill, java_sources, royalty_shop
+from royalties import java_sources, royalty_shop
 from services import result_of, state_of
-from shops import mysql_shop, shop_on
+from shops import shop_on
 from spring_builds import CLIENTS, compile_java, join, kit, libraries, run_junit, starter
-from test_python_tables import MARIADB_OPTIONS
 from waiting import eventually
 
 TESTS = {"CalendarTest": 17, "PlanTest": 20, "BatchPlanTest": 23, "TablesTest": 14}
@@ -50,18 +47,6 @@ def test_calendars(place, request):
 @slow
 def test_plans(place, request):
     check_on("postgresql", place, request, 4, ["PlanTest", "BatchPlanTest", "TablesTest"])
-
-
-@slow
-def test_all__on_mysql_and_boot_3(place, request):
-    check_on("mysql", place, request, 3, TESTS)
-
-
-@slow
-def test_plans__on_mariadb(place):
-    with running_server(MARIADB, *MARIADB_OPTIONS) as server:
-        shop, replica = (mysql_shop(server.create_database()).create() for _ in range(2))
-        check(place, fill(shop, place, CONTRACTS), replica, 4, ["PlanTest", "TablesTest"])
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 700
+# ctest: LABEL clients,slow TIMEOUT 3600 TAKES 700 BUSY
 """Random calls of the pages' applications, while hosts and forwarders are killed and paused and the store throttles.
 
 Replay with LEASE_TEST_SEED.

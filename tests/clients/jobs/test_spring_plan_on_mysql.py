@@ -1,0 +1,22 @@
+# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 400
+"""The JUnit tests of test_spring_plan.py on MySQL and MariaDB."""
+
+import pytest
+
+from mysql import MARIADB
+from mysql_fixtures import running_server
+from royalties import CONTRACTS, fill
+from shops import mysql_shop
+from test_python_tables import MARIADB_OPTIONS
+from test_spring_plan import check, check_on
+
+
+@pytest.mark.parametrize("classes", ["CalendarTest", "PlanTest BatchPlanTest TablesTest"])
+def test_all__on_mysql_and_boot_3(place, request, classes):
+    check_on("mysql", place, request, 3, classes.split())
+
+
+def test_plans__on_mariadb(place):
+    with running_server(MARIADB, *MARIADB_OPTIONS) as server:
+        shop, replica = (mysql_shop(server.create_database()).create() for _ in range(2))
+        check(place, fill(shop, place, CONTRACTS), replica, 4, ["PlanTest", "TablesTest"])
