@@ -196,10 +196,12 @@ static bool watch_at_end(const struct run_basis *basis, bool *ret_is_changed, st
 static void *keep(void *context) {
     struct run_basis *basis = context;
     int64_t reported = 0, since_ms = watchdog_clock_ms();
+    const char *timed = NULL;
     while (atomic_load(&basis->is_kept) && lease_run_progress(basis->run)) {
         pin_extend(&basis->pin);
         const char *activity = atomic_load(&basis->activity);
-        if (activity == NULL) {
+        if (activity == NULL || activity != timed) {
+            timed = activity;
             since_ms = watchdog_clock_ms();
             reported = 0;
         } else if ((watchdog_clock_ms() - since_ms) / REPORT_MS > reported) {
