@@ -225,4 +225,6 @@ def test_ledger__ends_exact_after_a_start_over_a_correction_and_a_replay(place, 
     ]
     assert [one["outcome"] for one in found] == ["renewed", "finished", "cancelled", "renewed", "finished"]
     assert found[0]["started_over"] == "the guarded rows of contract changed" and "replaces" not in found[1]
+    doubts = ["could not see which tables" in doubt for doubt in found[-1]["result"].pop("doubts", [])]
+    assert doubts == [True] * (shop.query("SELECT @@performance_schema") == [(0,)])  # MariaDB's default
     assert found[-1]["result"] == {"version": 3, "rows": {"payout.fence": 3}, "totals": {"amount": "1.6500"}}
