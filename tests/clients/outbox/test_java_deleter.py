@@ -1,0 +1,57 @@
+# ctest: LABEL clients,slow TIMEOUT 1800 TAKES 250
+"""Runs the tests of Deleter and FileKind in java/ on each server and in the kit."""
+
+import pytest
+
+from file_service import lock_waits
+from outboxes import app_on
+from shops import mysql_shop, postgresql_shop
+from test_java_outbox import junit
+
+
+@pytest.mark.parametrize(
+    ("server", "boot", "level"),
+    [
+        ("postgresql", 3, "READ_COMMITTED"),
+        ("postgresql", 4, "REPEATABLE_READ"),
+        ("mariadb", 3, "REPEATABLE_READ"),
+        ("mysql", 4, "REPEATABLE_READ"),
+    ],
+)
+def test_deleter_on_a_server(request, small_place, server, boot, level):
+    assert on_a_server(request, small_place, server, boot, level, "DeleterTest") == 7
+
+
+@pytest.mark.parametrize(
+    ("server", "boot", "level"), [("postgresql", 3, "READ_COMMITTED"), ("any_mysql", 4, "REPEATABLE_READ")]
+)
+def test_file_kind_on_a_server(request, small_place, server, boot, level):
+    assert on_a_server(request, small_place, server, boot, level, "FileKindTest") == 6
+
+
+def test_file_kind_on_h2_without_the_kit(tmp_path):
+    assert junit(4, "WithoutAnOutbox", {"STORE": str(tmp_path)}, "FileKindTest") == 1
+
+
+def on_a_server(request, small_place, server, boot, level, source):
+    small_place.coordinator().start()
+    for kind in "files", "race":
+        small_place.ctl("kind", "add", kind, "--mode", "pool", "--bundle", "100")
+    with app_on(server, request) as app:
+        small_place.ctl("outbox", "install", app_database=app.url)
+        if app.is_mysql:
+            app.query("ALTER DATABASE CHARACTER SET utf8mb4")
+        app.forwarder(small_place)
+        environment = small_place.environment() | {
+            "SPRING_DATASOURCE_URL": (mysql_shop if app.is_mysql else postgresql_shop)(app.database).jdbc_url,
+            "SPRING_DATASOURCE_HIKARI_TRANSACTIONISOLATION": f"TRANSACTION_{level}",
+            "OUTBOX_TABLE": app.table,
+            "LOCK_WAITS": lock_waits(app),
+            "STORE": str(request.getfixturevalue("tmp_path") / "store"),
+        }
+        return junit(boot, "OnServer", environment, source)
+
+
+@pytest.mark.parametrize("boot", [3, 4])
+def test_deleter_in_the_kit(boot):
+    assert junit(boot, "InKit", {}, "DeleterTest") == 7
