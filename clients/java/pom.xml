@@ -61,6 +61,7 @@
         <artifactId>maven-javadoc-plugin</artifactId>
         <version>3.11.3</version>
         <configuration>
+          <bottom>Leasehold ${project.version}</bottom>
           <excludePackageNames>leasehold.internal.*</excludePackageNames>
           <doclint>all,-missing</doclint>
           <!-- The jars are automatic modules. In this mode, the plugin does not show javadoc the excluded sources. -->

@@ -58,4 +58,6 @@ def test_references__have_the_public_names(site, browser):
     for name in ("Client.settle", "Chunk.period", "Lease.fence", "django.register", "testing.Kit"):
         assert browser.all(f'[id="leasehold.{name}"]'), name
     browser.open(f"{site}/docs/reference/java-api.html").find('a[href*="javadoc/leasehold-client/"]').click()
+    browser.wait_text("body", "leasehold.annotation")
+    browser.find('a[href="leasehold/package-summary.html"]').click()
     browser.wait_text("body", "JobCalendar")
