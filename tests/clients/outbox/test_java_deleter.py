@@ -19,7 +19,7 @@ from test_java_outbox import junit
     ],
 )
 def test_deleter_on_a_server(request, small_place, server, boot, level):
-    assert on_a_server(request, small_place, server, boot, level, "DeleterTest") == 7
+    assert on_a_server(request, small_place, server, boot, level, "DeleterTest") == 8
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import unicodedata
 import pytest
 
 import release
+from file_service import lock_waits
 from folders import DAY, Folder
 from frameworks import client_of, leasehold
 from leasectl import CONFIGURATION, USAGE, Leasectl
@@ -145,6 +146,24 @@ def test_confirm__waits_for_the_check_and_knows_of_a_deletion_meanwhile(site):
     worker.query(f"UPDATE {table} SET decided_at = '2020-01-01' WHERE name = 'held'")
     worker.commit(), worker.call("report", "", "")
     assert fates(site).keys() == {"gone", "held"}
+
+
+def test_fates__are_recorded_without_a_deadlock_with_a_save(place, site):
+    """The save assigns both keys of a bundle whose files have different fates."""
+    editor, move = site.app.session(), site.store.move
+
+    def move_during_a_save(*keys):
+        editor.ask("confirm", site.kind, ["a"], 0)
+        return move(*keys)
+
+    site.store.move = move_during_a_save
+    site.put("a", "b"), site.use("a"), site.call("enqueue_all", ["a", "b"])
+    with working(place, site, deleter := site.deleter()):
+        eventually(lambda: site.app.query(lock_waits(site.app)), 60, "the worker waits for the save", every=0.2)
+        assert editor.ask("confirm", site.kind, ["b"], 0) == ["b"]
+        editor.rollback()
+        site.wait_for("b")
+    assert deleter.counts == {"kept": 1, "quarantined": 1}
 
 
 def test_fate__names_what_is_wrong(site):

@@ -208,10 +208,12 @@ class Deleter:
         return fate
 
     def _record(self, batch: Batch, fates: dict[Fate, list[str]], loop: Loop) -> None:
-        """Locks: the outbox's rows, then the fates."""
+        """Locks: the outbox's rows, then the fates. One fate's keys are in order, but those of several are not."""
         kind, table = batch._lease.kind, outbox.current()
 
         def write(connection: sql.Connection) -> None:
+            if len(fates) > 1:
+                table.lock_sent(connection, kind, sorted(key for keys in fates.values() for key in keys))
             purges = sorted(key for fate, keys in fates.items() if fate.needs_purge for key in keys)
             table.store(connection, kind, purges, json.dumps(PURGE), self._quarantine or 0)
             for fate in sorted(fates, key=lambda fate: fate.name != "restored"):

@@ -333,6 +333,24 @@ abstract class DeleterTest {
         }
 
         @Test
+        void locksABundlesKeysBeforeItRecordsTheirFates() throws SQLException {
+            inTransaction(() -> client.outbox("race").enqueueAll(List.of("a", "b"), null, Duration.ZERO));
+            eventually(() -> count("serial IS NOT NULL") == 2);
+            try (Connection editor = source.getConnection()) {
+                editor.setAutoCommit(false);
+                var deleter = new Deleter((connection, keys) -> keys.stream().filter("a"::equals).toList(),
+                        key -> client.outbox("race").reference(editor, "a"));
+                try (var worker = client.worker("race").startBatches(deleter)) {
+                    awaitALockWait();
+                    assertThrows(TooLateException.class, () -> client.outbox("race").reference(editor, "b"));
+                    editor.rollback();
+                    await();
+                    assertEquals(Set.of("finished"), worker.outcomes().keySet());
+                }
+            }
+        }
+
+        @Test
         void enqueuesThousandsInItsTransaction() {
             List<String> keys = IntStream.range(0, 24000).mapToObj(number -> KOREAN + number / 2).toList();
             transactions.executeWithoutResult(status -> {

@@ -240,9 +240,13 @@ public final class Deleter implements Handler<Batch, Exception> {
         return new Fate("deleted", null, false);
     }
 
-    /** Locks: the outbox's rows, then the fates. */
+    /** Locks: the outbox's rows, then the fates. One fate's keys are in order, but those of several are not. */
     private void remember(Item lease, Connection connection, Map<Fate, List<String>> fates) throws Exception {
         OutboxTable table = lease.client.backend.outboxTable();
+        if (fates.size() > 1) {
+            List<String> keys = fates.values().stream().flatMap(List::stream).toList();
+            table.lockSent(connection, lease.kind(), OutboxTable.ordered(keys));
+        }
         List<String> purges = fates.keySet().stream().filter(Fate::needsPurge)
                 .flatMap(fate -> fates.get(fate).stream()).toList();
         if (!purges.isEmpty()) {
