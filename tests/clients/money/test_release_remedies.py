@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 1800 TAKES 250
+# ctest: LABEL clients TIMEOUT 1800 TAKES 470
 """What goes wrong around a release: refusals, redos and outages. The operator does what `stuck` says."""
 
 import pytest
