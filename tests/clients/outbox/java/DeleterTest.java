@@ -337,6 +337,8 @@ abstract class DeleterTest {
             inTransaction(() -> client.outbox("race").enqueueAll(List.of("a", "b"), null, Duration.ZERO));
             eventually(() -> count("serial IS NOT NULL") == 2);
             try (Connection editor = source.getConnection()) {
+                // A snapshot would conflict with the forwarder, which writes the rows whenever it asks about them.
+                editor.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
                 editor.setAutoCommit(false);
                 var deleter = new Deleter((connection, keys) -> keys.stream().filter("a"::equals).toList(),
                         key -> client.outbox("race").reference(editor, "a"));
