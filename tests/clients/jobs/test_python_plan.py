@@ -16,7 +16,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from applications import python
-from frameworks import client_of, leasehold
+from frameworks import Driver, client_of, leasehold
 from royalties import CONTRACTS, Royalties, execute
 from services import state_of
 from test_python_job import ALL_AT_60, ALL_AT_70, client, only, shop, stack  # noqa: F401
@@ -72,12 +72,21 @@ class Planned(Royalties):
         query = "SELECT split_part(lease, '/', 2), problem || ': ' || advice FROM lease.run_problems"
         return dict(self.place.database.query(f"{query} WHERE starts_with(lease, %s)", [f"{self.name}/"]))
 
+    def check_started_over_cleanly(self, period=JUNE):
+        """MariaDB by default does not say which tables a chunk has written, and neither does a plain driver."""
+        is_blind = self.has_plain_driver and self.shop.dialect == "mysql"
+        is_blind = is_blind and self.shop.query("SELECT @@performance_schema") == [(0,)]
+        found = {one: "could not see which tables" in text for one, text in self.problems().items()}
+        assert found == ({period: True} if is_blind else {})
+
 
 @pytest.fixture
 def job(place, client, shop, stack, name):  # noqa: F811
     for statement in ("UPDATE contract SET rate = 70", "DELETE FROM settled", "DELETE FROM audit"):
         shop.query(statement)
-    return Planned(place, client, shop, stack.database, name)
+    job = Planned(place, client, shop, stack.database, name)
+    job.has_plain_driver = type(stack) is Driver
+    return job
 
 
 def count(chunk, table="settled"):
@@ -279,8 +288,12 @@ def test_empty_period__is_tried_again_until_its_import_arrives(job, has_summary)
     call = functools.partial(job, steps, output=["settled.job", "audit.job"])
     assert [call(), call()] == [Outcome.NOT_READY] * 2 and "ended empty" in job.problems()[JUNE]
     job.shop.query(f"UPDATE contract SET memo = '{job.name}'")
-    assert (call(), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_70, {})
+    assert (call(), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
     assert job.shop.query("SELECT count(*) FROM audit") == [(has_summary,)]
+    if has_summary:
+        job.check_started_over_cleanly()
+    else:
+        assert job.problems() == {}
 
 
 def test_empty_period__finishes_if_that_is_allowed(job):
@@ -386,7 +399,8 @@ def test_check__fails_the_period_until_the_code_is_corrected(job):
         job(check={"sign": lambda _: True, "total": is_whole})
     assert job.positions == [0, 10, 20] and "its result is wrong" in job.problems()[JUNE]
     job.operate("retry")
-    assert (job(check=is_paid, version=1), job.paid(), job.problems()) == (Outcome.FINISHED, ALL_AT_70, {})
+    assert (job(check=is_paid, version=1), job.paid()) == (Outcome.FINISHED, ALL_AT_70)
+    job.check_started_over_cleanly()
 
 
 def test_check__runs_while_the_rows_are_frozen_and_its_error_is_an_ordinary_failure(job):
@@ -471,7 +485,10 @@ def test_older_period__is_owed_again(job, cause):
     job.operate("start-over", "--discard", period=MAY)
     assert list(job.problems()) == [MAY]
     assert (job(period=since(2)), job.paid(MAY), job.paid()) == (Outcome.FINISHED, ALL_AT_60, ALL_AT_70)
-    assert job.problems() == {}
+    if cause == "redo":
+        job.check_started_over_cleanly(MAY)
+    else:
+        assert job.problems() == {}
 
 
 def test_late_row__is_reported_once_and_a_current_one_never(job, monkeypatch):
