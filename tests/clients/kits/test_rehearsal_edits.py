@@ -1,4 +1,4 @@
-# ctest: LABEL clients,slow TIMEOUT 900 TAKES 30
+# ctest: LABEL clients,slow TIMEOUT 900 TAKES 150
 """The rehearsal's edits: jobs that pay at two rates after an edit, and correct ones that look alike."""
 
 import contextlib
@@ -21,8 +21,12 @@ TABLES = {
 }
 
 
-@pytest.fixture(scope="module", params=["sqlite", "postgresql", "mysql", "mariadb"])
+@pytest.fixture(scope="module", params=["sqlite", "postgresql"])
 def shop(request):
+    yield from filled_shop(request)
+
+
+def filled_shop(request):
     """Its inputs are filled once: a reset restores only what the job writes."""
     with shop_on(request.param, request) as shop, contextlib.closing(shop.connect()) as connection:
         shop.query = functools.partial(run_on, connection)

@@ -1,0 +1,12 @@
+# ctest: LABEL clients,slow TIMEOUT 900 TAKES 200
+"""The tests of test_rehearsal_edits.py on MySQL and MariaDB."""
+
+import pytest
+
+from test_rehearsal_edits import *  # noqa: F403
+from test_rehearsal_edits import filled_shop
+
+
+@pytest.fixture(scope="module", params=["mysql", "mariadb"])
+def shop(request):
+    yield from filled_shop(request)
