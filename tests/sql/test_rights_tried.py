@@ -12,14 +12,14 @@ import pytest
 
 from test_rights import CALLABLE, LOOKS
 
-OPEN = {"guard_row", "guard_truncate", "guard_columns", "guard_stamper"}      # see test_rights.py: IS_OPEN
+OPEN = {"guard_row", "guard_truncate", "guard_columns", "guard_stamper", "needs_row_trigger"}      # see test_rights.py: IS_OPEN
 SETTINGS = {"session_settings", "settings_as", "assert_settings_kept", "distrust_session"}
 NOBODY = f"lease_nobody_{secrets.token_hex(4)}"      # roles are the server's: another test may have its own
 # role → the functions that it may call, the views that it may read (None: all of them).
 MAY = {
     "lease_coordinator": (CALLABLE | {"guard_tree"}, None),
     "lease_reader": (LOOKS | {"guard_tree", "reads", "columns_named", "query_findings"}, None),
-    "lease_operator": ({"allow_exception", "end_exception", "read_letter", "read_payload", "act_on_letter"}, {"dead_letters"}),
+    "lease_operator": ({"allow_exception", "end_exception", "read_letter", "read_payload", "act_on_letter", "transfer_amounts"}, {"dead_letters"}),
     "lease_producer": ({"enqueue"}, set()),
     "lease_asker": ({"ask_edit", "cancel", "my_edits"}, set()),
     "lease_stamper": ({"assert_guard"} | SETTINGS, set()),
@@ -50,12 +50,16 @@ def call_of(signature):
     """A call of one function with NULL for every parameter; the types choose it among its namesakes."""
     name, _, types = signature.partition("(")
     types = types.rstrip(")")
-    return f"{name}({', '.join(f'NULL::{one}' for one in re.findall(r'(?:[^,()]|[(][^)]*[)])+', types))})" if types else f"{name}()"
+    # With a constant NULL, the planner would remove a strict function before its right is checked.
+    polymorphic = {"anyelement": "1", "record": "ROW()"}
+    values = [polymorphic.get(one, f"(SELECT NULL::{one})") for one in re.findall(r"(?:[^,()]|[(][^)]*[)])+", types)]
+    return f"{name}({', '.join(values)})"
 
 
 def attempts_of(lane, role):
     """(what, statement, whether it is allowed)"""
     calls, views = MAY[role]
+    calls = calls and calls | OPEN      # a role that may call nothing cannot use the schema
     for relation, name, kind, column in lane.query(RELATIONS):
         for statement in relation_attempts(relation, kind, column):
             yield statement, False
@@ -63,7 +67,7 @@ def attempts_of(lane, role):
             yield f"SELECT * FROM {relation} LIMIT 1", name not in HAS_NO_READERS and (views is None or name in views)
     for signature, name, kind, is_trigger, schema in lane.query(FUNCTIONS):
         if not is_trigger and kind == "f":
-            yield f"SELECT {call_of(signature)}", schema == "lease" and name in calls | OPEN
+            yield f"SELECT {call_of(signature)}", schema == "lease" and name in calls
         yield f"ALTER FUNCTION {signature} SECURITY INVOKER", False
         yield f"GRANT EXECUTE ON FUNCTION {signature} TO PUBLIC", False
         yield f"DROP FUNCTION {signature} CASCADE", False
