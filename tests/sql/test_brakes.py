@@ -64,8 +64,8 @@ def test_an_hours_outage__gets_fewer_calls_and_kills_nothing(lane, answer, items
 @pytest.mark.parametrize("has_bundles", [False, True])
 @pytest.mark.parametrize("items", [1, 11, 300])
 def test_an_hours_outage__kills_nothing_with_the_documented_settings(lane, items, has_bundles):
-    lines = {line for page in PAGES for line in re.findall(r"kind add files --mode pool (.*)", page.read_text())}
-    (line,) = [line for line in lines if ("--bundle" in line) == has_bundles]
+    (line,) = {line for page in PAGES for line in re.findall(r"kind add files --mode pool (.*)", page.read_text())}
+    line = line if has_bundles else line.partition(" --bundle")[0]
     columns = {"attempts": "attempts_max", "brake-after": "brake_after", "budget": "budget", "bundle": "bundle_max"}
     defaults = "backoff_base_ms = DEFAULT, backoff_max_ms = DEFAULT"
     lane.query(f"UPDATE lease.kind SET {defaults} WHERE kind = %s", (KIND,))
