@@ -75,7 +75,7 @@ def test_guard__starts_from_a_query_in_the_applications_own_database(small_place
     )
     try:
         assert ("public.part", False) in [
-            (line["table"], line["protected"]) for line in place.ctl_json(*add, "--dry-run", ok=(1,))
+            (line["table"], line["protected"]) for line in place.ctl_json(*add, "--dry-run", "--strict", ok=(1,))
         ]
         with pytest.raises(RuntimeError, match="has no guard"):
             place.ctl("guard", "ls", *there)
