@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 25
+# ctest: LABEL clients TIMEOUT 1200 TAKES 240
 """What a call of a Python job does in each situation, and with each mistake in the user's code."""
 
 import contextlib

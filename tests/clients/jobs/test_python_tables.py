@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 15
+# ctest: LABEL clients TIMEOUT 900 TAKES 150
 """A Python job asks the server which tables its chunks use, and reports those that nothing protects or discards."""
 
 import contextlib

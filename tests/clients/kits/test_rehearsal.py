@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 900 TAKES 20
+# ctest: LABEL clients TIMEOUT 900 TAKES 200
 """Shapes of Django settlements, each in a faulty and a corrected form, under the kit's rehearsal."""
 
 import contextlib
@@ -219,10 +219,12 @@ class Market:
         self.bank.clear()
 
 
-@pytest.fixture(
-    scope="module", params=["sqlite", *(pytest.param(one, marks=slow) for one in ("postgresql", "mysql", "mariadb"))]
-)
+@pytest.fixture(scope="module", params=["sqlite", pytest.param("postgresql", marks=slow)])
 def shop(request):
+    yield from shop_with_models(request)
+
+
+def shop_with_models(request):
     with shop_on(request.param, request) as shop, stack_of(shop, "django") as stack:
         with stack.connection.schema_editor() as editor:
             for model in MODELS:

@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 3600 TAKES 12
+# ctest: LABEL clients TIMEOUT 3600 TAKES 140
 """The random race, with results that go to a fenced table on connections that no client sees."""
 
 import contextlib

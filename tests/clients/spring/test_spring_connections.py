@@ -1,4 +1,4 @@
-# ctest: LABEL clients TIMEOUT 1200 TAKES 25
+# ctest: LABEL clients TIMEOUT 1200 TAKES 110
 """Runs connections/ on PostgreSQL and MariaDB, or the MySQL of LEASE_TEST_MYSQL."""
 
 import pytest

@@ -1,0 +1,12 @@
+# ctest: LABEL clients,slow TIMEOUT 900 TAKES 200
+"""The tests of test_rehearsal.py on MySQL and MariaDB."""
+
+import pytest
+
+from test_rehearsal import *  # noqa: F403
+from test_rehearsal import shop_with_models
+
+
+@pytest.fixture(scope="module", params=["mysql", "mariadb"])
+def shop(request):
+    yield from shop_with_models(request)
