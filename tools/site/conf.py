@@ -23,7 +23,8 @@ include_patterns = [
     "*.md",
     *(f"{top}/**.md" for top in ("audit", "clients", "docs", "examples", "sql", "tests", "worker")),
 ]
-exclude_patterns = ["**/target", "**/node_modules", "**/.*"]
+# Sphinx follows links into every folder that is not excluded, and the tests leave one to / under build.
+exclude_patterns = ["build*", "**/target", "**/node_modules", "**/.*"]
 myst_heading_anchors = 4
 highlight_language = "text"
 smartquotes = False  # it would turn an option's two hyphens into a dash
