@@ -47,9 +47,9 @@ class Events:
     """A producer for the input topics of one place. Every send returns (or is found later in `sent`) as
     (topic without prefix, partition, offset)."""
 
-    def __init__(self, brokers, prefix):
+    def __init__(self, brokers, prefix, is_idempotent=True):
         self.brokers, self.prefix = brokers, prefix
-        self.producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": True, "linger.ms": 2,
+        self.producer = Producer({"bootstrap.servers": brokers, "enable.idempotence": is_idempotent, "linger.ms": 2,
                                   "queue.buffering.max.messages": 1000000, "log_level": 3})
         self.producer.list_topics(timeout=30)      # connects now: its first record would wait half a second for its producer id
         self.failed = []

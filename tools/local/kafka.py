@@ -120,6 +120,7 @@ class GivenKafka:
     """A broker that somebody else runs."""
 
     is_throwaway = False
+    was_replaced = False
 
     def __init__(self, brokers):
         self.brokers = brokers
@@ -223,6 +224,7 @@ class Kafka(GivenKafka):
     def replace(self):
         """Kills the broker, and starts an empty one of another cluster on the same ports."""
         self.stop()
+        self.was_replaced = True
         shutil.rmtree(f"{self.folder}/log")
         run(self._java("kafka.tools.StorageTool", "format", "-t", fresh_id(), "-c", self.config))
         return self.resume()

@@ -90,7 +90,8 @@ class Place:
         return one
 
     def events(self):
-        return Events(self.kafka.brokers, self.prefix)
+        # A new cluster gives out the producer ids that programs from before the loss still use.
+        return Events(self.kafka.brokers, self.prefix, is_idempotent=not self.kafka.was_replaced)
 
     def make_topics(self, names, partitions):
         """Topics that are not Leasehold's, under the place's prefix."""
