@@ -1,14 +1,16 @@
 SET LOCAL ROLE lease_owner;
 
+-- The planner expects few periods, so a join would scan all problems for each of thousands. Hence the lookups.
 CREATE OR REPLACE VIEW lease.periods AS
-  WITH problem AS MATERIALIZED (
-    SELECT DISTINCT ON (kind, lease) kind, lease, problem, cause, command, remedy, waits_for
-      FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC)
+  WITH problem (by_lease) AS MATERIALIZED (
+    SELECT jsonb_object_agg(q.kind || '/' || q.lease, q)
+      FROM (SELECT DISTINCT ON (kind, lease) kind, lease, problem, cause, command, remedy, waits_for
+              FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC) q)
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
               WHEN p.problem IN ('blocked', 'late_change', 'doubted', 'refused')   -- unless it is a copy that is blocked
                AND (h.state = 'finished' AND starts_with(r.cause, 'it has finished in the database ')) IS NOT TRUE THEN p.problem
-              WHEN h.result ? 'transfers' AND lease.transfers_left(h.kind, h.lease) IS NOT NULL THEN 'sending'
+              WHEN (h.result ? 'transfers') IS TRUE AND lease.transfers_left(h.kind, h.lease) IS NOT NULL THEN 'sending'
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
               WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.state
@@ -31,9 +33,10 @@ CREATE OR REPLACE VIEW lease.periods AS
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_report WHERE code <> 'unprotected'
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.refused_start WHERE job IS NOT NULL) known
            GROUP BY kind, lease, job) k
-    LEFT JOIN lease.period_history h ON h.lease = k.lease AND h.kind = k.kind
+    LEFT JOIN LATERAL (SELECT * FROM lease.period_history x WHERE x.lease = k.lease AND x.kind = k.kind LIMIT 1) h ON true
     LEFT JOIN lease.period_report r ON r.lease = k.lease AND r.kind = k.kind
-    LEFT JOIN problem p ON p.lease = k.lease AND p.kind = k.kind
+   CROSS JOIN LATERAL jsonb_to_record((SELECT by_lease FROM problem) -> (k.kind || '/' || k.lease))
+              AS p (problem text, cause text, command text COLLATE "C", remedy text[], waits_for text)
    CROSS JOIN LATERAL (SELECT coalesce(p.cause, r.cause, CASE WHEN k.is_late THEN 'it waits for ' || k.waits_for END),
                               CASE WHEN p.remedy IS NOT NULL THEN lease.run_choices(p.remedy, k.kind, k.lease, k.job, p.command) END) a (cause, choices)
     LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
