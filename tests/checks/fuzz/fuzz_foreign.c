@@ -296,7 +296,7 @@ static void check_floor(struct gate *gate, const struct message *message) {
     if (floor < 2 || floor > LEASE_FENCE_MAX)
         return;
     struct gate_request request = {.resource = message->key, .resource_size = message->key_size, .fence = floor - 1, .claim_id = {{1}}};
-    CHECK(gate_admit(gate, &request) == GATE_STALE);
+    CHECK(gate_admit(gate, &request) == (gate_is_ready(gate) ? GATE_STALE : GATE_NOT_READY)); /* during a rebuild */
 }
 
 static void check_gate(void) {
