@@ -45,7 +45,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                      ELSE 'leasectl show %s' END, lease.shell_word(j.kind || '/' || j.lease)) AS command,
          CASE s.step
            WHEN 'kept' THEN '{change_undone,accept_change,rest_paid}'
-           WHEN 'unsendable' THEN '{rows_back,paid_elsewhere,redo_earlier}'
+           WHEN 'unsendable' THEN '{rows_back,earlier_code,paid_elsewhere,redo_earlier}'
            WHEN 'start-over' THEN CASE WHEN c.after IS NOT NULL AND j.code = 'basis_changed' THEN '{accept_change,rest_paid}'
                                        WHEN c.after IS NOT NULL THEN '{rest_paid}'
                                        WHEN j.job IS NOT NULL AND j.code <> 'basis_changed' THEN '{discard,undone_in_application}'

@@ -47,10 +47,11 @@ BEGIN
         ('change_undone', 'once you have undone the change, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
         ('accept_change', 'if its output must stay: to give up a redo, or to compute the rest from the changed data or version',
          'leasectl retry %1$s --accept-change %4$s', NULL),
-        ('rest_paid', 'once you have checked who was paid, and have paid the others by other means',
+        ('rest_paid', 'once you have paid by other means those who are not on the bank''s statement; your own tables may lack the last payments',
          'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
         ('amounts_right', 'once you have checked that its amounts are right', 'leasectl dismiss %1$s --doubts %4$s', NULL),
-        ('rows_back', 'once you have put changed rows back as they were sealed, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
+        ('rows_back', 'if rows have changed since the seal, once you have put them back, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
+        ('earlier_code', 'if the period finished without a seal, once this job''s earlier code has sent it, to see that', 'leasectl jobs %2$s', NULL),
         ('redo_earlier', 'if no other code has sent it, to compute and seal the period again',
          'leasectl start-over %5$s --discard --despite %6$s --app-database URL %4$s', 'the earlier job''s output for the period, at its next call')
       ) c (name, condition, command, destroys)

@@ -196,10 +196,22 @@ def test_period_that_earlier_code_has_begun_to_send__is_not_released(month):
     sealed(month)
     old = {"follow": month.job, "crash": True}
     assert month.payer.compute(month.release_job, month.period, old) not in ("finished", "not_ready")
-    assert "earlier code of this job has begun to send it" in month.release() and enqueued(month) == []
+    refusal = month.release()
+    assert "earlier code of this job has begun to send it" in refusal and enqueued(month) == []
+    (problem,) = month.problems("blocked")
+    assert "bank's statement" in refusal and "Your own tables may lack the last payments" in problem["cause"]
     assert month.payer.compute(month.release_job, month.period, {"follow": month.job}) == "finished"
     month.redo(PAYEES | {"ann": 1})
     assert (month.release(), enqueued(month)) == ("already_finished", [])
+
+
+def test_period_without_a_seal__is_left_to_the_earlier_code(month):
+    sealed(month, seal=[])
+    assert "code that sent the periods before it" in month.release()
+    (problem,) = month.problems("failed")
+    assert any("finished without a seal" in one["condition"] and not one.get("destroys") for one in problem["choices"])
+    assert month.payer.compute(month.release_job, month.period, {"follow": month.job}) == "finished"
+    assert (month.release(), enqueued(month), month.problems("failed")) == ("already_finished", [], [])
 
 
 def test_transfers_that_wait_for_six_hours__are_listed(month):

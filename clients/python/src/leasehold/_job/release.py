@@ -25,6 +25,10 @@ _FAULTY = f"""SELECT sealed_payee, count(*), min(sealed_amount) FROM ({{}}) seal
     HAVING sealed_payee IS NULL OR count(*) > 1 OR count(sealed_amount) = 0 OR sealed_payee = ''
         OR length(sealed_payee) > {transfers.PAYEE_BYTES} OR length(min(sealed_amount)) > {transfers.AMOUNT_CHARACTERS}
     LIMIT 1"""
+_UNSEALED = (
+    "finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the "
+    "periods before it. If there is none, see leasectl stuck"
+)
 _HELD = (
     "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, "
     "run 'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
@@ -85,7 +89,7 @@ class Release:
         """The copy is checked, not the output, so no edit can come between the check and a transfer."""
         driver, run, plan = sql.driver_of(chunk.connection), self._run_of(chunk), self._require_earlier(chunk)
         if "seal" not in plan:
-            raise Unsendable(f"{run} finished without a seal: declare one in the job {self._after}")
+            raise Unsendable(f"{run} {_UNSEALED}")
         table, seal = Transfers(driver, run), plan["seal"]
         if not table.has_copy(seal):
             sealed = Sealed(run, plan, period_in(plan, chunk.period))

@@ -42,7 +42,8 @@ _ADVICE = (
 _FOLLOWERS_ADVICE = ". It may have sent money, so keep its rows, and see leasectl stuck"
 _SENT_BEFORE = (
     "earlier code of this job has begun to send it, and a release would pay those payees again. Finish the period with "
-    "that code. Or pay the rest by other means, and use leasectl close --paid-elsewhere"
+    "that code. Or pay by other means those who are not on the bank's statement, and use leasectl close "
+    "--paid-elsewhere. Your own tables may lack the last payments"
 )
 
 

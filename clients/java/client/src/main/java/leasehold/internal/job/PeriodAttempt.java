@@ -31,8 +31,8 @@ final class PeriodAttempt {
             + "the output in inChunks or step, and write nothing before an early return. Then see leasectl stuck";
 
     private static final String SENT_BEFORE = "earlier code of this job has begun to send it, and a release would pay "
-            + "those payees again. Finish the period with that code. Or pay the rest by other means, and use leasectl "
-            + "close --paid-elsewhere";
+            + "those payees again. Finish the period with that code. Or pay by other means those who are not on the "
+            + "bank's statement, and use leasectl close --paid-elsewhere. Your own tables may lack the last payments";
 
     private final Call call;
     private final Run run;

@@ -121,7 +121,9 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         String run = runOf(period);
         Plan plan = requireEarlier(connection, period);
         if (plan.seal() == null) {
-            throw new UnsendableException(run + " finished without a seal: declare one in that job");
+            throw new UnsendableException(run + " finished without a seal: declare one in that job, for later "
+                    + "periods. Send this one with the code that sent the periods before it. If there is none, see "
+                    + "leasectl stuck");
         }
         List<String> seals = tables().seals(connection, run);
         if (!seals.contains(plan.seal())) {
