@@ -236,10 +236,10 @@ def test_each_missing_permission_is_named_at_the_start(kafka_place, secured, bro
 
 
 def test_a_topic_denied_in_the_metadata_stops_only_its_own_kind(kafka_place, secured, broker):
-    """With a refresh every few milliseconds, the metadata reports the denial before a fetch does."""
+    """The refresh of each second queues behind a longer fetch, so the metadata reports the denial before the next fetch does."""
     place = kafka_place
     permit(broker, [(WHOLE, operation, kind, place.prefix + name) for operation, kind, name in NEEDS])
-    stage = Stage(place, **sasl(secured, broker, kafka_sasl_username=WHOLE, kafka_topic_metadata_refresh_interval_ms=20))
+    stage = Stage(place, **sasl(secured, broker, kafka_sasl_username=WHOLE, kafka_fetch_wait_max_ms=1500))
     assert stage.ask("settlement", "start", "run-1", {"holder": "a"})["outcome"] == "granted"
     read = (WHOLE, "Read", "Topic", place.prefix + "settlement.events")
     permit(broker, [("-" + WHOLE, *read[1:])])
