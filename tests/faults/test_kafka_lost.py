@@ -287,6 +287,11 @@ def test_upgrade__fills_a_topic_that_was_lost_under_the_last_release(bare_place,
     assert stage.coordinator.stop()
     stage.state.close()
     recreate(old)
+    # The last release waits 30 s, perhaps several times, where a stored position is just the end of a new partition.
+    old.database.query(
+        """UPDATE lease.relay_progress SET offsets = ARRAY(
+             SELECT CASE WHEN t ~ 'lease.state$' THEN 0 ELSE o END FROM unnest(topics, offsets) u (t, o))"""
+    )
     stage.coordinator.start()
     stage.ask("cleanup", "request", "item", {})
     assert stage.coordinator.stop()
