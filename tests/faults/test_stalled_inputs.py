@@ -91,9 +91,13 @@ def test_open_transaction__is_reported_without_a_rejoin(small_place):
 
 
 def test_idle_partitions_and_aborted_transactions__raise_no_alarm(small_place):
-    small_place.database.query("UPDATE lease.setting SET stall_after = '18 seconds'")
     stage = Stage(small_place)
     spare = small_place.coordinator().start()
+    # A rebalance and the next reports can take longer than a third of the short limit.
+    shared = """SELECT count(*) = 2 AND NOT EXISTS (SELECT FROM lease.waiting_input)
+                  FROM lease.attendance WHERE partitions <> '{}'"""
+    eventually(lambda: small_place.database.value(shared), 60, "the coordinators have shared the partitions")
+    small_place.database.query("UPDATE lease.setting SET stall_after = '18 seconds'")
     with contextlib.suppress(ZeroDivisionError), stage.events.transaction():
         stage.events.place_of("cleanup", "request", "item", {})
         stage.events.producer.abort_transaction(60)
