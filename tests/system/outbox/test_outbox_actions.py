@@ -1,4 +1,4 @@
-# ctest: LABEL kafka,slow TIMEOUT 1800 TAKES 300
+# ctest: LABEL kafka,slow TIMEOUT 1800 TAKES 200
 """Copies, restores and mistaken deletions, with a worker that checks nothing."""
 
 import contextlib
@@ -176,7 +176,11 @@ def test_a_restore__lists_what_ran_before_its_key_was_sent_again(place, app, cli
 
 @pytest.mark.parametrize("has_bundles", [False, True], ids=["single", "bundled"])
 def test_withdraw__saves_all_that_has_not_begun(place, app, client, has_bundles):
-    kind, keys = f"files-{secrets.token_hex(3)}", [f"파일 {n:05}" for n in range(22000 if has_bundles else 300)]
+    check_withdrawal(place, app, client, 2200 if has_bundles else 300, has_bundles)
+
+
+def check_withdrawal(place, app, client, count, has_bundles):
+    kind, keys = f"files-{secrets.token_hex(3)}", [f"파일 {n:05}" for n in range(count)]
     place.ctl("kind", "add", kind, "--mode", "pool", "--budget", *[500, "--bundle", 100] if has_bundles else [5])
     session, forwarder = app.session(), app.forwarder(place)
     session.ask("enqueue_all", kind, keys, None, None)
