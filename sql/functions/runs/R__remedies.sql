@@ -47,7 +47,8 @@ BEGIN
         ('change_undone', 'once you have undone the change, to follow the job''s next call', 'leasectl jobs %2$s', NULL),
         ('accept_change', 'if its output must stay: to give up a redo, or to compute the rest from the changed data or version',
          'leasectl retry %1$s --accept-change %4$s', NULL),
-        ('rest_paid', 'once you have paid by other means those who are not on the bank''s statement; your own tables may lack the last payments',
+        ('rest_paid', 'once the bank''s statement covers the job''s last attempt, and you have paid by other means those who are not on it; '
+                      'an earlier statement or your own tables may lack the last payments, and those payees would be paid twice',
          'leasectl close %1$s --paid-elsewhere --app-database URL %4$s', NULL),
         ('amounts_right', 'once you have checked that its amounts are right', 'leasectl dismiss %1$s --doubts %4$s', NULL),
         ('rows_back', 'if rows have changed since the seal, once you have put them back, to follow the job''s next call', 'leasectl jobs %2$s', NULL),

@@ -10,6 +10,16 @@ from test_release import PAID, PAYEES, WHO, enqueued, received, sealed
 from waiting import eventually
 
 
+def names_a_complete_statement(advice):
+    """Whoever trusts a statement that lags pays twice."""
+    return all(words in advice for words in ("statement", "covers", "last attempt", "twice"))
+
+
+def condition_of(problem, word):
+    (condition,) = (one["condition"] for one in problem["choices"] if word in one["command"].split())
+    return condition
+
+
 def test_payee_whose_account_is_closed__holds_up_nobody_and_is_paid_after_a_retry(month):
     assert (month.result(), month.release()) == (None, "not_ready")
     seal = sealed(month)
@@ -92,6 +102,7 @@ def test_redo_that_kept_rows_block__is_taken_back_and_the_rest_is_sent(month):
 
 def test_period_that_is_closed_after_its_release__leaves_no_transfer_in_the_queue(month):
     _, problem = half_sent_and_started_over(month, keep="royalty")
+    assert names_a_complete_statement(condition_of(problem, "--paid-elsewhere"))
     month.follow(problem, "--paid-elsewhere")
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
     assert (month.counts(), month.state()) == ({"sent": 2, "withheld": 1}, "finished")
@@ -169,6 +180,8 @@ def test_unknown_result_without_a_lookup__waits_for_a_person(month):
     month.ctl("retry", "--kind", month.kind, *WHO).check(0)
     month.await_counts(undecided=3)
     for problem in month.problems("transfer_undecided"):
+        assert "--receipt" in condition_of(problem, "--sent")
+        assert names_a_complete_statement(condition_of(problem, "--not-sent"))
         month.follow(problem, "--sent" if problem["subject"].rpartition("/")[2] in month.received() else "--not-sent")
     month.await_counts(sent=3)
     assert month.received() == {"unanswered": [1], "lost": [2], "error": [3]}
@@ -199,7 +212,7 @@ def test_period_that_earlier_code_has_begun_to_send__is_not_released(month):
     refusal = month.release()
     assert "earlier code of this job has begun to send it" in refusal and enqueued(month) == []
     (problem,) = month.problems("blocked")
-    assert "bank's statement" in refusal and "Your own tables may lack the last payments" in problem["cause"]
+    assert names_a_complete_statement(refusal) and names_a_complete_statement(problem["cause"])
     assert month.payer.compute(month.release_job, month.period, {"follow": month.job}) == "finished"
     month.redo(PAYEES | {"ann": 1})
     assert (month.release(), enqueued(month)) == ("already_finished", [])

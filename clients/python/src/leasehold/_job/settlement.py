@@ -42,8 +42,9 @@ _ADVICE = (
 _FOLLOWERS_ADVICE = ". It may have sent money, so keep its rows, and see leasectl stuck"
 _SENT_BEFORE = (
     "earlier code of this job has begun to send it, and a release would pay those payees again. Finish the period with "
-    "that code. Or pay by other means those who are not on the bank's statement, and use leasectl close "
-    "--paid-elsewhere. Your own tables may lack the last payments"
+    "that code. Or wait until the bank's statement covers the job's last attempt, pay by other means those who are not "
+    "on it, and use leasectl close --paid-elsewhere. An earlier statement or your own tables may lack the last "
+    "payments, and those payees would be paid twice"
 )
 
 

@@ -31,8 +31,10 @@ final class PeriodAttempt {
             + "the output in inChunks or step, and write nothing before an early return. Then see leasectl stuck";
 
     private static final String SENT_BEFORE = "earlier code of this job has begun to send it, and a release would pay "
-            + "those payees again. Finish the period with that code. Or pay by other means those who are not on the "
-            + "bank's statement, and use leasectl close --paid-elsewhere. Your own tables may lack the last payments";
+            + "those payees again. Finish the period with that code. Or wait until the bank's statement covers the "
+            + "job's last attempt, pay by other means those who are not on it, and use leasectl close "
+            + "--paid-elsewhere. An earlier statement or your own tables may lack the last payments, and those payees "
+            + "would be paid twice";
 
     private final Call call;
     private final Run run;
