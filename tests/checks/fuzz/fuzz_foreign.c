@@ -194,8 +194,9 @@ static void begin(struct readback *readback) {
     for (int32_t i = 0; i < TOTAL; i++) {
         position[i] = i % 2 == 0 ? -1 : 2;
         read_back[i] = fuzz_record_number(first, "check_from", -1) & 15;
-        model.check_from[i] = read_back[i];
         model.mark[i] = fuzz_record_number(first, "mark", 3) & 15;
+        bool is_another_log = position[i] > model.mark[i] && read_back[i] > model.mark[i]; /* none of it has been checked */
+        model.check_from[i] = is_another_log ? -1 : read_back[i];
     }
     readback_init(readback, (struct kafka_reader *)&records, &outputs_of_two, model.epoch, model.noted, position, read_back, model.mark);
     readback->lost_after = model.lost_after;
