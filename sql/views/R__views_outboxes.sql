@@ -10,8 +10,8 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
            WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since, or lack transfers that were sent. If it is a copy, stop its '
                               || 'forwarder and its workers'
            WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind'
-           ELSE 'it is a copy of an outbox, and would have the original''s files deleted. Stop its forwarder and its workers, or give it '
-                || 'its own Leasehold' END,
+           ELSE 'it is a copy of an outbox, and would have the original''s files deleted or its transfers sent twice. Stop its '
+                || 'forwarder and its workers, or give it its own Leasehold' END,
                 CASE s.problem
            WHEN 'waiting' THEN ''
            WHEN 'behind' THEN '. If it was restored, run ''leasectl outbox restored ' || s.kind || ''''

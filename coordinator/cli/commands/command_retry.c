@@ -154,7 +154,7 @@ static enum cli_exit run_filter(struct cli *cli, const struct action *action) {
         code = cli_fail_with(cli, &error);
     if (has_outbox)
         cli_note(cli, "an outbox feeds this kind, and will send the rows that still wait in it: "
-                      "'leasectl outbox withdraw' stops those too");
+                      "'leasectl outbox withdraw' stops those deletions too, and 'leasectl pause' stops transfers");
     if (rows.is_cut)
         cli_note(cli, "more than %zu match; the rest need another run", rows.count);
     if (rows.is_cut && code == CLI_YES && !arguments_has(arguments, "limit"))

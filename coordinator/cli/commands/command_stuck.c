@@ -2,8 +2,8 @@
 #include "coordinator/cli/appdb/app_reports.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
-#include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_marks.h"
+#include "coordinator/cli/outbox/outbox_problems.h"
 #include "coordinator/report/problems.h"
 
 #include <assert.h>
@@ -82,7 +82,7 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
         !app_reports_find_open_results(cli, db, NULL, NULL, &(struct app_reader){keep_open_result, problems}, &error))
         add_problem(problems, &(struct app_problem){"not_visible", "app_database", error.message,
                                                     .choices = {{"to check the guard", "leasectl guard check"}}});
-    if (db != NULL && !(outbox_db_find_problems(db, add_problem, problems, &error) &&
+    if (db != NULL && !(outbox_problems_find(db, add_problem, problems, &error) &&
                         outbox_marks_find_restores(cli, db, add_problem, problems, &error)))
         add_problem(problems, &(struct app_problem){
                                   "not_visible", "outbox", error.message,
@@ -142,7 +142,8 @@ const struct cli_command command_stuck = {
     .summary = "list problems that block work, worst first, with a remedy for each",
     .help =
         "Shows up to five entries for each problem. Under each are its choices: a condition, and a command in which\n"
-        "you fill in NAME, TEXT, URL and KEY. A choice that destroys data says so. Run commands that do not begin with\n"
+        "you fill in NAME, TEXT, URL and KEY. A choice that destroys data says so. Run commands that do not begin "
+        "with\n"
         "leasectl in an SQL client.\n"
         "\n"
         "With --app-database, the problems there are listed first. Only it finds those with (*).\n"

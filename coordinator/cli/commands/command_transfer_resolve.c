@@ -3,6 +3,7 @@
 #include "coordinator/cli/commands/word_send.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/appdb/transfer_record.h"
+#include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/report/embedded.h"
 
 #include <string.h>
@@ -87,6 +88,16 @@ static bool compose_marked(struct compose *compose, const struct arguments *argu
             error_set(error, ERROR_REJECT, "usage", "--reason is no valid text"));
 }
 
+/* The row of a transfer that was cancelled before its first attempt is set aside, and would be listed as unpaid. */
+static enum cli_exit book(struct cli *cli, const struct verdict *verdict) {
+    enum cli_exit code = word_send_command(cli, LEASE_COMMAND_RETRY, compose_marked, NULL);
+    struct error error;
+    if (code == CLI_YES && !outbox_db_remove_aside(verdict->db, verdict->kind, verdict->reference, &error))
+        cli_note(cli, "it is not sent, but 'leasectl stuck' may still list its row as outbox_withdrawn: %s",
+                 error.message);
+    return code;
+}
+
 static bool is_among(const struct buf *state, const char *const *states) {
     while (*states != NULL && strcmp(buf_text(state), *states) != 0)
         states++;
@@ -115,7 +126,7 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
                         "no release in this database has %s", verdict->reference);
     bool is_waiting = strcmp(buf_text(&verdict->item_state), "waiting") == 0;
     if (is_paid_elsewhere(record)) {
-        enum cli_exit code = is_waiting ? CLI_YES : word_send_command(cli, LEASE_COMMAND_RETRY, compose_marked, NULL);
+        enum cli_exit code = is_waiting ? CLI_YES : book(cli, verdict);
         return code != CLI_YES ? code
                                : cli_fail(cli, CLI_NO, "pay only if the operator in its resolved_by has not paid",
                                           "%s is recorded as paid elsewhere already", verdict->reference);
@@ -135,7 +146,7 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
         return fail_as_paid(cli, verdict, &record->state);
     cli_note(cli, "recorded %s as paid elsewhere; the retry only books it, and no release sends it",
              buf_text(&record->amount));
-    return word_send_command(cli, LEASE_COMMAND_RETRY, compose_marked, NULL);
+    return book(cli, verdict);
 }
 
 static enum cli_exit run_resolve(struct cli *cli) {

@@ -33,7 +33,8 @@ const struct cli_command command_outbox_allow = {
     .summary = "let this outbox feed a kind that another one feeds",
     .help = "A kind accepts the first outbox that is forwarded to it, also after a failover. Allow another only if\n"
             "the kind's workers are meant to act on its keys, as for a shard. If you allow a staging copy, they\n"
-            "delete production's files. After a restore, use 'leasectl outbox restored' instead.\n"
+            "delete production's files, or send its transfers a second time. After a restore, use\n"
+            "'leasectl outbox restored' instead.\n"
             "The view lease.outbox_sources lists them. Needs write access to the kind's topic.\n",
     .examples = "$ leasectl outbox allow files --move --app-database mysql://shop@new/shop --actor ann --reason moved\n"
                 "  forwards from the new server, and no longer from the old one\n",

@@ -16,7 +16,7 @@ enum { SHIFT_MAX = 5000, TRIES_MAX = 20, TRY_MS = 500 };
 static const struct argument_option options[] = {
     {"dry-run", 0, NULL, "list and count the keys; change nothing"},
     {"requeue", 0, NULL, "undo it for the rows that are left, which are due when they were before"},
-    {"discard", 0, NULL, "remove the rows that are left; their files stay for good"},
+    {"discard", 0, NULL, "remove the rows that are left: their files stay, and their transfers are not sent"},
     WORD_WHO("recorded in the journal"),
     {0},
 };
@@ -140,6 +140,7 @@ static enum cli_exit withdraw(struct outbox_action *action) {
     struct cli *cli = action->cli;
     const struct outbox_source *source = &action->source;
     bool requeues = arguments_has(&cli->arguments, "requeue"), discards = arguments_has(&cli->arguments, "discard");
+    bool has_transfers = false;
     struct error error;
     size_t count = 0, begun = 0;
     int64_t left = 0;
@@ -147,6 +148,14 @@ static enum cli_exit withdraw(struct outbox_action *action) {
         return cli_fail(cli, CLI_USAGE, NULL, "give either --requeue or --discard");
     if (requeues || discards)
         return decide_rest(action, requeues ? "requeue" : "discard");
+    /* A transfer that the coordinator never hears of would count as waiting for good, and could not be paid by hand. */
+    if (!outbox_db_has_transfers(action->sender.db, source->kind, &has_transfers, &error))
+        return outbox_action_fail(action, &error);
+    if (has_transfers)
+        return cli_fail(cli, CLI_DATA, "if their amounts are wrong, then redo the period, and resume the kind",
+                        "nothing was stopped, because these are transfers: stop them with "
+                        "'leasectl pause %s --actor NAME --reason TEXT'",
+                        source->kind);
     if (!action->is_dry && !outbox_sender_announce(&action->sender, &action->source, "", &error))
         return outbox_action_fail(action, &error);
     if (!action->is_dry && !source->is_allowed)
@@ -188,6 +197,10 @@ const struct cli_command command_outbox_withdraw = {
             "\n"
             "That includes rows with a delay, and deletions that were meant: their files stay until you run this with\n"
             "--requeue. The kind stays paused until 'leasectl resume'. You can interrupt this and run it again.\n"
+            "\n"
+            "Stop transfers with 'leasectl pause' instead. For them, this only takes --requeue, which sends all that\n"
+            "were cancelled, and --discard, which drops them.\n"
+            "\n"
             "Needs a forwarder's privileges, and read access to the coordinator's database.\n",
     .examples =
         "$ leasectl outbox withdraw files --app-database mysql://shop@db/shop --dry-run\n"

@@ -4,11 +4,10 @@
 #define LEASE_CLI_OUTBOX_DB_H
 
 #include "coordinator/cli/appdb/app_db.h"
-#include "coordinator/report/choices.h"
 
 /* The columns of `take` and of `status`. */
 enum { OUTBOX_NAME, OUTBOX_SERIAL, OUTBOX_PAYLOAD, OUTBOX_WAS_REFUSED };
-enum { OUTBOX_KIND, OUTBOX_LATE_MS, OUTBOX_SENT, OUTBOX_REFUSED, OUTBOX_EXAMPLE, OUTBOX_REFUSAL };
+enum { OUTBOX_KIND, OUTBOX_LATE_MS, OUTBOX_SENT, OUTBOX_REFUSED, OUTBOX_EXAMPLE, OUTBOX_REFUSAL, OUTBOX_COLUMNS };
 
 /* The most rows of a kind that are in progress. The others can still be withdrawn, and cost no repeats. */
 enum { OUTBOX_WINDOW = 20000 };
@@ -25,6 +24,14 @@ bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *
 bool outbox_db_select_waiting(struct app_db *db, const char *kind, const char *what, bool is_aside,
                               const struct app_reader *reader, struct error *error) MUST_USE;
 
+/* Removes the key's row, if it is set aside. */
+bool outbox_db_remove_aside(struct app_db *db, const char *kind, const char *key, struct error *error) MUST_USE;
+
+/* Whether the kind's rows are a release's transfers; false if it has none. The coordinator may have lost the release.
+ */
+bool outbox_db_has_transfers(struct app_db *db, const char *kind, bool *ret_has_transfers, struct error *error)
+    MUST_USE;
+
 /* Collects what `settle` takes. `members` are the answer's other fields, as JSON without braces. */
 void outbox_db_add_answer(struct buf *answers, const char *name, int64_t serial, const char *members);
 /* Stores the answers, if any, and empties them. */
@@ -38,15 +45,5 @@ bool outbox_db_has_fates(struct app_db *db, bool *ret_has_fates, struct error *e
 /* Gives a row for each server setting that breaks the outbox: its name, the harm with the remedy, and "1" if no row can
  * be sent at all. */
 bool outbox_db_check_settings(struct app_db *db, const struct app_reader *reader, struct error *error) MUST_USE;
-
-/* As a query of coordinator/report/problems.h returns it. */
-struct app_problem {
-    const char *problem, *subject, *cause, *command;
-    struct choice choices[4]; /* ends with a command of NULL */
-};
-typedef void outbox_problem_fn(void *context, const struct app_problem *problem);
-
-/* Reports what `leasectl stuck` lists. A database without an outbox has no problem. */
-bool outbox_db_find_problems(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) MUST_USE;
 
 #endif

@@ -1,6 +1,7 @@
 /* See outbox_marks.h. */
 #include "coordinator/cli/outbox/outbox_marks.h"
 
+#include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_source.h"
 #include "coordinator/report/embedded.h"
 
@@ -16,7 +17,8 @@ static void report_restore(const char *kind, outbox_problem_fn *report, void *co
     report(context,
            &(struct app_problem){"outbox_held", kind,
                                  "this outbox has lost commits, so its database may refer to files that have been "
-                                 "deleted since. If it is a copy, do not run a forwarder or a worker on it",
+                                 "deleted since, or lack transfers that were sent. If it is a copy, do not run a "
+                                 "forwarder or a worker on it",
                                  "SELECT * FROM lease.outbox_sources",
                                  .choices = {{"if its database was restored", buf_text(&command)}}});
     buf_release(&command);

@@ -3,7 +3,7 @@
 #ifndef LEASE_CLI_OUTBOX_MARKS_H
 #define LEASE_CLI_OUTBOX_MARKS_H
 
-#include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/cli/outbox/outbox_problems.h"
 
 /* Reports outbox_held for each kind whose mark is lower in the outbox than in the coordinator's database. */
 bool outbox_marks_find_restores(struct cli *cli, struct app_db *db, outbox_problem_fn *report, void *context,

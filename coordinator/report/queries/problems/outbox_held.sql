@@ -7,7 +7,7 @@ SELECT kind AS subject, CASE WHEN NOT is_allowed THEN first_at END AS since,
             ELSE lease.choice('if its database was restored', 'leasectl outbox restored ' || target) END
        || CASE WHEN problem IN ('copy', 'clone')
                THEN lease.choice('if its database was moved, and the original is gone', 'leasectl outbox allow --move ' || target,
-                                 'the original''s files, if this is only a copy')
+                                 'the original''s files, or sends its transfers twice, if this is only a copy')
                ELSE '[]' END AS choices
   FROM lease.outbox_sources, LATERAL (SELECT kind || ' --app-database URL --actor NAME --reason TEXT') AS t (target)
  WHERE problem <> 'waiting' AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY 2, 1

@@ -1,0 +1,170 @@
+/* See outbox_problems.h. */
+#include "coordinator/cli/outbox/outbox_problems.h"
+
+#include "common/lease.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* As in deploy/prometheus/rules.yml. A forwarder reports every five seconds, unless it waits for a server. */
+enum { SILENT_MS = 60000, BACKLOG_MS = 300000 };
+
+struct search {
+    bool is_mysql;
+    outbox_problem_fn *report;
+    void *context;
+    const char *kind;
+    bool has_transfers; /* the kind's rows are transfers, so its remedies send money or drop it */
+};
+
+static void report_one(const struct search *search, const char *problem, const char *subject, const char *cause,
+                       const char *condition, const char *command) {
+    search->report(search->context, &(struct app_problem){problem, subject, cause, .choices = {{condition, command}}});
+}
+
+static void report_refused(const struct search *search, const char *const *row) {
+    const char *resolve = search->is_mysql ? "CALL leasehold_outbox_resolve" : "SELECT lease_outbox.resolve";
+    struct buf cause = BUF_INIT, list = BUF_INIT, resend = BUF_INIT, discard = BUF_INIT;
+    buf_appendf(&cause, "%s refused, such as %s", row[OUTBOX_REFUSED], row[OUTBOX_EXAMPLE]);
+    buf_appendf(&list, "SELECT kind, %s, payload, refusal FROM %s WHERE kind = '%s' AND %s AND refusal IS NOT NULL",
+                search->is_mysql ? "CONVERT(name USING utf8mb4)" : "name",
+                search->is_mysql ? "leasehold_outbox" : "lease_outbox.item", row[OUTBOX_KIND],
+                search->is_mysql ? "is_sent = 1" : "serial IS NOT NULL");
+    buf_appendf(&resend, "%s('%s', 'KEY', 'resend')", resolve, row[OUTBOX_KIND]);
+    buf_appendf(&discard, "%s('%s', 'KEY', 'discard')", resolve, row[OUTBOX_KIND]);
+    struct app_problem problem = {"outbox_refused", row[OUTBOX_KIND], buf_text(&cause),
+                                  .choices = {{"to list their keys", buf_text(&list)}}};
+    if (search->has_transfers) {
+        problem.choices[1] = (struct choice){
+            "to send the transfer with the key KEY, unless its record says that the bank has it or may have it",
+            buf_text(&resend), NULL};
+    } else {
+        problem.choices[1] =
+            (struct choice){"if the file with the key KEY should be deleted", buf_text(&resend), "that file"};
+        problem.choices[2] =
+            (struct choice){"if it should stay", buf_text(&discard), "its row, so nothing will delete the file"};
+    }
+    search->report(search->context, &problem);
+    buf_release(&cause);
+    buf_release(&list);
+    buf_release(&resend);
+    buf_release(&discard);
+}
+
+static void report_backlog(const struct search *search, const char *const *row, long long late_ms) {
+    struct buf cause = BUF_INIT, command = BUF_INIT;
+    buf_appendf(&cause,
+                "a row has been due for %lld min, and %s of at most %d are in progress or dead. Unless many items "
+                "wait for workers, or many are dead, start another forwarder",
+                late_ms / 60000, row[OUTBOX_SENT], OUTBOX_WINDOW);
+    buf_appendf(&command, "leasectl ls --kind %s --state ready", row[OUTBOX_KIND]);
+    report_one(search, "outbox_backlog", row[OUTBOX_KIND], buf_text(&cause), "to list the items that wait",
+               buf_text(&command));
+    buf_release(&cause);
+    buf_release(&command);
+}
+
+static void report_setting(void *context, const struct app_row *row) {
+    const struct search *search = context;
+    struct buf command = BUF_INIT;
+    buf_appendf(&command, search->is_mysql ? "SELECT @@global.%s" : "SELECT current_setting('%s')", row->values[0]);
+    report_one(search, "outbox_setting", row->values[0], row->values[1], "to check the setting", buf_text(&command));
+    buf_release(&command);
+}
+
+static void report_withdrawn(void *context, const struct app_row *row) {
+    static const char rest[] = "--app-database URL --actor NAME --reason TEXT";
+    const struct search *search = context;
+    if (strcmp(row->values[0], "0") == 0)
+        return;
+    struct buf cause = BUF_INIT, safe = BUF_INIT, list = BUF_INIT, requeue = BUF_INIT, discard = BUF_INIT;
+    buf_appendf(&safe, "leasectl outbox withdraw %s --requeue --dry-run", search->kind);
+    buf_appendf(&list, "%s --app-database URL", buf_text(&safe));
+    buf_appendf(&requeue, "leasectl outbox withdraw %s --requeue %s", search->kind, rest);
+    buf_appendf(&discard, "leasectl outbox withdraw %s --discard %s", search->kind, rest);
+    struct app_problem problem = {"outbox_withdrawn", search->kind, .command = buf_text(&safe),
+                                  .choices = {{"to list their keys", buf_text(&list), NULL}}};
+    if (search->has_transfers) {
+        buf_appendf(&cause,
+                    "cancelled transfers (%s) are not paid. Before you pay one by other means, record that with "
+                    "'leasectl transfer resolve --paid-elsewhere'",
+                    row->values[0]);
+        problem.choices[1] = (struct choice){
+            "if the bank should pay all of them; a payee whom you have paid without that record is paid twice",
+            buf_text(&requeue), NULL};
+        problem.choices[2] =
+            (struct choice){"if none of them is owed", buf_text(&discard),
+                            "these transfers, so their payees are not paid unless the period is redone"};
+    } else {
+        buf_appendf(&cause, "%s rows were withdrawn or cancelled, so their files stay for good", row->values[0]);
+        problem.choices[1] =
+            (struct choice){"once the wanted files are in use again", buf_text(&requeue), "the other files"};
+        problem.choices[2] =
+            (struct choice){"to keep all files", buf_text(&discard), "the rows, so nothing will delete their files"};
+    }
+    problem.cause = buf_text(&cause);
+    search->report(search->context, &problem);
+    buf_release(&cause);
+    buf_release(&safe);
+    buf_release(&list);
+    buf_release(&requeue);
+    buf_release(&discard);
+}
+
+/* A kind's row of `status`. The texts are owned. */
+struct status {
+    char *values[OUTBOX_COLUMNS];
+};
+
+static void keep_status(void *statuses, const struct app_row *row) {
+    struct status status;
+    for (size_t i = 0; i < OUTBOX_COLUMNS; i++)
+        status.values[i] = memory_copy_text(row->values[i]);
+    buf_append(statuses, &status, sizeof status);
+}
+
+static bool judge_status(struct app_db *db, struct search *search, const char *const *row, struct error *error) {
+    long long late_ms = strtoll(row[OUTBOX_LATE_MS], NULL, 10);
+    search->kind = row[OUTBOX_KIND];
+    if (*search->kind == '\0' && late_ms > SILENT_MS)
+        report_one(search, "no_forwarder", "outbox",
+                   "no forwarder has worked for a minute, so no row is sent: start one, or check its log",
+                   "to see how to start one", "leasectl outbox forward --help");
+    if (!lease_kind_is_well_formed(search->kind, strlen(search->kind)))
+        return true;
+    if (!outbox_db_has_transfers(db, search->kind, &search->has_transfers, error))
+        return false;
+    if (row[OUTBOX_REFUSAL] != NULL)
+        report_one(search, "outbox_refused", search->kind, row[OUTBOX_REFUSAL], "to list the kinds",
+                   "leasectl kind ls");
+    else if (late_ms > BACKLOG_MS)
+        report_backlog(search, row, late_ms);
+    if (row[OUTBOX_EXAMPLE] != NULL)
+        report_refused(search, row);
+    return outbox_db_select_waiting(db, search->kind, "COUNT(*)", true, &(struct app_reader){report_withdrawn, search},
+                                    error);
+}
+
+bool outbox_problems_find(struct app_db *db, outbox_problem_fn *report, void *context, struct error *error) {
+    struct search search = {.is_mysql = app_db_dialect(db) == APP_MYSQL, .report = report, .context = context};
+    struct buf statuses = BUF_INIT;
+    bool is_installed = false;
+    const char *sql = search.is_mysql ? "SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND "
+                                        "table_name = 'leasehold_outbox'"
+                                      : "SELECT 1 FROM pg_namespace WHERE nspname = 'lease_outbox'";
+    bool is_ok =
+        app_db_query(db, sql, NULL, 0, &(struct app_reader){app_db_note_row, &is_installed}, error) &&
+        (!is_installed || (outbox_db_check_settings(db, &(struct app_reader){report_setting, &search}, error) &&
+                           outbox_db_call(db, "status", (const char *const[]){NULL},
+                                          &(struct app_reader){keep_status, &statuses}, error)));
+    for (size_t at = 0; at < statuses.size; at += sizeof(struct status)) {
+        struct status status;
+        memcpy(&status, statuses.data + at, sizeof status);
+        is_ok = is_ok && judge_status(db, &search, (const char *const *)status.values, error);
+        for (size_t i = 0; i < OUTBOX_COLUMNS; i++)
+            free(status.values[i]);
+    }
+    buf_release(&statuses);
+    return is_ok;
+}

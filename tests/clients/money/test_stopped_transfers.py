@@ -1,0 +1,92 @@
+# ctest: LABEL clients TIMEOUT 900 TAKES 150
+"""An operator stops transfers. Here the outbox's remedies send money or drop it, and must say so."""
+
+import pytest
+
+from payers import KIND
+from test_release import WHO, sealed
+from waiting import eventually
+
+
+def released_without_a_worker(month, rows):
+    sealed(month, rows)
+    assert month.release() == "finished"
+    period = f"{KIND}/{month.release_job}/{month.period}"
+    eventually(lambda: len(month.ctl("transfer", "ls", period, "-o", "json").json) == len(rows))
+
+
+def cancel(month, *payees):
+    for payee in payees:
+        month.ctl("cancel", f"{month.kind}/{month.run}/{payee}", *WHO).check(0)
+    eventually(lambda: len(month.app.keys(f"kind = '{month.kind}' AND serial IS NULL")) == len(payees), 90)
+
+
+def test_cancelled_transfer_that_is_paid_by_hand__leaves_no_problem(month):
+    released_without_a_worker(month, {"by-hand": 1, "ok": 2})
+    cancel(month, "by-hand")
+    month.ctl("transfer", "resolve", f"{month.kind}/{month.run}/by-hand", "--paid-elsewhere", *WHO).check(0)
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2)
+    assert (month.problems("outbox_withdrawn"), month.received()) == ([], {"ok": [2]})
+
+
+@pytest.mark.parametrize("word", ["--requeue", "--discard"])
+def test_cancelled_transfers__are_sent_or_dropped_as_their_remedy_says(month, word):
+    released_without_a_worker(month, {"stopped": 1, "retried": 2, "ok": 3})
+    cancel(month, "stopped", "retried")
+    month.ctl("retry", f"{month.kind}/{month.run}/retried", *WHO).check(0)
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1, dropped=1, failed=1)
+    (problem,) = month.problems("outbox_withdrawn")
+    assert problem["cause"].startswith("cancelled transfers (2)") and "file" not in problem["detail"]
+    (choice,) = (one for one in problem["choices"] if word in one["command"] and "--dry-run" not in one["command"])
+    assert "paid twice" in choice["condition"] if word == "--requeue" else "not paid" in choice["destroys"]
+
+    month.follow({"choices": [choice]}, word)
+    if word == "--requeue":
+        month.await_counts(sent=2, failed=1)
+        eventually(lambda: not month.app.keys(f"kind = '{month.kind}' AND serial IS NULL"))
+        month.ctl("retry", "--kind", month.kind, *WHO).check(0)
+        month.await_counts(sent=3)
+    eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
+    assert month.received() == {"ok": [3]} | ({"stopped": [1], "retried": [2]} if word == "--requeue" else {})
+    assert month.problems("outbox_withdrawn") == []
+
+
+def test_withdrawal_of_a_whole_kind__is_refused_for_transfers(month):
+    month.ctl("pause", month.kind, *WHO).check(0)
+    sealed(month, {"a": 1, "b": 2})
+    assert month.release() == "finished"
+    for words in ["--dry-run"], WHO:
+        refusal = month.ctl("outbox", "withdraw", month.kind, *words)
+        assert refusal.code != 0 and f"leasectl pause {month.kind}" in refusal.err
+    month.ctl("resume", month.kind, *WHO).check(0)
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=2)
+
+
+def test_paused_transfers__get_the_amounts_of_a_redo(month):
+    released_without_a_worker(month, {"a": 100, "b": 200})
+    month.ctl("pause", month.kind, *WHO).check(0)
+    month.payer.work(month.kind, "no")
+    month.redo({"a": 1, "b": 2})
+    assert (month.release(), month.received()) == ("finished", {})
+    month.ctl("resume", month.kind, *WHO).check(0)
+    month.await_counts(sent=2)
+    assert month.received() == {"a": [1], "b": [2]}
+
+
+def test_transfer_whose_row_is_refused__is_resent_by_its_remedy(month):
+    month.ctl("pause", month.kind, *WHO).check(0)
+    sealed(month, {"a": 1})
+    assert month.release() == "finished"
+    # A serial this old is one of which the coordinator may have purged the record.
+    sent = ", is_sent = 1" if month.app.is_mysql else ""
+    month.app.query(f"UPDATE {month.app.table} SET serial = 1{sent} WHERE kind = '{month.kind}'")
+    month.ctl("resume", month.kind, *WHO).check(0)
+    (problem,) = eventually(lambda: month.problems("outbox_refused"), 60, every=0.2)
+    assert "file" not in problem["detail"] and "discard" not in problem["detail"]
+    month.app.query(problem["choices"][-1]["command"].replace("KEY", f"{month.run}/a"))
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1)
+    assert month.received() == {"a": [1]}
