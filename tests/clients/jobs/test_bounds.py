@@ -126,4 +126,4 @@ def test_period_that_an_earlier_release_watched__is_compared_as_it_was_then(bill
 def test_spring(place, shop):
     environment = place.environment() | {"DATABASE": shop.jdbc_url, "LEASECTL": str(place.program("leasectl"))}
     passed = run_junit(java_sources(4), starter() + kit() + libraries(4), ["BoundsTest"], environment)
-    assert passed == (4 if shop.dialect == "postgresql" else 3)
+    assert passed == 6

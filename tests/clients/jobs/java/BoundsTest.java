@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import jakarta.persistence.EntityManager;
+import jakarta.persistence.PersistenceContext;
 import java.time.Clock;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
@@ -21,8 +23,10 @@ import leasehold.JobPeriod;
 import leasehold.spring.CurrentJob;
 import leasehold.spring.LeasedJob;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledIfEnvironmentVariable;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -42,6 +46,8 @@ class BoundsTest {
     @EnableAutoConfiguration
     static class Billing {
         @Autowired JdbcTemplate jdbc;
+        @PersistenceContext EntityManager entities;
+        @Value("${jpa:false}") boolean usesJpa;
 
         @Bean
         static Clock clock() {
@@ -53,20 +59,30 @@ class BoundsTest {
                 watch = "SELECT id, amount FROM hourly WHERE at >= #{#start} AND at < #{#end}")
         public JobOutcome settle(String name, Function<ZonedDateTime, Object> spell) {
             JobPeriod job = CurrentJob.get();
-            job.step("pay", () -> jdbc.update("INSERT INTO bill SELECT ?, id, amount FROM hourly WHERE at >= ? AND "
-                    + "at < ?", job.period(), spell.apply(job.start()), spell.apply(job.end())));
+            String pay = "INSERT INTO bill SELECT ?, id, amount FROM hourly WHERE at >= ? AND at < ?";
+            job.step("pay", () -> {
+                if (!usesJpa) {
+                    jdbc.update(pay, job.period(), spell.apply(job.start()), spell.apply(job.end()));
+                    return;
+                }
+                entities.createNativeQuery(pay).setParameter(1, job.period()).setParameter(2, spell.apply(job.start()))
+                        .setParameter(3, spell.apply(job.end())).executeUpdate();
+                // A bound that is only a label, as in a row of the output, selects no hours.
+                entities.createNativeQuery("SELECT id FROM hourly WHERE at = ? AND id <> id")
+                        .setParameter(1, job.start().toLocalDateTime()).getResultList();
+            });
             return null;
         }
     }
 
     /** Drivers read the host's zone when they connect. */
-    private ConfigurableApplicationContext start(String hostZone, String columnZone) {
+    private ConfigurableApplicationContext start(String hostZone, String columnZone, String... settings) {
         TimeZone.setDefault(TimeZone.getTimeZone(hostZone));
         Earnings.now = OffsetDateTime.parse("2024-07-02T00:00:00Z").toInstant();
         name = "bounds-" + UUID.randomUUID().toString().substring(0, 8);
-        return new SpringApplicationBuilder(Billing.class).web(WebApplicationType.NONE).run("--logging.level.root=WARN",
-                "--spring.batch.job.enabled=false", "--spring.datasource.url=" + System.getenv("DATABASE"),
-                "--written-in=" + columnZone);
+        return new SpringApplicationBuilder(Billing.class).web(WebApplicationType.NONE).properties(settings).run(
+                "--logging.level.root=WARN", "--spring.batch.job.enabled=false", "--written-in=" + columnZone,
+                "--spring.datasource.url=" + System.getenv("DATABASE") + "${url-options:}");
     }
 
     private static void fill(String type, Function<ZonedDateTime, Object> spell) {
@@ -110,6 +126,43 @@ class BoundsTest {
             try (var beans = start(zones.get(0), zones.get(1))) {
                 fillWithoutZone(zones.get(1));
                 assertPaysAndWatchesThePeriod(beans.getBean(Billing.class), ZonedDateTime::toLocalDateTime);
+            }
+        }
+    }
+
+    @Test
+    void jpaPassesALocalTimeAsItIsIfNothingConvertsIt() throws Exception {
+        try (var beans = start("UTC", "Asia/Seoul", "jpa=true")) {
+            fillWithoutZone("Asia/Seoul");
+            assertPaysAndWatchesThePeriod(beans.getBean(Billing.class), ZonedDateTime::toLocalDateTime);
+        }
+    }
+
+    @Test
+    void aBoundThatHibernateMovesIsReportedWithItsRemedy() throws Exception {
+        assertMovedBoundIsReported("spring.jpa.properties.hibernate.jdbc.time_zone=");
+    }
+
+    @Test
+    @DisabledIfEnvironmentVariable(named = "DATABASE", matches = ".*postgresql.*")
+    void aBoundThatTheDriverMovesIsReportedWithItsRemedy() throws Exception {
+        assertMovedBoundIsReported(
+                "url-options=&preserveInstants=true&forceConnectionTimeZoneToSession=false&connectionTimeZone=");
+    }
+
+    private void assertMovedBoundIsReported(String setting) throws Exception {
+        for (List<String> zones : List.of(List.of("UTC", "Asia/Seoul"), List.of("Asia/Seoul", "UTC"))) {
+            try (var beans = start(zones.get(0), zones.get(1), "jpa=true", setting + zones.get(1))) {
+                fillWithoutZone(zones.get(1));
+                assertEquals(FINISHED, beans.getBean(Billing.class).settle(name, ZonedDateTime::toLocalDateTime));
+                assertEquals(zones.get(0).equals("UTC") ? 9 : -9,
+                        OTHER.queryForObject("SELECT min(sale) FROM bill", int.class));
+                assertTrue(problems().contains("withZoneSameInstant(ZoneId.systemDefault())"), problems());
+
+                name += "-mended";
+                OTHER.update("DELETE FROM bill");
+                assertPaysAndWatchesThePeriod(beans.getBean(Billing.class),
+                        time -> time.withZoneSameInstant(ZoneId.systemDefault()).toLocalDateTime());
             }
         }
     }

@@ -294,9 +294,9 @@ public final class JobCall {
     private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
             Handler<JobPeriod, E> code, Release release) throws E {
         Span own = span.in(columnZone());
-        var declared = new Declared(kind, own, calendar == null ? Duration.ZERO : calendar.periods.delay,
-                new Output(output, kept, own), allowsEmpty, version, after,
-                ready == null ? null : () -> ready.test(periodOf(span)),
+        var declared = new Declared(kind, own, columnZone() != null,
+                calendar == null ? Duration.ZERO : calendar.periods.delay, new Output(output, kept, own), allowsEmpty,
+                version, after, ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
                 new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
                 sealed == null ? null : Sealed.describe(output, sealed), release);

@@ -3,7 +3,6 @@ package leasehold.internal.attempt;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.time.LocalDateTime;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
@@ -19,6 +18,7 @@ import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.NotCommittedException;
+import leasehold.internal.jdbc.TimeParameter;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
@@ -75,7 +75,7 @@ public class Attempt {
         void beforeRead(Connection connection, String sql);
 
         /** The work has bound a time without a zone to a statement. */
-        void noteTime(LocalDateTime time);
+        void noteTime(TimeParameter time);
     }
 
     private static final int CAUSES = 20; // a chain of causes can be a circle

@@ -8,9 +8,6 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
-import java.sql.Timestamp;
-import java.time.LocalDateTime;
-import java.util.Calendar;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
@@ -198,13 +195,8 @@ public final class Interceptor implements InvocationHandler {
             }
         }
 
-        /** As the driver will spell it. */
         private void noteTime(Object[] arguments) {
-            LocalDateTime time = arguments[1] instanceof LocalDateTime local ? local
-                    : arguments[1] instanceof Timestamp stamp && arguments.length > 2
-                            && arguments[2] instanceof Calendar calendar
-                    ? LocalDateTime.ofInstant(stamp.toInstant(), calendar.getTimeZone().toZoneId())
-                    : arguments[1] instanceof Timestamp stamp ? stamp.toLocalDateTime() : null;
+            TimeParameter time = TimeParameter.of(arguments, text);
             if (time != null && !IS_EXEMPT.get()) {
                 commits.tell(pacing -> pacing.noteTime(time));
             }

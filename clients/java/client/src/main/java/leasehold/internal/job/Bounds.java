@@ -9,14 +9,17 @@ import java.time.ZoneId;
 import java.time.ZoneOffset;
 import java.time.ZonedDateTime;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.stream.Stream;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.TimeParameter;
 
 /**
  * Finds a watched query that compares an instant with a column that has no zone. The driver then chooses a zone, and
- * the job's code, which binds through an ORM or not at all, may choose another.
+ * the job's code, which binds through an ORM or not at all, may choose another. Once the job has named the column's
+ * zone, it finds a bound that is converted on its way from the code to the database.
  */
 public final class Bounds {
     private Bounds() {}
@@ -55,6 +58,45 @@ public final class Bounds {
         return found.isEmpty() ? null : "a watched query compares the period's bounds with a column that has no zone, "
                 + "so it may cover other hours than the job pays. Name the zone of that column's values in the "
                 + "calendar's columnZone: " + found.get(0);
+    }
+
+    /**
+     * Whether it is a Timestamp that reads, in the JVM's zone, as a bound does in the column's. One with a Calendar
+     * that is the bound's instant is right, because Hibernate binds an Instant or an OffsetDateTime so.
+     */
+    static boolean mayBeMoved(TimeParameter time, Declared declared) {
+        return declared.hasColumnZone() && time.stamp() != null && isBound(time.stamp().toLocalDateTime(), declared)
+                && !(time.hasCalendar()
+                        && boundsOf(declared).anyMatch(bound -> bound.toInstant().equals(time.stamp().toInstant())))
+                && time.isInRange();
+    }
+
+    /** Null unless the database has received one of those times as something else than a bound. */
+    static String findMoved(History history, Declared declared, Collection<TimeParameter> times) {
+        for (TimeParameter time : times) {
+            LocalDateTime[] received = {time.spelled()};
+            if (!time.hasCalendar()) {
+                history.in(declared.coverage().database()).transact(null,
+                        open -> received[0] = receive(time, open.connection()));
+            }
+            if (!isBound(received[0], declared)) {
+                return "the job's code passed the bound " + time.stamp().toLocalDateTime() + ", but Hibernate or the "
+                        + "driver converted it to " + received[0] + ", so the job covered other hours than its "
+                        + "period's. columnZone must be the zone that they convert to. Give JPA each bound as "
+                        + "withZoneSameInstant(ZoneId.systemDefault()).toLocalDateTime(), and redo the period";
+            }
+        }
+        return null;
+    }
+
+    /** Only MySQL's drivers convert a Timestamp, to the zone of their serverTimezone or connectionTimeZone. */
+    private static LocalDateTime receive(TimeParameter time, Connection connection) throws SQLException {
+        return Dialect.of(connection) != Dialect.MYSQL ? time.spelled() : LocalDateTime.parse(
+                Dialect.value(connection, "SELECT DATE_FORMAT(?, '%Y-%m-%dT%H:%i:%s')", time.stamp()));
+    }
+
+    private static boolean isBound(LocalDateTime time, Declared declared) {
+        return boundsOf(declared).anyMatch(bound -> bound.toLocalDateTime().equals(time));
     }
 
     private static Stream<ZonedDateTime> boundsOf(Declared declared) {

@@ -9,6 +9,7 @@ import java.util.function.Supplier;
 /**
  * What a job says about one of its periods, apart from its basis and its steps.
  *
+ * @param hasColumnZone whether the period's bounds are in a zone that the job has named for its columns
  * @param delay how long after its end it is due
  * @param version 0 if it has none
  * @param after the job that must have finished the same period, or null
@@ -17,9 +18,9 @@ import java.util.function.Supplier;
  * @param sealing the columns of its seal, or null
  * @param release null unless it is one
  */
-public record Declared(String kind, Span period, Duration delay, Output output, boolean allowsEmpty, int version,
-        String after, BooleanSupplier ready, Supplier<List<String>> watchKeys, Coverage coverage,
-        JsonNode sealing, Release release) {
+public record Declared(String kind, Span period, boolean hasColumnZone, Duration delay, Output output,
+        boolean allowsEmpty, int version, String after, BooleanSupplier ready, Supplier<List<String>> watchKeys,
+        Coverage coverage, JsonNode sealing, Release release) {
     boolean hasCalendar() {
         return period.start() != null;
     }

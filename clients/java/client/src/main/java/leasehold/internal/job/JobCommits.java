@@ -1,20 +1,20 @@
 package leasehold.internal.job;
 
 import java.sql.Connection;
-import java.time.LocalDateTime;
 import java.util.Collection;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.jdbc.TimeParameter;
 
 /** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
 record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside,
         Consumer<String> onDeleteOutside, BiConsumer<Connection, Supplier<String>> onWrite,
-        BiConsumer<Connection, String> onRead, Consumer<LocalDateTime> onTime) implements Attempt.Pacing {
+        BiConsumer<Connection, String> onRead, Consumer<TimeParameter> onTime) implements Attempt.Pacing {
     @Override
-    public void noteTime(LocalDateTime time) {
+    public void noteTime(TimeParameter time) {
         onTime.accept(time);
     }
 

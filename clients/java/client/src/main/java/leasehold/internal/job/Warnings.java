@@ -1,6 +1,6 @@
 package leasehold.internal.job;
 
-import java.time.LocalDateTime;
+import java.sql.Timestamp;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
+import leasehold.internal.jdbc.TimeParameter;
 import leasehold.internal.link.Link;
 
 /** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
@@ -22,6 +23,8 @@ final class Warnings {
     final Detours detours = new Detours();
     /** Whether the code has passed the time that a bound of the period has in UTC, without a zone. */
     private volatile boolean hasBoundInUtc;
+    /** The bounds that the code has passed as {@link Bounds#mayBeMoved} describes. */
+    private final Set<TimeParameter> convertible = ConcurrentHashMap.newKeySet();
     private volatile boolean isUnchecked;
 
     Warnings(HeldPeriod held, Reporter reporter) {
@@ -63,9 +66,13 @@ final class Warnings {
     }
 
     /** The code has passed this time to a statement. */
-    void noteTime(LocalDateTime time) {
-        if (Bounds.isInUtc(time, held.declared())) {
+    void noteTime(TimeParameter time) {
+        if (Bounds.isInUtc(time.spelled(), held.declared())) {
             hasBoundInUtc = true;
+        }
+        if (Bounds.mayBeMoved(time, held.declared())) {
+            convertible.add(new TimeParameter(time.spelled(), (Timestamp) time.stamp().clone(), time.hasCalendar(),
+                    null));
         }
     }
 
@@ -82,6 +89,7 @@ final class Warnings {
             add(Kind.APART, declared.coverage().findUpdatedApart(updatedApart, declared, touched));
             add(Kind.READ, declared.coverage().findUnprotected(held.history(), declared, touched));
             add(Kind.DETOUR, detours.describe(held.history(), declared.coverage()));
+            add(Kind.ZONE, Bounds.findMoved(held.history(), declared, convertible));
             add(Kind.ZONE, Bounds.findAmbiguous(held.history(), declared, hasBoundInUtc));
         } catch (LeaseException error) {
             isUnchecked = true;
