@@ -33,6 +33,10 @@ _HELD = (
     "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, "
     "run 'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
 )
+_DENIED = (
+    "may not use the outbox. Grant its login EXECUTE on the database and SELECT on lease_gate.* on MySQL, or the role "
+    "lease_gate_user on PostgreSQL. Then let the application reconnect"
+)
 
 
 class Release:
@@ -55,13 +59,25 @@ class Release:
             with transactions.begin() as opened:
                 outbox.current().lock_sent(opened.connection, self._outbox.kind, [])
         except Exception as error:
+            if "command denied" in str(error) or "permission denied" in str(error):
+                raise LeaseError(f"{self._kind}/{self._name} {_DENIED}: {sql.message_of(error)}") from error
             if "this outbox is held" not in str(error):
                 raise
             raise LeaseError(f"{self._kind}/{self._name} {_HELD.format(self._outbox.kind)}") from error
-        for table, columns in transfers.COLUMNS.items():
-            create_table(transactions, transfers.name_of(table), columns, f"{self._kind}/{self._name}")
+        self._create_tables(transactions)
         if Record(f"{self._kind}/{self._name}").read_or_create(transactions) is not None:
             self._reopen_redone(transactions)
+
+    def _create_tables(self, transactions: Transactions) -> None:
+        """One error has all statements, so that a DBA is asked once."""
+        refusals = []
+        for table, columns in transfers.COLUMNS.items():
+            try:
+                create_table(transactions, transfers.name_of(table), columns, f"{self._kind}/{self._name}")
+            except LeaseError as refusal:
+                refusals.append(refusal)
+        if refusals:
+            raise LeaseError("; ".join(map(str, refusals))) from refusals[0].__cause__
 
     def _reopen_redone(self, transactions: Transactions) -> None:
         """Makes each released period owed again whose sealed job has finished it anew."""

@@ -42,6 +42,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     private static final String HELD = "releases nothing, because this outbox is held as a copy or a restore. Stop the "
             + "job in a copy. After a restore, run 'leasectl outbox restored %1$s'. If the database has only moved, "
             + "run 'leasectl outbox allow %1$s --move'";
+    private static final String DENIED = "may not use the outbox. Grant its login EXECUTE on the database and SELECT "
+            + "on lease_gate.* on MySQL, or the role lease_gate_user on PostgreSQL. Then let the application reconnect";
 
     private interface Pages {
         void take(List<Due> page) throws SQLException;
@@ -52,10 +54,13 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         try {
             own.transact(null, open -> own.backend().outboxTable().lockSent(open.connection(), to, List.of()));
         } catch (LeaseException error) {
+            if (error.getMessage().contains("command denied") || error.getMessage().contains("permission denied")) {
+                throw new LeaseException(own.run() + " " + DENIED + ": " + error.getMessage(), error);
+            }
             throw !error.getMessage().contains("this outbox is held") ? error
                     : new LeaseException(own.run() + " " + HELD.formatted(to), error);
         }
-        tables().definitions().forEach(own::createTable);
+        createTables();
         if (own.readOrCreate() != null) {
             reopenRedone();
         }
@@ -95,6 +100,22 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         });
         ObjectNode members = Wire.object().set("transfers", transfers.put("count", count[0]));
         return members.set("totals", Wire.object().put("amount", total[0].toPlainString()));
+    }
+
+    /** One error has all statements, so that a DBA is asked once. */
+    private void createTables() {
+        List<LeaseException> refusals = new ArrayList<>();
+        tables().definitions().forEach((name, columns) -> {
+            try {
+                own.createTable(name, columns);
+            } catch (LeaseException refusal) {
+                refusals.add(refusal);
+            }
+        });
+        if (!refusals.isEmpty()) {
+            throw new LeaseException(String.join("; ", refusals.stream().map(Throwable::getMessage).toList()),
+                    refusals.get(0).getCause());
+        }
     }
 
     /** Makes each released period owed again whose sealed job has finished it anew. */

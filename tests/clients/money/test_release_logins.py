@@ -1,0 +1,48 @@
+# ctest: LABEL clients TIMEOUT 600 TAKES 60
+"""The first release under a login that has only the rights to rows. A DBA does what each error says, once."""
+
+import re
+import secrets
+
+import pytest
+
+from payers import payer_of
+from shops import Shop
+
+
+@pytest.fixture
+def login(app, place):
+    name = f"shop_{secrets.token_hex(4)}"
+    app.query(f"CREATE USER {name} {'IDENTIFIED BY' if app.is_mysql else 'PASSWORD'} 'secret'")
+    app.query("CREATE TABLE IF NOT EXISTS contract (id int PRIMARY KEY, rate int)")
+    place.ctl("guard", "add", "contract", "--type", "contract", "--columns", "rate", app_database=app.url)
+    place.ctl("guard", "grant", name + "@%" * app.is_mysql, app_database=app.url)
+    for table in ("leasehold_due", "leasehold_transfer"):
+        app.query(f"DROP TABLE IF EXISTS {table}")
+    yield name
+    app.query(f"DROP USER {name}" if app.is_mysql else f"DROP OWNED BY {name}; DROP ROLE {name}")
+
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_login_without_privileges__is_told_all_that_it_needs(place, app, bank, login, client, tmp_path):
+    url = re.sub("user=[^&]*&password=[^&]*", f"user={login}&password=secret", app.shop.jdbc_url)
+    shop = Shop(app.shop.dialect, app.shop.login | {"user": login, "password": "secret"}, None, jdbc_url=url)
+    kind = f"transfers-{secrets.token_hex(3)}"
+    place.ctl("kind", "add", kind, "--mode", "pool")
+
+    def release():
+        with payer_of(client, shop, bank, place, tmp_path) as payer:
+            return payer.release(f"send-{kind}", "2026-06", "royalties", kind, "*")
+
+    rows = f"{app.database.name}.*" if app.is_mysql else "ALL TABLES IN SCHEMA public"
+    grant_rows = f"GRANT SELECT, INSERT, UPDATE, DELETE ON {rows} TO {login}"
+    app.query(grant_rows)
+    refusal = release()
+    assert all(words in refusal for words in ("EXECUTE", "lease_gate_user", "reconnect")), refusal
+
+    app.query(f"GRANT EXECUTE ON {rows} TO {login}" if app.is_mysql else f"GRANT lease_gate_user TO {login}")
+    statements = re.findall("CREATE TABLE IF NOT EXISTS [^;]*", release())
+    assert len(statements) == 2
+    for statement in [*statements, grant_rows]:
+        app.query(statement)
+    assert release() == "not_ready"
