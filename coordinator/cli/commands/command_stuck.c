@@ -142,9 +142,8 @@ const struct cli_command command_stuck = {
     .summary = "list problems that block work, worst first, with a remedy for each",
     .help =
         "Shows up to five entries for each problem. Under each are its choices: a condition, and a command in which\n"
-        "you fill in NAME, TEXT, URL and KEY. A choice that destroys data says so. Run commands that do not begin "
-        "with\n"
-        "leasectl in an SQL client.\n"
+        "you fill in NAME, TEXT, URL and KEY. A choice that destroys data says so. Run commands that do not begin\n"
+        "with leasectl in an SQL client.\n"
         "\n"
         "With --app-database, the problems there are listed first. Only it finds those with (*).\n"
         "\n",
