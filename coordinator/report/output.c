@@ -161,11 +161,11 @@ static void fit(struct output *output) {
 }
 
 static void print_kept(struct output *output) {
-    bool is_begin = output->kept == output->rows && output->rows > 0;
-    if (is_begin && output->width > 0)
+    if (output->width > 0)
         fit(output);
-    if (is_begin)
+    if (memcmp(output->filled, output->headed, sizeof output->headed) != 0)
         print_head(output);
+    memcpy(output->headed, output->filled, sizeof output->headed);
     size_t last = last_printed(output);
     const char *cell = buf_text(&output->cells);
     for (size_t row = 0; row < output->kept; row++)

@@ -7,7 +7,7 @@
  *   tsv     a line of names, then a line per row, values as JSON has them; what is absent is empty. Escaped as on a terminal, and \\ for \
  *
  * A table is kept until output_end, so that columns fit; at OUTPUT_TABLE_ROWS it is printed and goes on with those
- * widths. Not thread safe. */
+ * widths, under a new head if the columns change. Not thread safe. */
 #ifndef LEASE_REPORT_OUTPUT_H
 #define LEASE_REPORT_OUTPUT_H
 
@@ -59,6 +59,7 @@ struct output {
     size_t rows;      /* all so far */
     size_t widths[OUTPUT_COLUMNS_MAX];
     bool filled[OUTPUT_COLUMNS_MAX];
+    bool headed[OUTPUT_COLUMNS_MAX]; /* `filled`, as it was for the last head */
 };
 
 void output_begin(struct output *output, FILE *file, enum output_format format, bool colored,
