@@ -91,7 +91,8 @@ const struct cli_command command_transfer_ls = {
         "not listed; 'leasectl transfer count' includes them, and explains the states.\n"
         "With --app-database, it also shows the amount that is due, the receipt, and the bank's last error.\n"
         "Pay one by hand only after 'leasectl transfer resolve --paid-elsewhere', or the payee may be paid twice.\n",
-    .examples = "$ leasectl transfer ls settlement/transfers/2026-06 --state unpaid\n  shows who is not paid yet\n",
+    .examples = "$ leasectl transfer ls settlement/transfers/2026-06 --state unpaid\n"
+                "  shows who is not paid yet, except those whose transfers an operator has dropped\n",
     .options =
         (const struct argument_option[]){{"state", 's', "STATE", "only this state; unpaid is any but sent and dropped"},
                                          {"limit", 'n', "N", "maximum number of rows (100)"},

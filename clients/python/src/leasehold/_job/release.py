@@ -33,6 +33,7 @@ _HELD = (
     "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, "
     "run 'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
 )
+_DOUBTED = "has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts"
 _DENIED = (
     "may not use the outbox. Grant its login EXECUTE on the database and SELECT on lease_gate.* on MySQL, or the role "
     "lease_gate_user on PostgreSQL. Then let the application reconnect"
@@ -96,7 +97,7 @@ class Release:
         if "seal" not in plan:
             return True
         if plan.get("doubts") and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
-            raise Unready(f"{run} has doubts, which no operator has dismissed with leasectl dismiss --doubts")
+            raise Unready(f"{run} {_DOUBTED}")
         if self._approved and not answer_of(self._approved(PeriodResult._of(chunk.period, plan)), "approved"):
             raise Unready(f"the result of {run} is not approved; its seal is {plan['seal']}")
         return True

@@ -80,7 +80,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         }
         PeriodResult result = plan.toResult(period);
         if (!result.doubts().isEmpty() && !aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
-            return runOf(period) + " has doubts, which no operator has dismissed with leasectl dismiss --doubts";
+            return runOf(period) + " has doubts: redo it if its amounts are wrong, or else confirm them with leasectl "
+                    + "dismiss --doubts";
         }
         return approved.test(result) ? null
                 : "the result of " + runOf(period) + " is not approved; its seal is " + plan.seal();
