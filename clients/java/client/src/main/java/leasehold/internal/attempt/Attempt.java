@@ -18,7 +18,6 @@ import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.NotCommittedException;
-import leasehold.internal.jdbc.TimeParameter;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 

@@ -19,6 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import leasehold.CheckedConnection.Call;
 import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.TimeParameter;
 
 /** The proxies of a connection and its statements, which hand each statement and commit to {@link Commits}. */
 public final class Interceptor implements InvocationHandler {

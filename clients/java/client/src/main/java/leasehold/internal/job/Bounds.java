@@ -12,9 +12,9 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.stream.Stream;
+import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.jdbc.TimeParameter;
 
 /**
  * Finds a watched query that compares an instant with a column that has no zone. The driver then chooses a zone, and

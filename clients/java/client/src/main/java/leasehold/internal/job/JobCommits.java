@@ -6,8 +6,8 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import leasehold.internal.attempt.Attempt;
+import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.jdbc.Interceptor;
-import leasehold.internal.jdbc.TimeParameter;
 
 /** Follows the commits of a job's attempt. The actions learn of the writes outside the job's own transactions. */
 record JobCommits(boolean canCompare, Consumer<Collection<Connection>> onWriteOutside,

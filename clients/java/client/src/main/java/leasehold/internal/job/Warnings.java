@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
-import leasehold.internal.jdbc.TimeParameter;
+import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.link.Link;
 
 /** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */

@@ -1,4 +1,4 @@
-package leasehold.internal.jdbc;
+package leasehold.internal.attempt;
 
 import java.sql.Timestamp;
 import java.time.LocalDateTime;
@@ -16,7 +16,7 @@ public record TimeParameter(LocalDateTime spelled, Timestamp stamp, boolean hasC
     private static final Pattern RANGE = Pattern.compile("(?i)(?:[<>]=?|\\bbetween)\\s*\\?|\\?\\s*[<>]");
 
     /** From the arguments of setTimestamp or setObject. Null for any other value. */
-    static TimeParameter of(Object[] arguments, String sql) {
+    public static TimeParameter of(Object[] arguments, String sql) {
         if (!(arguments[1] instanceof Timestamp stamp)) {
             return arguments[1] instanceof LocalDateTime local ? new TimeParameter(local, null, false, sql) : null;
         }
