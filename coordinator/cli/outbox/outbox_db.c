@@ -2,6 +2,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 
 #include "coordinator/compose/document.h"
+#include "coordinator/report/embedded.h"
 
 #include <string.h>
 
@@ -29,11 +30,8 @@ bool outbox_db_clear_refusal(struct app_db *db, const char *kind, struct error *
 }
 
 bool outbox_db_remove_aside(struct app_db *db, const char *kind, const char *key, struct error *error) {
-    const char *sql = app_db_dialect(db) == APP_MYSQL
-                          ? "DELETE FROM leasehold_outbox"
-                            " WHERE kind = $1 AND name = $2 AND is_sent = 0 AND due_at > '5000-01-01'"
-                          : "SELECT lease_outbox.withdraw(kind, name) FROM lease_outbox.item"
-                            " WHERE kind = $1 AND name = $2 AND serial IS NULL AND due_at > '5000-01-01'";
+    const char *sql =
+        embedded_query(app_db_dialect(db) == APP_MYSQL ? "outbox_remove_aside_mysql" : "outbox_remove_aside");
     return app_db_query(db, sql, (const char *const[]){kind, key}, 2, NULL, error);
 }
 
