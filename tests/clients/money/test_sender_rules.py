@@ -45,7 +45,7 @@ def prepare(month):
                     month.run,
                     payee,
                     record.split()[0],
-                    "60" if "other" in record else "70",
+                    "60" if "other" in record else "-5" if "negative" in record else "70",
                     25 * ("spent" in record),
                     int("earlier" not in record),
                 )

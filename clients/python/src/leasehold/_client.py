@@ -241,6 +241,9 @@ class Client:
         `to` is the kind of the transfers, whose worker has a Sender. A period waits until it is finished, has no
         doubt that is not dismissed, and `approved` returns true for its result. It raises Unsendable, and enqueues
         nothing, if the rows differ from the seal. A period that is redone is released again, after a new approval.
+
+        Without `approved`, it sends each period unapproved, and logs a warning. `approved=lambda _: True` says that
+        you want that.
         """
         source, calendar = self._database_of_job(database), _calendar_of(period)
         if not calendar and "/" in str(period):

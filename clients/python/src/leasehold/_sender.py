@@ -32,6 +32,7 @@ _REASONS = {
     "differs": "it was paid with another amount than is due now",
     "withheld": "not sent, because its period is being redone or was closed",
 }
+_NEGATIVE = "its amount is negative"
 _UNKNOWN = (
     "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a "
     "copy of the database, from another application or from before a restore"
@@ -162,7 +163,7 @@ class _Attempt:
 
     def _open(self, row: Row, due: str) -> Row:
         if Decimal(due) < 0:
-            return row._replace(state="refused", amount=due, detail="its amount is negative")
+            return row._replace(state="refused", amount=due, detail=_NEGATIVE)
         if row.state == "refused" and row.generation != self._item.generation and Decimal(row.amount) > 0:
             return row._replace(amount=due)  # no operator's retry, and the payee may have been paid by other means
         if row.state in ("refused", "denied"):  # a bank would replay its stored answer
@@ -176,6 +177,8 @@ class _Attempt:
                 return row._replace(state="confirmed", receipt=found)
             if self._was_open and (self._due is None or self._differs(row) or row.sends >= SENDS_MAX):
                 return self._commit(row._replace(state="undecided"))
+            if Decimal(row.amount) <= 0:  # a restore marks each transfer as begun, also one that was refused for this
+                return self._commit(row._replace(state="refused", detail=_NEGATIVE))
             self._item.check()
             is_sending = True
             return row._replace(state="confirmed", receipt=_receipt_of(self._sender._send(transfer)))

@@ -1,30 +1,25 @@
 """A release: the job that copies another's sealed amounts, and enqueues one transfer for each payee."""
 
-import re
 from collections import defaultdict
 from collections.abc import Callable
 from decimal import Decimal, localcontext
-from typing import Any
 
 from .._db import outbox, sql, transfers
 from .._db.transfers import Transfers
 from .._errors import LeaseError, NotCommitted, Unsendable
+from .._link.kafka import log
 from .._outbox import Outbox
 from .._wire import Json, fields
 from .calendar import period_in
 from .chunks import DONE, Chunk
+from .entries import Name
 from .findings import Unready, answer_of, digest_of_earlier, digests_in
 from .record import PERIOD, PeriodState, Record, Row, create_table
 from .result import PeriodResult
 from .seal import Sealed
+from .seal_faults import REMEDY, describe_fault, find_fault
 from .transactions import Transactions
 
-_AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]{1,18})?")
-_PAYEE = re.compile(r"[^\x00-\x20\x7f-\x9f]([^\x00-\x1f\x7f-\x9f]*[^\x00-\x20\x7f-\x9f])?")
-_FAULTY = f"""SELECT sealed_payee, count(*), min(sealed_amount) FROM ({{}}) sealed GROUP BY sealed_payee
-    HAVING sealed_payee IS NULL OR count(*) > 1 OR count(sealed_amount) = 0 OR sealed_payee = ''
-        OR length(sealed_payee) > {transfers.PAYEE_BYTES} OR length(min(sealed_amount)) > {transfers.AMOUNT_CHARACTERS}
-    LIMIT 1"""
 _UNSEALED = (
     "finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the "
     "periods before it. If there is none, see leasectl stuck"
@@ -34,6 +29,14 @@ _HELD = (
     "run 'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
 )
 _DOUBTED = "has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts"
+_UNAPPROVED = (
+    "sends each period without an approval. Pass approved= a function that looks up the approval of result.seal, or "
+    "approved=lambda _: True if you want none"
+)
+_OR_WRONG = (
+    ", or release 0.6.0 has sealed them wrongly, which could pay one payee the amounts of others. If you have changed "
+    "no row, redo the period"
+)
 _DENIED = (
     "may not use the outbox. Grant its login EXECUTE on the database and SELECT on lease_gate.* on MySQL, or the role "
     "lease_gate_user on PostgreSQL. Then let the application reconnect"
@@ -53,6 +56,12 @@ class Release:
         """`report` takes the name of any period's lease."""
         self._kind, self._name, self._after, self._outbox = kind, name, after, Outbox(to)
         self._approved, self._report = approved, report
+        self._compared = set[str]()
+        """The seals that this call has compared with their rows."""
+        if approved is None:
+            log.warning("%s/%s %s", kind, name, _UNAPPROVED)
+        elif not callable(approved):
+            raise TypeError(f"approved is a function that gets a period's result, not {approved!r}")
 
     def prepare(self, transactions: Transactions) -> None:
         """Raises in a copy of the database, whose outbox is held, before the coordinator hears of it."""
@@ -92,33 +101,28 @@ class Release:
                     record.replace(transactions, row, PeriodState.MUST_START_OVER, row.position)
 
     def is_ready(self, chunk: Chunk) -> bool:
-        """A period without a seal is ready to fail."""
+        """A period without a usable seal is ready to fail, so that nobody is asked to approve it."""
         run, plan = self._run_of(chunk), self._read_earlier(chunk).plan
-        if "seal" not in plan:
+        if "seal" not in plan or "unsendable" in plan:
             return True
         if plan.get("doubts") and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
             raise Unready(f"{run} {_DOUBTED}")
-        if self._approved and not answer_of(self._approved(PeriodResult._of(chunk.period, plan)), "approved"):
+        if self._approved is not None and not answer_of(
+            self._approved(PeriodResult._of(chunk.period, plan)), "approved"
+        ):
             raise Unready(f"the result of {run} is not approved; its seal is {plan['seal']}")
         return True
 
     def copy(self, chunk: Chunk) -> object:
         """The copy is checked, not the output, so no edit can come between the check and a transfer."""
         driver, run, plan = sql.driver_of(chunk.connection), self._run_of(chunk), self._require_earlier(chunk)
-        if "seal" not in plan:
-            raise Unsendable(f"{run} {_UNSEALED}")
         table, seal = Transfers(driver, run), plan["seal"]
         if not table.has_copy(seal):
-            sealed = Sealed(run, plan, period_in(plan, chunk.period))
-            query, parameters = sealed.amounts(driver)
-            for payee, count, amount in sql.rows(driver, _FAULTY.format(query), parameters):
-                raise Unsendable(f"{run} {_describe_fault(sql.text_of(payee), count, sql.text_of(amount))}")
-            if sealed.digest(driver, table.copy(seal, query, parameters)) != seal:
-                raise Unsendable(f"the rows of {run} in {plan['sealing']['table']} have changed since they were sealed")
+            self._compare(Sealed(driver, run, plan, period_in(plan, chunk.period)), run, plan, table)
             for page in table.pages(seal):
                 for payee, amount in page:
-                    if fault := _describe_fault(payee, 1, amount):
-                        raise Unsendable(f"{run} {fault}")
+                    if fault := describe_fault(payee, 1, amount):
+                        raise Unsendable(f"{run} {fault}{REMEDY}")
         table.replace_earlier(seal)
         return DONE
 
@@ -127,8 +131,12 @@ class Release:
 
         Any other who has been paid the same amount is left out, and so is never shown as waiting.
         """
-        run, seal = self._run_of(chunk), self._require_earlier(chunk)["seal"]
-        table = Transfers(sql.driver_of(chunk.connection), run)
+        driver, run, plan = sql.driver_of(chunk.connection), self._run_of(chunk), self._require_earlier(chunk)
+        table, seal = Transfers(driver, run), plan["seal"]
+        if "seal_checked" not in plan and seal not in self._compared:  # release 0.6.0 may have made the copy
+            sealed = Sealed(driver, run, plan, period_in(plan, chunk.period))
+            if not isinstance(sealed.amount, Name):
+                self._compare(sealed, run, plan, None)
         if not (page := table.page(seal, chunk.position)):
             return DONE
         by_amount, (last, last_amount), sent = defaultdict(list), page[-1], table.sent(page[0][0], page[-1][0])
@@ -153,6 +161,16 @@ class Release:
         released = fields(kind=self._outbox.kind, prefix=f"{run}/", count=count, last=last)
         return {"transfers": released, "totals": {"amount": f"{total:f}"}}
 
+    def _compare(self, sealed: Sealed, run: str, plan: Json, table: Transfers | None) -> None:
+        """Raises unless the rows can be sent, and are those of the seal. With a table, it compares a new copy."""
+        if fault := find_fault(sealed):
+            raise Unsendable(f"{run} {fault}{REMEDY}")
+        if sealed.digest(table.copy(plan["seal"], *sealed.amounts()) if table else None) != plan["seal"]:
+            may_be_wrong = "seal_checked" not in plan and sealed.is_aggregate
+            change = f"the rows of {run} in {plan['sealing']['table']} have changed since they were sealed"
+            raise Unsendable(change + _OR_WRONG * may_be_wrong)
+        self._compared.add(plan["seal"])
+
     def _run_of(self, chunk: Chunk) -> str:
         return f"{self._kind}/{self._after}/{chunk.period}"
 
@@ -160,23 +178,13 @@ class Release:
         return Record(self._run_of(chunk)).read_in(sql.driver_of(chunk.connection)).get(PERIOD, Row())
 
     def _require_earlier(self, chunk: Chunk) -> Json:
-        """The plan of the result that this attempt has found to be ready."""
+        """The plan of the result that this attempt has found to be ready. Raises unless it has a usable seal."""
         own = Record(f"{self._kind}/{self._name}/{chunk.period}").read_in(sql.driver_of(chunk.connection))
         if digest_of_earlier(earlier := self._read_earlier(chunk)) not in digests_in(own.get(PERIOD, Row()).basis):
             raise NotCommitted(f"{self._run_of(chunk)} was started over during its release")
-        return earlier.plan
-
-
-def _describe_fault(payee: str | None, count: int, amount: Any) -> str | None:
-    if not payee:
-        return f"has a row without a payee, or with one that is no text; its amount is {amount}"
-    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > transfers.PAYEE_BYTES:
-        rule = f"at most {transfers.PAYEE_BYTES} bytes, no control character, and no space at either end"
-        return f"has the unusable payee {payee[:60]!r}: a payee has {rule}"
-    if count > 1:
-        return f"has {count} rows for the payee {payee!r}: seal SUM(amount), or a column that is unique"
-    if amount is None:
-        return f"has no amount for the payee {payee!r}"
-    if not _AMOUNT.fullmatch(amount):
-        return f"has the amount {amount[:60]!r} for the payee {payee!r}, which is no plain decimal number"
-    return None
+        plan = earlier.plan
+        if "seal" not in plan:
+            raise Unsendable(f"{self._run_of(chunk)} {_UNSEALED}")
+        if "unsendable" in plan:
+            raise Unsendable(f"{self._run_of(chunk)} {plan['unsendable']}{REMEDY}")
+        return plan

@@ -1,7 +1,8 @@
 """The seal: a digest of whom a period pays, and how much. docs/reference/job-record.md defines it."""
 
+import contextlib
+import functools
 import hashlib
-import re
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
@@ -11,10 +12,11 @@ from .._db import sql
 from .._types import OutputColumn
 from .._wire import Json
 from .calendar import Period
-from .entries import Condition, column_text, expression_of, parse, rows_in, table_in
+from .entries import Condition, Name, column_text, expression_of, parse, rows_in, table_in
 from .output import Output
 
-_SUM = re.compile(r"(?i)\s*SUM\s*\(")
+# A query that has both an aggregate and a bare column, and no GROUP BY.
+_UNGROUPED_POSTGRESQL, _UNGROUPED_MYSQL = "42803", 1140
 
 
 @dataclass(frozen=True)
@@ -22,7 +24,8 @@ class Seal:
     """The columns of a job's output that a release sends. Each is a model's field, a SQLAlchemy column, or SQL.
 
     `payee` identifies a row within the period, and must not be an account number, because it appears in Kafka.
-    `amount` may be "SUM(amount)" if a payee has several rows. `also` has further columns that must not change.
+    If a payee has several rows, `amount` is an aggregate of them, such as "SUM(amount)" or "ROUND(SUM(amount))".
+    `also` has further columns that must not change.
     """
 
     _: KW_ONLY
@@ -44,28 +47,88 @@ class Seal:
 
 
 class Sealed:
-    """The sealed columns of one period, as its plan describes them. Each method is part of an open transaction."""
+    """The sealed columns of one period, as its plan describes them, in the driver's open transaction."""
 
-    def __init__(self, run: str, plan: Json, period: Period) -> None:
-        self._run, self._columns, self._output = run, plan["sealing"], Output(plan["output"], period)
-        table, rows = rows_in(parse(plan["output"]).values(), self._columns["table"])
-        self._rows: Condition = [" FROM ", table, " WHERE ", *rows]
+    def __init__(self, driver: Any, run: str, plan: Json, period: Period) -> None:
+        self._driver, self._dialect, self._run = driver, sql.dialect(driver), run
+        self.columns, self._output = plan["sealing"], Output(plan["output"], period)
+        self.payee, self.amount = expression_of(self.columns["payee"]), expression_of(self.columns["amount"])
+        self._table, rows = rows_in(parse(plan["output"]).values(), self.columns["table"])
+        self.rows: Condition = [" FROM ", self._table, " WHERE (", *rows, ")"]
 
-    def amounts(self, driver: Any) -> tuple[str, list[object]]:
-        """A query for each payee and amount as text, and its parameters."""
-        is_mysql = sql.dialect(driver) == sql.MYSQL
-        text = " AS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" if is_mysql else " AS VARCHAR)"
-        payee, amount = expression_of(self._columns["payee"]), expression_of(self._columns["amount"])
-        grouping: Condition = [" GROUP BY ", payee] if _SUM.match(self._columns["amount"]) else []
-        pieces = ["SELECT CAST(", payee, f"{text} AS sealed_payee, CAST(", amount, f"{text} AS sealed_amount"]
-        return self._output.render([*pieces, *self._rows, *grouping], sql.dialect(driver), sql.mark_of(driver))
+    def text(self, value: str | Name) -> Condition:
+        is_mysql = self._dialect == sql.MYSQL
+        return ["CAST(", value, " AS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" if is_mysql else " AS VARCHAR)"]
 
-    def digest(self, driver: Any, amounts: tuple[str, Sequence[object]] | None = None) -> str:
+    def exact(self, value: str | Name) -> Condition:
+        """For comparisons, because a collation may ignore case, accents or trailing spaces."""
+        if self._dialect == sql.MYSQL:
+            return ["CAST(", *self.text(value), " AS BINARY)"]
+        return [*self.text(value), ' COLLATE "C"' if self._dialect else " || ''"]
+
+    def ask(self, query: Condition) -> list[list[Any]]:
+        return [list(map(sql.text_of, row)) for row in sql.rows(self._driver, *self._render(query))]
+
+    @functools.cached_property
+    def is_aggregate(self) -> bool:
+        """The server decides: only an aggregate makes a row of no rows."""
+        if isinstance(self.amount, Name):
+            return False
+        is_postgresql = self._dialect == sql.POSTGRESQL
+        if is_postgresql:
+            self.ask(["SAVEPOINT leasehold_seal"])
+        try:
+            return bool(self.ask(["SELECT ", self.amount, *self.rows, " AND 1 = 0"]))
+        except Exception as error:
+            if sql.sqlstate(error) != _UNGROUPED_POSTGRESQL and sql.number_of(error) != _UNGROUPED_MYSQL:
+                raise
+            if is_postgresql:
+                self.ask(["ROLLBACK TO SAVEPOINT leasehold_seal"])
+            return True
+
+    @functools.cached_property
+    def listing(self) -> Condition:
+        """A query for each payee and amount as text."""
+        if not self.is_aggregate:
+            return ["SELECT ", *self.text(self.payee), " AS sealed_payee, ", *self._amounts]
+        # Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
+        exact, grouping = self.exact(self.payee), [" GROUP BY ", self.payee]
+        merged = self.ask(["SELECT 1", *self.rows, *grouping, " HAVING min(", *exact, ") <> max(", *exact, ") LIMIT 1"])
+        return self.grouped_by([exact] if merged else [])
+
+    def grouped_by(self, keys: Sequence[Condition]) -> Condition:
+        """The same for each group of a payee's rows that agree in the keys."""
+        grouping: Condition = [" GROUP BY ", self.payee, *(piece for key in keys for piece in (", ", *key))]
+        return ["SELECT min(", *self.text(self.payee), ") AS sealed_payee, ", *self._amounts, *grouping]
+
+    def read_column_names(self) -> list[str]:
+        """From the catalog, because the login may not read all of them."""
+        table = self._output.render([self._table], self._dialect, "?")[0]
+        if self._dialect == sql.POSTGRESQL:
+            query = "SELECT attname FROM pg_attribute WHERE attrelid = %s::regclass AND attnum > 0 AND NOT attisdropped"
+            return [name for (name,) in sql.rows(self._driver, query, [table])]
+        if self._dialect == sql.MYSQL:
+            return [sql.text_of(row[0]) for row in sql.rows(self._driver, f"SHOW COLUMNS FROM {table}")]
+        with contextlib.closing(self._driver.cursor()) as cursor:
+            cursor.execute(f"SELECT * FROM {table} WHERE 1 = 0")
+            return [column[0] for column in cursor.description]
+
+    def amounts(self) -> tuple[str, list[object]]:
+        """The listing, and its parameters."""
+        return self._render(self.listing)
+
+    def digest(self, amounts: tuple[str, Sequence[object]] | None = None) -> str:
         """`amounts` reads a copy of the payees and amounts in place of the output's."""
-        queries = [amounts or self.amounts(driver)]
-        if also := self._columns["also"]:
-            columns = [piece for one in (self._columns["payee"], *also) for piece in (", ", expression_of(one))]
-            pieces: Condition = ["SELECT ", *columns[1:], *self._rows]
-            queries.append(self._output.render(pieces, sql.dialect(driver), sql.mark_of(driver)))
-        lines = [self._run, *(digest.of_query(driver, *query) for query in queries)]
+        queries = [amounts or self.amounts()]
+        if also := self.columns["also"]:
+            columns = [piece for one in also for piece in (", ", expression_of(one))]
+            queries.append(self._render(["SELECT ", self.payee, *columns, *self.rows]))
+        lines = [self._run, *(digest.of_query(self._driver, *query) for query in queries)]
         return hashlib.sha256("\n".join(lines).encode()).hexdigest()
+
+    @property
+    def _amounts(self) -> Condition:
+        return [*self.text(self.amount), " AS sealed_amount", *self.rows]
+
+    def _render(self, query: Condition) -> tuple[str, list[object]]:
+        return self._output.render(query, self._dialect, sql.mark_of(self._driver))

@@ -6,7 +6,7 @@ import functools
 import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from .. import _backend, _frameworks
 from .._attempt.checks import Check, ChunkScope
@@ -29,12 +29,14 @@ from .output import Counts, Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .result import result_of, totals_of
 from .seal import Sealed
+from .seal_faults import REMEDY, find_fault
 from .stopping import Stop, Stopped
 from .transactions import Open, Transactions
 
 REPORT_S = 5
 PROGRESS_CHARACTERS = 200
-_DECLARED = ("output", "after", "strict", "sealing", "seal")  # in a plan, only while the job declares them
+# In a plan, only while the job declares them.
+_DECLARED = ("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable")
 _ADVICE = (
     ". The next call starts over if the job can then discard all that it wrote. Otherwise undo all of that yourself, "
     "and use leasectl start-over"
@@ -295,9 +297,7 @@ class Settlement(chunks.Progress):
             chunk = functools.partial(Chunk, self._parts[0], None, opened.connection, self._period)
             period = rows.get(PERIOD, Row())
             # Before the checks and totals, so that no edit which they have missed is sealed.
-            seal = self._job.sealing and Sealed(self._job.run_of(self._period.name), period.plan, self._period).digest(
-                opened.driver
-            )
+            seal = self._seal(opened.driver, period.plan) if self._job.sealing else {}
             for name, check in self._job.checks.items():
                 if decision.at_end(findings).action is Action.FINISH:
                     findings.add_check(name, check, chunk())
@@ -306,7 +306,7 @@ class Settlement(chunks.Progress):
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
                 totals = totals_of(chunks.ask(self._job.totals, chunk())) if self._job.totals else None
                 self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
-                self._plan |= fields(seal=seal, input=changed_input)
+                self._plan |= seal | fields(input=changed_input)
                 self._plan |= self._job.conclude(chunk()) if self._job.conclude else {}
                 self._plan |= fields(doubts=self._list_doubts(self._plan) or None)
                 is_confirmed = not self._attempt.basis.compares_at_close
@@ -323,6 +323,13 @@ class Settlement(chunks.Progress):
         if cause and action is not Action.START_OVER:
             self._refuse(action, cause, findings.explain(cause))
         return findings.explain(cause) if cause else None
+
+    def _seal(self, driver: Any, plan: Json) -> Json:
+        """The members of the plan. A fault stops only the release, because the rows themselves may be right."""
+        sealed = Sealed(driver, self._job.run_of(self._period.name), plan, self._period)
+        if fault := find_fault(sealed):
+            log.error("%s cannot be released, because it %s%s", self._run, fault, REMEDY)
+        return fields(seal=sealed.digest(), seal_checked=True, unsendable=fault)
 
     def _list_doubts(self, plan: Json) -> list[str]:
         found = [*plan.get("doubts", ()), *plan.get("input", ()), *self._warnings.values(), *self.doubts]

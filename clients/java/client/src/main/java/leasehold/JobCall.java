@@ -130,8 +130,8 @@ public final class JobCall {
     /**
      * Names the output's payees and amounts, which a {@link #release} can then send. Each is a column or SQL, of the
      * first table unless it names another. The payee identifies a row within the period, and must not be an account
-     * number, because it appears in Kafka. The amount may be {@code SUM(amount)} if a payee has several rows.
-     * {@code also} has further columns that must not change.
+     * number, because it appears in Kafka. If a payee has several rows, the amount is an aggregate of them, such as
+     * {@code SUM(amount)} or {@code ROUND(SUM(amount))}. {@code also} has further columns that must not change.
      */
     public JobCall seal(String payee, String amount, String... also) {
         sealed = Stream.concat(Stream.of(payee, amount), Stream.of(also)).toList();
@@ -233,6 +233,7 @@ public final class JobCall {
      * Runs the job that enqueues a transfer for each payee that the job {@link #after} has sealed. {@code to} is the
      * kind of the transfers, whose worker has a {@link Sender}. A period waits until it is finished, has no doubt that
      * is not dismissed, and is approved. A period that is redone is released again, after a new approval.
+     * To send without approvals, pass {@code result -> true}.
      *
      * @throws UnsendableException if the rows differ from the seal; nothing is enqueued then
      */

@@ -12,6 +12,7 @@ import leasehold.BasisChangedException;
 import leasehold.Lease;
 import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Fact;
+import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
 /** The transaction that makes a period complete, if its output is there and its checks pass. Its rows are frozen. */
@@ -59,8 +60,7 @@ final class Closing {
             Chunks.transact(history, lease, (open, scope) -> {
                 Map<String, Long> counts = inspect(open.connection(), latest);
                 // Before the checks and totals, so that no edit which they have missed is sealed.
-                String seal = declared.sealing() == null ? null
-                        : new Sealed(history.run(), declared.sealing(), declared.output()).digest(open.connection());
+                Plan sealed = declared.sealing() == null ? record.plan() : seal(open.connection());
                 for (int i = 0; i < checks.size() && mayFinish(); i++) {
                     findings.note(Fact.REFUTED, findFailure(checks.get(i)));
                 }
@@ -69,8 +69,8 @@ final class Closing {
                 }
                 Map<String, String> sums = totals.compute();
                 open.flush();
-                Plan plan = record.plan().with("rows", counts).with("totals", sums)
-                        .with("watched", basis.toCompareLater(record.period.basis())).withAny("seal", seal);
+                Plan plan = sealed.with("rows", counts).with("totals", sums)
+                        .with("watched", basis.toCompareLater(record.period.basis()));
                 plan = plan.withAny("doubts", listDoubts(plan, doubts));
                 if (declared.release() != null) {
                     plan.json().setAll(declared.release().conclude(open.connection(), declared.period().name()));
@@ -86,6 +86,17 @@ final class Closing {
             }
         }
         return Decision.atEnd(findings.facts);
+    }
+
+    /** A fault stops only the release, because the rows themselves may be right. */
+    private Plan seal(Connection connection) throws SQLException {
+        var sealed = new Sealed(connection, history.run(), declared.sealing(), declared.output());
+        String fault = SealFaults.find(sealed);
+        if (fault != null) {
+            Link.LOG.error("{} cannot be released, because it {}{}", lease, fault, SealFaults.REMEDY);
+        }
+        return record.plan().with("seal", sealed.digest(sealed.amounts())).with("seal_checked", true)
+                .withAny("unsendable", fault);
     }
 
     private static List<String> listDoubts(Plan plan, List<String> found) {

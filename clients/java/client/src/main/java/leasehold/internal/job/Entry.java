@@ -89,9 +89,14 @@ public record Entry(String table, String column, String condition, List<String> 
         return tables.stream().filter(named::contains).findFirst().orElse(tables.get(0));
     }
 
+    /** Whether it is a column's name, and no other SQL. */
+    static boolean isColumn(String text) {
+        return text.matches(PATH);
+    }
+
     /** A column gets each server's own quotes. */
     static String expressionOf(String text, String quote) {
-        return text.matches(PATH) ? String.join(".", namesIn(text, quote)) : text;
+        return isColumn(text) ? String.join(".", namesIn(text, quote)) : text;
     }
 
     /** Throws unless each is valid for a job with such a calendar. */

@@ -7,7 +7,6 @@ import java.sql.SQLException;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.UntypedText;
@@ -75,11 +74,9 @@ public record Output(List<String> entries, List<String> kept, Span period) {
         }
     }
 
-    /** A query for the period's rows in one of its tables. {@code rest} follows the condition. */
-    Query select(String columns, String table, String rest, Dialect dialect) {
-        Entry rows = Entry.rowsOf(Entry.parse(entries, quoteOf(dialect)), table);
-        return new Query("SELECT " + columns + " FROM " + rows.table() + " WHERE " + rows.condition() + rest,
-                parametersOf(rows, dialect));
+    /** The period's rows in one of its tables. */
+    Entry rowsOf(String table, Dialect dialect) {
+        return Entry.rowsOf(Entry.parse(entries, quoteOf(dialect)), table);
     }
 
     /** A number that grows when the session changes a row of any table. Null if the server has none. */
@@ -118,7 +115,7 @@ public record Output(List<String> entries, List<String> kept, Span period) {
         });
     }
 
-    private Object[] parametersOf(Entry entry, Dialect dialect) {
+    Object[] parametersOf(Entry entry, Dialect dialect) {
         return entry.parameters(period).stream().map(value -> dialect == Dialect.POSTGRESQL
                 && value instanceof String text ? new UntypedText(text) : value).toArray();
     }

@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
 import java.time.OffsetDateTime;
 import java.time.ZoneId;
 import java.time.ZonedDateTime;
@@ -96,8 +98,18 @@ record Plan(ObjectNode json) {
         return json.path("seal").textValue();
     }
 
-    Sealed sealed(String run, String period) {
-        return new Sealed(run, json.path("sealing"), output(period));
+    /** Whether the seal was checked against its rows when it was made. Release 0.6.0 did not do that. */
+    boolean isSealChecked() {
+        return json.path("seal_checked").asBoolean();
+    }
+
+    /** What that check has found, or null. */
+    String sealFault() {
+        return json.path("unsendable").textValue();
+    }
+
+    Sealed sealed(Connection connection, String run, String period) throws SQLException {
+        return new Sealed(connection, run, json.path("sealing"), output(period));
     }
 
     boolean isRelease() {
@@ -128,7 +140,8 @@ record Plan(ObjectNode json) {
     }
 
     Plan declaring(Declared declared, String fences) {
-        ObjectNode next = json.deepCopy().remove(List.of("output", "after", "strict", "sealing", "seal"));
+        ObjectNode next = json.deepCopy()
+                .remove(List.of("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable"));
         next.put("since", Long.parseLong(fences.split(",")[0])).put("version", declared.version());
         if (declared.output().isDeclared()) {
             declared.output().entries().forEach(next.putArray("output")::add);

@@ -6,12 +6,12 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
-import java.util.regex.Pattern;
 import leasehold.JobPeriod;
 import leasehold.LeaseException;
 import leasehold.NotCommittedException;
@@ -19,7 +19,6 @@ import leasehold.Outbox;
 import leasehold.PeriodResult;
 import leasehold.UnsendableException;
 import leasehold.internal.basis.Query;
-import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.TransferTables.Due;
 import leasehold.internal.link.Wire;
 
@@ -33,12 +32,10 @@ import leasehold.internal.link.Wire;
  */
 public record Release(History own, History earlier, String to, Outbox outbox, Predicate<PeriodResult> approved,
         Reporter aboutEarlier) {
-    private static final int PAYEE_BYTES = 200;
-    private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]{1,18})?");
-    private static final Pattern PAYEE = Pattern.compile("(?! )[^\\x00-\\x1f\\x7f-\\x9f]+(?<! )");
-    private static final String FAULTY = "SELECT sealed_payee, count(*), min(sealed_amount) FROM (%s) sealed GROUP BY "
-            + "sealed_payee HAVING sealed_payee IS NULL OR count(*) > 1 OR count(sealed_amount) = 0 "
-            + "OR sealed_payee = '' OR length(sealed_payee) > 200 OR length(min(sealed_amount)) > 50 LIMIT 1";
+    private static final String UNSEALED = "finished without a seal: declare one in that job, for later periods. Send "
+            + "this one with the code that sent the periods before it. If there is none, see leasectl stuck";
+    private static final String OR_WRONG = ", or release 0.6.0 has sealed them wrongly, which could pay one payee the "
+            + "amounts of others. If you have changed no row, redo the period";
     private static final String HELD = "releases nothing, because this outbox is held as a copy or a restore. Stop the "
             + "job in a copy. After a restore, run 'leasectl outbox restored %1$s'. If the database has only moved, "
             + "run 'leasectl outbox allow %1$s --move'";
@@ -68,14 +65,15 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
 
     public void work(JobPeriod job) {
         job.onStartOver(() -> { }); // a transfer that is enqueued twice is sent once
-        job.step("copy", () -> copy(job.connection(), job.period()));
-        job.inChunks("enqueue", "", after -> enqueue(job.connection(), job.period(), after));
+        Set<String> compared = new HashSet<>(); // the seals that this attempt has compared with their rows
+        job.step("copy", () -> copy(job.connection(), job.period(), compared));
+        job.inChunks("enqueue", "", after -> enqueue(job.connection(), job.period(), after, compared));
     }
 
-    /** Why the period must wait, or null. One without a seal is ready to fail. */
+    /** Why the period must wait, or null. One without a usable seal is ready to fail, and needs no approval. */
     String findObstacle(String period) {
         Plan plan = Plan.of(earlier.of(runOf(period)).readPeriod());
-        if (plan.seal() == null) {
+        if (plan.seal() == null || plan.sealFault() != null) {
             return null;
         }
         PeriodResult result = plan.toResult(period);
@@ -139,29 +137,29 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     }
 
     /** The copy is checked, not the output, so no edit can come between the check and a transfer. */
-    private void copy(Connection connection, String period) throws SQLException {
+    private void copy(Connection connection, String period, Set<String> compared) throws SQLException {
         String run = runOf(period);
         Plan plan = requireEarlier(connection, period);
-        if (plan.seal() == null) {
-            throw new UnsendableException(run + " finished without a seal: declare one in that job, for later "
-                    + "periods. Send this one with the code that sent the periods before it. If there is none, see "
-                    + "leasectl stuck");
-        }
         List<String> seals = tables().seals(connection, run);
         if (!seals.contains(plan.seal())) {
-            Sealed sealed = plan.sealed(run, period);
-            Query amounts = sealed.amounts(Dialect.of(connection));
-            for (List<String> row : Dialect.query(connection, FAULTY.formatted(amounts.sql()), amounts.parameters())) {
-                check(run, row.get(0), Long.parseLong(row.get(1)), row.get(2));
-            }
-            if (!sealed.digest(connection, tables().copy(connection, run, plan.seal(), amounts)).equals(plan.seal())) {
-                throw new UnsendableException("the rows of " + run + " in " + sealed.table() + " have changed since "
-                        + "they were sealed");
-            }
+            compare(connection, period, plan, true);
+            compared.add(plan.seal());
             forEachPage(connection, run, plan.seal(),
-                    page -> page.forEach(due -> check(run, due.payee(), 1, due.amount())));
+                    page -> page.forEach(due -> refuseIf(run, SealFaults.describe(due.payee(), 1, due.amount()))));
         }
         replaceEarlier(connection, run, plan.seal(), seals);
+    }
+
+    /** Throws unless the rows can be sent, and are those of the seal. It can make a copy, and compare that. */
+    private void compare(Connection connection, String period, Plan plan, boolean copies) throws SQLException {
+        String run = runOf(period);
+        Sealed sealed = plan.sealed(connection, run, period);
+        refuseIf(run, SealFaults.find(sealed));
+        Query amounts = copies ? tables().copy(connection, run, plan.seal(), sealed.amounts()) : sealed.amounts();
+        if (!sealed.digest(amounts).equals(plan.seal())) {
+            throw new UnsendableException("the rows of " + run + " in " + sealed.table + " have changed since they "
+                    + "were sealed" + (!plan.isSealChecked() && sealed.isAggregate() ? OR_WRONG : ""));
+        }
     }
 
     /** A payee whom only an earlier release knew is due 0, so that a Sender finds out whether it was paid. */
@@ -182,8 +180,14 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
      * The last payee comes last and alone, so that its arrival shows that the outbox has sent them all. Any other who
      * has been paid the same amount is left out, and so is never shown as waiting.
      */
-    private String enqueue(Connection connection, String period, String after) throws SQLException {
-        String seal = requireEarlier(connection, period).seal();
+    private String enqueue(Connection connection, String period, String after, Set<String> compared)
+            throws SQLException {
+        Plan plan = requireEarlier(connection, period);
+        String seal = plan.seal();
+        if (!plan.isSealChecked() && compared.add(seal) // release 0.6.0 may have made the copy
+                && !Entry.isColumn(plan.sealed(connection, runOf(period), period).amount)) {
+            compare(connection, period, plan, false);
+        }
         List<Due> page = tables().page(connection, runOf(period), seal, after);
         if (page.isEmpty()) {
             return null;
@@ -214,14 +218,19 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         }
     }
 
-    /** The plan of the result that this attempt has found to be ready. */
+    /** The plan of the result that this attempt has found to be ready. Throws unless it has a usable seal. */
     private Plan requireEarlier(Connection connection, String period) throws SQLException {
         String ownRun = own.run() + "/" + period;
         Map<String, Row> rows = own.table().readPeriods(connection, List.of(ownRun, runOf(period)));
         if (!follows(rows.get(ownRun), rows.get(runOf(period)))) {
             throw new NotCommittedException(runOf(period) + " was started over during its release", null);
         }
-        return Plan.of(rows.get(runOf(period)));
+        Plan plan = Plan.of(rows.get(runOf(period)));
+        if (plan.seal() == null) {
+            throw new UnsendableException(runOf(period) + " " + UNSEALED);
+        }
+        refuseIf(runOf(period), plan.sealFault());
+        return plan;
     }
 
     private static boolean follows(Row release, Row sealed) {
@@ -229,24 +238,9 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         return release != null && digest != null && Digested.digestsIn(release.basis()).contains(digest);
     }
 
-    private static void check(String run, String payee, long count, String amount) {
-        String fault = null;
-        if (payee == null || payee.isEmpty()) {
-            fault = "has a row without a payee, or with one that is no text; its amount is " + amount;
-        } else if (!PAYEE.matcher(payee).matches() || Wire.utf8(payee).length > PAYEE_BYTES) {
-            fault = "has the unusable payee '" + Wire.reason(payee, 60) + "': a payee has at most " + PAYEE_BYTES
-                    + " bytes, no control character, and no space at either end";
-        } else if (count > 1) {
-            fault = "has " + count + " rows for the payee '" + payee + "': seal SUM(amount), or a column that is "
-                    + "unique";
-        } else if (amount == null) {
-            fault = "has no amount for the payee '" + payee + "'";
-        } else if (!AMOUNT.matcher(amount).matches()) {
-            fault = "has the amount '" + Wire.reason(amount, 60) + "' for the payee '" + payee + "', which is no plain "
-                    + "decimal number";
-        }
+    private static void refuseIf(String run, String fault) {
         if (fault != null) {
-            throw new UnsendableException(run + " " + fault);
+            throw new UnsendableException(run + " " + fault + SealFaults.REMEDY);
         }
     }
 

@@ -3,24 +3,53 @@ package leasehold.internal.job;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSetMetaData;
 import java.sql.SQLException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.link.Wire;
 
 /**
- * The sealed columns of one period, as its plan describes them. docs/reference/job-record.md defines their digest.
- *
- * @param run the label of the period's run
+ * The sealed columns of one period, as its plan describes them, in a connection's open transaction.
+ * docs/reference/job-record.md defines their digest.
  */
-public record Sealed(String run, JsonNode columns, Output output) {
-    private static final Pattern SUM = Pattern.compile("(?i)\\s*SUM\\s*\\(");
+public final class Sealed {
+    /** Stands in a query for FROM and WHERE of the period's rows. No SQL has that character. */
+    static final String ROWS = "\0";
+    /** PostgreSQL's, H2's and MySQL's error for a query with both an aggregate and a bare column, and no GROUP BY. */
+    private static final List<String> UNGROUPED = List.of("42803", "90016");
+    private static final int UNGROUPED_MYSQL = 1140;
+
+    final String table;
+    final String payee;
+    final String amount;
+    final List<String> also = new ArrayList<>();
+    private final Connection connection;
+    private final Dialect dialect;
+    private final String run;
+    private final Output output;
+    /** Null until the server has been asked, as is the following. */
+    private Boolean isAggregate;
+    private String listing;
+
+    /** {@code run} is the label of the period's run. */
+    Sealed(Connection connection, String run, JsonNode columns, Output output) throws SQLException {
+        this.connection = connection;
+        this.run = run;
+        this.output = output;
+        dialect = Dialect.of(connection);
+        table = columns.path("table").asText();
+        payee = expressionOf(columns.path("payee").asText());
+        amount = expressionOf(columns.path("amount").asText());
+        columns.path("also").forEach(column -> also.add(column.asText()));
+    }
 
     /** As a plan stores it. The columns are the payee, the amount, and any others. */
     public static ObjectNode describe(List<String> output, List<String> columns) {
@@ -36,38 +65,111 @@ public record Sealed(String run, JsonNode columns, Output output) {
         return sealing;
     }
 
-    String table() {
-        return columns.path("table").asText();
+    /** A column gets the server's own quotes. */
+    String expressionOf(String column) {
+        return Entry.expressionOf(column, Output.quoteOf(dialect));
     }
 
-    /** For each payee and amount, as text. */
-    Query amounts(Dialect dialect) {
-        String text = dialect == Dialect.MYSQL ? " AS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" : " AS VARCHAR)";
-        String payee = expressionOf(columns.path("payee"), dialect);
-        String amount = expressionOf(columns.path("amount"), dialect);
-        return output.select("CAST(" + payee + text + " AS sealed_payee, CAST(" + amount + text + " AS sealed_amount",
-                table(), SUM.matcher(amount).lookingAt() ? " GROUP BY " + payee : "", dialect);
+    String text(String value) {
+        return "CAST(" + value
+                + (dialect == Dialect.MYSQL ? " AS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" : " AS VARCHAR)");
     }
 
-    String digest(Connection connection) throws SQLException {
-        return digest(connection, amounts(Dialect.of(connection)));
+    /** For comparisons, because a collation may ignore case, accents or trailing spaces. */
+    String exact(String value) {
+        return switch (dialect) {
+            case MYSQL -> "CAST(" + text(value) + " AS BINARY)";
+            case POSTGRESQL -> text(value) + " COLLATE \"C\"";
+            case OTHER -> text(value) + " || ''";
+        };
+    }
+
+    List<List<String>> ask(String sql) throws SQLException {
+        Query query = queryOf(sql);
+        return Dialect.query(connection, query.sql(), query.parameters());
+    }
+
+    /** The server decides: only an aggregate makes a row of no rows. */
+    boolean isAggregate() throws SQLException {
+        isAggregate = isAggregate != null ? isAggregate : !Entry.isColumn(amount) && makesRowOfNone();
+        return isAggregate;
+    }
+
+    /** A query for each payee and amount as text. */
+    String listing() throws SQLException {
+        if (listing == null && !isAggregate()) {
+            listing = "SELECT " + text(payee) + " AS sealed_payee, " + text(amount) + " AS sealed_amount" + ROWS;
+        } else if (listing == null) {
+            // Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
+            boolean isMerged = !ask("SELECT 1" + ROWS + " GROUP BY " + payee + " HAVING min(" + exact(payee)
+                    + ") <> max(" + exact(payee) + ") LIMIT 1").isEmpty();
+            listing = groupedBy(isMerged ? List.of(payee) : List.of());
+        }
+        return listing;
+    }
+
+    /** The same for each group of a payee's rows that agree exactly in the keys. */
+    String groupedBy(List<String> keys) {
+        return "SELECT min(" + text(payee) + ") AS sealed_payee, " + text(amount) + " AS sealed_amount" + ROWS
+                + " GROUP BY " + payee + keys.stream().map(key -> ", " + exact(key)).collect(Collectors.joining());
+    }
+
+    /** From the catalog, because the login may not read all of them. */
+    List<String> readColumnNames() throws SQLException {
+        String name = output.rowsOf(table, dialect).table();
+        if (dialect == Dialect.OTHER) {
+            return Interceptor.exempt(() -> {
+                try (PreparedStatement query = connection.prepareStatement("SELECT * FROM " + name + " WHERE 1 = 0")) {
+                    ResultSetMetaData columns = query.executeQuery().getMetaData();
+                    List<String> names = new ArrayList<>();
+                    for (int at = 1; at <= columns.getColumnCount(); at++) {
+                        names.add(columns.getColumnName(at));
+                    }
+                    return names;
+                }
+            });
+        }
+        return (dialect == Dialect.MYSQL ? Dialect.query(connection, "SHOW COLUMNS FROM " + name)
+                : Dialect.query(connection, "SELECT attname FROM pg_attribute WHERE attrelid = CAST(? AS regclass) "
+                        + "AND attnum > 0 AND NOT attisdropped", name)).stream().map(row -> row.get(0)).toList();
+    }
+
+    Query amounts() throws SQLException {
+        return queryOf(listing());
     }
 
     /** {@code amounts} may read a copy of the payees and amounts. */
-    String digest(Connection connection, Query amounts) throws SQLException {
+    String digest(Query amounts) throws SQLException {
         List<String> lines = new ArrayList<>(List.of(run, amounts.read(connection)));
-        if (!columns.path("also").isEmpty()) {
-            Dialect dialect = Dialect.of(connection);
-            List<JsonNode> also = new ArrayList<>();
-            columns.get("also").forEach(also::add);
-            lines.add(output.select(Stream.concat(Stream.of(columns.path("payee")), also.stream())
-                    .map(one -> expressionOf(one, dialect)).collect(Collectors.joining(", ")), table(), "", dialect)
-                    .read(connection));
+        if (!also.isEmpty()) {
+            String columns = also.stream().map(this::expressionOf).collect(Collectors.joining(", "));
+            lines.add(queryOf("SELECT " + payee + ", " + columns + ROWS).read(connection));
         }
         return Digests.hash(String.join("\n", lines));
     }
 
-    private static String expressionOf(JsonNode column, Dialect dialect) {
-        return Entry.expressionOf(column.asText(), Output.quoteOf(dialect));
+    private boolean makesRowOfNone() throws SQLException {
+        if (dialect == Dialect.POSTGRESQL) {
+            ask("SAVEPOINT leasehold_seal");
+        }
+        try {
+            return !ask("SELECT " + amount + ROWS + " AND 1 = 0").isEmpty();
+        } catch (SQLException error) {
+            if (!UNGROUPED.contains(String.valueOf(error.getSQLState())) && error.getErrorCode() != UNGROUPED_MYSQL) {
+                throw error;
+            }
+            if (dialect == Dialect.POSTGRESQL) {
+                ask("ROLLBACK TO SAVEPOINT leasehold_seal");
+            }
+            return true;
+        }
+    }
+
+    private Query queryOf(String sql) {
+        Entry rows = output.rowsOf(table, dialect);
+        List<Object> parameters = List.of(output.parametersOf(rows, dialect));
+        return new Query(sql.replace(ROWS, " FROM " + rows.table() + " WHERE (" + rows.condition() + ")"),
+                Collections.nCopies(sql.split(ROWS, -1).length - 1, parameters).stream().flatMap(List::stream)
+                        .toArray());
     }
 }

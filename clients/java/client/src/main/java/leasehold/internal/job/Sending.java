@@ -26,6 +26,7 @@ public final class Sending {
             "undecided", "the bank may or may not have made it",
             "differs", "it was paid with another amount than is due now",
             "withheld", "not sent, because its period is being redone or was closed");
+    private static final String NEGATIVE = "its amount is negative";
     private static final String UNKNOWN = "not sent: the outbox in the worker's database has not sent this transfer. "
             + "It was withdrawn, or it comes from a copy of the database, from another application or from before a "
             + "restore";
@@ -118,7 +119,7 @@ public final class Sending {
         }
         TransferTables.Row next = row.with(amount, null);
         if (due.signum() < 0) {
-            return next.in("refused", "its amount is negative");
+            return next.in("refused", NEGATIVE);
         }
         if (row.is("refused") && row.generation() != item.generation() && !row.amount().startsWith("-")) {
             return next; // no operator's retry, and the payee may have been paid by other means
@@ -133,6 +134,11 @@ public final class Sending {
             String receipt = find == null ? null : receiptOf(find.call(transfer()));
             if (receipt == null && wasOpen && (due == null || differs() || row.sends() >= SENDS_MAX)) {
                 commit(row.in("undecided", row.detail()));
+                return;
+            }
+            // A restore marks each transfer as begun, also one that was refused for this.
+            if (receipt == null && new BigDecimal(row.amount()).signum() <= 0) {
+                commit(row.in("refused", NEGATIVE));
                 return;
             }
             if (receipt == null) {

@@ -1,0 +1,165 @@
+package leasehold.internal.job;
+
+import java.sql.SQLException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import leasehold.internal.link.Wire;
+
+/** Why a sealed list cannot be sent, from its rows, as tests/clients/rules/seals.txt decides. */
+public final class SealFaults {
+    /** ISO 4217. Those of WORDS are also words, names or countries, so two of them alone prove nothing. */
+    public static final String CURRENCIES = """
+            AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BRL BSD BTN BWP BYN BZD CAD CDF CHF CLP
+            CNY CRC CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR
+            ILS INR IQD IRR ISK JMD JOD JPY KES KGS KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MDL MGA MMK
+            MNT MRU MUR MVR MWK MXN MYR MZN NAD NGN NIO NOK NPR NZD OMR PAB PGK PKR PLN PYG QAR RSD RWF SAR SBD SCR
+            SDG SEK SGD SHP SRD SSP STN SYP SZL THB TJS TMT TND TTD TWD TZS UAH UGX USD UYU UZS VES VND VUV WST XAF
+            XCD XCG XOF XPF YER ZAR ZMW ZWG""";
+    public static final String WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY";
+    static final String REMEDY = ". Correct the job or its input, and redo the period";
+    private static final int PAYEE_BYTES = 200;
+    private static final String CURRENCY_COLUMN = "(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?";
+    private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]{1,18})?");
+    private static final Pattern PAYEE = Pattern.compile("(?! )[^\\x00-\\x1f\\x7f-\\x9f]+(?<! )");
+    private static final String IS_FAULTY = " HAVING min(sealed_payee) IS NULL OR sum(listed) <> 1 "
+            + "OR count(sealed_amount) = 0 OR length(min(sealed_payee)) NOT BETWEEN 1 AND " + PAYEE_BYTES
+            + " OR length(min(sealed_payee)) <> length(rtrim(min(sealed_payee))) "
+            + "OR length(min(sealed_amount)) > 50 LIMIT 1";
+
+    private final Sealed sealed;
+    private final Formula formula;
+    /** The SQL of each column that the amount reads, by its name in lower case. */
+    private final Map<String, String> read = new TreeMap<>();
+
+    private SealFaults(Sealed sealed) {
+        this.sealed = sealed;
+        formula = new Formula(sealed.amount);
+    }
+
+    /** Null if there is none. The text follows the name of the run. */
+    static String find(Sealed sealed) throws SQLException {
+        return new SealFaults(sealed).find();
+    }
+
+    /** Of a payee who is in the list {@code count} times. Null if there is none. */
+    static String describe(String payee, long count, String amount) {
+        if (payee == null || payee.isEmpty()) {
+            return "has a row without a payee, or with one that is no text; its amount is " + amount;
+        }
+        if (!PAYEE.matcher(payee).matches() || Wire.utf8(payee).length > PAYEE_BYTES) {
+            return "has the unusable payee " + quote(payee) + ": a payee has at most " + PAYEE_BYTES
+                    + " bytes, no control character, and no space at either end";
+        }
+        if (count == 0) {
+            return "has rows for the payee '" + payee + "', whom its sealed list lacks";
+        }
+        if (count > 1) {
+            return "has " + count + " rows for the payee '" + payee + "': seal SUM(amount), or a column that is unique";
+        }
+        if (amount == null) {
+            return "has no amount for the payee '" + payee + "'";
+        }
+        return AMOUNT.matcher(amount).matches() ? null : "has the amount " + quote(amount) + " for the payee '" + payee
+                + "', which is no plain decimal number";
+    }
+
+    private String find() throws SQLException {
+        if (Entry.isColumn(sealed.amount)) {
+            return findInList();
+        }
+        Map<String, String> columns = new TreeMap<>();
+        sealed.readColumnNames().forEach(name -> columns.put(name.toLowerCase(Locale.ROOT), name));
+        if (formula.takesOnlyOthers(sealed.table, columns.keySet(), new Formula(sealed.payee))) {
+            return "has an amount that adds up the rows of other payees: seal SUM(amount), without a window or a "
+                    + "subquery";
+        }
+        String fault = findInList();
+        if (fault != null || !sealed.isAggregate()) {
+            return fault;
+        }
+        formula.names().stream().filter(columns::containsKey)
+                .forEach(name -> read.put(name, sealed.expressionOf('"' + columns.get(name) + '"')));
+        fault = findMissing();
+        fault = fault != null ? fault : findBare();
+        return fault != null ? fault : findMixed();
+    }
+
+    /** Each payee of the rows must be in the list once. A list of two plain columns is those rows. */
+    private String findInList() throws SQLException {
+        String both = "SELECT sealed.*, 1 AS listed FROM (" + sealed.listing() + ") sealed";
+        if (!(Entry.isColumn(sealed.payee) && Entry.isColumn(sealed.amount))) {
+            both += " UNION ALL SELECT min(" + sealed.text(sealed.payee) + "), NULL, 0" + Sealed.ROWS + " GROUP BY "
+                    + sealed.exact(sealed.payee);
+        }
+        for (List<String> row : sealed.ask("SELECT min(sealed_payee), sum(listed), min(sealed_amount) FROM (" + both
+                + ") payees GROUP BY " + sealed.exact("sealed_payee") + IS_FAULTY)) {
+            return describe(row.get(0), Long.parseLong(row.get(1)), row.get(2));
+        }
+        return null;
+    }
+
+    /** An aggregate passes over a NULL, so the amount is computed for each row by itself. */
+    private String findMissing() throws SQLException {
+        String hasNull = !formula.hasCondition() ? "" : " HAVING 1 = 0"
+                + read.values().stream().map(column -> " OR count(" + column + ") = 0").collect(Collectors.joining());
+        for (List<String> row : sealed.ask("SELECT sealed_payee FROM (" + sealed.groupedBy(List.copyOf(read.values()))
+                + hasNull + ") sealed WHERE sealed_amount IS NULL LIMIT 1")) {
+            return "has no amount in a row of the payee '" + row.get(0) + "'; if that means 0, seal "
+                    + "SUM(COALESCE(amount, 0))";
+        }
+        return null;
+    }
+
+    /** MariaDB and a lenient MySQL take such a column from any row of the group. */
+    private String findBare() throws SQLException {
+        for (String name : formula.bareNames().stream().filter(read::containsKey).toList()) {
+            for (List<String> row : findDifference(sealed.text(read.get(name)), false)) {
+                return "has " + quote(row.get(1)) + " and " + quote(row.get(2)) + " in " + name + " for the payee '"
+                        + row.get(0) + "', and its amount takes only one of them: move that column into the sum";
+            }
+        }
+        return null;
+    }
+
+    /** An amount that names the currency's column has dealt with it. */
+    private String findMixed() throws SQLException {
+        for (String column : sealed.also) {
+            Set<String> names = new Formula(column).names();
+            if (formula.names().containsAll(names)) {
+                continue;
+            }
+            boolean isNamed = names.stream().anyMatch(name -> name.matches(CURRENCY_COLUMN));
+            String value = "upper(trim(" + sealed.text(sealed.expressionOf(column)) + "))";
+            for (List<String> row : findDifference(value, !isNamed)) {
+                return "adds up the currencies " + quote(row.get(1)) + " and " + quote(row.get(2)) + " for the payee '"
+                        + row.get(0) + "': convert the amounts in the job, or settle each currency in a job of its "
+                        + "own. If they are converted already, take " + column + " out of the seal";
+            }
+        }
+        return null;
+    }
+
+    /** At most one payee whose rows differ in the value, with two of the values. */
+    private List<List<String>> findDifference(String value, boolean onlyCurrencies) throws SQLException {
+        String among = !onlyCurrencies ? "" : " WHERE sealed_value IN (" + listOf(CURRENCIES + " " + WORDS) + ")";
+        String isSure = !onlyCurrencies ? ""
+                : " AND count(CASE WHEN sealed_value NOT IN (" + listOf(WORDS) + ") THEN 1 END) > 0";
+        return sealed.ask("SELECT min(sealed_payee), min(sealed_value), max(sealed_value) FROM (SELECT "
+                + sealed.text(sealed.payee) + " AS sealed_payee, COALESCE(" + value + ", 'NULL') AS sealed_value"
+                + Sealed.ROWS + ") sealed" + among + " GROUP BY " + sealed.exact("sealed_payee")
+                + " HAVING min(sealed_value) <> max(sealed_value)" + isSure + " LIMIT 1");
+    }
+
+    private static String listOf(String codes) {
+        return "'" + codes.replaceAll("\\s+", "', '") + "'";
+    }
+
+    private static String quote(String value) {
+        return "'" + (value.isBlank() ? value : Wire.reason(value, 60)) + "'";
+    }
+}

@@ -1,0 +1,118 @@
+"""Why a sealed list cannot be sent, from its rows. tests/clients/rules/seals.txt has the rules."""
+
+import re
+
+from .._db import transfers
+from .entries import Condition, Name, expression_of
+from .formula import Formula
+from .seal import Sealed
+
+REMEDY = ". Correct the job or its input, and redo the period"
+# ISO 4217. Those of WORDS are also words, names or countries, so two of them alone prove nothing.
+CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BRL BSD BTN BWP BYN BZD CAD CDF CHF CLP
+    CNY CRC CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS INR IQD
+    IRR ISK JMD JOD JPY KES KGS KHR KMF KPW KRW KWD KYD KZT LAK LBP LKR LRD LSL LYD MDL MGA MMK MNT MRU MUR MVR MWK MXN
+    MYR MZN NAD NGN NIO NOK NPR NZD OMR PAB PGK PKR PLN PYG QAR RSD RWF SAR SBD SCR SDG SEK SGD SHP SRD SSP STN SYP SZL
+    THB TJS TMT TND TTD TWD TZS UAH UGX USD UYU UZS VES VND VUV WST XAF XCD XCG XOF XPF YER ZAR ZMW ZWG""".split()
+WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY".split()
+_CURRENCY_COLUMN = re.compile(r"(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?")
+_AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]{1,18})?")
+_PAYEE = re.compile(r"[^\x00-\x20\x7f-\x9f]([^\x00-\x1f\x7f-\x9f]*[^\x00-\x20\x7f-\x9f])?")
+_IS_FAULTY = f""" HAVING min(sealed_payee) IS NULL OR sum(listed) <> 1 OR count(sealed_amount) = 0
+    OR length(min(sealed_payee)) NOT BETWEEN 1 AND {transfers.PAYEE_BYTES}
+    OR length(min(sealed_payee)) <> length(rtrim(min(sealed_payee)))
+    OR length(min(sealed_amount)) > {transfers.AMOUNT_CHARACTERS} LIMIT 1"""
+
+
+def find_fault(sealed: Sealed) -> str | None:
+    """The text follows the name of the run."""
+    if isinstance(sealed.amount, Name):
+        return _find_in_list(sealed)
+    formula, columns = Formula(sealed.amount), {name.lower(): name for name in sealed.read_column_names()}
+    if formula.takes_only_others(sealed.columns["table"], columns, Formula(sealed.columns["payee"])):
+        return "has an amount that adds up the rows of other payees: seal SUM(amount), without a window or a subquery"
+    if (fault := _find_in_list(sealed)) or not sealed.is_aggregate:
+        return fault
+    read = {name: Name([f'"{columns[name]}"']) for name in sorted(formula.names & columns.keys())}
+    return _find_missing(sealed, formula, read) or _find_bare(sealed, formula, read) or _find_mixed(sealed, formula)
+
+
+def describe_fault(payee: str | None, count: int, amount: str | None) -> str | None:
+    """Of a payee who is in the list `count` times."""
+    if not payee:
+        return f"has a row without a payee, or with one that is no text; its amount is {amount}"
+    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > transfers.PAYEE_BYTES:
+        rule = f"at most {transfers.PAYEE_BYTES} bytes, no control character, and no space at either end"
+        return f"has the unusable payee {payee[:60]!r}: a payee has {rule}"
+    if count == 0:
+        return f"has rows for the payee {payee!r}, whom its sealed list lacks"
+    if count > 1:
+        return f"has {count} rows for the payee {payee!r}: seal SUM(amount), or a column that is unique"
+    if amount is None:
+        return f"has no amount for the payee {payee!r}"
+    if not _AMOUNT.fullmatch(amount):
+        return f"has the amount {amount[:60]!r} for the payee {payee!r}, which is no plain decimal number"
+    return None
+
+
+def _find_in_list(sealed: Sealed) -> str | None:
+    """Each payee of the rows must be in the list once. A list of two plain columns is those rows."""
+    both: Condition = ["SELECT sealed.*, 1 AS listed FROM (", *sealed.listing, ") sealed"]
+    if not (isinstance(sealed.payee, Name) and isinstance(sealed.amount, Name)):
+        both += [" UNION ALL SELECT min(", *sealed.text(sealed.payee), "), NULL, 0", *sealed.rows]
+        both += [" GROUP BY ", *sealed.exact(sealed.payee)]
+    query: Condition = ["SELECT min(sealed_payee), sum(listed), min(sealed_amount) FROM (", *both, ") payees GROUP BY "]
+    found = sealed.ask([*query, *sealed.exact("sealed_payee"), _IS_FAULTY])
+    return next((describe_fault(payee, int(count), amount) for payee, count, amount in found), None)
+
+
+def _find_missing(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> str | None:
+    """An aggregate passes over a NULL, so the amount is computed for each row by itself."""
+    keys = list(map(sealed.exact, read.values()))
+    query: Condition = ["SELECT sealed_payee FROM (", *sealed.grouped_by(keys)]
+    if formula.has_condition:
+        query += [" HAVING 1 = 0", *(piece for one in read.values() for piece in (" OR count(", one, ") = 0"))]
+    for (payee,) in sealed.ask([*query, ") sealed WHERE sealed_amount IS NULL LIMIT 1"]):
+        return f"has no amount in a row of the payee {payee!r}; if that means 0, seal SUM(COALESCE(amount, 0))"
+    return None
+
+
+def _find_bare(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> str | None:
+    """MariaDB, SQLite and a lenient MySQL take such a column from any row of the group."""
+    for name in sorted(formula.bare_names & read.keys()):
+        for payee, lowest, highest in _find_difference(sealed, sealed.text(read[name])):
+            return (
+                f"has {lowest[:60]!r} and {highest[:60]!r} in {name} for the payee {payee!r}, and its amount takes "
+                "only one of them: move that column into the sum"
+            )
+    return None
+
+
+def _find_mixed(sealed: Sealed, formula: Formula) -> str | None:
+    """An amount that names the currency's column has dealt with it."""
+    for column in sealed.columns["also"]:
+        names, value = Formula(column).names, ["upper(trim(", *sealed.text(expression_of(column)), "))"]
+        if names <= formula.names:
+            continue
+        is_named = any(map(_CURRENCY_COLUMN.fullmatch, names))
+        for payee, lowest, highest in _find_difference(sealed, value, only_currencies=not is_named):
+            return (
+                f"adds up the currencies {lowest[:60]!r} and {highest[:60]!r} for the payee {payee!r}: convert the "
+                "amounts in the job, or settle each currency in a job of its own. If they are converted already, take "
+                f"{column} out of the seal"
+            )
+    return None
+
+
+def _find_difference(sealed: Sealed, value: Condition, only_currencies: bool = False) -> list[list[str]]:
+    """At most one payee whose rows differ in the value, with two of the values."""
+    among = f" WHERE sealed_value IN ({_list(CURRENCIES + WORDS)})" * only_currencies
+    is_sure = f" AND count(CASE WHEN sealed_value NOT IN ({_list(WORDS)}) THEN 1 END) > 0" * only_currencies
+    query: Condition = ["SELECT min(sealed_payee), min(sealed_value), max(sealed_value) FROM (SELECT "]
+    query += [*sealed.text(sealed.payee), " AS sealed_payee, COALESCE(", *value, ", 'NULL') AS sealed_value"]
+    query += [*sealed.rows, f") sealed{among} GROUP BY ", *sealed.exact("sealed_payee")]
+    return sealed.ask([*query, f" HAVING min(sealed_value) <> max(sealed_value){is_sure} LIMIT 1"])
+
+
+def _list(codes: list[str]) -> str:
+    return ", ".join(f"'{code}'" for code in codes)
