@@ -1,5 +1,6 @@
 """The programs of programs/VERSION, compiled against that release, and run with the clients of any source tree."""
 
+import contextlib
 import json
 import re
 import subprocess
@@ -55,6 +56,34 @@ class Jobs(Settler):
             return CRASHED
         assert done.returncode == 0, done.stdout + done.stderr
         return " ".join(re.findall(r"^outcome (\w+)$", done.stdout, re.MULTILINE))
+
+
+@contextlib.contextmanager
+def money_program(client, tree, place, app, bank, store):
+    """Runs the application of 0.6.0. Yields a function that gives it a line, and returns the outcome."""
+    shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
+    environment = place.environment(app_database=app.url) | {"DATABASE": shop.jdbc_url}
+    if client == "python":
+        command = ["env", f"PYTHONPATH={tree}/clients/python/src", sys.executable, "-B", PROGRAMS / "0.6.0/money.py"]
+    else:
+        command = java_command("0.6.0", "", "Money", tree, "batch|jpa|hib|logback")
+    command, pipe = ["setpriv", "--pdeathsig", "KILL", *command, bank.url, store], subprocess.PIPE
+
+    def call(line):
+        print(line, file=process.stdin, flush=True)
+        outcome = process.stdout.readline()
+        assert outcome.startswith("outcome "), f"{outcome}; see {log.name}"
+        return outcome.removeprefix("outcome ").strip()
+
+    with (
+        open(f"{place.folder}/{client}-{tree.name}.log", "w") as log,
+        subprocess.Popen(command, env=environment, stdin=pipe, stdout=pipe, stderr=log, text=True) as process,
+    ):
+        try:
+            yield call
+        except BaseException:
+            process.kill()
+            raise
 
 
 class Archive:
