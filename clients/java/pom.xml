@@ -10,6 +10,20 @@
     <module>spring-boot-starter</module>
     <module>test-kit</module>
   </modules>
+  <profiles>
+    <!-- The tests read the rule tables, which a copy of this folder alone lacks. -->
+    <profile>
+      <id>tests</id>
+      <activation>
+        <file>
+          <exists>${basedir}/../../tests/clients/rules</exists>
+        </file>
+      </activation>
+      <modules>
+        <module>tests</module>
+      </modules>
+    </profile>
+  </profiles>
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>

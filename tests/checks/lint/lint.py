@@ -108,7 +108,7 @@ def checks(files: list[str]) -> Iterator[Step]:
             config = [f"--cache-dir={os.devnull}", f"--config-file={ROOT}/clients/python/pyproject.toml"]
             yield "mypy", [python_tool("mypy"), "--strict", *config, f"{ROOT}/{PYTHON_CLIENT}"]
         for name in python:
-            if not name.startswith(("tests/", PYTHON_CLIENT)):
+            if not name.startswith(("tests/", "clients/python/")):
                 yield "mypy", [python_tool("mypy"), "--strict", *imports, f"--cache-dir={os.devnull}", name]
     if shell := written_in("shell", files):
         yield "shellcheck", ["shellcheck", *shell]

@@ -1,25 +1,33 @@
 package leasehold;
 
+import static leasehold.RuleTables.each;
+import static leasehold.RuleTables.rows;
+import static leasehold.RuleTables.words;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.fasterxml.jackson.databind.JsonNode;
-import java.io.File;
+import java.io.IOException;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
 import javax.sql.DataSource;
 import leasehold.internal.attempt.Ledger;
@@ -37,11 +45,19 @@ import leasehold.internal.job.Decision;
 import leasehold.internal.job.Entry;
 import leasehold.internal.job.Failure;
 import leasehold.internal.job.Span;
+import leasehold.internal.job.Table;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Epochs;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
 import leasehold.spring.SpringTransactions;
+import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.DynamicTest;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.TestInstance;
+import org.junit.jupiter.api.function.Executable;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
@@ -50,11 +66,10 @@ import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.transaction.TransactionException;
 import org.springframework.transaction.support.TransactionTemplate;
 
-/**
- * Answers the questions in one JSON file, in another; see test_java_rules.py. Runs use the test kit's coordinator, and
- * H2 in memory.
- */
-public final class RulesProbe {
+/** Every row of the rule tables that have no test of their own. Runs use the kit's coordinator, and H2 in memory. */
+@TestInstance(TestInstance.Lifecycle.PER_CLASS)
+class RulesTest {
+    private static final List<String> SERVERS = List.of("postgresql", "mysql");
     private static final String PAY = "INSERT INTO payout VALUES (1)";
 
     private final Map<String, String> endings = new ConcurrentHashMap<>();
@@ -71,42 +86,139 @@ public final class RulesProbe {
 
     private static final class Thrown extends RuntimeException {}
 
-    public static void main(String[] files) throws Exception {
-        var probe = new RulesProbe();
-        probe.manager.addListener(new SpringTransactions());
-        probe.jdbc.execute("CREATE TABLE payout (id int)");
-        List<Object> answers = new ArrayList<>();
-        for (JsonNode question : Wire.JSON.readTree(new File(files[0]))) {
-            answers.add(probe.answer(map(question, JsonNode::asText)));
-        }
-        Wire.JSON.writeValue(new File(files[1]), answers);
-        probe.client.close();
+    @BeforeAll
+    void open() {
+        manager.addListener(new SpringTransactions());
+        jdbc.execute("CREATE TABLE payout (id int)");
     }
 
-    private Object answer(List<String> cells) throws Exception {
-        return switch (cells.get(0)) {
-            case "known" -> StatementType.KNOWN;
-            case "watch" -> Query.POSTGRESQL;
-            case "table" -> leasehold.internal.job.Table.definition(Dialect.valueOf(constant(cells.get(1))));
-            case "statement" -> StatementType.of(cells.get(2), Dialect.valueOf(constant(cells.get(1))));
-            case "targets" -> String.join(" ", Targets.of(cells.get(1))).replace(Targets.UNSEEN, "?");
-            case "checks" -> Moment.valueOf(constant(cells.get(1))).checks(words(cells.get(2)).stream()
-                    .map(fact -> Moment.Fact.valueOf(constant(fact))).collect(Collectors.toSet()));
-            case "rows" -> sum(Wire.JSON.readTree(cells.get(1))).text();
-            case "digest" -> {
-                List<Digests.Rows> sums = map(Wire.JSON.readTree(cells.get(2)), RulesProbe::sum);
-                yield Digests.of(orNull(cells.get(1)), map(sums, Digests.Rows::text), orNull(cells.get(3)),
-                        () -> map(sums, Digests.Rows::oldText));
+    @AfterAll
+    void close() {
+        client.close();
+    }
+
+    @TestFactory
+    Stream<DynamicTest> statements() {
+        return each(rows("statements", 3).stream().filter(row -> !row.get(0).equals("known")), row -> {
+            for (String server : row.get(1).equals("both") ? SERVERS : List.of(row.get(1))) {
+                StatementType type = StatementType.of(row.get(2).replace("⏎", "\n"), Dialect.valueOf(constant(server)));
+                assertEquals(row.get(0), wordOf(type), server);
             }
-            case "decision" -> decide(cells.get(1), words(cells.get(2)));
-            case "failure" -> Failure.of(
-                    Set.copyOf(map(words(cells.get(1)), word -> Failure.Fact.valueOf(constant(word)))));
-            case "output" -> select(cells.get(1), List.of(cells.get(2).split("; ")));
-            case "offset" -> Epochs.hasSkipped(Long.parseLong(cells.get(1)), Long.parseLong(cells.get(2)),
-                    cells.get(3).equals("mark"), Long.parseLong(cells.get(4)), Long.parseLong(cells.get(5)));
-            case "calendar" -> listDue(cells);
-            default -> ending(cells.get(1).equals("spring"), words(cells.get(2)), words(cells.get(3)), cells.get(4));
-        };
+        });
+    }
+
+    @Test
+    void knownWordsAreThoseOfTheTable() {
+        assertEquals(rows("statements", 3).stream().filter(row -> row.get(0).equals("known"))
+                .flatMap(row -> words(row.get(2)).stream()).collect(Collectors.toSet()),
+                Set.copyOf(StatementType.KNOWN));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> targets() {
+        return each("targets", 2, row -> assertEquals(row.get(0),
+                String.join(" ", Targets.of(row.get(1))).replace(Targets.UNSEEN, "?")));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> checks() {
+        return each("checks", 3, row -> assertEquals(words(row.get(2)), map(Moment.valueOf(constant(row.get(0)))
+                .checks(Set.copyOf(map(words(row.get(1)), fact -> Moment.Fact.valueOf(constant(fact))))),
+                RulesTest::wordOf)));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> endings() {
+        return Stream.of(true, false).flatMap(isSpring -> each("endings", 4, row -> {
+            boolean raises = row.get(2).matches("return|finish") && row.get(3).startsWith("fail");
+            assertEquals(List.of(row.get(3), raises),
+                    ending(isSpring, words(row.get(0)), words(row.get(1)), row.get(2)));
+        }));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> periods() {
+        return each("periods", 4, row -> {
+            Decision found = decide(row.get(0), words(row.get(1)));
+            assertEquals(row.subList(2, 4),
+                    List.of(wordOf(found.action()), wordOf(found.cause()).replace("none", "-")));
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> failures() {
+        return each("failures", 4, row -> {
+            Failure found = Failure.of(
+                    Set.copyOf(map(words(row.get(0)), word -> Failure.Fact.valueOf(constant(word)))));
+            assertEquals(row.subList(1, 4),
+                    List.of(wordOf(found.mark()), wordOf(found.ending()), Objects.toString(found.code(), "-")));
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> offsets() {
+        return each("offsets", 6, row -> assertEquals(row.get(5).equals("yes"),
+                Epochs.hasSkipped(Long.parseLong(row.get(0)), Long.parseLong(row.get(1)), row.get(2).equals("mark"),
+                        Long.parseLong(row.get(3)), Long.parseLong(row.get(4)))));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> calendars() {
+        return each("calendars", 8, row -> {
+            if (!isRefusal(row.get(5), () -> listDue(row))) {
+                List<List<String>> due = listDue(row);
+                assertEquals(words(row.get(5)), map(due, period -> period.get(0)));
+                assertEquals(row.subList(6, 8),
+                        due.isEmpty() ? List.of("-", "-") : due.get(due.size() - 1).subList(1, 3));
+            }
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> outputs() {
+        return each("outputs", 5, row -> {
+            List<String> entries = List.of(row.get(1).split("; "));
+            if (!isRefusal(row.get(3), () -> select(row.get(0), entries))) {
+                assertEquals(List.of(row.get(2), row.get(3), words(row.get(4))), select(row.get(0), entries));
+            }
+        });
+    }
+
+    @Test
+    void postgresqlGetsTheSharedStatement() {
+        assertEquals(words(RuleTables.read("watch.sql")), words(Query.POSTGRESQL));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> digestsOfRows() {
+        return each("digests", 3, row -> assertEquals(row.get(2), sum(Wire.JSON.readTree(row.get(1))).text()));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> digestsThatAreSent() {
+        return each(rows("digests", 6).stream().filter(row -> row.get(1).matches("all|java")), row -> {
+            List<Digests.Rows> sums = map(Wire.JSON.readTree(row.get(3)), RulesTest::sum);
+            assertEquals(row.get(5), Digests.of(orNull(row.get(2)), map(sums, Digests.Rows::text), orNull(row.get(4)),
+                    () -> map(sums, Digests.Rows::oldText)));
+        });
+    }
+
+    @Test
+    void aJobCreatesTheTableOfLeasectl() throws IOException {
+        for (String server : SERVERS) {
+            String file = "coordinator/report/queries/job_table" + (server.equals("mysql") ? "_mysql" : "") + ".sql";
+            assertEquals(words(Files.readString(RuleTables.ROOT.resolve(file)).replaceAll("--.*", "")),
+                    words(Table.definition(Dialect.valueOf(constant(server)))));
+        }
+    }
+
+    /** If the cell expects one, the call must throw an error with its word. */
+    private static boolean isRefusal(String cell, Executable call) {
+        if (cell.startsWith("refused ")) {
+            String message = assertThrows(IllegalArgumentException.class, call).getMessage();
+            assertTrue(message.contains(words(cell).get(1)), message);
+        }
+        return cell.startsWith("refused ");
     }
 
     private static Decision decide(String moment, List<String> words) {
@@ -114,13 +226,9 @@ public final class RulesProbe {
         return moment.equals("begin") ? Decision.atBeginning(facts) : Decision.atEnd(facts);
     }
 
-    /** The last entry's table, condition and parameters, or the error. */
+    /** The last entry's table, condition and parameters. */
     private static Object select(String job, List<String> entries) {
-        try {
-            Entry.check(entries, List.of(), !job.equals("none"), job.equals("calendar"));
-        } catch (IllegalArgumentException refusal) {
-            return refusal.getMessage();
-        }
+        Entry.check(entries, List.of(), !job.equals("none"), job.equals("calendar"));
         Entry entry = Entry.parse(entries, "\"").get(entries.size() - 1);
         Span june = new Calendar(Calendar.Unit.MONTH, "2026-06", "Asia/Seoul", Duration.ZERO).period(0);
         return List.of(entry.table(), entry.condition().replace("\n", ""),
@@ -128,19 +236,15 @@ public final class RulesProbe {
                         one -> (one instanceof ColumnTime time ? time.time().toLocalDateTime() : one).toString()));
     }
 
-    /** The name and the bounds of each period that is due, or the error. */
-    private static Object listDue(List<String> cells) {
+    /** The name and the bounds of each period that is due. */
+    private static List<List<String>> listDue(List<String> cells) {
         DateTimeFormatter iso = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ssxxx");
-        Instant now = Instant.parse(cells.get(5));
-        try {
-            var calendar = new Calendar(Calendar.Unit.valueOf(constant(cells.get(1))), cells.get(2), cells.get(3),
-                    Duration.ofHours(Long.parseLong(cells.get(4))));
-            calendar.requireNear(now);
-            return calendar.due(now).map(one -> List.of(one.name(), iso.format(one.start()), iso.format(one.end())))
-                    .toList();
-        } catch (IllegalArgumentException refusal) {
-            return refusal.getMessage();
-        }
+        Instant now = Instant.parse(cells.get(4));
+        var calendar = new Calendar(Calendar.Unit.valueOf(constant(cells.get(0))), cells.get(1), cells.get(2),
+                Duration.ofHours(Long.parseLong(cells.get(3))));
+        calendar.requireNear(now);
+        return calendar.due(now).map(one -> List.of(one.name(), iso.format(one.start()), iso.format(one.end())))
+                .toList();
     }
 
     /** What was sent, and whether the client raised an exception of its own. */
@@ -268,7 +372,7 @@ public final class RulesProbe {
     }
 
     private static <T> T proxy(Class<T> type, InvocationHandler handler) {
-        return type.cast(Proxy.newProxyInstance(RulesProbe.class.getClassLoader(), new Class<?>[] {type}, handler));
+        return type.cast(Proxy.newProxyInstance(RulesTest.class.getClassLoader(), new Class<?>[] {type}, handler));
     }
 
     private static Digests.Rows sum(JsonNode rows) {
@@ -282,8 +386,8 @@ public final class RulesProbe {
         return StreamSupport.stream(all.spliterator(), false).map(function).toList();
     }
 
-    private static List<String> words(String cell) {
-        return cell.equals("-") ? List.of() : Arrays.asList(cell.split(" "));
+    private static String wordOf(Enum<?> constant) {
+        return constant.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
     private static String orNull(String cell) {

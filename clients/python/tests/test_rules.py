@@ -1,5 +1,4 @@
-# ctest: LABEL client-rules TIMEOUT 300
-"""Every row of the tables, against the Python client. The kit is the coordinator, and SQLite the database."""
+"""Every row of the tables in tests/clients/rules/ that have no file of their own here."""
 
 import ast
 import contextlib
@@ -11,8 +10,10 @@ import sys
 from pathlib import Path
 
 import pytest
+import sqlalchemy
 
-from frameworks import leasehold, sqlalchemy
+import leasehold
+import leasehold.testing
 from rule_tables import HERE, SERVERS, job_table, rows
 
 checks, unmanaged = leasehold._attempt.checks, leasehold._attempt.unmanaged

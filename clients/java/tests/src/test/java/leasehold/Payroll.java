@@ -1,0 +1,200 @@
+package leasehold;
+
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import com.zaxxer.hikari.HikariDataSource;
+import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import leasehold.internal.attempt.Attempt;
+import leasehold.internal.backend.Backend;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.Table;
+import leasehold.internal.job.TransferTables;
+import leasehold.internal.link.Link;
+
+/**
+ * A job that copies earning to payout, its release, and a bank, as payroll.py has them for Python. The kit is the
+ * coordinator, but the records are in real tables: in H2, unless the variable PAYROLL_DATABASE has another URL.
+ */
+final class Payroll implements AutoCloseable {
+    static final String KIND = "settlement";
+    static final String JUNE = "2026-06";
+    static final String RUN = KIND + "/pay/" + JUNE;
+    private static final String COLUMNS =
+            "payee %s, amount decimal(12, 2), fee decimal(12, 2), currency varchar(9), note varchar(9)";
+    private static final Map<String, String> TABLES = Map.of("earning", "id int, " + COLUMNS,
+            "payout", "period varchar(9), " + COLUMNS, "advance", "payee %s, amount int",
+            "statement", "period varchar(9), amount int");
+    private static final long DAY_MS = Duration.ofDays(1).toMillis();
+    private static final HikariDataSource DATABASE = new HikariDataSource();
+
+    static {
+        DATABASE.setJdbcUrl(Objects.toString(System.getenv("PAYROLL_DATABASE"), "jdbc:h2:mem:payroll"));
+    }
+
+    static final class Crash extends RuntimeException {}
+
+    final TestLeasehold kit = new TestLeasehold();
+    final InProcess backend = (InProcess) kit.client().backend;
+    final Leasehold client = new Leasehold(Leasehold.builder().database(DATABASE), withRealTables(backend));
+    final List<Integer> positions = new ArrayList<>();
+    final List<Transfer> bank = new ArrayList<>();
+    /** What happens, once, at the end of the chunk that begins at a position. */
+    final Map<Integer, Runnable> hooks = new HashMap<>();
+    /** The item that a Sender has. */
+    Item item;
+
+    Payroll() {
+        String payee = Objects.toString(System.getenv("PAYROLL_PAYEE"), "varchar_ignorecase(40)");
+        Stream.concat(TABLES.keySet().stream(), Stream.of("leasehold_job", "leasehold_due", "leasehold_transfer"))
+                .forEach(table -> query("DROP TABLE IF EXISTS " + table));
+        TABLES.forEach((table, columns) -> query("CREATE TABLE " + table + " (" + columns.formatted(payee) + ")"));
+        query("INSERT INTO advance VALUES ('ann', 2), ('bo', 3)");
+        earn("ann 1; bo 2; cy 3");
+    }
+
+    /** Each row's values, joined by spaces. */
+    List<String> query(String sql, Object... values) {
+        try (Connection connection = DATABASE.getConnection()) {
+            return Dialect.query(connection, sql, values).stream().map(row -> String.join(" ", row)).toList();
+        } catch (SQLException error) {
+            throw new AssertionError(error);
+        }
+    }
+
+    /** As seals.txt writes them. */
+    void earn(String rows) {
+        query("DELETE FROM earning");
+        int id = 0;
+        for (String row : rows.split("; ")) {
+            List<String> words = RuleTables.words(row);
+            Map<String, String> more = new HashMap<>(Map.of("fee", "0", "currency", "KRW", "note", "-"));
+            words.stream().skip(2).forEach(word -> more.put(word.split("=")[0], word.split("=")[1]));
+            query("INSERT INTO earning VALUES (" + ++id + ", " + Stream.of(words.get(0), words.get(1), more.get("fee"),
+                    more.get("currency"), more.get("note"))
+                    .map(value -> value.equals("-") ? "NULL" : "'" + value.replace('·', ' ') + "'")
+                    .collect(Collectors.joining(", ")) + ")");
+        }
+    }
+
+    JobCall job() {
+        return client.job("pay", JUNE).reads("contract/*").output("payout.period");
+    }
+
+    Integer payNext(Connection connection, String period, int position) throws SQLException {
+        positions.add(position);
+        try (var copy = connection.prepareStatement("INSERT INTO payout SELECT '" + period + "', payee, amount, fee, "
+                + "currency, note FROM earning WHERE id = " + (position + 1))) {
+            int count = copy.executeUpdate();
+            Objects.requireNonNullElse(hooks.remove(position), () -> { }).run();
+            return count == 0 ? null : position + 1;
+        }
+    }
+
+    void pay(JobPeriod job) {
+        job.inChunks(0, position -> payNext(job.connection(), job.period(), position));
+    }
+
+    void crashAt(int position, JobCall call) {
+        hooks.put(position, () -> {
+            throw new Crash();
+        });
+        assertThrows(Crash.class, () -> call.execute(this::pay));
+        positions.clear();
+    }
+
+    /** The amounts of a period. */
+    String paid(String period) {
+        return String.join(" ", query("SELECT amount FROM payout WHERE period = ? ORDER BY amount", period))
+                .replace(".00", "");
+    }
+
+    String seal(String rows, String amount, String... also) {
+        earn(rows);
+        job().seal("payee", amount, also).execute(this::pay);
+        return job().result().orElseThrow().seal();
+    }
+
+    /** As {@code leasectl start-over --discard}. */
+    void startOver() {
+        editRecord("state = 'mixed'");
+        synchronized (backend) {
+            backend.decisions.rows.remove(RUN);
+        }
+    }
+
+    void editRecord(String change) {
+        query("UPDATE leasehold_job SET " + change + " WHERE part = '' AND run = ?", RUN);
+    }
+
+    /** The outcome, or the refusal. */
+    String release(Predicate<PeriodResult> approved) {
+        try {
+            return client.job("send", JUNE).after("pay").release("transfers", approved).name();
+        } catch (UnsendableException refusal) {
+            return refusal.getMessage();
+        }
+    }
+
+    String release() {
+        return release(result -> true);
+    }
+
+    String accept(Transfer transfer) {
+        bank.add(transfer);
+        return null;
+    }
+
+    /** Gives each transfer one attempt, and returns all that the bank has got, as in seals.txt. */
+    String send(Sender sender) {
+        kit.forward("transfers");
+        List<LeaseRow> waiting;
+        synchronized (backend) {
+            waiting = backend.decisions.rows.values().stream().filter(row -> row.isItem && row.is("ready")).toList();
+        }
+        for (LeaseRow row : waiting) {
+            synchronized (backend) {
+                item = new Item(client, backend.decisions.grant(row, client.service, DAY_MS), Link.now(),
+                        new Attempt.Terms(DAY_MS, DAY_MS, lease -> { }));
+            }
+            backend.follow(item.grant, () -> item.attempt.lose(Attempt.Hold.OVER));
+            kit.handle(item, sender);
+        }
+        return bank.stream().map(one -> one.payee() + "=" + one.amount().stripTrailingZeros().toPlainString()).sorted()
+                .collect(Collectors.joining(" "));
+    }
+
+    String send() {
+        return send(new Sender(this::accept));
+    }
+
+    @Override
+    public void close() {
+        client.close();
+        kit.close();
+    }
+
+    private static Backend withRealTables(Backend backend) {
+        Map<String, Object> tables = Map.of("jobTable", new Table(), "transferTables", new TransferTables());
+        return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
+                (self, method, arguments) -> {
+                    try {
+                        return tables.containsKey(method.getName()) ? tables.get(method.getName())
+                                : method.invoke(backend, arguments);
+                    } catch (InvocationTargetException thrown) {
+                        throw thrown.getCause();
+                    }
+                });
+    }
+}

@@ -1,0 +1,123 @@
+package leasehold;
+
+import static leasehold.Payroll.JUNE;
+import static leasehold.Payroll.KIND;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.List;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** What holds a release, and what a redo pays. test_releases.py has the same for Python. */
+class ReleasesTest {
+    private final Payroll payroll = new Payroll();
+
+    @AfterEach
+    void close() {
+        payroll.close();
+    }
+
+    private void assertHeld(String words, Predicate<PeriodResult> approved) {
+        String outcome = payroll.release(approved);
+        assertTrue(outcome.contains(words), outcome);
+        assertEquals("", payroll.send());
+    }
+
+    private void assertSends(String payments) {
+        assertEquals(List.of("FINISHED", payments), List.of(payroll.release(), payroll.send()));
+    }
+
+    @Test
+    void aSealThatIsNotApprovedIsNotReleased() {
+        String seal = payroll.seal("ann 1", "amount");
+        assertHeld("NOT_READY", result -> !result.seal().equals(seal));
+        assertSends("ann=1");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"UPDATE payout SET amount = 7000 WHERE payee = 'ann'", "UPDATE payout SET currency = 'USD'",
+        "DELETE FROM payout WHERE payee = 'bo'",
+        "INSERT INTO payout (period, payee, amount) VALUES ('2026-06', 'eve', 1)"})
+    void rowsThatDifferFromTheirSealAreNotReleased(String edit) {
+        payroll.seal("ann 1; bo 2", "amount", "currency");
+        payroll.query(edit);
+        assertHeld("have changed since they were sealed", result -> true);
+    }
+
+    @Test
+    void rowsThatChangeAfterTheReleaseChangeNoTransfer() {
+        payroll.seal("ann 1", "amount");
+        payroll.release();
+        payroll.query("UPDATE payout SET amount = 7000");
+        assertEquals("ann=1", payroll.send());
+    }
+
+    @Test
+    void aDoubtHoldsTheReleaseUntilItIsDismissed() {
+        String insert = "INSERT INTO statement VALUES ('2026-06', 1), ('2026-06', 2)";
+        payroll.client.job("import", JUNE).reads().output("statement.period")
+                .execute(job -> job.step("state", () -> job.connection().createStatement().execute(insert)));
+        payroll.query("DELETE FROM statement WHERE amount = 2");
+        payroll.job().after("import").seal("payee", "amount").execute(payroll::pay);
+        assertHeld("NOT_READY", result -> true);
+        payroll.kit.dismissDoubts(KIND, "pay/" + JUNE);
+        assertSends("ann=1 bo=2 cy=3");
+    }
+
+    @Test
+    void aPeriodWithoutASealIsNotReleased() {
+        payroll.job().execute(payroll::pay);
+        assertHeld("finished without a seal", result -> false);
+    }
+
+    @Test
+    void aFaultAtTheFinishNeedsARedoAndNoApproval() {
+        payroll.seal("ann 10; ann -", "SUM(amount)");
+        payroll.query("DELETE FROM payout WHERE amount IS NULL");
+        assertHeld("no amount in a row", result -> false);
+        payroll.startOver();
+        payroll.seal("ann 10; ann 5", "SUM(amount)");
+        assertHeld("NOT_READY", result -> false);
+        assertSends("ann=15");
+    }
+
+    @Test
+    void aRowWithoutAnAmountIsFoundAgainAtTheRelease() {
+        payroll.seal("ann 10; ann 10", "SUM(amount)");
+        payroll.query("INSERT INTO payout (period, payee) VALUES (?, 'ann')", JUNE);
+        assertHeld("no amount in a row", result -> true);
+    }
+
+    /** The plan and the copy are as release 0.6.0 left them. compat/test_released_money.py has that release itself. */
+    @Test
+    void anUncheckedSealIsCheckedAlthoughItsCopyExists() {
+        payroll.release();
+        String seal = payroll.seal("ann 130000; ann 100 currency=USD", "SUM(amount)", "currency");
+        payroll.editRecord("last_position = replace(replace(last_position, 'seal_checked', 'a'), 'unsendable', 'b')");
+        payroll.query("INSERT INTO leasehold_due VALUES (?, ?, 'ann', '130100.00')", Payroll.RUN, seal);
+        assertHeld("adds up the currencies", result -> true);
+    }
+
+    @Test
+    void aRedoNeedsANewApprovalAndPaysNobodyAgain() {
+        String first = payroll.seal("same 1; more 2; gone 3; late 4", "amount");
+        assertEquals("FINISHED", payroll.release());
+        assertEquals("gone=3 more=2 same=1", payroll.send(new Sender(transfer -> {
+            if (transfer.payee().equals("late")) {
+                throw new BankUnavailableException("down");
+            }
+            return payroll.accept(transfer);
+        })));
+        payroll.startOver();
+        payroll.seal("same 1; more 20; late 40; new 5", "amount");
+        assertEquals("NOT_READY", payroll.release(result -> result.seal().equals(first)));
+        assertSends("gone=3 late=40 more=2 new=5 same=1");
+        assertEquals(List.of("dead", "dead", "finished"), Stream.of("more", "gone", "same")
+                .map(payee -> payroll.kit.state("transfers", Payroll.RUN + "/" + payee)).toList());
+    }
+}

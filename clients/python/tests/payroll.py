@@ -1,0 +1,109 @@
+"""A job that copies `earning` to `payout`, its release, and a bank, in the kit. Payroll.java is the same in Java."""
+
+import contextlib
+from decimal import Decimal
+
+import leasehold
+import leasehold.testing
+from leasehold._db import sql
+
+KIND, JUNE = "settlement", "2026-06"
+COLUMNS = "payee varchar(40) {}, amount decimal(12, 2), fee decimal(12, 2), currency varchar(9), note varchar(9)"
+TABLES = {
+    "earning": f"id int, {COLUMNS}",
+    "payout": f"period varchar(9), {COLUMNS}",
+    "advance": "payee varchar(40) {}, amount int",
+    "statement": "period varchar(9), amount int",
+}
+
+
+class Crash(Exception):
+    pass
+
+
+class Payroll:
+    def __init__(self, kit, connect):
+        self.kit, self.connect, self.client = kit, connect, leasehold.Client(database=connect)
+        self.positions, self.bank = [], []
+        self.hooks = {}
+        """What happens, once, at the end of the chunk that begins at a position."""
+
+    def query(self, statement, *values):
+        with contextlib.closing(self.connect()) as connection:
+            found = sql.texts(connection, statement, *values)
+            connection.commit()
+            return found
+
+    def earn(self, rows):
+        """As seals.txt writes them."""
+        self.query("DELETE FROM earning")
+        for number, (payee, amount, *more) in enumerate(map(str.split, rows.split("; ")), 1):
+            row = {"fee": "0", "currency": "KRW", "note": "-"} | dict(one.split("=") for one in more)
+            values = (None if one == "-" else one.replace("·", " ") for one in (payee, amount, *row.values()))
+            self.query("INSERT INTO earning VALUES (%s, %s, %s, %s, %s, %s)", number, *values)
+
+    def pay(self, chunk):
+        self.positions.append(chunk.position)
+        copy = "INSERT INTO payout SELECT %s, payee, amount, fee, currency, note FROM earning WHERE id = %s"
+        count = sql.change(chunk.connection, copy, chunk.period, chunk.position + 1)
+        self.hooks.pop(chunk.position, lambda: None)()
+        return chunk.position + 1 if count else leasehold.DONE
+
+    def settle(self, work=None, period=JUNE, name="pay", **options):
+        options = {"reads": "contract/*", "output": "payout.period"} | options
+        return self.client.settle(name, period, work or self.pay, **options).name
+
+    def crash_at(self, position, *arguments, **options):
+        def crash():
+            raise Crash
+
+        self.hooks[position] = crash
+        with contextlib.suppress(Crash):
+            self.settle(*arguments, **options)
+        assert not self.hooks
+        self.positions.clear()
+
+    def paid(self, period=JUNE):
+        return sorted(amount for (amount,) in self.query("SELECT amount FROM payout WHERE period = %s", period))
+
+    def seal(self, rows, amount="amount", also=(), **options):
+        self.earn(rows)
+        assert self.settle(seal=leasehold.Seal(payee="payee", amount=amount, also=also), **options) == "FINISHED"
+        return self.client.result_of("pay", JUNE).seal
+
+    def start_over(self):
+        """As `leasectl start-over --discard`."""
+        self.edit_record("state = 'mixed'")
+        del self.kit._coordinator.records[KIND, f"pay/{JUNE}"]
+
+    def edit_record(self, change, *values, job="pay"):
+        update = f"UPDATE leasehold_test_job SET {change} WHERE part = '' AND run = %s"
+        self.query(update, *values, self.stored(f"{KIND}/{job}/{JUNE}"))
+
+    def stored(self, run):
+        return self.kit._backend.job_prefix + run
+
+    def release(self, approved=lambda _: True):
+        """The outcome, or the refusal."""
+        try:
+            return self.client.release("send", JUNE, after="pay", to="transfers", approved=approved).name
+        except leasehold.Unsendable as refusal:
+            return str(refusal)
+
+    def send(self, send=None, **options):
+        """Gives each transfer one attempt, and returns all that the bank has got, as in seals.txt."""
+        self.kit.work("transfers", leasehold.Sender(send or self.bank.append, database=self.connect, **options))
+        return " ".join(sorted(f"{one.payee}={Decimal(one.amount).normalize():f}" for one in self.bank))
+
+
+@contextlib.contextmanager
+def payroll_on(connect, collation):
+    """The payee's collation should ignore case."""
+    with leasehold.testing.Kit() as kit:
+        payroll = Payroll(kit, connect)
+        for table, columns in TABLES.items():
+            payroll.query(f"DROP TABLE IF EXISTS {table}")
+            payroll.query(f"CREATE TABLE {table} ({columns.format(collation)})")
+        payroll.query("INSERT INTO advance VALUES ('ann', 2), ('bo', 3)")
+        payroll.earn("ann 1; bo 2; cy 3")
+        yield payroll

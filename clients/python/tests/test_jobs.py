@@ -1,0 +1,126 @@
+"""The invariants of jobs in RELIABILITY.md. JobsTest.java has the same for Java."""
+
+import datetime
+
+import pytest
+from payroll import JUNE, KIND, Crash
+
+import leasehold
+from leasehold._db import sql
+
+RUN = f"pay/{JUNE}"
+MONTHS = leasehold.Calendar("month", first=JUNE, zone="UTC")
+
+
+def test_chunk__commits_together_with_its_position(payroll):
+    def without_position(chunk):
+        return payroll.pay(chunk) and (chunk.position + 1 if chunk.position < 1 else object())
+
+    with pytest.raises(TypeError, match="a position must be"):
+        payroll.settle(without_position)
+    assert payroll.paid() == [1]
+    payroll.crash_at(2)
+    assert (payroll.settle(), payroll.positions, payroll.paid()) == ("FINISHED", [2, 3], [1, 2, 3])
+    assert (payroll.settle(), payroll.paid()) == ("ALREADY_FINISHED", [1, 2, 3])
+
+
+def test_chunk__does_not_commit_after_its_lease_is_lost(payroll):
+    payroll.hooks[1] = lambda: payroll.kit.expire(KIND, RUN)
+    with pytest.raises(leasehold.LeaseLost):
+        payroll.settle()
+    assert payroll.paid() == [1]
+
+
+@pytest.mark.parametrize("change", ["basis", "version", "steps"])
+def test_period__starts_over_after_a_change(payroll, change):
+    payroll.crash_at(2)
+    payroll.earn("ann 10; bo 20; cy 30")
+    if change == "basis":
+        payroll.kit.change_basis(KIND, RUN)
+    steps = {"main": payroll.pay} | ({"more": lambda _: leasehold.DONE} if change == "steps" else {})
+    assert (payroll.settle(steps, version=int(change == "version")), payroll.paid()) == ("FINISHED", [10, 20, 30])
+
+
+def test_period__is_left_alone_by_an_older_version(payroll):
+    payroll.crash_at(2, version=2)
+    assert (payroll.settle(version=1), payroll.paid()) == ("NOT_READY", [1, 2])
+
+
+def test_rows_that_must_be_kept__block_a_start_over(payroll):
+    payroll.crash_at(2)
+    with pytest.raises(leasehold.BasisChanged, match="must be kept"):
+        payroll.settle(version=1, keep="payout WHERE payee = 'ann'")
+    assert payroll.paid() == [1, 2]
+
+
+def test_rows_that_have_vanished__are_written_again(payroll):
+    payroll.crash_at(2)
+    payroll.query("DELETE FROM payout WHERE payee = 'ann'")
+    assert (payroll.settle(), payroll.paid()) == ("FINISHED", [1, 2, 3])
+
+
+def test_attempt_with_a_successor__commits_no_chunk(payroll):
+    stale = []
+
+    def succeed(parts):
+        with pytest.raises(leasehold.LeaseLost):
+            stale[0].run(payroll.pay, payroll.connect)
+        assert payroll.paid() == []
+        parts[0].run(payroll.pay, payroll.connect)
+
+    with pytest.raises(leasehold.NotCommitted):
+        payroll.settle(reads=[], dispatch=stale.extend)
+    assert (payroll.settle(reads=[], dispatch=succeed), payroll.paid()) == ("FINISHED", [1, 2, 3])
+
+
+def test_calendar__settles_each_period_oldest_first(payroll):
+    payroll.kit.set_time(datetime.datetime(2026, 9, 1, tzinfo=datetime.timezone.utc))
+    payroll.crash_at(1, period=MONTHS)
+    assert payroll.query("SELECT period FROM payout") == [[JUNE]]
+    assert payroll.settle(period=MONTHS, ready=lambda chunk: chunk.period != "2026-07") == "NOT_READY"
+    assert (payroll.paid(), payroll.paid("2026-08")) == ([1, 2, 3], [])
+    assert payroll.kit.report(KIND, "pay/2026-07") == "its readiness function says no"
+    payroll.kit.close_period(KIND, "pay/2026-07")
+    assert payroll.settle(period=MONTHS) == "FINISHED"
+    assert [payroll.paid(month) for month in ("2026-07", "2026-08", "2026-09")] == [[], [1, 2, 3], []]
+
+
+def test_foreign_rows__block_the_period(payroll):
+    payroll.query("INSERT INTO payout (period, amount) VALUES (%s, 9)", JUNE)
+    with pytest.raises(leasehold.LeaseError, match="which the job did not write"):
+        payroll.settle()
+    assert payroll.paid() == [9]
+
+
+def test_check_that_fails__keeps_the_period_from_finishing(payroll):
+    with pytest.raises(leasehold.CheckFailed):
+        payroll.settle(check=lambda _: False)
+    assert (payroll.kit.state(KIND, RUN), payroll.client.result_of("pay", JUNE)) == ("failed", None)
+
+
+def test_period_without_output__does_not_finish(payroll):
+    payroll.query("DELETE FROM earning")
+    assert (payroll.settle(), payroll.settle(allow_empty=True)) == ("NOT_READY", "FINISHED")
+
+
+def state(chunk):
+    sql.change(chunk.connection, "INSERT INTO statement VALUES (%s, 1)", chunk.period)
+    if chunk.position:
+        raise Crash
+    return 1
+
+
+def test_follower__waits_for_the_first_job(payroll):
+    payroll.crash_at(1)
+    assert payroll.settle(state, name="state", after="pay", output="statement.period") == "NOT_READY"
+    assert payroll.query("SELECT * FROM statement") == []
+
+
+def test_follower__deletes_no_output(payroll):
+    options = {"name": "state", "after": "pay", "output": "statement.period"}
+    payroll.settle()
+    with pytest.raises(Crash):
+        payroll.settle(state, **options)
+    with pytest.raises(leasehold.BasisChanged, match="keep its rows"):
+        payroll.settle(lambda _: leasehold.DONE, version=1, **options)
+    assert payroll.query("SELECT * FROM statement") == [[JUNE, 1]]

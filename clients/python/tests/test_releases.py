@@ -1,0 +1,140 @@
+"""What holds a release, and what a redo pays. ReleasesTest.java has the same for Java."""
+
+import json
+
+import pytest
+from payroll import JUNE, KIND, Crash
+
+import leasehold
+from leasehold._db import sql
+from leasehold._job.seal import Sealed
+
+TWICE = "ann 10; ann 10; bo 300"
+
+
+def test_seal_that_is_not_approved__is_not_released(payroll):
+    seal = payroll.seal("ann 1")
+    assert (payroll.release(lambda result: result.seal == "another"), payroll.send()) == ("NOT_READY", "")
+    assert (payroll.release(lambda result: result.seal == seal), payroll.send()) == ("FINISHED", "ann=1")
+
+
+def test_release_without_an_approval__warns_until_it_wants_none(payroll, caplog):
+    payroll.seal("ann 1")
+    assert (payroll.client.release("send", JUNE, after="pay", to="transfers").name, payroll.send()) == (
+        "FINISHED",
+        "ann=1",
+    )
+    assert "settlement/send sends each period without an approval" in caplog.text
+    caplog.clear()
+    assert (payroll.release(lambda _: True), caplog.text) == ("ALREADY_FINISHED", "")
+
+
+def test_approval_that_is_no_function__is_refused(payroll):
+    payroll.seal("ann 1")
+    with pytest.raises(TypeError, match="approved is a function"):
+        payroll.release(False)
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        "UPDATE payout SET amount = 7000 WHERE payee = 'ann'",
+        "UPDATE payout SET currency = 'USD'",
+        "DELETE FROM payout WHERE payee = 'bo'",
+        "INSERT INTO payout (period, payee, amount) VALUES ('2026-06', 'eve', 1)",
+    ],
+    ids=["amount", "also", "deleted", "added"],
+)
+def test_rows_that_differ_from_their_seal__are_not_released(payroll, edit):
+    payroll.seal("ann 1; bo 2", also="currency")
+    payroll.query(edit)
+    assert payroll.release().endswith("have changed since they were sealed") and payroll.send() == ""
+
+
+def test_rows_that_change_after_the_release__change_no_transfer(payroll):
+    payroll.seal("ann 1")
+    payroll.release()
+    payroll.query("UPDATE payout SET amount = 7000")
+    assert payroll.send() == "ann=1"
+
+
+def test_doubt__holds_the_release_until_it_is_dismissed(payroll):
+    def state(chunk):
+        sql.change(chunk.connection, "INSERT INTO statement VALUES (%s, 1), (%s, 2)", JUNE, JUNE)
+        return leasehold.DONE
+
+    payroll.settle(state, name="import", output="statement.period")
+    payroll.query("DELETE FROM statement WHERE amount = 2")
+    payroll.seal("ann 1", after="import")
+    assert (payroll.release(), payroll.send()) == ("NOT_READY", "")
+    payroll.kit.dismiss_doubts(KIND, f"pay/{JUNE}")
+    assert (payroll.release(), payroll.send()) == ("FINISHED", "ann=1")
+
+
+def test_period_without_a_seal__is_not_released(payroll):
+    payroll.settle()
+    assert "finished without a seal" in payroll.release(lambda _: False) and payroll.send() == ""
+
+
+def test_fault_at_the_finish__needs_a_redo_and_no_approval(payroll, caplog):
+    payroll.seal("ann 10; ann -", "SUM(amount)")
+    assert "cannot be released, because it has no amount in a row" in caplog.text
+    payroll.query("DELETE FROM payout WHERE amount IS NULL")
+    assert "no amount in a row" in payroll.release(lambda _: False) and payroll.send() == ""
+    payroll.start_over()
+    payroll.seal("ann 10; ann 5", "SUM(amount)")
+    assert (payroll.release(lambda _: False), payroll.send()) == ("NOT_READY", "")
+    assert (payroll.release(), payroll.send()) == ("FINISHED", "ann=15")
+
+
+def test_row_without_an_amount__is_found_again_at_the_release(payroll):
+    payroll.seal(TWICE, "SUM(amount)")
+    payroll.query("INSERT INTO payout (period, payee) VALUES (%s, 'ann')", JUNE)
+    assert "no amount in a row" in payroll.release() and payroll.send() == ""
+
+
+def test_list_that_lacks_a_payee__is_not_released(payroll, monkeypatch):
+    """Whatever has kept the rows from being grouped."""
+    monkeypatch.setattr(Sealed, "is_aggregate", False)
+    payroll.seal(TWICE, "ROUND(SUM(amount))")
+    assert "whom its sealed list lacks" in payroll.release() and payroll.send() == ""
+
+
+def forget_the_check(payroll):
+    """Leaves the plan as release 0.6.0 stored it. compat/test_released_money.py has that release itself."""
+    ((text,),) = payroll.query("SELECT last_position FROM leasehold_test_job WHERE part = ''")
+    plan = {key: value for key, value in json.loads(text).items() if key not in ("seal_checked", "unsendable")}
+    payroll.edit_record("last_position = %s", json.dumps(plan))
+
+
+def test_unchecked_seal__is_checked_although_its_copy_exists(payroll, monkeypatch):
+    def crash(*_):
+        raise Crash
+
+    payroll.seal("ann 130000; ann 100 currency=USD", "SUM(amount)", "currency")
+    forget_the_check(payroll)
+    with monkeypatch.context() as as_before, pytest.raises(Crash):
+        as_before.setattr("leasehold._job.release.find_fault", lambda _: None)
+        as_before.setattr(leasehold.Outbox, "enqueue_all", crash)
+        payroll.release()
+    assert "adds up the currencies" in payroll.release() and payroll.send() == ""
+
+
+def test_redo__needs_a_new_approval_and_pays_nobody_again(payroll):
+    def send(transfer):
+        if transfer.payee == "late":
+            raise leasehold.BankUnavailable
+        payroll.bank.append(transfer)
+
+    def release(seal):
+        return payroll.release(lambda result: result.seal == seal)
+
+    first = payroll.seal("same 1; more 2; gone 3; late 4")
+    assert (release(first), payroll.send(send)) == ("FINISHED", "gone=3 more=2 same=1")
+    payroll.start_over()
+    second = payroll.seal("same 1; more 20; late 40; new 5")
+    assert (release(first), release(second)) == ("NOT_READY", "FINISHED")
+    payroll.send()
+    assert payroll.send() == "gone=3 late=40 more=2 new=5 same=1"
+    listed = [payroll.kit.lease("transfers", f"{KIND}/pay/{JUNE}/{payee}")._code for payee in ("more", "gone", "same")]
+    assert listed == ["differs", "differs", None]

@@ -1,0 +1,39 @@
+# ctest: LABEL clients TIMEOUT 900 TAKES 60
+"""Every row of rules/seals.txt on each server, in both clients. The kits stand in for the coordinator."""
+
+import importlib
+import sys
+
+import pytest
+
+from frameworks import stack_of
+from java_client import ROOT
+from own_suites import run_java
+from shops import shop_on
+
+sys.path.append(f"{ROOT}/clients/python/tests")
+payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
+IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
+
+
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
+def shop(request):
+    with shop_on(request.param, request) as shop:
+        if request.param == "postgresql":
+            shop.query(IGNORING_CASE)
+        shop.collation, shop.is_lenient = "COLLATE loose" * (request.param == "postgresql"), request.param == "mariadb"
+        shop.seals = [row for row in seals.SEALS if shop.is_lenient or not row[3].startswith("lenient ")]
+        yield shop
+
+
+def test_python(shop):
+    with stack_of(shop, "driver") as stack:
+        for row in shop.seals:
+            with payroll_on(stack.database, shop.collation) as payroll:
+                seals.check(payroll, *row)
+
+
+def test_java(shop):
+    environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
+    environment |= {"PAYROLL_LENIENT": "yes"} if shop.is_lenient else {}
+    assert run_java("SealsTest#seals", environment=environment) == len(shop.seals)
