@@ -10,7 +10,7 @@ SEALS = rows("seals", 4)
 
 def check(payroll, amount, also, earnings, result):
     payroll.seal(earnings, amount, also.strip("-").split())
-    outcome, result = payroll.release(), result.removeprefix("lenient ")
+    outcome, result = payroll.release(), result.removeprefix("lenient ").removeprefix("filter ")
     if result.startswith("refused "):
         assert result.removeprefix("refused ") in outcome and payroll.send() == ""
     else:

@@ -13,6 +13,7 @@ from shops import shop_on
 
 sys.path.append(f"{ROOT}/clients/python/tests")
 payroll_on, seals = importlib.import_module("payroll").payroll_on, importlib.import_module("test_seals")
+LACKS = {"postgresql": "lenient", "mariadb": "filter", "mysql": "lenient filter"}
 IGNORING_CASE = "CREATE COLLATION loose (provider = icu, locale = 'und-u-ks-level1', deterministic = false)"
 
 
@@ -21,8 +22,8 @@ def shop(request):
     with shop_on(request.param, request) as shop:
         if request.param == "postgresql":
             shop.query(IGNORING_CASE)
-        shop.collation, shop.is_lenient = "COLLATE loose" * (request.param == "postgresql"), request.param == "mariadb"
-        shop.seals = [row for row in seals.SEALS if shop.is_lenient or not row[3].startswith("lenient ")]
+        shop.collation, shop.lacks = "COLLATE loose" * (request.param == "postgresql"), LACKS[request.param]
+        shop.seals = [row for row in seals.SEALS if row[3].split()[0] not in shop.lacks.split()]
         yield shop
 
 
@@ -35,5 +36,5 @@ def test_python(shop):
 
 def test_java(shop):
     environment = {"PAYROLL_DATABASE": shop.jdbc_url, "PAYROLL_PAYEE": f"varchar(40) {shop.collation}"}
-    environment |= {"PAYROLL_LENIENT": "yes"} if shop.is_lenient else {}
+    environment |= {"PAYROLL_LACKS": shop.lacks}
     assert run_java("SealsTest#seals", environment=environment) == len(shop.seals)

@@ -152,7 +152,7 @@ def column_text(one: Any) -> str:
         return _of_field(field)
     if hasattr(column := getattr(one, "expression", None), "table"):
         return _of_column(column)
-    raise TypeError(f"invalid column {one!r}: give it as Payout.amount or 'amount'")
+    raise TypeError(f"invalid column {one!r}: give it as Payout.amount, or as SQL such as 'SUM(amount)'")
 
 
 def _of_field(field: Any) -> str:

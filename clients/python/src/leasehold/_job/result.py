@@ -26,7 +26,7 @@ class PeriodResult:
     rows: Mapping[str, int]
     totals: Mapping[str, Decimal]
     doubts: tuple[str, ...]
-    """Why the amounts may be wrong, also if an operator has dismissed that."""
+    """Why the amounts may be wrong, also if an operator has dismissed that; and why they cannot be released."""
     accepted: tuple[Mapping[str, str], ...]
     """Each `change` that an operator, the `actor`, accepted halfway."""
 
@@ -35,6 +35,7 @@ class PeriodResult:
         result = result_of(plan)
         totals = {name: Decimal(text) for name, text in result.get("totals", {}).items()}
         doubts, accepted = (tuple(result.get(key, ())) for key in ("doubts", "accepted"))
+        doubts += (f"it cannot be released, because it {plan['unsendable']}",) if "unsendable" in plan else ()
         return cls(period, result.get("seal"), result["version"], result.get("rows", {}), totals, doubts, accepted)
 
 

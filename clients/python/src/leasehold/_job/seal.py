@@ -54,11 +54,12 @@ class Sealed:
         self.columns, self._output = plan["sealing"], Output(plan["output"], period)
         self.payee, self.amount = expression_of(self.columns["payee"]), expression_of(self.columns["amount"])
         self._table, rows = rows_in(parse(plan["output"]).values(), self.columns["table"])
-        self.rows: Condition = [" FROM ", self._table, " WHERE (", *rows, ")"]
+        self.rows: Condition = ["\nFROM ", self._table, " WHERE (", *rows, ")"]
 
     def text(self, value: str | Name) -> Condition:
+        """The line break ends a comment."""
         is_mysql = self._dialect == sql.MYSQL
-        return ["CAST(", value, " AS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" if is_mysql else " AS VARCHAR)"]
+        return ["CAST(", value, "\nAS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" if is_mysql else "\nAS VARCHAR)"]
 
     def exact(self, value: str | Name) -> Condition:
         """For comparisons, because a collation may ignore case, accents or trailing spaces."""
@@ -89,17 +90,15 @@ class Sealed:
     @functools.cached_property
     def listing(self) -> Condition:
         """A query for each payee and amount as text."""
+        payee, amounts = self.text(self.payee), [*self.text(self.amount), " AS sealed_amount", *self.rows]
         if not self.is_aggregate:
-            return ["SELECT ", *self.text(self.payee), " AS sealed_payee, ", *self._amounts]
+            return ["SELECT ", *payee, " AS sealed_payee, ", *amounts]
+        exact = self.exact(self.payee)
+        grouping: Condition = [" GROUP BY ", self.payee]
         # Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
-        exact, grouping = self.exact(self.payee), [" GROUP BY ", self.payee]
-        merged = self.ask(["SELECT 1", *self.rows, *grouping, " HAVING min(", *exact, ") <> max(", *exact, ") LIMIT 1"])
-        return self.grouped_by([exact] if merged else [])
-
-    def grouped_by(self, keys: Sequence[Condition]) -> Condition:
-        """The same for each group of a payee's rows that agree in the keys."""
-        grouping: Condition = [" GROUP BY ", self.payee, *(piece for key in keys for piece in (", ", *key))]
-        return ["SELECT min(", *self.text(self.payee), ") AS sealed_payee, ", *self._amounts, *grouping]
+        if self.ask(["SELECT 1", *self.rows, *grouping, " HAVING min(", *exact, ") <> max(", *exact, ") LIMIT 1"]):
+            grouping += [", ", *exact]
+        return ["SELECT min(", *payee, ") AS sealed_payee, ", *amounts, *grouping]
 
     def read_column_names(self) -> list[str]:
         """From the catalog, because the login may not read all of them."""
@@ -125,10 +124,6 @@ class Sealed:
             queries.append(self._render(["SELECT ", self.payee, *columns, *self.rows]))
         lines = [self._run, *(digest.of_query(self._driver, *query) for query in queries)]
         return hashlib.sha256("\n".join(lines).encode()).hexdigest()
-
-    @property
-    def _amounts(self) -> Condition:
-        return [*self.text(self.amount), " AS sealed_amount", *self.rows]
 
     def _render(self, query: Condition) -> tuple[str, list[object]]:
         return self._output.render(query, self._dialect, sql.mark_of(self._driver))

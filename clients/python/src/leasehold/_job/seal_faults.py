@@ -67,13 +67,18 @@ def _find_in_list(sealed: Sealed) -> str | None:
 
 
 def _find_missing(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> str | None:
-    """An aggregate passes over a NULL, so the amount is computed for each row by itself."""
-    keys = list(map(sealed.exact, read.values()))
-    query: Condition = ["SELECT sealed_payee FROM (", *sealed.grouped_by(keys)]
-    if formula.has_condition:
-        query += [" HAVING 1 = 0", *(piece for one in read.values() for piece in (" OR count(", one, ") = 0"))]
-    for (payee,) in sealed.ask([*query, ") sealed WHERE sealed_amount IS NULL LIMIT 1"]):
-        return f"has no amount in a row of the payee {payee!r}; if that means 0, seal SUM(COALESCE(amount, 0))"
+    """An aggregate passes over a NULL. A row needs each term that has no default, or else one of those that have."""
+    required = [term for term in formula.terms if not term.is_optional]
+    lacks: Condition = []
+    for term in required or formula.terms:
+        lacks += [" OR (" if required else " AND (", f"({term.sql}) IS NULL"]
+        if (own := Formula(term.sql)).has_condition:
+            nulls = [(" OR ", read[name], " IS NULL") for name in sorted(own.names & read.keys())]
+            lacks += [" AND (1 = 0", *(piece for null in nulls for piece in null), ")"]
+        lacks.append(")")
+    query: Condition = ["SELECT ", *sealed.text(sealed.payee), *sealed.rows, " AND ((", *lacks[1:], ") LIMIT 1"]
+    for (payee,) in sealed.ask(query) if lacks else ():
+        return f"has no amount in a row of the payee {payee!r}; if that means 0, put COALESCE(amount, 0) inside the sum"
     return None
 
 

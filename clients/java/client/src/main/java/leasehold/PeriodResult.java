@@ -9,7 +9,7 @@ import leasehold.annotation.Nullable;
  * What a job has recorded of a finished period.
  *
  * @param seal store it with an approval; null if the job declares no seal
- * @param doubts why the amounts may be wrong, also if an operator has dismissed that
+ * @param doubts why the amounts may be wrong, also if an operator has dismissed that; and why they cannot be released
  * @param accepted the changes that operators accepted halfway
  */
 public record PeriodResult(String period, @Nullable String seal, int version, Map<String, Long> rows,

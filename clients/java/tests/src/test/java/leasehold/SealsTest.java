@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
+import java.util.Objects;
 import java.util.stream.Stream;
 import leasehold.internal.job.SealFaults;
 import org.junit.jupiter.api.DynamicTest;
@@ -15,15 +16,16 @@ import org.junit.jupiter.api.TestFactory;
 
 /** Every row of seals.txt. tests/clients/money/test_seals_on_servers.py runs it on the servers. */
 class SealsTest {
-    private static final boolean IS_LENIENT = System.getenv("PAYROLL_LENIENT") != null;
+    /** The marks of the rows that are not for this server. */
+    private static final List<String> LACKS = words(Objects.toString(System.getenv("PAYROLL_LACKS"), "lenient"));
 
     @TestFactory
     Stream<DynamicTest> seals() {
-        return each(rows("seals", 4).stream().filter(row -> IS_LENIENT || !row.get(3).startsWith("lenient ")), row -> {
+        return each(rows("seals", 4).stream().filter(row -> !LACKS.contains(words(row.get(3)).get(0))), row -> {
             try (var payroll = new Payroll()) {
                 payroll.seal(row.get(2), row.get(0), words(row.get(1)).toArray(String[]::new));
                 String outcome = payroll.release();
-                String result = row.get(3).replace("lenient ", "");
+                String result = row.get(3).replaceFirst("^(lenient|filter) ", "");
                 boolean isRefused = result.startsWith("refused ");
                 assertTrue(outcome.contains(isRefused ? result.replace("refused ", "") : "FINISHED"), outcome);
                 assertEquals(isRefused ? "" : result, payroll.send());

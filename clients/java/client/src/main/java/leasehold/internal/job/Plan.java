@@ -89,8 +89,12 @@ record Plan(ObjectNode json) {
         json.path("accepted").forEach(
                 one -> accepted.add(new PeriodResult.Accepted(one.path("actor").asText(),
                         one.path("change").asText())));
-        return new PeriodResult(period, seal(), version(), Note.countsIn(result().path("rows")), totals,
-                texts("doubts"), accepted);
+        List<String> doubts = texts("doubts");
+        if (sealFault() != null) {
+            doubts.add("it cannot be released, because it " + sealFault());
+        }
+        return new PeriodResult(period, seal(), version(), Note.countsIn(result().path("rows")), totals, doubts,
+                accepted);
     }
 
     /** Null if it has none. */

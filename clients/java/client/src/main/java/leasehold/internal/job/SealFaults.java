@@ -103,16 +103,24 @@ public final class SealFaults {
         return null;
     }
 
-    /** An aggregate passes over a NULL, so the amount is computed for each row by itself. */
+    /** An aggregate passes over a NULL. A row needs each term that has no default, or else one of those that have. */
     private String findMissing() throws SQLException {
-        String hasNull = !formula.hasCondition() ? "" : " HAVING 1 = 0"
-                + read.values().stream().map(column -> " OR count(" + column + ") = 0").collect(Collectors.joining());
-        for (List<String> row : sealed.ask("SELECT sealed_payee FROM (" + sealed.groupedBy(List.copyOf(read.values()))
-                + hasNull + ") sealed WHERE sealed_amount IS NULL LIMIT 1")) {
-            return "has no amount in a row of the payee '" + row.get(0) + "'; if that means 0, seal "
-                    + "SUM(COALESCE(amount, 0))";
+        List<Formula.Term> required = formula.terms().stream().filter(term -> !term.isOptional()).toList();
+        String lacks = (required.isEmpty() ? formula.terms() : required).stream().map(term -> isMissing(term.sql()))
+                .collect(Collectors.joining(required.isEmpty() ? " AND " : " OR "));
+        String query = "SELECT " + sealed.text(sealed.payee) + Sealed.ROWS + " AND (" + lacks + ") LIMIT 1";
+        for (List<String> row : lacks.isEmpty() ? List.<List<String>>of() : sealed.ask(query)) {
+            return "has no amount in a row of the payee '" + row.get(0) + "'; if that means 0, put "
+                    + "COALESCE(amount, 0) inside the sum";
         }
         return null;
+    }
+
+    private String isMissing(String term) {
+        var own = new Formula(term);
+        String hasNull = own.names().stream().filter(read::containsKey)
+                .map(name -> " OR " + read.get(name) + " IS NULL").collect(Collectors.joining());
+        return "((" + term + ") IS NULL" + (own.hasCondition() ? " AND (1 = 0" + hasNull + "))" : ")");
     }
 
     /** MariaDB and a lenient MySQL take such a column from any row of the group. */

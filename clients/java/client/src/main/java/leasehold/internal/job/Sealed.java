@@ -70,9 +70,10 @@ public final class Sealed {
         return Entry.expressionOf(column, Output.quoteOf(dialect));
     }
 
+    /** The line break ends a comment. */
     String text(String value) {
-        return "CAST(" + value
-                + (dialect == Dialect.MYSQL ? " AS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" : " AS VARCHAR)");
+        return "CAST(" + value + "\nAS "
+                + (dialect == Dialect.MYSQL ? "CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" : "VARCHAR)");
     }
 
     /** For comparisons, because a collation may ignore case, accents or trailing spaces. */
@@ -97,21 +98,17 @@ public final class Sealed {
 
     /** A query for each payee and amount as text. */
     String listing() throws SQLException {
+        String amounts = text(amount) + " AS sealed_amount" + ROWS;
         if (listing == null && !isAggregate()) {
-            listing = "SELECT " + text(payee) + " AS sealed_payee, " + text(amount) + " AS sealed_amount" + ROWS;
+            listing = "SELECT " + text(payee) + " AS sealed_payee, " + amounts;
         } else if (listing == null) {
             // Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
             boolean isMerged = !ask("SELECT 1" + ROWS + " GROUP BY " + payee + " HAVING min(" + exact(payee)
                     + ") <> max(" + exact(payee) + ") LIMIT 1").isEmpty();
-            listing = groupedBy(isMerged ? List.of(payee) : List.of());
+            listing = "SELECT min(" + text(payee) + ") AS sealed_payee, " + amounts + " GROUP BY " + payee
+                    + (isMerged ? ", " + exact(payee) : "");
         }
         return listing;
-    }
-
-    /** The same for each group of a payee's rows that agree exactly in the keys. */
-    String groupedBy(List<String> keys) {
-        return "SELECT min(" + text(payee) + ") AS sealed_payee, " + text(amount) + " AS sealed_amount" + ROWS
-                + " GROUP BY " + payee + keys.stream().map(key -> ", " + exact(key)).collect(Collectors.joining());
     }
 
     /** From the catalog, because the login may not read all of them. */
@@ -168,7 +165,7 @@ public final class Sealed {
     private Query queryOf(String sql) {
         Entry rows = output.rowsOf(table, dialect);
         List<Object> parameters = List.of(output.parametersOf(rows, dialect));
-        return new Query(sql.replace(ROWS, " FROM " + rows.table() + " WHERE (" + rows.condition() + ")"),
+        return new Query(sql.replace(ROWS, "\nFROM " + rows.table() + " WHERE (" + rows.condition() + ")"),
                 Collections.nCopies(sql.split(ROWS, -1).length - 1, parameters).stream().flatMap(List::stream)
                         .toArray());
     }
