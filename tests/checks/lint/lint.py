@@ -21,6 +21,8 @@ ROOT = release.ROOT
 # Debian 12 and 13 both package LLVM 19, so both give the same verdict.
 CLANG_FORMAT = ("clang-format-19", f"--style=file:{ROOT}/.clang-format")
 CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f"-p={ROOT}/build")
+# Following calls takes nine tenths of clang-tidy's time, and a file of the latest release has passed that.
+SHALLOW = tuple(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))
 RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
 PYTHON_CLIENT = "clients/python/src/leasehold"
 LANGUAGES = {
@@ -54,6 +56,13 @@ def new_files(repository: Path, since: str) -> list[str]:
             old.remove(source)
             old.add(target)
     return sorted(name for name in {*added, *untracked} - old if (repository / name).is_file())
+
+
+def released_files() -> set[str]:
+    """Those that are as the latest release has them."""
+    words = [["ls-tree", "-r", "--name-only", "-z"], ["diff", "--name-only", "-z"]]
+    released, changed = (set(run(["git", *one, release.LATEST], cwd=ROOT).split("\0")) for one in words)
+    return released - changed
 
 
 def language_of(path: Path) -> str | None:
@@ -91,13 +100,14 @@ def eslint() -> list[str]:
     return ["env", f"NODE_PATH={modules}", f"{modules}/.bin/eslint", f"--config={HERE}/eslint.config.cjs"]
 
 
-def checks(files: list[str]) -> Iterator[Step]:
+def checks(files: list[str], released: set[str]) -> Iterator[Step]:
     if c := written_in("c", files):
         yield "clang-format", [*CLANG_FORMAT, "--dry-run", "--Werror", *c]
         new_headers = "|".join(f"(^|/){re.escape(name)}$" for name in c if name.endswith(".h"))
         for name in c:
             # Checked on its own, a header has no callers for its inline functions.
             extra = ["--extra-arg=-Wno-unused-function"] if name.endswith(".h") else []
+            extra += SHALLOW if name in released else ()
             yield "clang-tidy", [*CLANG_TIDY, f"--header-filter={new_headers}", *extra, name]
     if python := written_in("python", files):
         yield "ruff check", [python_tool("ruff"), "check", RUFF_CONFIG, *python]
@@ -163,20 +173,20 @@ def main() -> int:
     options = parser.parse_args()
     if missing := [name for name in options.files if not os.path.isfile(name)]:
         parser.error(f"no such file: {missing[0]}")
-    files = [os.path.relpath(name) for name in options.files]
+    files, released = [os.path.relpath(name) for name in options.files], set[str]()
     if not files:
         try:
-            release.require_history()
+            release.require_history(release.LATEST)
         except Missing as error:
             if options.action == "format" or not may_skip():
                 raise
             print(f"lint: skipped, because {error}")
             return 0
         os.chdir(ROOT)
-        files = new_files(ROOT, release.COMMIT)
+        files, released = new_files(ROOT, release.COMMIT), released_files()
     if options.action == "format":
         return 0 if all(map(passes, formatters(files))) else 1
-    steps = list(checks(files))
+    steps = list(checks(files, released))
     c_inputs = shared_c_inputs()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         is_clean = all(list(pool.map(lambda step: passes_or_passed(step, c_inputs), steps)))
