@@ -37,7 +37,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [slow, long, sanitize, thread, valgrind, matrix]
+        suite: [planted, cross, long, sanitize, thread, valgrind, matrix]
     uses: ./.github/workflows/suite.yml
     with:
       suite: ${{ matrix.suite }}

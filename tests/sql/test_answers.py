@@ -60,6 +60,11 @@ def test_dead_stays_dead(lane):
     assert lane.lease("settlement", "s1")["state"] == "free"
 
 
+def test_each_grant_of_a_run_has_a_higher_fence(lane):
+    fences = [lane.grant_of(start("s1", ttl=1000, resources=["album/1"]), at=at).fence for at in (0, 2, 4)]
+    assert fences[0] < fences[1] < fences[2]
+
+
 def test_a_renewal_never_shortens(lane):
     grant = lane.grant_of(start("s1", ttl=10_000), at=0)
     answer = lane.decide(grant.says("renew", ttl_ms=1), at=1)

@@ -9,14 +9,14 @@ TESTS = Path(__file__).resolve().parents[1]
 LIST = TESTS / "default_suite.txt"
 
 
-def lines_of(group):
+def lines_of(group=None):
     """Yields a file's path and a pattern, which is None for all of its tests that are not marked slow."""
     current = None
     for line in LIST.read_text(encoding="utf-8").splitlines():
         words = line.partition("#")[0].split()
         if words and not line[0].isspace():
             current = words[0]
-        elif words and current == group:
+        elif words and group in (None, current):
             yield from ((TESTS / words[0], pattern) for pattern in words[1:] or [None])
 
 
@@ -28,9 +28,13 @@ def matches(item, pattern):
 
 def pytest_addoption(parser):
     parser.addoption("--group", help=f"run only the tests that this group of {LIST.name} lists")
+    parser.addoption("--only-default", action="store_true", help=f"fail if {LIST.name} lacks one of the tests")
 
 
 def pytest_collection_modifyitems(config, items):
+    for item in items if config.option.only_default else ():
+        if not any(item.path.resolve() == path and matches(item, pattern) for path, pattern in lines_of()):
+            raise pytest.UsageError(f"{LIST.name} does not list {item.nodeid}")
     if not config.option.group:
         return
     listed = set()

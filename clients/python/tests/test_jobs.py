@@ -85,6 +85,21 @@ def test_calendar__settles_each_period_oldest_first(payroll):
     assert [payroll.paid(month) for month in ("2026-07", "2026-08", "2026-09")] == [[], [1, 2, 3], []]
 
 
+def test_calendar__with_a_mistyped_first_period_pays_nothing(payroll):
+    payroll.kit.set_time(datetime.datetime(2036, 9, 1, tzinfo=datetime.timezone.utc))
+    with pytest.raises(leasehold.LeaseError, match="would settle 123 periods"):
+        payroll.settle(period=MONTHS)
+    assert payroll.paid() == []
+
+
+def test_record_that_is_lost__is_not_paid_again(payroll):
+    payroll.settle(output=None)
+    payroll.query("DELETE FROM leasehold_test_job")
+    with pytest.raises(leasehold.LeaseError, match="Was the database restored"):
+        payroll.settle(output=None)
+    assert payroll.paid() == [1, 2, 3]
+
+
 def test_foreign_rows__block_the_period(payroll):
     payroll.query("INSERT INTO payout (period, amount) VALUES (%s, 9)", JUNE)
     with pytest.raises(leasehold.LeaseError, match="which the job did not write"):

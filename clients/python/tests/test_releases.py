@@ -79,6 +79,7 @@ def test_period_without_a_seal__is_not_released(payroll):
 def test_fault_at_the_finish__needs_a_redo_and_no_approval(payroll, caplog):
     payroll.seal("ann 10; ann -", "SUM(amount)")
     assert "cannot be released, because it has no amount in a row" in caplog.text
+    assert "no amount in a row" in payroll.client.result_of("pay", JUNE).doubts[0]
     payroll.query("DELETE FROM payout WHERE amount IS NULL")
     assert "no amount in a row" in payroll.release(lambda _: False) and payroll.send() == ""
     payroll.start_over()
@@ -118,6 +119,23 @@ def test_unchecked_seal__is_checked_although_its_copy_exists(payroll, monkeypatc
         as_before.setattr(leasehold.Outbox, "enqueue_all", crash)
         payroll.release()
     assert "adds up the currencies" in payroll.release() and payroll.send() == ""
+
+
+def test_redo_during_the_release__is_not_sent_under_the_old_approval(payroll, monkeypatch):
+    """The period gets a new fence, as from a redo, once the release has made its copy."""
+    payroll.seal("ann 1")
+    monkeypatch.setattr(payroll.kit._backend, "after_commit", lambda _: payroll.edit_record("fence = 100"))
+    with pytest.raises(leasehold.NotCommitted, match="started over during its release"):
+        payroll.release()
+    assert payroll.send() == ""
+
+
+def test_period_that_earlier_code_has_begun_to_send__is_not_released(payroll):
+    payroll.seal("ann 1; bo 2")
+    payroll.crash_at(1, name="send", after="pay", output=None)
+    with pytest.raises(leasehold.LeaseError, match="earlier code of this job has begun to send it"):
+        payroll.release()
+    assert payroll.send() == ""
 
 
 def test_redo__needs_a_new_approval_and_pays_nobody_again(payroll):

@@ -15,17 +15,17 @@ def rehearse(boot, url):
     assert passed == sum(TESTS.values())
 
 
+@pytest.mark.repeats  # mvn test runs them on H2
 def test_h2():
     rehearse(4, "jdbc:h2:mem:shapes;DB_CLOSE_DELAY=-1;USER=sa")
 
 
-@pytest.mark.slow
+@pytest.mark.repeats
 def test_postgresql(postgres, request):
     database = postgres.create_database()
     request.addfinalizer(database.drop)
     rehearse(3, jdbc_url(database.conninfo))
 
 
-@pytest.mark.slow
 def test_mysql(mysql_database):
     rehearse(4, mysql_jdbc_url(mysql_database))

@@ -8,6 +8,8 @@ from frameworks import stack_of
 from royalties import royalty_shop
 from test_python_job import *  # noqa: F403
 
+pytestmark = pytest.mark.repeats
+
 
 @pytest.fixture(scope="module")
 def shop(request, place):

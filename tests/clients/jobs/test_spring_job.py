@@ -21,12 +21,15 @@ def check(place, request, postgres, shop, boot, classes=tuple(TESTS)):
     environment = {"DATABASE": shop.jdbc_url, "BATCH_DATABASE": jdbc_url(metadata.conninfo)}
     environment |= {"APP_DATABASE": shop.url or place.database.uri(), "LEASECTL": str(place.program("leasectl"))}
     environment["HAS_PINS"] = str(shop.url is not None)
-    assert junit(boot, classes, environment | place.environment()) == sum(map(TESTS.get, classes))
+    assert junit(boot, classes, environment | place.environment()) == sum(TESTS.get(one, 1) for one in classes)
 
 
-def test_jobs(place, request, postgres):
-    with royalty_shop("postgresql", request, place) as shop:
-        check(place, request, postgres, shop, 4, ["JobTest"])
+@pytest.mark.repeats
+def test_barriers(place, request, postgres):
+    """Those that need Spring, Batch or a server. clients/java/tests has the others."""
+    tests = ["JobTest#aChangedBasisStartsOver", "JobTest#aWatchedChangeDoesNotFinish", "BatchTest"]
+    with royalty_shop("any_mysql", request, place) as shop:
+        check(place, request, postgres, shop, 3, [*tests, "JobTest#aRestoredDatabaseIsNotPaidAgain"])
 
 
 @slow

@@ -44,7 +44,7 @@ def test_calendars(place, request):
     check_on("postgresql", place, request, 4, ["CalendarTest"])
 
 
-@slow
+@pytest.mark.repeats
 def test_plans(place, request):
     check_on("postgresql", place, request, 4, ["PlanTest", "BatchPlanTest", "TablesTest"])
 

@@ -11,11 +11,14 @@ from test_python_tables import MARIADB_OPTIONS
 from test_spring_plan import check, check_on
 
 
-@pytest.mark.parametrize("classes", ["CalendarTest", "PlanTest BatchPlanTest TablesTest"])
+@pytest.mark.parametrize(
+    "classes", [pytest.param("CalendarTest", marks=pytest.mark.repeats), "PlanTest BatchPlanTest TablesTest"]
+)
 def test_all__on_mysql_and_boot_3(place, request, classes):
     check_on("mysql", place, request, 3, classes.split())
 
 
+@pytest.mark.repeats
 def test_plans__on_mariadb(place):
     with running_server(MARIADB, *MARIADB_OPTIONS) as server:
         shop, replica = (mysql_shop(server.create_database()).create() for _ in range(2))

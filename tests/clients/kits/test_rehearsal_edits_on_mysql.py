@@ -6,6 +6,8 @@ import pytest
 from test_rehearsal_edits import *  # noqa: F403
 from test_rehearsal_edits import filled_shop
 
+pytestmark = pytest.mark.repeats
+
 
 @pytest.fixture(scope="module", params=["mysql", "mariadb"])
 def shop(request):

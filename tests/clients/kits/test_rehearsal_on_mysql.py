@@ -6,6 +6,8 @@ import pytest
 from test_rehearsal import *  # noqa: F403
 from test_rehearsal import shop_with_models
 
+pytestmark = pytest.mark.repeats
+
 
 @pytest.fixture(scope="module", params=["mysql", "mariadb"])
 def shop(request):

@@ -8,6 +8,8 @@ from shops import shop_on
 from test_pin_races_in_full import *  # noqa: F403
 from test_pin_races_of_programs import *  # noqa: F403
 
+pytestmark = pytest.mark.repeats
+
 
 @pytest.fixture(scope="module")
 def shop(request, place):

@@ -6,6 +6,8 @@ import pytest
 from test_python_fenced import *  # noqa: F403
 from test_python_fenced import fenced_shop
 
+pytestmark = pytest.mark.repeats
+
 
 @pytest.fixture(scope="module")
 def shop(request, place):

@@ -6,6 +6,8 @@ import pytest
 from applications import Application
 from test_spring_transactions import *  # noqa: F403
 
+pytestmark = pytest.mark.repeats
+
 
 @pytest.fixture(scope="module")
 def app(place):

@@ -6,6 +6,8 @@ import pytest
 from test_spring_connections import check
 from test_spring_digests import check_text
 
+pytestmark = pytest.mark.repeats
+
 
 def test_connections(place, request, mysql_server):
     check(place, mysql_server, 4, request)

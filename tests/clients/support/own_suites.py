@@ -8,9 +8,14 @@ from spring_builds import MODULES, kit, libraries, run_junit, starter
 JAVA_TESTS = MODULES / "tests/src/test/java/leasehold"
 
 
-def run_python(*selection):
-    pytest = [python_environment() / "bin/python", "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=short"]
-    return run([*pytest, *selection], cwd=ROOT / "clients/python", env={"PYTHONPATH": "", "PYTEST_ADDOPTS": ""})
+def python_command():
+    """For the folder clients/python."""
+    python = ["env", "PYTHONPATH=", "PYTEST_ADDOPTS=", python_environment() / "bin/python", "-B"]
+    return [*python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=short"]
+
+
+def run_python():
+    return run(python_command(), cwd=ROOT / "clients/python")
 
 
 def run_java(*selection, environment=None):

@@ -248,6 +248,19 @@ def test_take__keeps_to_the_window_and_still_repeats(app):
     assert one.withdraw("files", "d") == "withdrawn"
 
 
+def test_copy__gives_a_worker_no_row(app):
+    """A copy has the origin of the database that it was made from."""
+    source = "leasehold_source" if app.is_mysql else "lease_outbox.source"
+    app.session().enqueue("files", "a").commit()
+    assert list(take(app)) == ["a"]
+    app.query(f"INSERT INTO {source} (kind, mark, origin) VALUES ('files', 1, 'elsewhere')")
+    with pytest.raises(ERRORS, match="this outbox is held"):
+        (one := app.session()).ask("lock_sent", "files", ["a"])
+    one.rollback()
+    app.query(f"DELETE FROM {source} WHERE kind = 'files'")
+    assert app.session().ask("lock_sent", "files", ["a"]) == ["a"]
+
+
 def test_resolve__acts_only_on_a_refused_row(app):
     one = app.session()
     one.enqueue("files", "a").enqueue("files", "b").commit()

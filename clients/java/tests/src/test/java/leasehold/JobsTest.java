@@ -150,6 +150,22 @@ class JobsTest {
     }
 
     @Test
+    void aCalendarWithAMistypedFirstPeriodPaysNothing() {
+        payroll.kit.setTime(Instant.parse("2036-09-01T00:00:00Z"));
+        assertRefused("would settle 123 periods", () -> months().execute(payroll::pay));
+        assertEquals("", payroll.paid(JUNE));
+    }
+
+    @Test
+    void aRecordThatIsLostIsNotPaidAgain() {
+        JobCall call = payroll.client.job("pay", JUNE).reads("contract/*");
+        assertFinishes(call, "1 2 3");
+        payroll.query("DELETE FROM leasehold_job");
+        assertRefused("Was the database restored", () -> call.execute(payroll::pay));
+        assertEquals("1 2 3", payroll.paid(JUNE));
+    }
+
+    @Test
     void foreignRowsBlockThePeriod() {
         payroll.query("INSERT INTO payout (period, amount) VALUES (?, 9)", JUNE);
         assertRefused("which the job did not write", () -> payroll.job().execute(payroll::pay));

@@ -47,13 +47,14 @@ final class Payroll implements AutoCloseable {
 
     final TestLeasehold kit = new TestLeasehold();
     final InProcess backend = (InProcess) kit.client().backend;
-    final Leasehold client = new Leasehold(Leasehold.builder().database(DATABASE), withRealTables(backend));
+    final Leasehold client = new Leasehold(Leasehold.builder().database(DATABASE), withRealTables());
     final List<Integer> positions = new ArrayList<>();
     final List<Transfer> bank = new ArrayList<>();
     /** What happens, once, at the end of the chunk that begins at a position. */
     final Map<Integer, Runnable> hooks = new HashMap<>();
     /** The item that a Sender has. */
     Item item;
+    Runnable afterChunk = () -> { };
 
     Payroll() {
         String payee = Objects.toString(System.getenv("PAYROLL_PAYEE"), "varchar_ignorecase(40)");
@@ -185,10 +186,13 @@ final class Payroll implements AutoCloseable {
         kit.close();
     }
 
-    private static Backend withRealTables(Backend backend) {
+    private Backend withRealTables() {
         Map<String, Object> tables = Map.of("jobTable", new Table(), "transferTables", new TransferTables());
         return (Backend) Proxy.newProxyInstance(Backend.class.getClassLoader(), new Class<?>[] {Backend.class},
                 (self, method, arguments) -> {
+                    if (method.getName().equals("afterChunk")) {
+                        afterChunk.run();
+                    }
                     try {
                         return tables.containsKey(method.getName()) ? tables.get(method.getName())
                                 : method.invoke(backend, arguments);

@@ -3,6 +3,7 @@ package leasehold;
 import static leasehold.Payroll.JUNE;
 import static leasehold.Payroll.KIND;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
@@ -78,6 +79,7 @@ class ReleasesTest {
     @Test
     void aFaultAtTheFinishNeedsARedoAndNoApproval() {
         payroll.seal("ann 10; ann -", "SUM(amount)");
+        assertTrue(payroll.job().result().orElseThrow().doubts().get(0).contains("no amount in a row"));
         payroll.query("DELETE FROM payout WHERE amount IS NULL");
         assertHeld("no amount in a row", result -> false);
         payroll.startOver();
@@ -101,6 +103,24 @@ class ReleasesTest {
         payroll.editRecord("last_position = replace(replace(last_position, 'seal_checked', 'a'), 'unsendable', 'b')");
         payroll.query("INSERT INTO leasehold_due VALUES (?, ?, 'ann', '130100.00')", Payroll.RUN, seal);
         assertHeld("adds up the currencies", result -> true);
+    }
+
+    /** The period gets a new fence, as from a redo, once the release has made its copy. */
+    @Test
+    void aRedoDuringTheReleaseIsNotSentUnderTheOldApproval() {
+        payroll.seal("ann 1", "amount");
+        payroll.afterChunk = () -> payroll.editRecord("fence = 100");
+        assertThrows(NotCommittedException.class, payroll::release);
+        assertEquals("", payroll.send());
+    }
+
+    @Test
+    void aPeriodThatEarlierCodeHasBegunToSendIsNotReleased() {
+        payroll.seal("ann 1; bo 2", "amount");
+        payroll.crashAt(1, payroll.client.job("send", JUNE).reads().after("pay"));
+        String refusal = assertThrows(LeaseException.class, payroll::release).getMessage();
+        assertTrue(refusal.contains("earlier code of this job has begun to send it"), refusal);
+        assertEquals("", payroll.send());
     }
 
     @Test

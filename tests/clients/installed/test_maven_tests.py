@@ -1,0 +1,21 @@
+# ctest: LABEL clients TIMEOUT 900 TAKES 90 BUSY
+"""`mvn test` in a clone runs each of the Java client's own tests, and those of the Spring kit on H2."""
+
+import re
+
+from maven import copy, mvn
+from own_suites import JAVA_TESTS
+
+SPRING = ["shop.BatchShapesTest", "shop.EditsTest", "shop.JobKitTest", "shop.LoopShapesTest"]
+
+
+def test_mvn_test__runs_every_class(tmp_path):
+    for folder in ("clients/java", "tests/clients/rules", "tests/clients/jobs/java", "coordinator/report/queries"):
+        copy(folder, tmp_path)
+    mvn(tmp_path / "clients/java", "test")
+    reports = [one.read_text() for one in tmp_path.glob("clients/java/tests/target/surefire-reports/*Test.txt")]
+    passed = [
+        re.search(r"Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0, .* in (\S+)", one) for one in reports
+    ]
+    expected = [f"leasehold.{one.stem}" for one in JAVA_TESTS.glob("*Test.java")] + SPRING
+    assert sorted(one[1] for one in passed) == sorted(expected)

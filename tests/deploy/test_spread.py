@@ -1,0 +1,38 @@
+# ctest: LABEL dev TIMEOUT 120
+"""`./dev test slow` runs each behavior once, and none of them never."""
+
+import collections
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import spread
+
+TESTS = """
+import pytest
+@pytest.fixture(scope="module", params=["postgresql", "mariadb", "mysql"])
+def server(request): return request.param
+@pytest.mark.parametrize("client", ["django", "sqlalchemy", "java"])
+@pytest.mark.parametrize("edit", ["added", "deleted"])
+def test_pay(server, client, edit): pass
+@pytest.mark.parametrize("only", [0, 1, 2])
+def test_skips(server, only):
+    if server != ["postgresql", "mariadb", "mysql"][only]: pytest.skip("not here")
+@pytest.mark.repeats
+def test_again(): pass
+"""
+
+
+def test_each_behavior__passes_once_and_the_files_differ_in_their_server(tmp_path):
+    for name in "abcdefgh":
+        (tmp_path / f"test_{name}.py").write_text(TESTS)
+    command = [sys.executable, "-B", "-m", "pytest", "-v", "-p", "spread"]
+    environment = {"PYTHONPATH": str(Path(spread.__file__).parent)}
+    said = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True).stdout
+    passed = re.findall(r"test_(\w)\.py::test_(\w+?)(?:\[(\w+)-(.*)\])? PASSED", said)
+    behaviors = collections.Counter((test, re.sub("django|sqlalchemy", "python", rest)) for _, test, _, rest in passed)
+    expected = [("pay", f"{edit}-{client}") for edit in ("added", "deleted") for client in ("python", "java")]
+    assert behaviors == dict.fromkeys([*expected, *(("skips", only) for only in "012")], 8)
+    servers = {(file, server) for file, test, server, _ in passed if test == "pay"}
+    assert len(servers) == 8 and {server for _, server in servers} == {"postgresql", "mariadb", "mysql"}
