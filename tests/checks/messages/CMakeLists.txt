@@ -7,5 +7,5 @@ set(labels messages default)
 if(LEASE_SANITIZE)
   list(APPEND labels sanitize)
 endif()
-set_tests_properties(messages.test_messages PROPERTIES LABELS "${labels}" TIMEOUT 400 COST 30
+set_tests_properties(messages.test_messages PROPERTIES LABELS "${labels}" TIMEOUT 400 COST 15
   ENVIRONMENT "LEASE_MESSAGE_PROBE=$<TARGET_FILE:message_probe>;PYTHONDONTWRITEBYTECODE=1")
