@@ -24,13 +24,23 @@ def test_again(): pass
 """
 
 
-def test_each_behavior__passes_once_and_the_files_differ_in_their_server(tmp_path):
+def run_spread(folder, **environment):
+    """The file, test, server and other parameters of each test that has passed."""
     for name in "abcdefgh":
-        (tmp_path / f"test_{name}.py").write_text(TESTS)
+        (folder / f"test_{name}.py").write_text(TESTS)
     command = [sys.executable, "-B", "-m", "pytest", "-v", "-p", "spread"]
-    environment = {"PYTHONPATH": str(Path(spread.__file__).parent)}
-    said = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=True).stdout
-    passed = re.findall(r"test_(\w)\.py::test_(\w+?)(?:\[(\w+)-(.*)\])? PASSED", said)
+    environment["PYTHONPATH"] = str(Path(spread.__file__).parent)
+    said = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=True).stdout
+    return re.findall(r"test_(\w)\.py::test_(\w+?)(?:\[(\w+)-(.*)\])? PASSED", said)
+
+
+def test_versions_of_a_server__divide_the_files(tmp_path):
+    shares = [{file for file, *_ in run_spread(tmp_path, LEASE_TEST_SHARE=f"{share}/3")} for share in range(3)]
+    assert shares == [set("adg"), set("beh"), set("cf")]
+
+
+def test_each_behavior__passes_once_and_the_files_differ_in_their_server(tmp_path):
+    passed = run_spread(tmp_path)
     behaviors = collections.Counter((test, re.sub("django|sqlalchemy", "python", rest)) for _, test, _, rest in passed)
     expected = [("pay", f"{edit}-{client}") for edit in ("added", "deleted") for client in ("python", "java")]
     assert behaviors == dict.fromkeys([*expected, *(("skips", only) for only in "012")], 8)

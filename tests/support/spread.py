@@ -2,9 +2,11 @@
 
 A behavior is a test with its other parameters, so each client still runs it. If it skips itself there, the next
 combination is tried. A test with pytest.mark.repeats is skipped, because another has its behavior on another server.
+Entries that run one folder on several versions of a server have LEASE_TEST_SHARE, such as 0/3, and divide its files.
 """
 
 import hashlib
+import os
 import re
 
 import pytest
@@ -34,6 +36,9 @@ def split(item):
 
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(items):
+    share, shares = map(int, os.environ.get("LEASE_TEST_SHARE", "0/1").split("/"))
+    files = sorted({item.path for item in items})[share::shares]
+    items[:] = [item for item in items if item.path in files]
     best = {}
     for item in sorted(items, key=lambda one: split(one)[1]):
         best.setdefault(split(item)[0], item)
