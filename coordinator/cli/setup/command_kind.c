@@ -11,7 +11,7 @@
 enum { OPTIONS_ONLY_OF_ADD = 2 }; /* they come first */
 static const struct argument_option options[] = {
     {"mode", 0, "MODE", "pool (items that workers claim) or run (leases started by name)"},
-    {"replicas", 0, "N", "replication factor of the topic (default: the broker's)"},
+    {"replicas", 0, "N", "replication factor of the topic (default: as for 'leasectl topics')"},
     {"summary", 0, "TEXT", "a description"},
     {"ttl", 0, "DURATION", "TTL of a grant that names none (initially 30s)"},
     {"ttl-max", 0, "DURATION", "the longest TTL allowed, up to 1d (initially 1h)"},

@@ -9,6 +9,7 @@
 #include "coordinator/cli/setup/topic_list.h"
 #include "coordinator/startup/state_topic.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* One request to the broker. */
@@ -17,7 +18,7 @@ enum { REQUEST_MS = 5000, CREATE_MS = 30000, CREATE_EACH_MS = 1000, SERVED_RETRY
 static const struct argument_option options[] = {
     {"apply", 0, NULL, "the same as 'topics apply'"},
     {"kind", 0, "KIND", "include the topic of this kind, also without a database"},
-    {"replicas", 0, "N", "replication factor of new topics (default: the broker's own default)"},
+    {"replicas", 0, "N", "replication factor of new topics (default: that of lease.results if above 1, else the broker's)"},
     {"wait", 'w', "SECONDS", "how long to wait for the broker"},
     {0},
 };
@@ -91,15 +92,25 @@ static bool await_partition(struct kafka_reader *reader, const char *topic, int3
         if (!may_pass || clock_monotonic_us() >= until_us)
             return error_prefix(error, "%s/%d was created but is not available yet", topic, partition);
         cli_pause_ms(SERVED_RETRY_MS);
+        /* librdkafka remembers that a topic was unknown, and only a request for its leaders asks the broker again. */
+        int32_t *leaders = NULL, count = 0;
+        if (kafka_reader_leaders(reader, topic, REQUEST_MS, &leaders, &count, error))
+            free(leaders);
     }
     return true;
 }
 
-static bool await_created(struct topics *topics, struct error *error) {
+/* A step has its own time, even when --wait is used up. */
+static int64_t time_for_step(int64_t until_us, int64_t least_ms) {
+    int64_t left_ms = (until_us - clock_monotonic_us()) / 1000;
+    return left_ms > least_ms ? left_ms : least_ms;
+}
+
+static bool await_created(struct topics *topics, int64_t wait_ms, struct error *error) {
     struct kafka_settings settings;
     struct kafka_reader *reader = NULL;
     const struct kafka_reader_options reader_options = {.settings = &settings, .group = cli_group(topics->cli)};
-    int64_t until_us = clock_monotonic_us() + (CREATE_MS + CREATE_EACH_MS * (int64_t)count_state(topics, TOPIC_CREATED)) * 1000;
+    int64_t until_us = clock_monotonic_us() + wait_ms * 1000;
     bool is_ok = cli_get_kafka(topics->cli, &settings, error) && kafka_reader_new(&reader_options, &reader, error);
     for (size_t i = 0; i < topics->list.count && is_ok; i++)
         for (int32_t partition = 0; partition < topics->list.seen[i].partitions_to_create && is_ok; partition++)
@@ -147,18 +158,33 @@ static bool ask_for_missing(struct topics *topics, struct error *error) {
     return is_ok;
 }
 
+/* Kafka's own default is one replica, so a kind's commands could be less safe than the topics that an operator has made with --replicas. */
+static bool inherit_replicas(struct topics *topics, struct error *error) {
+    struct topic_seen results;
+    topic_seen_init(&results, topic_get(TOPIC_RESULTS), topics->list.prefix);
+    bool is_ok = kafka_admin_partition_count(topics->admin, buf_text(&results.name), REQUEST_MS, &results.partitions, &results.replicas, error);
+    if (is_ok && results.replicas > 1)
+        topics->replicas = results.replicas;
+    if (!is_ok && error->kind != ERROR_RETRY)
+        cli_note(topics->cli, "warning: new topics get the broker's default number of replicas, which may be 1: %s", error->message);
+    topic_seen_release(&results);
+    return is_ok || error->kind != ERROR_RETRY;
+}
+
 /* Whoever waits for a broker meets it when it has just come up, and is slow: what fails for a passing reason is asked for again. What was made
  * all the same is there then. */
 static bool create_missing(struct topics *topics, int64_t until_us, struct error *error) {
     while (count_state(topics, TOPIC_MISSING) > 0) {
-        if (ask_for_missing(topics, error))
+        if ((topics->replicas > 0 || inherit_replicas(topics, error)) && ask_for_missing(topics, error))
             continue;
         if (error->kind != ERROR_RETRY || clock_monotonic_us() >= until_us)
             return false;
         cli_note(topics->cli, "trying again: %s", error->message);
         cli_pause_ms(CLI_RETRY_MS);
     }
-    return count_state(topics, TOPIC_CREATED) == 0 || (await_created(topics, error) && look_within(topics, CREATE_MS, error));
+    int64_t created = (int64_t)count_state(topics, TOPIC_CREATED);
+    return created == 0 || (await_created(topics, time_for_step(until_us, CREATE_MS + CREATE_EACH_MS * created), error) &&
+                            look_within(topics, time_for_step(until_us, CREATE_MS), error));
 }
 
 /* The one change to an existing topic: some hosts enable unclean elections by default, and nobody chose that for this topic. */
