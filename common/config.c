@@ -2,6 +2,7 @@
 #include "common/config.h"
 
 #include "common/config_text.h"
+#include "common/secret_file.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -193,9 +194,15 @@ struct config *config_new(const struct config_schema *schema) {
 }
 
 static void wipe_and_free(char *text) {
-    if (text != NULL)
-        explicit_bzero(text, strlen(text));
-    free(text);
+    secret_file_forget(text);
+    secret_file_free(text);
+}
+
+static bool read_password(const char *path, char **ret_secret, struct error *error) {
+    if (!config_read_secret(path, ret_secret, error))
+        return false;
+    drop_byte_order_mark(*ret_secret, 1);
+    return true;
 }
 
 void config_free(struct config *config) {
@@ -266,11 +273,12 @@ static bool add_property(struct config *config, enum config_origin origin, const
         return store_property(config, origin, where, memory_copy_text(name), memory_copy_text(value), error);
     }
     char *secret;
-    if (!config_read_secret(value, &secret, error)) {
+    if (!read_password(value, &secret, error)) {
         free(secret_name);
         return error_prefix(error, "%s", where);
     }
-    drop_byte_order_mark(secret, 1);
+    if (strcmp(secret_name, "sasl.password") == 0)
+        secret_file_remember(secret, value, read_password);
     return store_property(config, origin, where, secret_name, secret, error);
 }
 
@@ -839,6 +847,7 @@ static bool read_secret_setting(struct config *config, const struct config_row *
     if (!config_read_secret(setting->value, &secret, error))
         return error_prefix(error, "%s (%s)", row->key, setting->where);
     drop_byte_order_mark(secret, (size_t)row->minimum);
+    secret_file_remember(secret, setting->value, read_password);
     setting->path = setting->value;
     setting->value = secret;
     setting->is_path = false;

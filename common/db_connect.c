@@ -1,6 +1,8 @@
 /* Opening a connection: one host after the other, each with its share of the time; see db.h. */
 #include "common/db_private.h"
 
+#include "common/secret_file.h"
+
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -127,7 +129,7 @@ static void drop_quoted(char *line) {
  * libpq's asynchronous connect tries the hosts in turn but has no deadline for each, so that a silent first host
  * would eat all the time. With several hosts each gets its share.
  */
-bool db_open_connection(const struct db_options *options, PGconn **ret_connection, struct error *error) {
+static bool open_any_host(const struct db_options *options, PGconn **ret_connection, struct error *error) {
     int total_ms = options->connect_ms > 0 ? options->connect_ms : 5000;
     PGconn *connection = start_connection(options, NULL);
     if (!connection)
@@ -170,4 +172,38 @@ bool db_open_connection(const struct db_options *options, PGconn **ret_connectio
     if (error->kind == ERROR_NONE)
         error_set(error, ERROR_RETRY, "db_lost", "connect: no host answered");
     return false;
+}
+
+static bool differs_only_in_login(const char *conninfo, const char *other) {
+    PQconninfoOption *ours = PQconninfoParse(conninfo, NULL), *theirs = PQconninfoParse(other, NULL);
+    bool is_same = ours != NULL && theirs != NULL;
+    for (const PQconninfoOption *one = ours; is_same && one->keyword != NULL; one++)
+        is_same = strcmp(one->keyword, "password") == 0 ||
+                  (strcmp(one->keyword, "user") == 0 && *option_value(ours, "dbname") != '\0') || /* else it names the database */
+                  strcmp(option_value(ours, one->keyword), option_value(theirs, one->keyword)) == 0;
+    PQconninfoFree(ours);
+    PQconninfoFree(theirs);
+    return is_same;
+}
+
+/* Only the login follows its file, or a process could have connections to two databases. The file may change before the password does. */
+bool db_open_connection(const struct db_options *options, PGconn **ret_connection, struct error *error) {
+    char *changed = NULL;
+    struct error unread;
+    bool is_read = options->conninfo == NULL || secret_file_reread(options->conninfo, &changed, &unread);
+    bool has_new_login = changed != NULL && differs_only_in_login(options->conninfo, changed);
+    bool has_moved = changed != NULL && !has_new_login;
+    struct db_options renewed = *options;
+    renewed.conninfo = changed;
+    bool is_open = has_new_login && open_any_host(&renewed, ret_connection, error);
+    secret_file_free(changed);
+    if (is_open || (has_new_login && strcmp(error->code, "db_login") != 0))
+        return is_open;
+    if (open_any_host(options, ret_connection, error))
+        return true;
+    if (strcmp(error->code, "db_login") != 0)
+        return false;
+    if (has_moved)
+        return error_prefix(error, "its file has changed in more than user and password, which takes a restart");
+    return !is_read && error_prefix(error, "its file cannot be read again (%s)", unread.message);
 }

@@ -6,6 +6,7 @@
 #include "common/clock.h"
 #include "common/kafka_token.h"
 #include "common/process.h"
+#include "common/secret_file.h"
 
 #include <assert.h>
 #include <openssl/x509_vfy.h>
@@ -266,6 +267,19 @@ static void client_on_log(const rd_kafka_t *handle, int level, const char *facil
     pthread_rwlock_unlock(&client->telling);
 }
 
+/* For the next connection to a broker. */
+static bool client_reread_password(struct kafka_client *client, struct error *error) {
+    char *changed = NULL;
+    if (!secret_file_reread(client->sasl_password_given, &changed, error))
+        return false;
+    changed = changed != NULL ? changed : memory_copy_text(client->sasl_password_given);
+    bool is_new = strcmp(changed, client->sasl_password) != 0;
+    secret_file_free(client->sasl_password);
+    client->sasl_password = changed;
+    rd_kafka_error_t *failure = is_new ? rd_kafka_sasl_set_credentials(client->handle, client->sasl_username, changed) : NULL;
+    return failure == NULL || kafka_error_take(error, failure, "cannot change the password");
+}
+
 static void client_note_refusal(struct kafka_client *client, int code, const char *reason) {
     bool is_login = code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR_SASL_AUTHENTICATION_FAILED;
     /* With TLS 1.3 a rejected client certificate arrives as an alert after the handshake. */
@@ -273,6 +287,9 @@ static void client_note_refusal(struct kafka_client *client, int code, const cha
                   strstr(reason, "SSL alert") != NULL;
     if (!is_login && !is_tls)
         return;
+    struct error unread;
+    if (is_login && client->sasl_password != NULL && !client_reread_password(client, &unread))
+        error_prefix(&client->event, "the password cannot be read again (%s)", unread.message);
     error_set(&client->refusal, ERROR_RETRY, is_login ? "kafka_not_authenticated" : "kafka_tls", "%s", client->event.message);
     client->refused_at_us = clock_monotonic_us();
 }
@@ -334,6 +351,7 @@ static void client_prepare_nudge(struct kafka_client *client, enum kafka_role ro
     const char *password = kafka_settings_value(settings, "sasl.password");
     client->sasl_username = memory_copy_text(username ? username : "");
     client->sasl_password = memory_copy_text(password ? password : "");
+    client->sasl_password_given = memory_copy_text(client->sasl_password);
 }
 
 bool kafka_client_init(struct kafka_client *client, enum kafka_role role, const struct kafka_settings *settings,
@@ -382,10 +400,9 @@ void kafka_client_abandon(struct kafka_client *client) {
     free(client->group);
     client->group = NULL;
     free(client->sasl_username);
-    if (client->sasl_password)
-        explicit_bzero(client->sasl_password, strlen(client->sasl_password));
-    free(client->sasl_password);
-    client->sasl_username = client->sasl_password = NULL;
+    secret_file_free(client->sasl_password);
+    secret_file_free(client->sasl_password_given);
+    client->sasl_username = client->sasl_password = client->sasl_password_given = NULL;
 }
 
 static void client_purge(struct kafka_client *client, int64_t deadline_us) {

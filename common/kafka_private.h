@@ -48,6 +48,7 @@ struct kafka_client {
     bool can_nudge;
     char *sasl_username;
     char *sasl_password;
+    char *sasl_password_given; /* which identifies its file */
     int64_t nudged_at_us;
 };
 

@@ -1,0 +1,19 @@
+/* secret_file: remembers which secrets were read from a file, so that a new connection can use the file's present
+ * content. Any thread. */
+#ifndef LEASE_SECRET_FILE_H
+#define LEASE_SECRET_FILE_H
+
+#include "common/error.h"
+
+typedef bool secret_file_read_fn(const char *path, char **ret_secret, struct error *error);
+
+/* `secret` is borrowed until secret_file_forget gets the same pointer. That accepts any pointer. */
+void secret_file_remember(const char *secret, const char *path, secret_file_read_fn *read);
+void secret_file_forget(const char *secret);
+
+/* Gives the present content of the file that had this secret, or NULL if there is no such file or it is unchanged. */
+bool secret_file_reread(const char *secret, char **ret_changed, struct error *error) MUST_USE;
+/* Wipes it first. Accepts NULL. */
+void secret_file_free(char *secret);
+
+#endif
