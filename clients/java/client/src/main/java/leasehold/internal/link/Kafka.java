@@ -13,10 +13,6 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.AuthenticationException;
 import org.apache.kafka.common.errors.AuthorizationException;
 import org.apache.kafka.common.errors.InvalidTopicException;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
-import org.apache.kafka.common.serialization.ByteArraySerializer;
-import org.apache.kafka.common.serialization.StringDeserializer;
-import org.apache.kafka.common.serialization.StringSerializer;
 
 /** Creates Kafka clients from the user's properties and those that the protocol fixes. */
 public class Kafka implements Transport {
@@ -79,14 +75,12 @@ public class Kafka implements Transport {
     }
 
     KafkaProducer<String, byte[]> producer() {
-        var all = merge(Map.of("linger.ms", 0), PRODUCER);
-        return new KafkaProducer<>(all, new StringSerializer(), new ByteArraySerializer());
+        return QuietClients.producer(merge(Map.of("linger.ms", 0), PRODUCER));
     }
 
     @Override
     public KafkaConsumer<String, byte[]> consumer(String reset) {
-        var all = merge(Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset), CONSUMER);
-        return new KafkaConsumer<>(all, new StringDeserializer(), new ByteArrayDeserializer());
+        return QuietClients.consumer(merge(Map.of("fetch.max.wait.ms", 100, "auto.offset.reset", reset), CONSUMER));
     }
 
     /** Throws LeaseException if an operator must act, and KafkaException if trying again may help. */
