@@ -177,13 +177,15 @@ class Java:
 
 @contextlib.contextmanager
 def payer_of(name, shop, bank, place, folder):
-    """`name` is java or a Python framework, perhaps with -kit."""
-    framework, _, is_kit = name.partition("-")
+    """`name` is java or a Python framework, perhaps with -kit. java-pool and django-pool have a connection pool."""
+    framework, _, variant = name.partition("-")
+    is_kit = variant == "kit"
     with contextlib.ExitStack() as stack:
         if framework == "java":
             environment = {} if is_kit else place.environment()
-            yield Java(stack, environment, folder / f"{name}.log", is_kit or "real", shop.jdbc_url, bank.url)
+            yield Java(stack, environment, folder / f"{name}.log", variant or "real", shop.jdbc_url, bank.url)
             return
-        database = stack.enter_context(stack_of(shop, framework)).database
+        options = {"pool": True} if variant == "pool" else {}
+        database = stack.enter_context(stack_of(shop, framework, **options)).database
         its_kit = stack.enter_context(leasehold.testing.Kit()) if is_kit else None
         yield Python(its_kit.client if its_kit else stack.enter_context(client_of(place)), database, bank.url, its_kit)

@@ -2,6 +2,7 @@ package payer;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import com.zaxxer.hikari.HikariDataSource;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -57,7 +58,11 @@ public final class PayerProbe {
     public static void main(String[] words) throws Exception {
         var answers = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         System.setOut(System.err);
-        var probe = new PayerProbe(words[0].equals("kit"), new DriverManagerDataSource(words[1]), words[2]);
+        var pool = new HikariDataSource();
+        pool.setJdbcUrl(words[1]);
+        pool.addDataSourceProperty("useLocalSessionState", "true"); // or the pool makes a read-only session writable
+        DataSource source = words[0].equals("pool") ? pool : new DriverManagerDataSource(words[1]);
+        var probe = new PayerProbe(words[0].equals("kit"), source, words[2]);
         var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
             answers.println("answer " + JSON.writeValueAsString(probe.answer(JSON.readTree(line))));

@@ -48,7 +48,7 @@ def check(place, server, boot, request):
     environment |= {"BROKERS": place.kafka.brokers, "LEASECTL": str(place.program("leasectl"))}
     sources = sorted(CLIENTS.glob("spring/connections/*.java"))
     passed = run_junit(sources, starter() + libraries(boot), CLASSES, environment | place.environment())
-    assert passed == (32 if is_mysql else 34)
+    assert passed == (35 if is_mysql else 37)
 
 
 @pytest.mark.parametrize(

@@ -248,8 +248,12 @@ async def _async_transaction(database: Source) -> AsyncIterator[sql.Connection]:
     if hasattr(database, "sync_engine"):
         async with database.connect() as connection:
             await connection.execution_options(isolation_level="READ COMMITTED")  # the engine may be in autocommit
-            async with connection.begin():
-                yield connection
+            try:
+                async with connection.begin():
+                    yield connection
+            except Exception as error:
+                _frameworks.leave_read_only(database, error)
+                raise
         return
     connection = await database()
     try:

@@ -140,6 +140,31 @@ class PoolsTest extends Site {
     }
 
     @TestFactory
+    Stream<DynamicTest> aPoolLeavesTheConnectionsToAFormerPrimary() {
+        return onEachPool(pools -> {
+            DataSource source = pools.apply(2);
+            try (Connection first = source.getConnection(); Connection second = source.getConnection()) {
+                for (Connection connection : List.of(first, second)) {
+                    connection.createStatement().execute(IS_MYSQL ? "SET SESSION TRANSACTION READ ONLY"
+                            : "SET default_transaction_read_only = on");
+                }
+            }
+            String own = contract();
+            List<Exception> refusals = new ArrayList<>();
+            Awaitility.await().until(() -> {
+                try (Run run = client.run("settlement", contract()).start()) {
+                    run.transaction(source, open -> open.createStatement().execute(PAY.replace("?", "'" + own + "'")));
+                    return true;
+                } catch (SQLException refusal) {
+                    return !refusals.add(refusal);
+                }
+            });
+            assertFalse(refusals.isEmpty());
+            assertEquals(1, count(OTHER, "payout", own));
+        });
+    }
+
+    @TestFactory
     Stream<DynamicTest> aRunStartsAndFinishesWhileOthersHaveThePool() {
         return onEachPool(pools -> {
             DataSource source = pools.apply(1);

@@ -18,6 +18,7 @@ _BEGUN = 2  # psycopg2's status of a connection on which it has sent BEGIN
 SIGNALLED = 1644  # MySQL's number for the errors that routines and triggers raise
 _ROLLED_BACK = (1020, 1213)  # a snapshot conflict and a deadlock, after which InnoDB has ended the transaction
 
+_READ_ONLY = (1290, 1792, 1836)  # MySQL's server, transaction and storage
 _DIALECTS = {
     POSTGRESQL: {"psycopg", "psycopg2", "asyncpg", "pg8000", "leasehold"},
     MYSQL: {"pymysql", "MySQLdb", "mysql", "mariadb"},
@@ -214,6 +215,11 @@ def is_refusal(error: BaseException) -> bool:
 def has_rolled_back(error: BaseException) -> bool:
     """Whether MySQL ended the transaction with this error. Later statements would then commit without the earlier."""
     return number_of(error) in _ROLLED_BACK
+
+
+def is_read_only(error: BaseException) -> bool:
+    """Whether the server refused a write. After a failover, only a new connection may lead to the primary."""
+    return sqlstate(error) == "25006" or number_of(error) in _READ_ONLY
 
 
 def causes(error: BaseException) -> Iterator[BaseException]:

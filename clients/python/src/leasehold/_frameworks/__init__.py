@@ -59,6 +59,11 @@ def drop_unusable() -> None:
         _django.drop_unusable()
 
 
+def leave_read_only(engine: Any, error: BaseException) -> None:
+    """For a statement that has gone to the driver of a SQLAlchemy engine directly."""
+    _sqlalchemy.leave_read_only(getattr(engine, "sync_engine", engine), error)
+
+
 def join_open(attempt: Attempt) -> None:
     """Joins the transactions that enclose the attempt's ending."""
     for framework in present():

@@ -12,7 +12,7 @@ from .._attempt import managed
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Route
 from .._attempt.ledger import Outcome
-from .._db import statements
+from .._db import sql, statements
 from . import hooks
 
 MODULE, OLDEST = "django.db", (4, 1)
@@ -27,6 +27,7 @@ def install() -> None:
     hooks.wrap(cursors.CursorWrapper, __getattr__=_attribute)
     hooks.wrap(cursors.CursorDebugWrapper, __getattribute__=_attribute)  # its subclasses define some of them
     hooks.wrap(importlib.import_module("django.db.transaction").Atomic, __exit__=_exit)
+    hooks.wrap(importlib.import_module("django.db.utils").DatabaseErrorWrapper, __exit__=_note_error)
 
 
 def is_connection(connection: object) -> bool:
@@ -68,14 +69,30 @@ def savepoints(attempt: Attempt) -> list[Callable[[], None]]:
 def drop_unusable() -> None:
     """Comes before an item, as no request ends on a worker's thread. Django reopens a connection on its next use."""
     for db in _connections():
-        if db.connection is not None and not db.in_atomic_block and not db.is_usable():
-            db.close()
+        if db.connection is not None and not db.in_atomic_block and (_is_read_only(db) or not db.is_usable()):
+            _drop(db)
 
 
 def close(*, only_pooled: bool) -> None:
     for db in _connections():
         if not only_pooled or (db.settings_dict["OPTIONS"].get("pool") and not db.in_atomic_block):
-            db.close()
+            _drop(db)
+
+
+def _note_error(original: Callable[..., Any], errors: Any, kind: object, error: Any, trace: object) -> Any:
+    if error is not None and sql.is_read_only(error):
+        errors.wrapper.leasehold_read_only = errors.wrapper.connection
+    return original(errors, kind, error, trace)
+
+
+def _is_read_only(db: Any) -> bool:
+    return db.connection is not None and getattr(db, "leasehold_read_only", None) is db.connection
+
+
+def _drop(db: Any) -> None:
+    if _is_read_only(db) and db.settings_dict["OPTIONS"].get("pool"):  # which would lend it again
+        sql.quietly(db.connection.close)
+    db.close()
 
 
 def _undo(attempt: Attempt, db: Any, savepoint: str | None, hooks_before: int) -> None:

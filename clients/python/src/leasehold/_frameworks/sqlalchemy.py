@@ -70,6 +70,12 @@ def join_open(attempt: Attempt) -> None:
                 managed.join(_route(connection), attempt).events.add(Event.WROTE)
 
 
+def leave_read_only(engine: Any, error: BaseException) -> None:
+    """The pool then replaces each connection that it has now, before it lends it again."""
+    if sql.is_read_only(error):
+        engine.pool._invalidate(None, _checkin=False)
+
+
 def _route(connection: Any) -> Route:
     home = connection.engine.url.database
     return Route(connection, connection.connection.dbapi_connection, f"SQLAlchemy database {home}", home)
@@ -133,6 +139,8 @@ def _after_execute(connection: Any, _cursor: object, text: str, values: object, 
 
 def _note_error(context: Any) -> None:
     if context.connection is not None:
+        if managed.current():
+            leave_read_only(context.engine, context.original_exception)
         managed.note_error(context.connection, context.original_exception)
         _fail_statement(context.connection, context.original_exception)
 

@@ -100,7 +100,11 @@ class Transactions:
                 is_sqlite = connection.dialect.name == "sqlite"
                 connection.execution_options(isolation_level="SERIALIZABLE" if is_sqlite else "READ COMMITTED")
             with _working(attempt), connection.begin_nested() if of_test else connection.begin() as transaction:
-                yield Open(connection, sql.driver_of(connection), connection)
+                try:
+                    yield Open(connection, sql.driver_of(connection), connection)
+                except Exception as error:
+                    _frameworks.leave_read_only(self.source, error)
+                    raise
                 if not transaction.is_active:
                     raise NotCommitted("a function of the job has ended its transaction, which only the job may do")
 
@@ -108,8 +112,15 @@ class Transactions:
     def _of_driver(self, attempt: Attempt | None) -> Iterator[Open]:
         self._own = self._own or self.source()
         driver = sql.driver_of(self._own)
-        with _working(attempt), block.transaction(attempt or stand_in({}), driver):
-            yield Open(self._own, driver, driver)
+        try:
+            with _working(attempt), block.transaction(attempt or stand_in({}), driver):
+                yield Open(self._own, driver, driver)
+        except Exception as error:
+            if sql.is_read_only(error):  # the function may have taken it from a pool
+                own, self._own = self._own, None
+                sql.quietly(driver.close)
+                sql.quietly(own.close)
+            raise
 
 
 @contextlib.contextmanager

@@ -12,6 +12,7 @@ import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.BundledAttempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.attempt.Rollback;
+import leasehold.internal.jdbc.ReadOnly;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 
@@ -154,6 +155,8 @@ public final class Item extends Lease {
         } catch (Rollback rollback) {
             Link.LOG.debug("{}", rollback.getMessage());
         } catch (Exception | Error error) {
+            ReadOnly.leave(() -> client.database != null ? client.database : client.application.defaultDatabase(),
+                    error);
             if (attempt.ledger.has(Ledger.Fact.COMPLETE)) {
                 Link.LOG.warn("{} threw after its work had committed", this, error);
             } else {

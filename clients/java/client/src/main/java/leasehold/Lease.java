@@ -17,6 +17,7 @@ import leasehold.internal.attempt.Attempt;
 import leasehold.internal.attempt.Ledger;
 import leasehold.internal.jdbc.Frameworks;
 import leasehold.internal.jdbc.Gate;
+import leasehold.internal.jdbc.ReadOnly;
 import leasehold.internal.jdbc.Unmanaged;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Pass;
@@ -123,6 +124,9 @@ public abstract class Lease {
             throws E, SQLException {
         try (Connection connection = source.getConnection()) {
             transaction(connection, work);
+        } catch (Exception error) {
+            ReadOnly.leave(() -> source, error);
+            throw error;
         }
     }
 

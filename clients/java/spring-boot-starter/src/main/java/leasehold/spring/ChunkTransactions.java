@@ -7,6 +7,7 @@ import javax.sql.DataSource;
 import leasehold.Lease;
 import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Interceptor;
+import leasehold.internal.jdbc.ReadOnly;
 import leasehold.internal.job.Transactions;
 import org.springframework.jdbc.datasource.ConnectionHolder;
 import org.springframework.orm.jpa.EntityManagerFactoryInfo;
@@ -72,6 +73,7 @@ record ChunkTransactions(PlatformTransactionManager manager) implements Transact
             } catch (RuntimeException broken) {
                 error.addSuppressed(broken);
             }
+            ReadOnly.leave(() -> sourceOf(manager), error);
             throw error;
         }
         manager.commit(status);

@@ -75,6 +75,17 @@ record ConnectionPool(DataSource source, Kind kind) {
         };
     }
 
+    /** The pool replaces its connections. One that is in use is left alone until it comes back. */
+    void renew() throws SQLException {
+        switch (kind) {
+            case HIKARI -> call(get("getHikariPoolMXBean"), "softEvictConnections");
+            case TOMCAT -> get("purge");
+            case DBCP -> call(get("getConnectionPool"), "clear"); // only the idle ones
+            default -> Link.LOG.warn("the database is read-only. If it has failed over, the pool {} may keep its "
+                    + "connections to the former primary: then restart the application", source.getClass().getName());
+        }
+    }
+
     /** A new connection with the pool's driver settings, login, schema and first statements. Null if unknown. */
     Connection connect() throws SQLException {
         return switch (kind) {

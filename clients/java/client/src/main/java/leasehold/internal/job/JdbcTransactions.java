@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import javax.sql.DataSource;
 import leasehold.Lease;
+import leasehold.internal.jdbc.ReadOnly;
 
 /** Each on a connection of its own from the application's pool. */
 record JdbcTransactions(DataSource source) implements Transactions {
@@ -28,6 +29,9 @@ record JdbcTransactions(DataSource source) implements Transactions {
             } else {
                 unchecked(connection, work);
             }
+        } catch (Exception error) {
+            ReadOnly.leave(() -> source, error);
+            throw error;
         }
     }
 
