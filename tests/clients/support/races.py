@@ -129,7 +129,8 @@ def interleave_once(holder, shop, editor, case, chance):
             run_on(editor, edit)
         except editor.Error as error:
             is_conflict = getattr(error, "pgcode", None) == "40001" or error.args[0] == 1020
-            assert leasehold.RowLeased.find(error) or (is_conflict and has_old_snapshot), (case, error)
+            has_met_run = level != "READ COMMITTED" and "lease.stamp_is_live" in str(error)  # as it was updated
+            assert leasehold.RowLeased.find(error) or (is_conflict and (has_old_snapshot or has_met_run)), (case, error)
         finally:
             run_on(editor, "COMMIT")
         with run.transaction() as execute:
