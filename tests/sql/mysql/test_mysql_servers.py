@@ -56,6 +56,7 @@ def test_restart__loses_the_pins_of_a_server_that_may_have_lost_commits(build):
         shop.guard()
         pin = shop.pin().take([1])
         assert pin.verify(shop.sql) == "intact"
+        eventually(lambda: int(shop.sql("SHOW GLOBAL STATUS LIKE 'Uptime'")[0][1]) > 0)  # start times are in seconds
         server.kill()
         shop = Shop(MysqlDatabase(server.start(), shop.database.name), build)
         pin.session = shop.pins
