@@ -129,13 +129,14 @@ struct command_item {
 /* What a forwarder announces. Its texts are NULL if absent. */
 struct command_outbox {
     const char *place, *origin, *server, *name, *was;
-    int64_t mark, known;
+    int64_t mark, known, highest_fence, late_ms, refused;
+    int resumes;
 };
 
 /* The calendar of a job, in a report. Its texts are NULL if absent. */
 struct command_calendar {
     const char *every, *first, *next, *zone, *after;
-    int64_t late_ms;
+    int64_t late_ms, highest_fence;
 };
 
 struct command {

@@ -176,11 +176,11 @@ static bool read_dismissal(struct reading *reading, const struct member *member,
 }
 
 static enum event_reason check_report_code(struct slice text) {
-    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", NULL});
+    return check_choice(text, (const char *const[]){"waiting", "foreign", "blocked", "changed", "unprotected", "unprepared", "lost", NULL});
 }
 
 static bool read_report_code(struct reading *reading, const struct member *member, const json_t *value) {
-    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked, changed or unprotected");
+    return read_checked(reading, member, value, check_report_code, "waiting, foreign, blocked, changed, unprotected, unprepared or lost");
 }
 
 static enum event_reason check_every(struct slice text) {
@@ -478,6 +478,7 @@ static const struct member report_members[] = {
     {"delay_ms", read_integer, false, AT(delay_ms), 0, LEASE_EXPECT_MS_MAX},
     {"late_ms", read_integer, false, AT(calendar.late_ms), 0, LEASE_EXPECT_MS_MAX},
     {"after", read_job, false, AT(calendar.after), 0, 0},
+    {"highest_fence", read_integer, false, AT(calendar.highest_fence), 0, LEASE_FENCE_MAX},
 };
 static const struct member announce_members[] = {
     {"place", read_place, true, AT(outbox.place), 0, 0},
@@ -487,6 +488,10 @@ static const struct member announce_members[] = {
     {"mark", read_integer, true, AT(outbox.mark), 0, LEASE_FENCE_MAX},
     {"known", read_integer, false, AT(outbox.known), 0, LEASE_FENCE_MAX},
     {"was", read_place, false, AT(outbox.was), 0, 0},
+    {"highest_fence", read_integer, false, AT(outbox.highest_fence), 0, LEASE_FENCE_MAX},
+    {"late_ms", read_integer, false, AT(outbox.late_ms), 0, LEASE_FENCE_MAX},
+    {"refused", read_integer, false, AT(outbox.refused), 0, LEASE_FENCE_MAX},
+    {"resumes", read_boolean, false, AT(outbox.resumes), 0, 0},
     {"allow", read_allow, false, AT(code), 0, 0},
     ACTION,
 };
@@ -511,7 +516,11 @@ static bool finish_restart(struct reading *reading) {
            EVENT_REFUSE(reading->decoder, EVENT_UNKNOWN_MEMBER, "fence", "is allowed only with start_over: true");
 }
 
-/* SQL checks the calendar's days and its zone. */
+static void put_number(struct buf *json, const char *name, int64_t number) {
+    if (number != COMMAND_ABSENT)
+        buf_appendf(json, "%s\"%s\":%" PRId64, json->size > 1 ? "," : "", name, number);
+}
+
 static bool finish_announce(struct reading *reading) {
     struct command *command = reading->decoder->command;
     const struct command_outbox *outbox = &command->outbox;
@@ -522,19 +531,24 @@ static bool finish_announce(struct reading *reading) {
     json_text_put_string(&json, "server", outbox->server);
     json_text_put_string(&json, "name", outbox->name);
     json_text_put_string(&json, "was", outbox->was);
-    if (outbox->known != COMMAND_ABSENT)
-        buf_appendf(&json, ",\"known\":%" PRId64, outbox->known);
+    put_number(&json, "known", outbox->known);
+    put_number(&json, "highest_fence", outbox->highest_fence);
+    put_number(&json, "late_ms", outbox->late_ms);
+    put_number(&json, "refused", outbox->refused);
+    if (outbox->resumes == 1)
+        buf_append_text(&json, ",\"resumes\":true");
     buf_appendf(&json, ",\"mark\":%" PRId64 "}", outbox->mark);
     command->payload = command_copy(command, json.data, json.size);
     buf_release(&json);
     return true;
 }
 
+/* SQL checks the calendar's days and its zone. */
 static bool finish_report(struct reading *reading) {
     struct command *command = reading->decoder->command;
     const struct command_calendar *calendar = &command->calendar;
     const char *missing = calendar->first == NULL ? "first" : calendar->next == NULL ? "next" : calendar->zone == NULL ? "zone" : NULL;
-    if (calendar->every == NULL && calendar->after == NULL)
+    if (calendar->every == NULL && calendar->after == NULL && calendar->highest_fence == COMMAND_ABSENT)
         return true;
     if (calendar->every != NULL && missing != NULL)
         return EVENT_REFUSE(reading->decoder, EVENT_MISSING, missing, "a calendar needs every, first, next and zone");
@@ -545,10 +559,9 @@ static bool finish_report(struct reading *reading) {
     json_text_put_string(&json, "next", calendar->next);
     json_text_put_string(&json, "zone", calendar->zone);
     json_text_put_string(&json, "after", calendar->after);
-    if (command->delay_ms != COMMAND_ABSENT)
-        buf_appendf(&json, ",\"delay_ms\":%" PRId64, command->delay_ms);
-    if (calendar->late_ms != COMMAND_ABSENT)
-        buf_appendf(&json, ",\"late_ms\":%" PRId64, calendar->late_ms);
+    put_number(&json, "delay_ms", command->delay_ms);
+    put_number(&json, "late_ms", calendar->late_ms);
+    put_number(&json, "highest_fence", calendar->highest_fence);
     buf_append_byte(&json, '}');
     command->payload = command_copy(command, json.data, json.size);
     buf_release(&json);

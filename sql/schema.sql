@@ -13,6 +13,13 @@ CREATE TABLE lease.admitted_edit (
 );
 CREATE INDEX admitted_edit_by_fence ON lease.admitted_edit USING btree (fence);
 
+-- The outboxes that an operator has taken over from another installation.
+CREATE TABLE lease.adopted_outbox (
+  place text COLLATE "C" NOT NULL,
+  adopted_at timestamp with time zone NOT NULL,
+  CONSTRAINT adopted_outbox_pkey PRIMARY KEY (place)
+);
+
 CREATE TABLE lease.attempt (
   topic text COLLATE "C" NOT NULL,
   partition integer NOT NULL,
@@ -207,6 +214,15 @@ CREATE TABLE lease.follower (
   CONSTRAINT follower_pkey PRIMARY KEY (job, kind)
 );
 
+-- Fences that an application's database remembers, and that this installation has not issued.
+CREATE TABLE lease.foreign_fence (
+  subject text COLLATE "C" NOT NULL,
+  fence bigint NOT NULL,
+  first_at timestamp with time zone NOT NULL,
+  seen_at timestamp with time zone NOT NULL,
+  CONSTRAINT foreign_fence_pkey PRIMARY KEY (subject)
+);
+
 -- Who may edit guarded rows under a live lease. The run is told of each edit when it finishes.
 CREATE TABLE lease.guard_exception (
   no bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -314,6 +330,7 @@ CREATE TABLE lease.identity (
   system_identifier bigint NOT NULL,
   timeline integer NOT NULL,
   jumped_at timestamp with time zone,
+  installed_at timestamp with time zone NOT NULL DEFAULT now(),
   CONSTRAINT identity_pkey PRIMARY KEY (singleton),
   CONSTRAINT identity_singleton_check CHECK (singleton)
 );
@@ -424,6 +441,7 @@ CREATE TABLE lease.kind (
   budget integer,   -- pool: more first grants of items within budget_ms pause the kind.
   budget_ms bigint NOT NULL DEFAULT 3600000,
   brake_after integer,   -- pool: failures in a row after which only probes are granted. 0: never. NULL: 10 with bundles, else 0.
+  outbox_of text,   -- the application whose forwarder must feed it
   CONSTRAINT backoff_within_maximum CHECK (backoff_base_ms <= backoff_max_ms AND backoff_max_ms <= 86400000),
   CONSTRAINT brakes_admit_work CHECK (rate > 0 AND budget > 0 AND brake_after >= 0),
   CONSTRAINT budget_has_interval CHECK (budget_ms >= 1000 AND budget_ms <= '2592000000'::bigint),
@@ -437,6 +455,7 @@ CREATE TABLE lease.kind (
   CONSTRAINT kind_pkey PRIMARY KEY (kind),
   CONSTRAINT kind_ttl_ms_check CHECK (ttl_ms > 0),
   CONSTRAINT only_items_cover_by_name CHECK (covers IS NULL OR mode = 'pool'::text),
+  CONSTRAINT only_items_have_an_outbox CHECK (outbox_of IS NULL OR mode = 'pool'::text),
   CONSTRAINT only_items_have_brakes CHECK (mode = 'pool'::text OR ROW(rate, budget, brake_after) IS NULL),
   CONSTRAINT only_items_rerun CHECK (rerun IS NOT TRUE OR mode = 'pool'::text),
   CONSTRAINT only_runs_are_by_operators CHECK (mode = 'run'::text OR NOT by_operators),
@@ -577,9 +596,11 @@ CREATE TABLE lease.outbox_source (
   problem text,
   first_at timestamp with time zone NOT NULL,
   seen_at timestamp with time zone NOT NULL,
+  late_ms bigint,
+  refused bigint,
   CONSTRAINT outbox_source_kind_fkey FOREIGN KEY (kind) REFERENCES lease.kind(kind) ON UPDATE CASCADE ON DELETE CASCADE,
   CONSTRAINT outbox_source_pkey PRIMARY KEY (kind, place, server),
-  CONSTRAINT outbox_source_problem_check CHECK (problem = ANY (ARRAY['stranger'::text, 'copy'::text, 'clone'::text, 'behind'::text, 'waiting'::text]))
+  CONSTRAINT source_has_known_problem CHECK (problem = ANY (ARRAY['stranger'::text, 'copy'::text, 'clone'::text, 'behind'::text, 'waiting'::text, 'unadopted'::text]))
 );
 
 -- Every answer a command can get, refusals first, in order of precedence.
@@ -698,7 +719,7 @@ CREATE TABLE lease.period_report (
   since timestamp with time zone NOT NULL,
   cause text,
   CONSTRAINT period_report_pkey PRIMARY KEY (lease, kind),
-  CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text, 'unprotected'::text]))
+  CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text, 'unprotected'::text, 'unprepared'::text]))
 );
 
 -- The highest generation among the purged leases of each kind.

@@ -254,29 +254,43 @@ groups:
           summary: No worker has claimed {{ $labels.kind }} items for {{ $value | humanizeDuration }}
           description: Items have been ready for more than five minutes, and no worker claims or holds any of their kind.
           runbook: Start a worker of that kind, or check its log. "leasectl ls --state ready" lists the items.
-      - alert: LeaseholdForwarderStopped
-        # A forwarder that is gone exports nothing, so its job counts as 0 for a week.
-        expr: max by (job) (lease_outbox_up or 0 * max_over_time(lease_outbox_up[7d])) == 0
+      - alert: LeaseholdNotAdopted
+        expr: max by (subject) (lease_application_problem{problem="not_adopted"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: No forwarder of {{ $labels.job }} is working
-          description: No forwarder of a scrape job has worked for five minutes. Rows wait in the outbox.
+          summary: Another installation has served the database of {{ $labels.subject }}
+          description: An application's database has fences or transfers of another Leasehold installation, so its jobs and transfers have stopped.
+          runbook: If that installation is gone, run "leasectl adopt". "leasectl stuck" has the command.
+      - alert: LeaseholdForwarderStopped
+        # A forwarder that is gone exports nothing, so its job counts as 0 for a week. The coordinators notice it too.
+        expr: >-
+          max by (job) (lease_outbox_up or 0 * max_over_time(lease_outbox_up[7d])) == 0
+          or max by (subject) (lease_application_problem{problem="no_forwarder"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No forwarder of {{ or $labels.subject $labels.job }} is working
+          description: No forwarder of a kind or of a scrape job has worked for five minutes. Transfers and deletions wait in the outbox.
           runbook: Start one, or check its log.
       - alert: LeaseholdOutboxBacklog
-        expr: max by (job, kind) (lease_outbox_late_seconds) > 300
+        expr: >-
+          max by (job, kind) (lease_outbox_late_seconds) > 300
+          or max by (subject) (lease_application_problem{problem="outbox_backlog"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.kind }} rows have been due for {{ $value | humanizeDuration }}'
+          summary: '{{ or $labels.subject $labels.kind }} rows have been due for {{ if $labels.subject }}over 5m{{ else }}{{ $value | humanizeDuration }}{{ end }}'
           description: An unsent row has been due for more than five minutes.
           runbook: '"leasectl stuck --app-database URL" gives the cause.'
       - alert: LeaseholdOutboxRefused
-        expr: max by (job, kind) (lease_outbox_rows_refused) > 0
+        expr: >-
+          max by (job, kind) (lease_outbox_rows_refused) > 0
+          or max by (subject) (lease_application_problem{problem=~"outbox_refused|outbox_held"})
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.kind }} rows are refused'
+          summary: '{{ or $labels.subject $labels.kind }} rows are refused'
           description: Outbox rows are not sent, so their files are not deleted and their transfers are not paid. The coordinator refuses the rows, their kind has no topic, or the outbox is held because it was copied or restored.
           runbook: '"leasectl stuck --app-database URL" gives the cause.'
       - alert: LeaseholdStartsWait

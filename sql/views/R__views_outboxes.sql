@@ -9,11 +9,14 @@ CREATE OR REPLACE VIEW lease.outbox_sources AS
            WHEN 'waiting' THEN 'it is on another server now, and is forwarded once the former one has been silent for 30 s'
            WHEN 'behind' THEN 'it has lost commits, so it may refer to files that have been deleted since, or lack transfers that were sent. If it is a copy, stop its '
                               || 'forwarder and its workers'
+           WHEN 'unadopted' THEN 'another Leasehold installation has forwarded its transfers, and this one does not know which of '
+                                 || 'them were refused or paused'
            WHEN 'stranger' THEN 'another outbox feeds this kind, and their workers would delete each other''s files. Give it its own kind'
            ELSE 'it is a copy of an outbox, and would have the original''s files deleted or its transfers sent twice. Stop its '
                 || 'forwarder and its workers, or give it its own Leasehold' END,
                 CASE s.problem
            WHEN 'waiting' THEN ''
+           WHEN 'unadopted' THEN '. If that installation is gone, run ''leasectl adopt'''
            WHEN 'behind' THEN '. If it was restored, run ''leasectl outbox restored ' || s.kind || ''''
            WHEN 'stranger' THEN ', or if both share their files, run ''leasectl outbox allow ' || s.kind || ''''
            ELSE '. After a restore, run ''leasectl outbox restored ' || s.kind || '''; after a move, ''leasectl outbox allow ' || s.kind
@@ -27,5 +30,51 @@ CREATE OR REPLACE VIEW lease.outbox_items AS
     JOIN LATERAL (SELECT x.state, x.since FROM lease.lease x WHERE x.kind = s.kind AND x.lease = coalesce(b.bundle, s.lease) LIMIT 1) l ON true;
 COMMENT ON VIEW lease.outbox_items IS 'The items that an outbox requested, with their last grant, if any, and that of an earlier request for the name.';
 
+CREATE OR REPLACE VIEW lease.installation AS
+  SELECT i.installed_at, CASE WHEN f.is_called THEN f.last_value ELSE 0 END AS last_fence,
+         ARRAY(SELECT a.place FROM lease.adopted_outbox a) AS adopted_places
+    FROM lease.identity i, lease.fence f;
+COMMENT ON VIEW lease.installation IS 'When this installation was made, its highest fence, and the outboxes that it has adopted.';
+
+-- An idle forwarder announces each kind every 10 s. Silence proves nothing while the coordinators do not decide. The
+-- forwarder of a held copy does not count beside the original's. A kind that nobody has declared is expected for a week.
+CREATE OR REPLACE VIEW lease.outbox_problems AS
+  WITH live AS (SELECT * FROM lease.outbox_sources WHERE seen_at > statement_timestamp() - interval '1 minute')
+  SELECT 'no_forwarder' AS problem, k.kind AS subject, s.seen_at AS since,
+         format('no forwarder%s has been heard for a minute, so no row of its outbox is sent: start one, or check its log',
+                ' of ' || k.outbox_of) COLLATE "default" AS cause
+    FROM lease.kind k,
+         LATERAL (SELECT max(x.seen_at) AS seen_at FROM lease.outbox_source x WHERE x.kind = k.kind AND x.is_allowed) s
+   WHERE k.mode = 'pool'
+     AND NOT EXISTS (SELECT FROM live x WHERE x.kind = k.kind AND (x.is_allowed OR s.seen_at IS NULL OR x.problem = 'waiting'))
+     AND (k.outbox_of IS NOT NULL OR s.seen_at > statement_timestamp() - interval '7 days'
+          OR k.kind IN (SELECT h.result #>> '{transfers,kind}' FROM lease.period_history h
+                         WHERE h.result ? 'transfers' AND h.changed_at > statement_timestamp() - interval '7 days'
+                           AND h.changed_at < statement_timestamp() - interval '1 minute'))
+     AND EXISTS (SELECT FROM lease.heartbeat h WHERE h.at > statement_timestamp() - interval '30 seconds')
+     AND NOT EXISTS (SELECT FROM lease.outage o WHERE o.until > statement_timestamp() - interval '30 seconds'
+                                                  AND o.until - o.since > interval '30 seconds')
+  UNION ALL
+  SELECT 'outbox_held', kind, first_at, cause FROM live WHERE problem NOT IN ('waiting', 'unadopted')
+  UNION ALL
+  SELECT 'not_adopted', kind, first_at, format('the outbox of %s is not forwarded: %s', name, cause) FROM live
+   WHERE problem = 'unadopted' AND place NOT IN (SELECT a.place FROM lease.adopted_outbox a)
+  UNION ALL
+  SELECT 'not_adopted', f.subject, f.first_at,
+         format('its database remembers fence %s, and this installation has issued only %s, so jobs, guards and gates reject its '
+                'leases as stale. Another installation has served that database, as before Leasehold was installed anew',
+                f.fence, i.last_fence)
+    FROM lease.foreign_fence f, lease.installation i
+   WHERE f.fence > i.last_fence AND f.seen_at > statement_timestamp() - interval '40 days'   -- a monthly job's next call
+  UNION ALL
+  SELECT p.problem, s.kind, NULL, p.cause
+    FROM lease.outbox_source s,
+         LATERAL (VALUES ('outbox_refused', s.refused > 0, format('the coordinator has refused %s rows of the outbox of %s', s.refused, s.name)),
+                         ('outbox_backlog', s.late_ms > 300000 AND NOT (SELECT k.is_paused FROM lease.kind k WHERE k.kind = s.kind),
+                          format('a row of the outbox of %s has been due for %s min', s.name, s.late_ms / 60000))) p (problem, holds, cause)
+   WHERE p.holds AND s.is_allowed AND s.problem IS NULL AND s.seen_at > statement_timestamp() - interval '1 minute';
+COMMENT ON VIEW lease.outbox_problems IS 'What keeps applications'' outboxes and jobs from working, as their forwarders and jobs have said.';
+
+GRANT SELECT ON lease.installation, lease.outbox_problems TO lease_coordinator, lease_reader;
 GRANT SELECT ON lease.outbox_sources, lease.outbox_items TO lease_coordinator, lease_reader;
 RESET ROLE;

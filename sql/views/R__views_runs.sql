@@ -79,7 +79,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
      AND NOT EXISTS (SELECT FROM lease.period_report r WHERE r.lease = j.lease AND r.kind = j.kind)),
   reports AS (
   SELECT CASE r.code WHEN 'changed' THEN 'late_change' WHEN 'foreign' THEN 'blocked' WHEN 'waiting' THEN 'owed' WHEN 'left' THEN 'owed'
-                     ELSE r.code END,
+                     WHEN 'unprepared' THEN 'blocked' ELSE r.code END,
          r.kind, r.lease, r.job, coalesce(o.due_at, r.since), NULL, NULL,
          CASE r.code
            WHEN 'changed' THEN concat(CASE WHEN h.is_closed THEN 'it was closed, but ' ELSE 'it has finished, but ' END,
@@ -89,6 +89,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                                            THEN '. Whatever it has sent still has the old amounts: settle the difference in a later period' END)
            WHEN 'foreign' THEN coalesce(r.cause, 'its output has rows that the job did not write')
            WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
+           WHEN 'unprepared' THEN concat('its call failed before it began a period, so it pays nobody', ': ' || r.cause)
            WHEN 'unprotected' THEN coalesce(r.cause, 'its chunks use a table that is not protected: see its log')
            WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(r.cause, 'it was not ready'),
                                       ': it is settled by the first call after that has changed')
@@ -96,17 +97,19 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN c.after IS NULL THEN 'start-over' ELSE 'dismiss' END
                                                 || ' %s --actor NAME --reason TEXT'
                             WHEN 'blocked' THEN 'leasectl timeline %s'
+                            WHEN 'unprepared' THEN 'leasectl apply --help'
                             WHEN 'unprotected' THEN 'leasectl dismiss %s --actor NAME --reason TEXT'
                             ELSE 'leasectl close %s --actor NAME --reason TEXT' END, lease.shell_word(r.kind || '/' || r.lease)),
          CASE r.code WHEN 'changed' THEN CASE WHEN c.after IS NULL THEN '{settled_later,redo}' ELSE '{settled_later}' END
                      WHEN 'foreign' THEN '{rows_have_paid,delete_rows}'
                      WHEN 'blocked' THEN '{see_history}'
                      WHEN 'unprotected' THEN '{hide}'
+                     WHEN 'unprepared' THEN '{set_up,retire}'
                      ELSE '{follow,paid_elsewhere,abandon}' END
     FROM (SELECT DISTINCT kind, job, code FROM lease.period_report) g
    CROSS JOIN LATERAL (   -- no more than a job can have periods, whatever names it has reported on
          SELECT * FROM lease.period_report x
-          WHERE x.lease >= g.job || CASE g.code WHEN 'unprotected' THEN '' ELSE '/' END AND x.lease < g.job || '0'
+          WHERE x.lease >= g.job || CASE WHEN g.code IN ('unprotected', 'unprepared') THEN '' ELSE '/' END AND x.lease < g.job || '0'
             AND (x.kind, x.job, x.code) = (g.kind, g.job, g.code) ORDER BY x.lease LIMIT 10000) r
     LEFT JOIN owed o ON o.kind = r.kind AND o.lease = r.lease
     LEFT JOIN lease.follower c ON c.kind = r.kind AND c.job = r.job

@@ -30,7 +30,7 @@ CREATE OR REPLACE VIEW lease.periods AS
     FROM (SELECT kind, lease, job, min(due_at) AS due_at, bool_or(is_late) AS is_late, min(waits_for) AS waits_for
             FROM (SELECT kind, lease, job, due_at, is_late, waits_for FROM lease.owed_periods   -- read only for the job that is asked for
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_history
-                  UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_report WHERE code <> 'unprotected'
+                  UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_report WHERE code NOT IN ('unprotected', 'unprepared')
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.refused_start WHERE job IS NOT NULL) known
            GROUP BY kind, lease, job) k
     LEFT JOIN LATERAL (SELECT * FROM lease.period_history x WHERE x.lease = k.lease AND x.kind = k.kind LIMIT 1) h ON true

@@ -28,6 +28,14 @@ BEGIN
       ELSE lease.lacking_zone_text(v_calendar.zone) END);
     RETURN r;
   END IF;
+  IF c.code = 'lost' THEN
+    PERFORM lease.note_remembered_fence(c.kind || '/' || v_calendar.job, (c.payload::json ->> 'highest_fence')::bigint, p_at);
+    RETURN r;
+  ELSIF c.code = 'unprepared' THEN
+    PERFORM lease.note_failed_call(c, v_calendar.job, p_at);
+    RETURN r;
+  END IF;
+  DELETE FROM lease.period_report x WHERE x.lease = v_calendar.job AND x.kind = c.kind AND x.code = 'unprepared';
   IF v_calendar.every IS NOT NULL THEN
     PERFORM lease.note_calendar(c.kind, v_calendar, p_at);
   END IF;
@@ -54,6 +62,19 @@ BEGIN
   r.basis := nullif(jsonb_strip_nulls(jsonb_build_object('code', (l.health).code, 'doubts_dismissed_by',
     (SELECT h.doubts_dismissed_by FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind))), '{}');
   RETURN r;
+END
+$$;
+
+-- A call has failed before it could report or start anything. If the job's calendar or that period is known, the period is
+-- listed once it is late, and a passing fault raises no alarm.
+CREATE OR REPLACE FUNCTION lease.note_failed_call(c lease.input, p_job text, p_at timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+BEGIN
+  INSERT INTO lease.period_report AS x
+  SELECT c.kind, p_job, p_job, 'unprepared', p_at, c.why
+   WHERE NOT EXISTS (SELECT FROM lease.calendar k WHERE k.job = p_job AND k.kind = c.kind)
+     AND NOT EXISTS (SELECT FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind)
+  ON CONFLICT (lease, kind) DO UPDATE SET cause = EXCLUDED.cause WHERE x.code = 'unprepared';
 END
 $$;
 

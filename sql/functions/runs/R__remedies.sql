@@ -24,6 +24,7 @@ BEGIN
         ('see_history', 'to see what it has done so far', '%3$s', NULL),
         ('see_blocker', 'to see what was in its way', '%3$s', NULL),
         ('see_jobs', 'to see how the jobs of its kind stand', '%3$s', NULL),
+        ('set_up', 'if it lacks a table or a privilege, to see how to add them', '%3$s', NULL),
         ('see_zones', 'to find the zone''s current name', '%3$s', NULL),
         ('follow', 'if the job will settle it, to follow that', 'leasectl jobs %2$s', NULL),
         ('delete_rows', 'once you have deleted those rows, because they have paid nothing, to follow the job''s next call',

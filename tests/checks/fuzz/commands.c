@@ -370,6 +370,10 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_text(json, "was", command->outbox.was);
         write_number(json, "mark", command->outbox.mark);
         write_number(json, "known", command->outbox.known);
+        write_number(json, "highest_fence", command->outbox.highest_fence);
+        write_number(json, "late_ms", command->outbox.late_ms);
+        write_number(json, "refused", command->outbox.refused);
+        write_boolean(json, "resumes", command->outbox.resumes);
         write_text(json, "allow", command->code);
         write_text(json, "actor", command->holder);
         write_text(json, "reason", command->why);
@@ -382,6 +386,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_text(json, "next", command->calendar.next);
         write_text(json, "zone", command->calendar.zone);
         write_text(json, "after", command->calendar.after);
+        write_number(json, "highest_fence", command->calendar.highest_fence);
         write_number(json, "delay_ms", command->delay_ms);
         write_number(json, "late_ms", command->calendar.late_ms);
     } else if (command->command >= LEASE_COMMAND_RETRY || (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {

@@ -10,4 +10,4 @@ SELECT kind AS subject, CASE WHEN NOT is_allowed THEN first_at END AS since,
                                  'the original''s files, or sends its transfers twice, if this is only a copy')
                ELSE '[]' END AS choices
   FROM lease.outbox_sources, LATERAL (SELECT kind || ' --app-database URL --actor NAME --reason TEXT') AS t (target)
- WHERE problem <> 'waiting' AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY 2, 1
+ WHERE problem NOT IN ('waiting', 'unadopted') AND seen_at > statement_timestamp() - interval '1 minute' ORDER BY 2, 1
