@@ -36,6 +36,7 @@ static const struct {
     {"usage", CLI_USAGE, NULL},
     {"unknown_option", CLI_USAGE, NULL},
     {"configuration", CLI_CONFIGURATION, "'leasectl --help' lists the settings and how to set them"},
+    {"setup_file", CLI_DATA, "docs/reference/setup-file.md lists the sections and keys"},
     {"secret_file", CLI_CONFIGURATION, NULL},
     {"no_brokers", CLI_CONFIGURATION, "set --brokers HOST:PORT or LEASE_BROKERS"},
     {"db_conninfo", CLI_CONFIGURATION, "give --database or LEASE_DATABASE a conninfo such as 'host=db dbname=leasehold user=me'"},
@@ -115,6 +116,10 @@ static void print_escaped(FILE *file, const char *text) {
 }
 
 static void print_failure(struct cli *cli, const char *message, const char *next) {
+    if (cli->failure != NULL) {
+        buf_appendf(cli->failure, "%s%s%s", message, next != NULL ? "; " : "", next != NULL ? next : "");
+        return;
+    }
     fflush(cli->out);
     fprintf(cli->err, "leasectl%s%s: ", cli->command ? " " : "", cli->command ? cli->command->name : "");
     print_escaped(cli->err, message);
@@ -244,6 +249,8 @@ const char *cli_topic_prefix(const struct cli *cli) {
 }
 
 const char *cli_group(struct cli *cli) {
+    if (cli->names_worker_group)
+        return "lease-worker";
     snprintf(cli->group, sizeof cli->group, "%slease-coordinator", cli_topic_prefix(cli));
     return cli->group;
 }

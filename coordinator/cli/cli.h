@@ -67,6 +67,8 @@ struct cli {
     enum output_format format;
     bool has_relative_times; /* in tables: "12 s ago" */
     char group[160];
+    bool names_worker_group; /* see cli_group */
+    struct buf *failure;     /* if set, it gets a failure's message and advice in place of `err` */
     bool colored; /* stdout is a terminal and nobody asked for plain text */
 };
 
@@ -112,7 +114,8 @@ bool cli_connect_session(struct cli *cli, int64_t wait_ms, int deadline_ms, stru
 /* Borrowed from the settings. False (FATAL) when no brokers are configured. */
 bool cli_get_kafka(struct cli *cli, struct kafka_settings *ret_settings, struct error *error) MUST_USE;
 const char *cli_topic_prefix(const struct cli *cli); /* never NULL */
-/* Named to the broker by readers, never joined: the coordinators' own, which the access rules know. With its prefix. */
+/* Named to the broker by readers, never joined: the coordinators' own, with its prefix, or with names_worker_group
+ * the workers'. The access rules know both. */
 const char *cli_group(struct cli *cli);
 
 /* Between two tries of anything; long enough to be no load, short enough to be no wait. */

@@ -12,8 +12,8 @@ const struct cli_command *const cli_commands[] = {
     &command_outbox_install, &command_outbox_forward, &command_outbox_withdraw, &command_outbox_restored, &command_outbox_allow,
     &command_outbox_fate,
     &command_transfer_count, &command_transfer_ls, &command_transfer_resolve,
-    &command_migrate, &command_topics, &command_kind_add, &command_kind_ls, &command_kind_set, &command_config_show, &command_completion,
-    &command_accept, &command_restore, &command_jump,
+    &command_migrate, &command_topics, &command_apply, &command_kind_add, &command_kind_ls, &command_kind_set, &command_config_show, &command_completion,
+    &command_accept, &command_restore, &command_jump, &command_adopt,
     NULL,
 };
 

@@ -5,6 +5,7 @@
 #include "coordinator/cli/cli.h"
 
 extern const struct cli_command command_migrate;
+extern const struct cli_command command_apply, command_adopt;
 extern const struct cli_command command_topics;
 extern const struct cli_command command_send;
 extern const struct cli_command command_tail;

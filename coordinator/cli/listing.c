@@ -54,6 +54,13 @@ static bool ask(struct cli *cli, const struct listing *listing, const char *cons
     return cli_connect(cli, 0, CLI_QUERY_MS, ret_db, error) && report_ask(*ret_db, listing->report, parameters, limit, ret_rows, error);
 }
 
+static bool is_replaced(const char *const *values, const char *const *first, size_t first_count, size_t columns) {
+    for (const char *const *row = first; row < first + first_count * columns; row += columns)
+        if (strcmp(row[0], values[0]) == 0 && strcmp(row[1], values[1]) == 0)
+            return true;
+    return false;
+}
+
 static void print_rows(struct cli *cli, const struct listing *listing, const struct report_rows *rows, struct listing_times *times,
                        const char *const *first, size_t first_count) {
     const char *values[OUTPUT_COLUMNS_MAX];
@@ -63,7 +70,8 @@ static void print_rows(struct cli *cli, const struct listing *listing, const str
         output_row(&output, first + i * listing->report->column_count);
     for (size_t i = 0; i < rows->count; i++) {
         read_row(listing, rows, i, times, values);
-        output_row(&output, values);
+        if (first_count == 0 || !is_replaced(values, first, first_count, listing->report->column_count))
+            output_row(&output, values);
     }
     output_end(&output);
     if (rows->count + first_count == 0)

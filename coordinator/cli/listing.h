@@ -21,7 +21,8 @@ struct listing {
  * nothing was found: an empty list is an answer. */
 enum cli_exit listing_run(struct cli *cli, const struct listing *listing, const char *const *parameters);
 
-/* The same, after rows from elsewhere: `first` has `first_count` times a value for each column. */
+/* The same, after rows from elsewhere: `first` has `first_count` times a value for each column. Such a row replaces
+ * those of the report that have the same first two values. */
 enum cli_exit listing_run_after(struct cli *cli, const struct listing *listing, const char *const *parameters,
                                 const char *const *first, size_t first_count);
 

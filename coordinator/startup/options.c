@@ -32,6 +32,8 @@ static const struct config_row rows[] = {
      .help = "the replica of app_database that the command of 'leasectl run --watch' reads"},
     {FIELD(output_database), TEXT(1, 8192), .programs = OPTIONS_LEASECTL, .secrecy = CONFIG_SECRET,
      .help = "for 'leasectl start-over': the database of a job's output and record, if that is not app_database"},
+    {FIELD(app_setup), TEXT(1, 4096), .programs = OPTIONS_LEASECTL,
+     .help = "the application's set-up file, for 'leasectl apply' and 'leasectl outbox forward'"},
     {FIELD(forwarder_http), TEXT(1, 80), .programs = OPTIONS_LEASECTL, .check = http_address_check,
      .help = "address:port for /metrics, /livez and /readyz of 'leasectl outbox forward'; disabled if not set"},
     {FIELD(http), TEXT(1, 80), .programs = COORDINATOR, .initial = "127.0.0.1:9464", .check = http_address_check,

@@ -23,6 +23,7 @@ struct options {
     const char *app_database; /* leasectl only: URL or conninfo, secret */
     const char *app_replica;  /* likewise */
     const char *output_database; /* likewise */
+    const char *app_setup; /* likewise */
     const char *forwarder_http; /* likewise */
     const char *http;
     const char *console;       /* NULL: there is none */

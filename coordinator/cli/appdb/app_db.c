@@ -213,6 +213,14 @@ bool app_db_call(struct app_db *db, const char *routine, const char *const *para
 
 /* ---- failing ---- */
 
+bool app_db_is_unavailable(const struct error *error) {
+    static const char *const codes[] = {"3D000", "3F000", "42501", "42P01", "42883", "42703", "42S22"};
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
+        if (strcmp(error->code, codes[i]) == 0)
+            return true;
+    return false;
+}
+
 static const struct {
     const char *code;
     enum cli_exit exit;

@@ -68,6 +68,9 @@ struct app_answer {
 bool app_db_call(struct app_db *db, const char *routine, const char *const *parameters, size_t parameter_count,
                  struct app_answer *ret_answer, struct error *error) MUST_USE;
 
+/* Whether the error says that an object is missing, of another version, or closed to the login. */
+bool app_db_is_unavailable(const struct error *error);
+
 /* cli_fail_with for errors of this module, whose advice must not point to the coordinator's database. */
 enum cli_exit app_db_fail(struct cli *cli, const struct error *error);
 /* For a database in which no table is guarded. */

@@ -1,5 +1,6 @@
 /* leasectl stuck: what keeps work from going on, and what to do about each. */
 #include "coordinator/cli/appdb/app_reports.h"
+#include "coordinator/cli/apply/adoption.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/listing.h"
 #include "coordinator/cli/outbox/outbox_marks.h"
@@ -74,6 +75,25 @@ static void keep_open_result(void *context, const struct app_row *row) {
     buf_release(&cause);
 }
 
+/* The listing itself reports a coordinator's database that cannot be reached. */
+static bool find_adoption(struct cli *cli, struct app_db *db, struct app_problems *problems, struct error *error) {
+    struct db *coordinator = NULL;
+    struct adoption adoption;
+    struct buf cause = BUF_INIT;
+    if (!cli_connect(cli, 0, CLI_QUERY_MS, &coordinator, error))
+        return true;
+    bool is_ok = adoption_look(coordinator, db, true, &adoption, error);
+    if (is_ok && adoption_is_needed(&adoption)) {
+        adoption_append_cause(&adoption, &cause);
+        add_problem(problems,
+                    &(struct app_problem){"not_adopted", "app_database", buf_text(&cause), "leasectl adopt --help",
+                                          .choices = {{ADOPTION_CONDITION, ADOPTION_COMMAND}}});
+    }
+    buf_release(&cause);
+    db_free(coordinator);
+    return is_ok;
+}
+
 /* The coordinator's problems are worth listing even if this fails. */
 static void ask_application(struct cli *cli, struct app_problems *problems) {
     struct app_db *db = NULL;
@@ -83,7 +103,8 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
         add_problem(problems, &(struct app_problem){"not_visible", "app_database", error.message,
                                                     .choices = {{"to check the guard", "leasectl guard check"}}});
     if (db != NULL && !(outbox_problems_find(db, add_problem, problems, &error) &&
-                        outbox_marks_find_restores(cli, db, add_problem, problems, &error)))
+                        outbox_marks_find_restores(cli, db, add_problem, problems, &error) &&
+                        find_adoption(cli, db, problems, &error)))
         add_problem(problems, &(struct app_problem){
                                   "not_visible", "outbox", error.message,
                                   .choices = {{"to see which privileges it needs", "leasectl outbox install --help"}}});

@@ -154,7 +154,8 @@ bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments
 }
 
 /* Leaves a file out if the database has its version, or a later one. Loading it again would lock its tables. */
-static bool is_loaded(struct db *db, const char *schema, const char *text, bool *ret_is_loaded, struct error *error) {
+bool guard_sql_is_loaded(struct db *db, const char *schema, const char *text, bool *ret_is_loaded,
+                         struct error *error) {
     static const char head[] = ".version() RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT ";
     const char *version = strstr(text, head);
     assert(version != NULL);
@@ -179,13 +180,13 @@ static const char *gate_text(void) {
 }
 
 bool guard_sql_has_gate(struct db *db, bool *ret_has_gate, struct error *error) {
-    return is_loaded(db, "lease_gate", gate_text(), ret_has_gate, error);
+    return guard_sql_is_loaded(db, "lease_gate", gate_text(), ret_has_gate, error);
 }
 
 bool guard_sql_install(struct buf *sql, struct db *db, struct error *error) {
     bool has_guard = false, has_gate = false;
-    if (db != NULL && !(is_loaded(db, "lease_guard", embedded_standalone[0].text, &has_guard, error) &&
-                        is_loaded(db, "lease_gate", gate_text(), &has_gate, error)))
+    if (db != NULL && !(guard_sql_is_loaded(db, "lease_guard", embedded_standalone[0].text, &has_guard, error) &&
+                        guard_sql_is_loaded(db, "lease_gate", gate_text(), &has_gate, error)))
         return false;
     if (!has_guard)
         buf_append_text(sql, embedded_standalone[0].text);

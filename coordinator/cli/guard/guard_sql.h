@@ -26,6 +26,9 @@ bool guard_sql_query_findings(struct buf *sql, const struct arguments *arguments
 /* Appends the call of lease.fence_table. */
 void guard_sql_fence(struct buf *sql, const struct arguments *arguments);
 
+/* Whether the schema has the version of the file `text`, or a later one. */
+bool guard_sql_is_loaded(struct db *db, const char *schema, const char *text, bool *ret_is_loaded, struct error *error)
+    MUST_USE;
 bool guard_sql_has_gate(struct db *db, bool *ret_has_gate, struct error *error) MUST_USE;
 
 /* Appends what loads the standalone guard and the gate. With `db`, it leaves out what that database has already. */

@@ -7,6 +7,7 @@
 #include "coordinator/cli/outbox/outbox_db.h"
 #include "coordinator/cli/outbox/outbox_sender.h"
 #include "coordinator/cli/outbox/outbox_watch.h"
+#include "coordinator/cli/setup/setup_file.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -38,9 +39,11 @@ struct forwarder {
     struct log log;
     struct outbox_watch *watch;
     struct outbox_sender sender;
+    struct outbox_purge purge;
     struct kind *kinds;
     int64_t report_us;
     bool has_worked, is_unanswered, has_checked_settings;
+    bool has_no_outbox; /* by its set-up file */
     _Atomic bool is_stopping;
 };
 
@@ -56,7 +59,17 @@ static struct kind *find_kind(struct forwarder *forwarder, const char *name) {
 }
 
 static void keep_kind(void *forwarder, const struct app_row *row) {
-    find_kind(forwarder, row->values[0]);
+    find_kind(forwarder, row->values[0])->source.was_forwarded = true;
+}
+
+static void keep_status(void *forwarder, const struct app_row *row) {
+    struct kind *kind = ((struct forwarder *)forwarder)->kinds;
+    while (kind != NULL && strcmp(kind->source.kind, row->values[OUTBOX_KIND]) != 0)
+        kind = kind->next;
+    if (kind != NULL) {
+        kind->source.late_ms = strtoll(row->values[OUTBOX_LATE_MS], NULL, 10);
+        kind->source.refused = strtoll(row->values[OUTBOX_REFUSED], NULL, 10);
+    }
 }
 
 static void keep_due_kind(void *forwarder, const struct app_row *row) {
@@ -79,7 +92,7 @@ static bool refuse_kind(struct forwarder *forwarder, struct kind *kind, const ch
 
 static bool announce(struct forwarder *forwarder, struct kind *kind, struct error *error) {
     struct outbox_source *source = &kind->source;
-    forwarder->is_unanswered = !outbox_sender_announce(&forwarder->sender, source, "", error);
+    forwarder->is_unanswered = !outbox_sender_report(&forwarder->sender, source, error);
     if (forwarder->is_unanswered)
         return false;
     if (strcmp(source->problem, "waiting") == 0)
@@ -142,8 +155,10 @@ static bool report(struct forwarder *forwarder, struct error *error) {
     if (now_us < forwarder->report_us)
         return true;
     forwarder->report_us = now_us + REPORT_US;
+    for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next)
+        kind->source.late_ms = kind->source.refused = 0; /* a kind without rows has no status */
     if (!outbox_db_call(sender->db, "report", (const char *const[]){"", "", NULL}, NULL, error) ||
-        !outbox_watch_survey(forwarder->watch, sender->db, error) ||
+        !outbox_watch_survey(forwarder->watch, sender->db, &(struct app_reader){keep_status, forwarder}, error) ||
         !outbox_db_is_named(sender->db, &sender->is_named, error))
         return false;
     if (!forwarder->has_checked_settings && !sender->is_named)
@@ -157,8 +172,24 @@ static bool report(struct forwarder *forwarder, struct error *error) {
             outbox_db_call(sender->db, "forwarded", none, &(struct app_reader){keep_kind, forwarder}, error));
 }
 
+/* The floor of a coordinator that holds the outbox may be that of another environment. */
+static void purge(struct forwarder *forwarder) {
+    const struct kind *kind = forwarder->kinds;
+    struct error error;
+    while (kind != NULL && !kind->source.is_allowed)
+        kind = kind->next;
+    if (kind != NULL && !outbox_purge_step(&forwarder->purge, forwarder->sender.db, &error))
+        log_error(&forwarder->log, LOG_WARNING, "the gate was not purged", &error, "remedy",
+                  strcmp(error.code, "42501") == 0 ? "run 'leasectl apply'" : NULL, NULL);
+}
+
 static bool step(struct forwarder *forwarder, struct error *error) {
     size_t taken = 0;
+    if (forwarder->has_no_outbox) {
+        cli_pause_ms(IDLE_MS);
+        return true;
+    }
+    forwarder->sender.purge = &forwarder->purge;
     for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next)
         kind->is_due = false;
     bool is_ok = outbox_sender_open(&forwarder->sender, forwarder->cli, error) && report(forwarder, error) &&
@@ -170,17 +201,28 @@ static bool step(struct forwarder *forwarder, struct error *error) {
         if (!is_ok)
             kind->rests_until_us = clock_monotonic_us() + RECHECK_US;
     }
+    if (is_ok)
+        purge(forwarder);
     return is_ok && (taken > 0 || exchange_idle(forwarder->sender.exchange, IDLE_MS, error));
 }
 
 /* The next connection may reach another server, or a restored database. */
 static void disconnect(struct forwarder *forwarder) {
     outbox_sender_close(&forwarder->sender);
-    forwarder->has_checked_settings = false;
+    forwarder->has_checked_settings = forwarder->purge.has_floor = false;
+    forwarder->report_us = 0;
     for (struct kind *kind = forwarder->kinds; kind != NULL; kind = kind->next) {
         kind->source.answered_us = 0;
         kind->source.is_allowed = false;
     }
+}
+
+/* Its reader joins no group, so either of the two that the ACLs know will do. False once both were refused. */
+static bool name_other_group(struct forwarder *forwarder, const struct error *error) {
+    if (strcmp(error->code, "kafka_not_authorized") != 0)
+        return false;
+    forwarder->cli->names_worker_group = !forwarder->cli->names_worker_group;
+    return forwarder->cli->names_worker_group;
 }
 
 /* Only a mistake at the start ends it. Later, a failover or a restore can look like one for a while. */
@@ -192,6 +234,11 @@ static int forward(void *object) {
         outbox_watch_note_health(forwarder->watch, is_ok && !forwarder->is_unanswered);
         if (is_ok)
             continue;
+        if (name_other_group(forwarder, &error)) {
+            log_error(&forwarder->log, LOG_INFO, "trying the group lease-worker", &error, NULL);
+            disconnect(forwarder);
+            continue;
+        }
         if (!forwarder->has_worked && error.kind != ERROR_RETRY)
             return (int)(strcmp(error.code, "no_outbox") == 0
                              ? cli_fail(forwarder->cli, CLI_CONFIGURATION, NULL, "%s", error.message)
@@ -207,6 +254,23 @@ static void stop(void *object) {
     atomic_store(&((struct forwarder *)object)->is_stopping, true);
 }
 
+/* The coordinator then hears of each kind before its first row. */
+static bool read_setup(struct forwarder *forwarder, const char *path, struct error *error) {
+    struct setup_file file;
+    bool is_ok = setup_file_read(path, &file, error);
+    for (size_t i = 0; is_ok && i < file.count; i++)
+        if (setup_section_is_queue(&file.sections[i]))
+            find_kind(forwarder, file.sections[i].name);
+    if (is_ok) {
+        forwarder->has_no_outbox = !setup_file_has_outbox(&file);
+        forwarder->purge.keep_effects_ms = setup_file_keep_effects_ms(&file);
+    }
+    if (forwarder->has_no_outbox)
+        cli_note(forwarder->cli, "%s has neither transfers nor files, so there is nothing to forward", path);
+    setup_file_release(&file);
+    return is_ok;
+}
+
 static enum cli_exit run(struct cli *cli) {
     struct forwarder forwarder = {.cli = cli};
     struct kafka_settings kafka;
@@ -218,11 +282,16 @@ static enum cli_exit run(struct cli *cli) {
     if (!cli_get_kafka(cli, &kafka, &error) ||
         !outbox_watch_start(cli->options.forwarder_http, &forwarder.watch, &error))
         return cli_fail_with(cli, &error);
+    if (setup_file_path(cli) != NULL && !read_setup(&forwarder, setup_file_path(cli), &error)) {
+        outbox_watch_free(forwarder.watch);
+        return cli_fail(cli, CLI_CONFIGURATION, cli_advice(&error), "%s", error.message);
+    }
     log_init(&forwarder.log, STDERR_FILENO, LOG_FORMAT_LOGFMT, LOG_INFO);
     uint16_t port = outbox_watch_port(forwarder.watch);
     log_write(&forwarder.log, LOG_INFO, "forwarding", "port", port > 0 ? LOG_N(port) : NULL, NULL);
     int code = process_run(forward, stop, &forwarder);
     outbox_sender_close(&forwarder.sender);
+    outbox_purge_release(&forwarder.purge);
     outbox_watch_free(forwarder.watch);
     for (struct kind *kind; (kind = forwarder.kinds) != NULL; free(kind))
         forwarder.kinds = kind->next;
@@ -232,15 +301,17 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_outbox_forward = {
     .name = "outbox forward",
-    .usage = "--app-database URL [--forwarder-http ADDRESS]",
+    .usage = "[FILE] --app-database URL [--forwarder-http ADDRESS]",
     .summary = "request the outbox's due rows as items, until stopped",
     .help =
         "A row stays until its item has ended. Several forwarders may run, and any may be killed. They send no new\n"
         "row of a paused kind, and none from a copy or a restore of the database: see 'leasectl stuck'.\n"
-        "Needs a worker's Kafka ACLs, with read access to lease.dead-letters and the coordinators'\n"
-        "group, and on PostgreSQL the role lease_gate_keeper.\n",
-    .examples = "$ leasectl outbox forward --app-database mysql://shop@db/shop --forwarder-http 127.0.0.1:9467\n"
-                "  forwards, and serves /metrics, /livez and /readyz\n",
+        "With the application's set-up file, it also purges the gate each hour, and announces the file's kinds\n"
+        "before their first row. 'leasectl apply' grants its privileges, and prints its Kafka ACLs.\n",
+    .examples =
+        "$ leasectl outbox forward leasehold.ini --app-database mysql://shop@db/shop --forwarder-http 127.0.0.1:9467\n"
+        "  forwards, and serves /metrics, /livez and /readyz\n",
     .options = (const struct argument_option[]){{0}},
+    .words_most = 1,
     .run = run,
 };

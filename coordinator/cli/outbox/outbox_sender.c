@@ -2,6 +2,7 @@
 #include "coordinator/cli/outbox/outbox_sender.h"
 
 #include "common/clock.h"
+#include "coordinator/cli/appdb/app_fences.h"
 #include "coordinator/cli/outbox/outbox_db.h"
 
 #include <string.h>
@@ -9,16 +10,20 @@
 enum {
     ANSWER_MS = 10000,
     KNOWN_US = 30000000, /* since an older answer, other forwarders may have advanced the mark */
+    FENCE_US = 60000000,
 };
 
 /* An operator's other commands are checked by their effect. */
 static bool take_result(void *context, const struct document *result, struct error *error) {
     struct outbox_sender *sender = context;
     (void)error;
-    if (sender->source != NULL && strcmp(document_text(result, "lease"), OUTBOX_SUBJECT) == 0)
+    if (sender->source != NULL && strcmp(document_text(result, "lease"), OUTBOX_SUBJECT) == 0) {
         outbox_source_note(sender->source, result);
-    else if (sender->round != NULL)
+        if (sender->purge != NULL)
+            outbox_purge_note(sender->purge, result);
+    } else if (sender->round != NULL) {
         outbox_round_note(sender->round, result);
+    }
     return true;
 }
 
@@ -68,6 +73,30 @@ bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *
     if (is_ok && is_first && source->has_known)
         is_ok = send_announcement(sender, source, "", error) && exchange_drain(sender->exchange, error);
     sender->source = NULL;
+    return is_ok;
+}
+
+/* The fence is read once for a connection, and again while the coordinator does not know the outbox. An older one still
+ * shows that the coordinator is behind. A coordinator of 0.6.0 refuses these fields, so it is asked again without them.
+ */
+bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *source, struct error *error) {
+    int64_t now_us = clock_monotonic_us();
+    bool resumes = false;
+    if (sender->fence_read_us == 0 || (!source->is_allowed && now_us - sender->fence_read_us > FENCE_US)) {
+        if (!app_fences_find_highest(sender->db, false, &sender->highest_fence, error))
+            return false;
+        sender->fence_read_us = now_us;
+    }
+    if (source->was_forwarded && !outbox_db_has_transfers(sender->db, source->kind, &resumes, error))
+        return false;
+    source->has_known &= sender->purge == NULL || !outbox_purge_needs_floor(sender->purge);
+    struct buf members = BUF_INIT;
+    buf_appendf(&members, ",\"highest_fence\":%lld,\"late_ms\":%lld,\"refused\":%lld%s",
+                (long long)sender->highest_fence, (long long)source->late_ms, (long long)source->refused,
+                resumes ? ",\"resumes\":true" : "");
+    bool is_ok = outbox_sender_announce(sender, source, buf_text(&members), error) &&
+                 (!source->is_malformed || outbox_sender_announce(sender, source, "", error));
+    buf_release(&members);
     return is_ok;
 }
 

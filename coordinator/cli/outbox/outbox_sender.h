@@ -2,6 +2,7 @@
 #ifndef LEASE_CLI_OUTBOX_SENDER_H
 #define LEASE_CLI_OUTBOX_SENDER_H
 
+#include "coordinator/cli/outbox/outbox_purge.h"
 #include "coordinator/cli/outbox/outbox_round.h"
 #include "coordinator/cli/outbox/outbox_source.h"
 
@@ -12,6 +13,9 @@ struct outbox_sender {
     struct outbox_endings endings;
     bool is_named;       /* the outbox has an identity, as from version 2 on */
     size_t taken, ended; /* by the last outbox_sender_run */
+
+    struct outbox_purge *purge; /* gets the fence floor; may be NULL */
+    int64_t highest_fence, fence_read_us;
 
     struct outbox_round *round; /* these two await results */
     struct outbox_source *source;
@@ -26,6 +30,8 @@ void outbox_sender_close(struct outbox_sender *sender);
 /* Learns whether the source is allowed. `members` are further fields, each after a comma. */
 bool outbox_sender_announce(struct outbox_sender *sender, struct outbox_source *source, const char *members,
                             struct error *error) MUST_USE;
+/* The same for a forwarder, which also tells how the outbox stands. */
+bool outbox_sender_report(struct outbox_sender *sender, struct outbox_source *source, struct error *error) MUST_USE;
 /* Runs up to `rounds` rounds, while they are full and the source is allowed. New rows are taken unless the kind is
  * paused. */
 bool outbox_sender_run(struct outbox_sender *sender, struct outbox_source *source, size_t rounds, struct error *error)

@@ -61,6 +61,7 @@ void outbox_source_note(struct outbox_source *source, const struct document *res
     const char *reason = document_text(result, "reason");
     source->answered_us = clock_monotonic_us();
     source->is_allowed = document_is_true(result, "outbox.allowed");
+    source->is_malformed = strcmp(document_text(result, "outcome"), "malformed") == 0;
     source->is_paused = document_is_true(result, "outbox.paused");
     source->has_known = document_number(result, "outbox.mark", &source->known);
     copy_text(result, "outbox.problem", source->problem, sizeof source->problem);

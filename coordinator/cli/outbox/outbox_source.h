@@ -16,9 +16,11 @@ struct outbox_source {
     char kind[LEASE_KIND_MAX + 1];
     char place[OUTBOX_PLACE_SIZE], origin[OUTBOX_PLACE_SIZE], server[OUTBOX_PLACE_SIZE], name[512];
     int64_t mark;
+    int64_t late_ms, refused; /* as in the outbox's `status` */
+    bool was_forwarded;       /* to any installation */
 
     int64_t answered_us;
-    bool is_allowed, is_paused, has_known;
+    bool is_allowed, is_paused, has_known, is_malformed;
     int64_t known, dead;
     char problem[16], advice[512]; /* empty if there is none */
     char was[OUTBOX_PLACE_SIZE];

@@ -111,20 +111,30 @@ void outbox_watch_count(struct outbox_watch *watch, const char *kind, size_t sen
     metric_add(metrics_get(watch->counters, ENDED, &kind), (int64_t)ended);
 }
 
-static void keep_status(void *gauges, const struct app_row *status) {
+struct survey {
+    struct metrics *gauges;
+    const struct app_reader *reader;
+};
+
+static void keep_status(void *context, const struct app_row *status) {
+    const struct survey *survey = context;
+    struct metrics *gauges = survey->gauges;
     const char *const *row = status->values;
     if (*row[OUTBOX_KIND] == '\0')
         return;
+    survey->reader->on_row(survey->reader->context, status);
     metric_set(metrics_get(gauges, LATE, &row[OUTBOX_KIND]), strtoll(row[OUTBOX_LATE_MS], NULL, 10));
     metric_set(metrics_get(gauges, IN_PROGRESS, &row[OUTBOX_KIND]), strtoll(row[OUTBOX_SENT], NULL, 10));
     metric_set(metrics_get(gauges, REFUSED, &row[OUTBOX_KIND]),
                strtoll(row[OUTBOX_REFUSED], NULL, 10) + (row[OUTBOX_REFUSAL] != NULL));
 }
 
-bool outbox_watch_survey(struct outbox_watch *watch, struct app_db *db, struct error *error) {
+bool outbox_watch_survey(struct outbox_watch *watch, struct app_db *db, const struct app_reader *reader,
+                         struct error *error) {
     struct metrics *gauges = metrics_new(gauge_rows, GAUGES);
+    struct survey survey = {gauges, reader};
     bool is_ok =
-        outbox_db_call(db, "status", (const char *const[]){NULL}, &(struct app_reader){keep_status, gauges}, error);
+        outbox_db_call(db, "status", (const char *const[]){NULL}, &(struct app_reader){keep_status, &survey}, error);
     if (is_ok) {
         pthread_mutex_lock(&watch->lock);
         struct metrics *old = watch->gauges;

@@ -14,7 +14,8 @@ uint16_t outbox_watch_port(const struct outbox_watch *watch); /* 0 if it serves 
 /* After each step of the forwarder. */
 void outbox_watch_note_health(struct outbox_watch *watch, bool is_working);
 void outbox_watch_count(struct outbox_watch *watch, const char *kind, size_t sent, size_t ended);
-/* Reads the gauges from the database. */
-bool outbox_watch_survey(struct outbox_watch *watch, struct app_db *db, struct error *error) MUST_USE;
+/* Reads the gauges from the database. `reader` gets each kind's row of `status` too. */
+bool outbox_watch_survey(struct outbox_watch *watch, struct app_db *db, const struct app_reader *reader,
+                         struct error *error) MUST_USE;
 
 #endif

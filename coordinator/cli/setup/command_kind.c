@@ -1,6 +1,7 @@
 /* leasectl kind: adds, lists and changes rows of lease.kind. Coordinators notice new rows by themselves. */
 #include "common/lease.h"
 #include "coordinator/cli/commands.h"
+#include "coordinator/cli/setup/kind_settings.h"
 #include "coordinator/cli/setup/kind_topic.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/startup/needs.h"
@@ -28,6 +29,7 @@ static const struct argument_option options[] = {
      "pool: failures in a row that slow the kind down; 0 for never (initially 10 with bundles, else 0)"},
     {"bundle", 0, "N", "pool: the most items under one lease, up to 1000; cannot be turned off"},
     {"covers", 0, "TYPE", "pool: a held item covers TYPE/ITEM; '' for nothing"},
+    {"outbox-of", 0, "NAME", "pool: the application whose forwarder is expected to feed it; '' for none"},
     {"finish-after", 0, "STEP", "run: the step required before a finish; '' for none"},
     {"require-guarded", 0, "[false]", "run: refuse resources that are not rows of guarded tables"},
     {0},
@@ -53,6 +55,7 @@ static const struct setting {
     {"brake-after", "brake_after", CAP, "pool"},
     {"bundle", "bundle_max", NUMBER, "pool"},
     {"covers", "covers", TEXT, "pool"},
+    {"outbox-of", "outbox_of", TEXT, "pool"},
     {"finish-after", "finish_after", TEXT, "run"},
     {"require-guarded", "require_guarded", FLAG, "run"},
 };
@@ -60,7 +63,8 @@ static const struct setting {
 static const struct {
     const char *name, *message;
 } constraints[] = {
-    {"kind_pkey", "the kind already exists: change it with 'leasectl kind set'"},
+    {"kind_pkey",
+     "the kind already exists: change it with 'leasectl kind set'. A deployment can repeat 'leasectl apply'"},
     {"kind_ttl_ms_check", "--ttl must be at least 1ms"},
     {"ttl_within_maximum", "--ttl must not exceed --ttl-max, which must not exceed 1d"},
     {"backoff_within_maximum", "--backoff must not exceed --backoff-max, which must not exceed 1d"},
@@ -69,6 +73,7 @@ static const struct {
     {"cap_admits_work", "--max-held applies only to pool and run kinds"},
     {"only_items_have_brakes", "--rate, --budget and --brake-after apply only to pool kinds"},
     {"budget_has_interval", "--budget-interval must be between 1s and 30d"},
+    {"only_items_have_an_outbox", "--outbox-of applies only to pool kinds"},
     {"only_items_rerun", "--rerun applies only to pool kinds"},
     {"only_items_cover_by_name", "--covers applies only to pool kinds"},
     {"only_runs_finish_after_a_step", "--finish-after applies only to run kinds"},
@@ -95,6 +100,7 @@ static const struct output_column kind_settings_columns[] = {
     {"budget", "BUDGET", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
     {"budget_ms", "BUDGET INTERVAL", OUTPUT_DURATION, OUTPUT_ONLY_JSON},
     {"brake_after", "BRAKE AFTER", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
+    {"outbox_of", "OUTBOX OF", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
 };
 
 struct change {
@@ -132,20 +138,43 @@ static bool append_value(const struct arguments *arguments, const struct setting
     return true;
 }
 
-static bool read_values(struct change *change, struct error *error) {
+const char *kind_settings_option(size_t index) {
+    return index < sizeof settings / sizeof *settings ? settings[index].option : NULL;
+}
+
+bool kind_settings_append(const struct arguments *arguments, struct buf *json, struct error *error) {
     size_t count = 0;
-    if (!lease_kind_is_well_formed(change->kind, strlen(change->kind)))
-        return error_set(error, ERROR_REJECT, "usage", "invalid kind '%.40s': use " KIND_NAME_RULE, change->kind);
-    buf_append_byte(&change->values, '{');
+    buf_append_byte(json, '{');
     for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
-        if (!arguments_has(&change->cli->arguments, settings[i].option))
+        if (!arguments_has(arguments, settings[i].option))
             continue;
-        buf_appendf(&change->values, "%s\"%s\":", count++ > 0 ? "," : "", settings[i].column);
-        if (!append_value(&change->cli->arguments, &settings[i], &change->values, error))
+        buf_appendf(json, "%s\"%s\":", count++ > 0 ? "," : "", settings[i].column);
+        if (!append_value(arguments, &settings[i], json, error))
             return false;
     }
-    buf_append_byte(&change->values, '}');
-    return count > 0 || change->mode != NULL ||
+    buf_append_byte(json, '}');
+    return true;
+}
+
+bool kind_settings_check(const char *key, const char *value, struct error *error) {
+    struct arguments arguments;
+    struct buf word = BUF_INIT, json = BUF_INIT;
+    buf_appendf(&word, "--%s=%s", key, value);
+    for (char *at = word.data; *at != '='; at++)
+        *at = (char)(*at == '_' ? '-' : *at);
+    bool is_ok = arguments_parse(&arguments, 1, &word.data, options, NULL, error) &&
+                 kind_settings_append(&arguments, &json, error);
+    buf_release(&word);
+    buf_release(&json);
+    return is_ok;
+}
+
+static bool read_values(struct change *change, struct error *error) {
+    if (!lease_kind_is_well_formed(change->kind, strlen(change->kind)))
+        return error_set(error, ERROR_REJECT, "usage", "invalid kind '%.40s': use " KIND_NAME_RULE, change->kind);
+    if (!kind_settings_append(&change->cli->arguments, &change->values, error))
+        return false;
+    return change->values.size > strlen("{}") || change->mode != NULL ||
            error_set(error, ERROR_REJECT, "usage", "no setting given: see 'leasectl kind set --help'");
 }
 

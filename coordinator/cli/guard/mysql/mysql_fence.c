@@ -191,6 +191,36 @@ enum cli_exit mysql_fence_add(struct cli *cli) {
     return mysql_session_close(&fence.session, is_ok, CLI_YES);
 }
 
+struct damage {
+    const struct mysql_table *table;
+    bool is_found;
+};
+
+static void note_damage(void *context, const struct app_row *row) {
+    struct damage *damage = context;
+    const char *name = row->values[1] + strlen(damage->table->schema.text);
+    damage->is_found |= strcmp(name + 1, damage->table->name.text) == 0 && strcmp(row->values[2], "fence_apart") != 0;
+}
+
+/* The procedure sees the triggers also if the login does not. */
+enum cli_exit mysql_fence_look(struct cli *cli, enum guard_state *ret_state) {
+    static const char find[] = "SELECT COUNT(*) FROM lease_guard.fenced_table WHERE table_schema = $1 AND table_name = "
+                               "$2 AND column_name = $3";
+    struct fence fence = {.session = {.cli = cli}};
+    struct damage damage = {.table = &fence.table};
+    long is_listed = 0;
+    bool is_ok = open_fence(&fence) && find_column(&fence) &&
+                 (fence.session.version < MYSQL_FENCED_VERSION || count(&fence, find, &is_listed));
+    bool is_current =
+        is_listed && mysql_session_is_current(&fence.session) && !mysql_session_replaces_triggers(&fence.session);
+    is_ok = is_ok &&
+            (!is_current || mysql_session_query(&fence.session, "CALL lease_guard.report_fenced_tables($1, false)",
+                                                fence.table.schema.text, &(struct app_reader){note_damage, &damage}));
+    *ret_state = !is_listed ? GUARD_ABSENT : is_current && !damage.is_found ? GUARD_IN_PLACE : GUARD_OUTDATED;
+    mysql_table_release(&fence.table);
+    return mysql_session_close(&fence.session, is_ok, CLI_YES);
+}
+
 /* ---- removing ---- */
 
 enum cli_exit mysql_fence_remove(struct cli *cli) {

@@ -155,6 +155,43 @@ enum cli_exit mysql_guard_add(struct cli *cli, const struct output_column *colum
     return mysql_session_close(&session, is_ok, is_ok ? open_reads_conclude(&open) : CLI_NO);
 }
 
+static void list_table(void *tables, const struct app_row *row) {
+    buf_appendf(tables, "%s%s", ((struct buf *)tables)->size > 0 ? ", " : "", row->values[0]);
+}
+
+static bool compare(struct mysql_session *session, const struct mysql_plan *plan, enum guard_state *ret_state,
+                    struct buf *tables) {
+    static const char find[] =
+        "SELECT COUNT(*) FROM lease_guard.node WHERE SUBSTRING_INDEX(type, '@', 1) = $1 AND no = 0 "
+        "AND table_schema = DATABASE()";
+    struct buf sql = BUF_INIT;
+    long exists = 0, is_done = 0;
+    mysql_session_append_nodes(session, plan, NULL, &sql);
+    buf_append_text(&sql, mysql_embedded("queries/guard_narrowed.sql"));
+    bool is_ok = mysql_session_query_number(session, find, plan->type, &exists) &&
+                 mysql_session_query(session, buf_text(&sql), NULL, &(struct app_reader){list_table, tables}) &&
+                 (!exists || !mysql_session_is_current(session) || mysql_session_replaces_triggers(session) ||
+                  is_in_place(session, plan, &is_done));
+    *ret_state = is_done ? GUARD_IN_PLACE : tables->size > 0 ? GUARD_WIDER : exists ? GUARD_OUTDATED : GUARD_ABSENT;
+    buf_release(&sql);
+    return is_ok;
+}
+
+enum cli_exit mysql_guard_look(struct cli *cli, enum guard_state *ret_state, struct buf *tables) {
+    struct mysql_session session = {.cli = cli};
+    struct mysql_reads reads = {0};
+    struct mysql_plan *plan = NULL;
+    struct buf json = BUF_INIT;
+    *ret_state = GUARD_ABSENT;
+    bool is_ok = mysql_session_open(&session) && mysql_session_find_reads(&session, &reads, &json) &&
+                 mysql_plan_make(session.db, &cli->arguments, session.database.text, &reads, &plan, &session.error) &&
+                 (!session.has_tables || compare(&session, plan, ret_state, tables));
+    mysql_plan_free(plan);
+    mysql_reads_release(&reads);
+    buf_release(&json);
+    return mysql_session_close(&session, is_ok, CLI_YES);
+}
+
 static void add_removal(struct buf *steps, const char *procedure, const char *type, const char *home,
                         const char *rest) {
     buf_appendf(steps, "CALL lease_guard.%s('%s', %s%s)", procedure, type, home, rest);

@@ -133,6 +133,18 @@ void mysql_script_install_outbox(struct buf *script) {
     install_file(script, "forwarding.sql", true, false);
 }
 
+/* The outbox's identity has a part in the gate. */
+void mysql_script_install_own_outbox(struct buf *script) {
+    struct buf whole = BUF_INIT;
+    install_file(&whole, "outbox.sql", false, false);
+    install_file(&whole, "fates.sql", false, false);
+    install_file(&whole, "forwarding.sql", false, false);
+    for (size_t at = 0; at < whole.size; at += strlen(whole.data + at) + 1)
+        if (strstr(whole.data + at, "@leasehold_place") == NULL)
+            buf_append(script, whole.data + at, strlen(whole.data + at) + 1);
+    buf_release(&whole);
+}
+
 void mysql_script_install_effects(struct buf *script) {
     install_file(script, "effects.sql", false, false);
 }
@@ -381,14 +393,27 @@ void mysql_script_add_guard(struct buf *script, const struct mysql_plan *plan, c
     buf_release(&id);
 }
 
+static void append_frame(const char *body, const char *title, unsigned long sum, struct buf *text) {
+    buf_appendf(text,
+                "-- liquibase formatted sql\n"
+                "-- changeset leasehold:%s-%08lx endDelimiter:// runInTransaction:false stripComments:false\n"
+                "-- ignoreLines:1\n"
+                "DELIMITER //\n"
+                "%s-- ignoreLines:1\n"
+                "DELIMITER ;\n",
+                title, sum, body);
+}
+
+void mysql_script_append_frame(const char *body, const char *title, struct buf *text) {
+    append_frame(body, title, crc32(0, (const Bytef *)body, (uInt)strlen(body)), text);
+}
+
 void mysql_script_print(const struct buf *script, const char *title, FILE *out) {
-    fprintf(out,
-            "-- liquibase formatted sql\n"
-            "-- changeset leasehold:%s-%08lx endDelimiter:// runInTransaction:false stripComments:false\n"
-            "-- ignoreLines:1\n"
-            "DELIMITER //\n",
-            title, checksum(script));
+    struct buf body = BUF_INIT, text = BUF_INIT;
     for (size_t at = 0; at < script->size; at += strlen(script->data + at) + 1)
-        fprintf(out, "%s\n//\n", script->data + at);
-    fputs("-- ignoreLines:1\nDELIMITER ;\n", out);
+        buf_appendf(&body, "%s\n//\n", script->data + at);
+    append_frame(buf_text(&body), title, checksum(script), &text);
+    fputs(buf_text(&text), out);
+    buf_release(&body);
+    buf_release(&text);
 }

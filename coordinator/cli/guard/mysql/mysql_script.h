@@ -9,6 +9,7 @@ enum { MYSQL_GUARD_VERSION = 3, MYSQL_GATE_VERSION = 3 };
 enum { MYSQL_FENCED_VERSION = 2 }; /* the first with fenced tables, and with guards that belong to a database */
 
 enum { MYSQL_DEFINITION_SIZE = 9 };
+enum { MYSQL_PRINTED_LOCK_WAIT_S = 10 }; /* a printed script cannot try again */
 
 #define MYSQL_NODE_COLUMNS                                                                                             \
     "type, no, parent, role, table_schema, table_name, foreign_key, protects, triggers, is_owned, column_names, "      \
@@ -42,6 +43,8 @@ void mysql_script_install(struct buf *script, int from_version, bool takes_over)
 void mysql_script_install_gate(struct buf *script, int from_version, bool takes_over);
 /* Creates what is missing of the outbox. */
 void mysql_script_install_outbox(struct buf *script);
+/* The part of that which needs nothing outside the current database. It replaces no procedure. */
+void mysql_script_install_own_outbox(struct buf *script);
 /* Gives the current database its own part of the gate, and its table of effect keys. It comes before any change of
  * triggers or tables. */
 void mysql_script_install_effects(struct buf *script);
@@ -62,5 +65,7 @@ void mysql_script_append_nodes(const struct mysql_plan *plan, struct buf *sql);
 
 /* In a form that the mysql client, Flyway and Liquibase all read. */
 void mysql_script_print(const struct buf *script, const char *title, FILE *out);
+/* The same for statements that each end with a line of //. */
+void mysql_script_append_frame(const char *body, const char *title, struct buf *text);
 
 #endif

@@ -12,11 +12,10 @@
 #include <string.h>
 
 enum {
-    /* Queries queue behind DDL that waits for a table, so it waits briefly and tries again. A printed script cannot. */
+    /* Queries queue behind DDL that waits for a table, so it waits briefly and tries again. */
     LOCK_WAIT_S = 1,
     LOCK_TRIES = 15,
     LOCK_PAUSE_MS = 1000,
-    PRINTED_LOCK_WAIT_S = 10,
 };
 
 /* ---- statements ---- */
@@ -228,6 +227,10 @@ bool mysql_session_choose_annex(struct mysql_session *session, const char *type)
     return mysql_session_query(session, has_annexes ? mysql_embedded("queries/annex.sql") : released, type, &reader);
 }
 
+bool mysql_session_is_current(const struct mysql_session *session) {
+    return session->version == MYSQL_GUARD_VERSION && session->gate_version == MYSQL_GATE_VERSION;
+}
+
 bool mysql_session_replaces_triggers(const struct mysql_session *session) {
     return session->has_broken_triggers || takes_over(session);
 }
@@ -271,7 +274,7 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
                            const struct buf *steps) {
     bool prints = arguments_has(&session->cli->arguments, "print-sql");
     struct buf script = BUF_INIT, title = BUF_INIT;
-    mysql_script_begin(&script, prints ? PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
+    mysql_script_begin(&script, prints ? MYSQL_PRINTED_LOCK_WAIT_S : LOCK_WAIT_S);
     mysql_script_leave_role(&script);
     if (prints) /* it may run beside other databases' live pins, so it replaces procedures only for an upgrade */
         add_installation(session, session->recorded > 0 ? session->recorded : MYSQL_GUARD_VERSION,
@@ -296,8 +299,7 @@ bool mysql_session_deliver(struct mysql_session *session, const char *action, co
 
 /* A replica's replicate-do-db judges DDL by the current database, so that must not be the application's. */
 bool mysql_session_upgrade(struct mysql_session *session) {
-    bool is_current = session->version == MYSQL_GUARD_VERSION && session->gate_version == MYSQL_GATE_VERSION;
-    if (session->is_upgraded || (is_current && !takes_over(session)))
+    if (session->is_upgraded || (mysql_session_is_current(session) && !takes_over(session)))
         return true;
     struct buf install = BUF_INIT, script = BUF_INIT;
     add_installation(session, session->recorded, session->gate_version, &install);

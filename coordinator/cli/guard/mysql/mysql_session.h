@@ -60,6 +60,8 @@ bool mysql_session_find_drops(struct mysql_session *session, const char *sql, co
 /* Chooses the annex (sql/mysql/guard/annexes.sql) for new triggers: the one that the database uses, and if there is
  * none or with --take-over its own. `type` is that of the guard which is added, or "". */
 bool mysql_session_choose_annex(struct mysql_session *session, const char *type) MUST_USE;
+/* Whether the guard and the gate are complete and of this version. */
+bool mysql_session_is_current(const struct mysql_session *session);
 /* Whether triggers that look intact must be created again, for another definer. */
 bool mysql_session_replaces_triggers(const struct mysql_session *session);
 /* Comes before an installation or upgrade; see replicas.h. */

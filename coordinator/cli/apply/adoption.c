@@ -1,0 +1,77 @@
+/* See adoption.h. */
+#include "coordinator/cli/apply/adoption.h"
+
+#include "common/log.h"
+#include "coordinator/cli/appdb/app_fences.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/report/embedded.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static bool compare(struct db *coordinator, const struct outbox_source *source, bool has_transfers,
+                    struct adoption *adoption, struct error *error) {
+    enum { LAST_FENCE, IS_FOREIGN, IS_FORWARDED };
+    struct db_params params;
+    struct db_result *row = NULL;
+    db_params_init(&params);
+    db_param_text(&params, source->kind);
+    db_param_text(&params, source->place);
+    db_param_text(&params, LOG_N(source->mark));
+    bool is_ok = db_query_text(coordinator, embedded_query("apply/installation"), &params, &row, error);
+    if (is_ok) {
+        adoption->issued = strtoll(db_text(row, 0, LAST_FENCE, NULL), NULL, 10);
+        adoption->has_foreign_transfers |= has_transfers && *db_text(row, 0, IS_FOREIGN, NULL) == '1';
+        adoption->has_foreign_forwarder |= *db_text(row, 0, IS_FORWARDED, NULL) == '1';
+    }
+    db_result_free(row);
+    db_params_release(&params);
+    return is_ok;
+}
+
+static void keep_kind(void *kinds, const struct app_row *row) {
+    buf_append(kinds, row->values[0], row->sizes[0] + 1);
+}
+
+/* A login without a forwarder's privileges sees no outbox. */
+static bool look_at_outbox(struct db *coordinator, struct app_db *db, struct adoption *adoption, struct error *error) {
+    struct buf kinds = BUF_INIT;
+    bool is_named = false, has_transfers = false;
+    bool is_ok = outbox_db_is_named(db, &is_named, error) &&
+                 (!is_named || outbox_db_call(db, "forwarded", (const char *const[]){NULL},
+                                              &(struct app_reader){keep_kind, &kinds}, error));
+    for (size_t at = 0; is_ok && at < kinds.size; at += strlen(kinds.data + at) + 1) {
+        struct outbox_source source = {0};
+        snprintf(source.kind, sizeof source.kind, "%s", kinds.data + at);
+        is_ok = outbox_source_identify(&source, db, true, error) &&
+                outbox_db_has_transfers(db, source.kind, &has_transfers, error) &&
+                compare(coordinator, &source, has_transfers, adoption, error);
+        memcpy(adoption->place, source.place, sizeof adoption->place);
+    }
+    buf_release(&kinds);
+    return is_ok || strcmp(error->code, "42501") == 0;
+}
+
+/* The installation's fence is read last, so it includes every fence of its own that the database has. */
+bool adoption_look(struct db *coordinator, struct app_db *db, bool reads_transfers, struct adoption *ret_adoption,
+                   struct error *error) {
+    *ret_adoption = (struct adoption){0};
+    return app_fences_find_highest(db, reads_transfers, &ret_adoption->remembered, error) &&
+           look_at_outbox(coordinator, db, ret_adoption, error) &&
+           compare(coordinator, &(struct outbox_source){0}, false, ret_adoption, error);
+}
+
+bool adoption_is_needed(const struct adoption *adoption) {
+    return adoption->remembered > adoption->issued || adoption->has_foreign_transfers;
+}
+
+void adoption_append_cause(const struct adoption *adoption, struct buf *cause) {
+    if (adoption->remembered > adoption->issued)
+        buf_appendf(cause,
+                    "the application's database remembers fence %lld, and this installation has issued only %lld, so "
+                    "jobs, guards and gates reject its leases as stale",
+                    (long long)adoption->remembered, (long long)adoption->issued);
+    else
+        buf_append_text(cause, "the outbox has transfers that this installation does not know, so it is held");
+    buf_append_text(cause, ". Another installation has served that database, as before Leasehold was installed anew");
+}

@@ -1,0 +1,103 @@
+/* leasectl adopt: lets this installation serve an application's database that another has served. */
+#include "common/log.h"
+#include "coordinator/cli/appdb/app_fences.h"
+#include "coordinator/cli/appdb/app_job.h"
+#include "coordinator/cli/apply/adoption.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/messages/word.h"
+
+#include <string.h>
+
+struct adopt {
+    struct cli *cli;
+    struct db *coordinator;
+    struct app_db *db;
+    struct adoption seen;
+    const char *actor, *reason;
+    struct error error;
+};
+
+/* A Sender takes an item of the record's own generation for an operator's retry, and new items begin with 1 again. */
+static bool keep_refusals(struct adopt *adopt) {
+    return app_job_query(adopt->db, "UPDATE leasehold_transfer SET generation = 0 WHERE state = 'refused'", NULL, 0,
+                         NULL, &adopt->error) ||
+           strcmp(adopt->error.code, "42P01") == 0;
+}
+
+static bool record(struct adopt *adopt, const char *generations) {
+    struct db_params params;
+    struct db_result *floor = NULL;
+    db_params_init(&params);
+    db_param_text(&params, LOG_N(adopt->seen.remembered));
+    db_param_text(&params, adopt->seen.place[0] != '\0' ? adopt->seen.place : NULL);
+    db_param_text(&params, generations);
+    db_param_text(&params, adopt->actor);
+    db_param_text(&params, adopt->reason);
+    bool is_ok = db_query_text(adopt->coordinator, "SELECT lease.adopt($1::text::bigint, $2, $3::text::json, $4, $5)",
+                               &params, &floor, &adopt->error);
+    if (is_ok)
+        cli_note(adopt->cli,
+                 "adopted: new fences start above %s. Jobs go on at their next call. Pauses and cancelled periods of "
+                 "the other installation are not known here",
+                 db_text(floor, 0, 0, NULL));
+    db_result_free(floor);
+    db_params_release(&params);
+    return is_ok;
+}
+
+static enum cli_exit take_over(struct adopt *adopt) {
+    struct cli *cli = adopt->cli;
+    struct buf generations = BUF_INIT;
+    bool has_pin = false;
+    if (!adoption_look(adopt->coordinator, adopt->db, true, &adopt->seen, &adopt->error) ||
+        !app_fences_has_pin_above(adopt->db, adopt->seen.issued, &has_pin, &adopt->error))
+        return cli_fail_with(cli, &adopt->error);
+    if (!adoption_is_needed(&adopt->seen)) {
+        cli_note(cli, "nothing to adopt: the database has no fence or transfer of another installation");
+        return CLI_YES;
+    }
+    if (has_pin || adopt->seen.has_foreign_forwarder)
+        return cli_fail(cli, CLI_TEMPORARY,
+                        "check that --database and --app-database belong to the same environment. If the other "
+                        "installation has only just stopped, try again in a minute",
+                        "nothing was changed, because another installation is still %s",
+                        has_pin ? "running a job in this database" : "forwarding this database's outbox");
+    bool is_ready = keep_refusals(adopt) && app_fences_append_generations(adopt->db, &generations, &adopt->error);
+    enum cli_exit code = !is_ready                               ? app_db_fail(cli, &adopt->error)
+                         : record(adopt, buf_text(&generations)) ? CLI_YES
+                                                                 : cli_fail_with(cli, &adopt->error);
+    buf_release(&generations);
+    return code;
+}
+
+static enum cli_exit run(struct cli *cli) {
+    struct adopt adopt = {.cli = cli};
+    if (!word_check_who(&cli->arguments, &adopt.error) ||
+        !word_read_who(&cli->arguments, &adopt.actor, &adopt.reason, &adopt.error))
+        return cli_fail_usage(cli, &adopt.error);
+    if (cli->options.app_database == NULL)
+        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+    enum cli_exit code =
+        !app_db_open(cli->options.app_database, CLI_UNBOUNDED, &adopt.db, &adopt.error) ? app_db_fail(cli, &adopt.error)
+        : !cli_connect(cli, 0, CLI_QUERY_MS, &adopt.coordinator, &adopt.error) ? cli_fail_with(cli, &adopt.error)
+                                                                               : take_over(&adopt);
+    app_db_free(adopt.db);
+    db_free(adopt.coordinator);
+    return code;
+}
+
+const struct cli_command command_adopt = {
+    .name = "adopt",
+    .usage = "--app-database URL --actor NAME --reason TEXT",
+    .summary = "serve an application's database that another installation has served",
+    .help =
+        "A new installation begins with fence 1, below those that the application's database remembers, so its\n"
+        "jobs and transfers stop. This raises the fences above those, and the journal records the actor and the\n"
+        "reason. What is paid stays paid, and a refused transfer stays refused. It changes nothing if that is\n"
+        "not needed, or while the other installation still works in the database. The outbox of a copy stays held.\n"
+        "Needs the role lease_coordinator, and in --app-database the login that owns the tables.\n",
+    .examples = "$ leasectl adopt --app-database mysql://owner@db/shop --actor ann --reason 'installed anew'\n"
+                "  after 'docker compose down --volumes'\n",
+    .options = (const struct argument_option[]){WORD_WHO("recorded in the journal"), {0}},
+    .run = run,
+};

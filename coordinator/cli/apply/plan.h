@@ -1,0 +1,109 @@
+/* The steps of `leasectl apply`: what the set-up file asks for, how each part stands, and who must do what is left. */
+#ifndef LEASE_CLI_PLAN_H
+#define LEASE_CLI_PLAN_H
+
+#include "common/kafka_admin.h"
+#include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/setup/setup_file.h"
+
+enum step_state {
+    STEP_IN_PLACE,
+    STEP_MISSING,
+    STEP_OUTDATED,
+    STEP_DONE,
+    STEP_LEFT,       /* for someone with more privileges */
+    STEP_DIFFERS,    /* and only an operator may change it */
+    STEP_UNDECLARED, /* installed, but not in the file */
+    STEP_UNSEEN,     /* this login cannot tell */
+    STEP_FAILED,
+};
+
+enum step_party { PARTY_DATABASE, PARTY_LEASEHOLD, PARTY_KAFKA };
+
+struct plan;
+struct step;
+
+/* A function that returns false has called step_fail or step_fail_with. */
+struct step_type {
+    const char *name;
+    /* Sets the state. It changes nothing, and locks none of the user's tables against writes. */
+    bool (*look)(struct plan *plan, struct step *step);
+    bool (*make)(struct plan *plan, struct step *step);
+    /* Appends the SQL that does the same. NULL for a step outside the application's database. */
+    bool (*print)(struct plan *plan, struct step *step, struct buf *sql);
+};
+
+struct step {
+    const struct step_type *type;
+    const struct setup_section *section; /* may be NULL */
+    char *subject;
+    enum step_state state;
+    enum step_party party; /* for whom it is left */
+    enum cli_exit code;    /* of its failure */
+    struct buf detail;
+};
+
+struct plan {
+    struct cli *cli;
+    struct setup_file file;
+    enum app_dialect dialect;
+    struct app_db *db;         /* NULL while a migration is printed, which has every step */
+    struct db *coordinator;    /* NULL if no database is set */
+    struct kafka_admin *admin; /* opened on first use */
+    struct step *steps;
+    size_t count;
+    bool has_printed_guard; /* PostgreSQL's, with the gate */
+};
+
+extern const struct step_type step_kind, step_guard, step_fenced, step_open_tables, step_outbox, step_tables,
+    step_access, step_privileges, step_fences;
+
+/* Lists the file's steps anew, in the order in which they are made. */
+void plan_list_steps(struct plan *plan);
+struct step *plan_add_step(struct plan *plan, const struct step_type *type, const struct setup_section *section,
+                           const char *subject);
+void plan_release(struct plan *plan);
+
+bool step_needs_work(const struct step *step);
+/* Sets the state, and replaces the detail. Always true. */
+bool step_set(struct step *step, enum step_state state, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* Both are always false. The second takes an error of the application's database. */
+bool step_fail(struct step *step, enum cli_exit code, const char *format, ...) __attribute__((format(printf, 3, 4)));
+bool step_fail_with(struct plan *plan, struct step *step, const struct error *error);
+
+/* Runs one statement in the application's database, with the login's own search path. `parameters` ends with NULL. */
+bool step_query(struct plan *plan, struct step *step, const char *sql, const char *const *parameters,
+                const struct app_reader *reader) MUST_USE;
+/* A reader's handler that appends the first column to its context, a struct buf, with ", " between rows. */
+void step_list_rows(void *context, const struct app_row *row);
+
+/* Runs statements that each end with a NUL; on PostgreSQL in one transaction. */
+bool step_run_script(struct plan *plan, struct step *step, const struct buf *script) MUST_USE;
+/* Appends them as the server's own client reads them. */
+void step_print_script(const struct plan *plan, const struct buf *script, struct buf *sql);
+
+/* ---- the single commands ---- */
+
+/* One of them, with its own arguments and the settings of the plan's. Starts as zero, but for the command. */
+struct call {
+    const struct cli_command *command;
+    bool is_quiet; /* its notes are dropped */
+    char *words[ARGUMENTS_OPTIONS_MAX];
+    int count;
+    struct cli cli;
+    struct buf failure;
+    char *output; /* what it has printed, after call_end */
+    size_t output_size;
+};
+
+/* Adds --NAME=VALUE, or with NULL --NAME. Underscores in the name become dashes. */
+void call_add_option(struct call *call, const char *name, const char *value);
+/* Adds the argument, after which `cli` is that of the command. */
+bool call_begin(struct call *call, struct plan *plan, struct step *step, const char *argument) MUST_USE;
+/* Takes the command's exit status, and fails the step unless that is 0. */
+bool call_end(struct call *call, struct step *step, enum cli_exit code) MUST_USE;
+/* All three, and the release. With `sql`, appends what the command has printed. */
+bool call_run(struct call *call, struct plan *plan, struct step *step, const char *argument, struct buf *sql) MUST_USE;
+void call_release(struct call *call);
+
+#endif

@@ -1,0 +1,115 @@
+/* The steps of `leasectl apply` for the outbox, and for the tables of jobs and transfers. */
+#include "coordinator/cli/apply/plan.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/cli/guard/guard_sql.h"
+#include "coordinator/cli/guard/mysql/mysql_script.h"
+#include "coordinator/cli/outbox/outbox_db.h"
+#include "coordinator/cli/outbox/outbox_script.h"
+#include "coordinator/report/embedded.h"
+
+#include <string.h>
+
+static void note_setting(void *context, const struct app_row *row) {
+    enum { HARM = 1, IS_FATAL };
+    struct step *step = context;
+    buf_appendf(&step->detail, "%swarning: %s", step->detail.size > 0 ? "; " : "", row->values[HARM]);
+    if (*row->values[IS_FATAL] == '1') {
+        step->state = STEP_FAILED;
+        step->code = CLI_DATA;
+    }
+}
+
+static bool look_at_outbox(struct plan *plan, struct step *step) {
+    struct error error;
+    bool is_installed = false;
+    if (!outbox_script_is_installed(plan->db, &is_installed, &error))
+        return step_fail_with(plan, step, &error);
+    step_set(step, is_installed ? STEP_IN_PLACE : STEP_MISSING, "%s", is_installed ? "" : "the outbox and the gate");
+    return (outbox_db_check_settings(plan->db, &(struct app_reader){note_setting, step}, &error) ||
+            step_fail_with(plan, step, &error)) &&
+           step->state != STEP_FAILED;
+}
+
+static bool make_outbox(struct plan *plan, struct step *step) {
+    struct call call = {.command = &command_outbox_install};
+    if (arguments_has(&plan->cli->arguments, "replicas-ready"))
+        call_add_option(&call, "replicas-ready", NULL);
+    return call_run(&call, plan, step, NULL, NULL);
+}
+
+/* A login that sees no gate cannot tell its version, and the script then leaves one that exists as it is. */
+static bool print_outbox(struct plan *plan, struct step *step, struct buf *sql) {
+    struct buf script = BUF_INIT;
+    struct error error;
+    long version = 0, procedures = 0;
+    bool has_gate = plan->has_printed_guard, is_ok = true;
+    if (plan->dialect == APP_POSTGRESQL) {
+        is_ok = has_gate || plan->db == NULL || guard_sql_has_gate(app_db_get_postgresql(plan->db), &has_gate, &error);
+        outbox_script_append_postgresql(sql, has_gate);
+    } else if (plan->db == NULL) {
+        mysql_script_install_own_outbox(&script);
+    } else {
+        is_ok = outbox_script_find_mysql_gate(plan->db, &version, &procedures, &error);
+        outbox_script_append_mysql(&script, version > 0 ? version : MYSQL_GATE_VERSION, (size_t)procedures, NULL);
+    }
+    step_print_script(plan, &script, sql);
+    buf_release(&script);
+    return is_ok || step_fail_with(plan, step, &error);
+}
+
+const struct step_type step_outbox = {"outbox", look_at_outbox, make_outbox, print_outbox};
+
+/* ---- tables ---- */
+
+static const struct {
+    const char *name, *query;
+} tables[] = {{"leasehold_job", NULL}, {"leasehold_due", "due_table"}, {"leasehold_transfer", "transfer_table"}};
+
+static size_t count_tables(const struct plan *plan) {
+    return setup_file_find(&plan->file, SETUP_TRANSFERS) != NULL ? sizeof tables / sizeof *tables : 1;
+}
+
+static bool look_at_tables(struct plan *plan, struct step *step) {
+    const char *sql = embedded_query(plan->dialect == APP_MYSQL ? "apply/table_mysql" : "apply/table");
+    for (size_t i = 0; i < count_tables(plan); i++) {
+        bool exists = false;
+        if (!step_query(plan, step, sql, (const char *const[]){tables[i].name, "0", NULL},
+                        &(struct app_reader){app_db_note_row, &exists}))
+            return false;
+        if (!exists)
+            buf_appendf(&step->detail, "%s%s", step->detail.size > 0 ? ", " : "", tables[i].name);
+    }
+    step->state = step->detail.size > 0 ? STEP_MISSING : STEP_IN_PLACE;
+    return true;
+}
+
+/* Without the files' comments, which Liquibase would interpret. */
+static void write_tables(const struct plan *plan, struct buf *script) {
+    bool is_mysql = plan->dialect == APP_MYSQL;
+    for (size_t i = 0; i < count_tables(plan); i++) {
+        const char *query = tables[i].query != NULL ? tables[i].query : is_mysql ? "job_table_mysql" : "job_table";
+        const char *text = strstr(embedded_query(query), "CREATE");
+        buf_append(script, text, strlen(text) - strlen("\n"));
+        buf_append_text(script, is_mysql && tables[i].query != NULL ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
+        buf_append_byte(script, '\0');
+    }
+}
+
+static bool make_tables(struct plan *plan, struct step *step) {
+    struct buf script = BUF_INIT;
+    write_tables(plan, &script);
+    bool is_ok = step_run_script(plan, step, &script);
+    buf_release(&script);
+    return is_ok;
+}
+
+static bool print_tables(struct plan *plan, struct step *step, struct buf *sql) {
+    struct buf script = BUF_INIT;
+    (void)step;
+    write_tables(plan, &script);
+    step_print_script(plan, &script, sql);
+    buf_release(&script);
+    return true;
+}
+
+const struct step_type step_tables = {"tables", look_at_tables, make_tables, print_tables};
