@@ -1,5 +1,6 @@
 """What holds a release, and what a redo pays. ReleasesTest.java has the same for Java."""
 
+import datetime
 import json
 
 import pytest
@@ -7,7 +8,9 @@ from payroll import JUNE, KIND, Crash
 
 import leasehold
 from leasehold._db import sql
+from leasehold._job.following import first_of
 from leasehold._job.seal import Sealed
+from rule_tables import rows
 
 TWICE = "ann 10; ann 10; bo 300"
 
@@ -27,6 +30,29 @@ def test_release_without_an_approval__warns_until_it_wants_none(payroll, caplog)
     assert "settlement/send sends each period without an approval" in caplog.text
     caplog.clear()
     assert (payroll.release(lambda _: True), caplog.text) == ("ALREADY_FINISHED", "")
+
+
+def test_release__takes_its_jobs_calendar_and_kind_and_keeps_its_own_first_period(payroll):
+    def release(**options):
+        return payroll.client.release("send", after="pay", to="transfers", approved=lambda _: True, **options).name
+
+    with pytest.raises(leasehold.LeaseError, match="no calendar of a sealed job with that name"):
+        release()
+    first = f"{datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=160):%Y-%m}"
+    calendar = leasehold.Calendar("month", first=first, zone="UTC", catch_up=9, delay=62 * 86400)
+    payroll.settle(period=calendar, kind="share-ratio", seal=leasehold.Seal(payee="payee", amount="amount"))
+    sealed = [period for (period,) in payroll.query("SELECT DISTINCT period FROM payout ORDER BY 1")]
+    assert (release(first=sealed[1]), release()) == ("FINISHED", "ALREADY_FINISHED")
+    payroll.send()
+    assert {one.reference.rpartition("/")[0] for one in payroll.bank} == {
+        f"share-ratio/pay/{one}" for one in sealed[1:]
+    }
+
+
+@pytest.mark.parametrize(("given", "record", "first"), rows("followers", 3))
+def test_first_period(given, record, first):
+    own = {"none": None, "old": {"first": "2026-03"}}.get(record, {"first": "2026-03", "terms": {"first": record}})
+    assert (first_of(None if given == "-" else given, own, {"terms": {"first": "2026-01"}}) or "refused") == first
 
 
 def test_approval_that_is_no_function__is_refused(payroll):

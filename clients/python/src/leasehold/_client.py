@@ -19,6 +19,7 @@ from ._deleter import Deleter
 from ._errors import LeaseError, Unanswered
 from ._handlers import adapt
 from ._item import Item
+from ._job import following
 from ._job.calendar import Calendar, Period
 from ._job.call import Call, Host, Outcome
 from ._job.catch_up import CatchUp
@@ -30,6 +31,7 @@ from ._job.result import PeriodResult, read_result
 from ._job.seal import Seal
 from ._job.stopping import Calls
 from ._job.transactions import Transactions
+from ._job.unheard import Unheard
 from ._link.kafka import Kafka, log
 from ._link.link import Link
 from ._results import Results
@@ -227,16 +229,20 @@ class Client:
     def release(
         self,
         name: str,
-        period: str | Calendar,
+        period: str | Calendar | None = None,
         *,
         after: str,
         to: str,
         approved: Callable[[PeriodResult], bool] | None = None,
+        first: str | None = None,
         database: DatabaseSource = None,
-        kind: str = "settlement",
+        kind: str | None = None,
         ttl: float = 30,
     ) -> Outcome:
         """A job that enqueues a transfer for each payee that the job `after` has sealed. Call it on a timer.
+
+        Without `period`, it takes that job's calendar and kind. `first` then names a later period to begin with, if
+        the earlier ones were paid by other means. With `period`, the default kind is settlement.
 
         `to` is the kind of the transfers, whose worker has a Sender. A period waits until it is finished, has no
         doubt that is not dismissed, and `approved` returns true for its result. It raises Unsendable, and enqueues
@@ -245,7 +251,12 @@ class Client:
         Without `approved`, it sends each period unapproved, and logs a warning. `approved=lambda _: True` says that
         you want that.
         """
-        source, calendar = self._database_of_job(database), _calendar_of(period)
+        source = self._database_of_job(database)
+        if period is None:
+            kind, period = self._follow(source, kind, check_name(name, NAME_BYTES), after, first)
+        elif first is not None:
+            raise ValueError("first is for a release that takes its job's calendar: leave out the period")
+        kind, calendar = kind or "settlement", _calendar_of(period)
         if not calendar and "/" in str(period):
             raise ValueError(f"invalid period {period!r}: the name of a period that is released has no slash")
         release = Release(
@@ -280,6 +291,20 @@ class Client:
     def _report(self, kind: str, lease: str, data: Json) -> Json:
         return self._connect().link.call(kind, "report", lease, data | {"holder": self.holder}, "reported")
 
+    def _unheard(self, kind: str, job: str, period: str) -> Unheard:
+        def tell(data: Json) -> None:
+            self._connect().link.tell(kind, "report", f"{job}/{period}", data)
+
+        return Unheard(f"{kind}/{job}", functools.partial(self._report, kind, f"{job}/{period}"), tell)
+
+    def _follow(
+        self, source: Source, kind: str | None, name: str, after: str, first: str | None
+    ) -> tuple[str, Calendar]:
+        _frameworks.drop_unusable()
+        unheard = self._unheard(kind or "settlement", name, "first")
+        with contextlib.closing(Transactions(source)) as transactions, unheard.watching(transactions):
+            return following.follow(transactions, kind, name, after, first)
+
     def _call(
         self,
         job: Job,
@@ -289,28 +314,39 @@ class Client:
         terms: Terms,
         wait: float,
         expect_every: float | None,
-        prepare: Callable[[Transactions], None] = lambda _: None,
+        prepare: Callable[[Transactions, Unheard], None] = lambda *_: None,
     ) -> Outcome:
         data = fields(job=job.name, afresh=True, require_guarded=True, expect_every_ms=millis(expect_every))
         declared = reads if callable(reads) else _listed(reads)
+
+        unheard = self._unheard(job.kind, job.name, period.first if isinstance(period, Calendar) else period)
+
+        def report(one: str, more: Json) -> Json:
+            unheard.is_heard = True
+            return self._report(job.kind, f"{job.name}/{one}", more)
 
         def begin(one: Period, more: Json, gives_up: Callable[[Json], bool]) -> Run:
             basis = _backend.current.basis or RunBasis
             basis_of = functools.partial(basis, job.guard_database, for_period(job.watch, one))
             label, resources = f"{job.name}/{one}", _listed(for_period(declared, one))
+            unheard.is_heard = True
             return start_run(
                 self._connect(), job.kind, label, resources, data | more, wait, terms, basis_of, True, True, gives_up
             )
 
         _frameworks.drop_unusable()
-        with self._calls.running() as stop, contextlib.closing(Transactions(source)) as transactions:
-            prepare(transactions)
-            host = Host(
-                lambda: self.holder, begin, lambda one, more: self._report(job.kind, f"{job.name}/{one}", more), stop
-            )
+        if not isinstance(period, Calendar):
+            check_name(period, NAME_BYTES)
+        with (
+            self._calls.running() as stop,
+            contextlib.closing(Transactions(source)) as transactions,
+            unheard.watching(transactions),
+        ):
+            prepare(transactions, unheard)
+            host = Host(lambda: self.holder, begin, report, stop)
             if isinstance(period, Calendar):
                 return CatchUp(job, period, host, transactions).settle()
-            return Call(job, Period(check_name(period, NAME_BYTES)), host, transactions).settle()
+            return Call(job, Period(period), host, transactions).settle()
 
     def worker(
         self,

@@ -130,21 +130,21 @@ class Worker:
         if self._loop and self._loop is _async.running_loop():
             raise LeaseError(f"{call}() would block the loop on which the handlers run: await a{call}() instead")
 
+    def _goes_on(self, until_idle: float | None) -> bool:
+        with self._link.lock:
+            if self._is_draining:
+                return False
+            if error := self._demand.error:
+                raise error
+            return until_idle is None or bool(self._busy) or clock() - self._active_at < until_idle
+
     @contextlib.contextmanager
     def _serving(self, until_idle: float | None) -> Iterator[Callable[[], bool]]:
-        def goes_on() -> bool:
-            with self._link.lock:
-                if received or self._is_draining:
-                    return False
-                if error := self._demand.error:
-                    raise error
-                return until_idle is None or bool(self._busy) or clock() - self._active_at < until_idle
-
         received: list[int] = []
         signals = (signal.SIGTERM, signal.SIGINT) if threading.current_thread() is threading.main_thread() else ()
         previous = {number: signal.signal(number, lambda got, _: received.append(got)) for number in signals}
         try:
-            yield goes_on
+            yield lambda: not received and self._goes_on(until_idle)
         finally:
             for number, handler in previous.items():
                 signal.signal(number, handler)
@@ -288,3 +288,17 @@ class Worker:
             self._outcomes[outcome] += 1
             self._active_at = clock()
             self._link.notify(self._on_settled, item, outcome)
+
+
+def serve_all(workers: list[Worker], until_idle: float | None, drain: float = 30) -> None:
+    """As `Worker.serve`. It ends once all are idle, or one cannot claim, and all drain together."""
+    try:
+        with workers[0]._serving(None) as goes_on:
+            while goes_on() and sum(worker._goes_on(until_idle) for worker in workers):  # any may raise
+                time.sleep(RETRY_S)
+    finally:
+        until = clock() + drain
+        for worker in workers:
+            worker._stop_claiming()
+        for worker in workers:
+            worker.close(max(0, until - clock()))

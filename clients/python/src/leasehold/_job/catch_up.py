@@ -12,6 +12,7 @@ from . import late_changes, seams
 from .calendar import Calendar, Period, days_after, read_name
 from .call import Call, Host, Outcome
 from .findings import hash_of
+from .following import terms_of
 from .job import Job
 from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
 from .transactions import Transactions
@@ -36,6 +37,8 @@ class CatchUp:
         self._refuse_leftovers()
         self._refuse_other_names()
         self._accept()
+        if (self._job.sealing or self._job.after) and self._stored.get("terms") != terms_of(self._calendar):
+            self._store(terms=terms_of(self._calendar))  # for a release that names no calendar
         outcome = Outcome.ALREADY_FINISHED
         while owed := self._find_owed():
             if self._host.stop.is_asked:
@@ -144,7 +147,9 @@ class CatchUp:
                 f"if none of these periods has been paid, set catch_up to {owed}"
             )
         is_trial = not (self._row or self._states) and self._job.deletes_output and self._transactions.is_sqlite
-        self._store(every=own.every, first=own.first, **fields(trial_until=own._name(owed) if is_trial else None))
+        terms = terms_of(own) if self._job.sealing or self._job.after else None
+        more = fields(trial_until=own._name(owed) if is_trial else None, terms=terms)
+        self._store(every=own.every, first=own.first, **more)
 
     def _refuse(self, reason: str, name: str | None = None) -> NoReturn:
         name = name or next(map(self._calendar._name, self._find_owed()), None) or self._name_next()

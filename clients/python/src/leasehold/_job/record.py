@@ -105,10 +105,9 @@ def create_table(transactions: Transactions, table: str, columns: str, user: str
     try:
         probe()
     except Exception as error:
-        remedy = "Run 'leasectl guard grant' for this login, or create" if table.endswith("job") else "Create"
         raise LeaseError(
-            f"{user} cannot use the table {table}: {cause or sql.message_of(error)}. {remedy} the table and grant "
-            f"SELECT, INSERT, UPDATE and DELETE on it: {statement}"
+            f"{user} cannot use the table {table}: {cause or sql.message_of(error)}. Run 'leasectl apply', or create "
+            f"the table and grant SELECT, INSERT, UPDATE and DELETE on it: {statement}"
         ) from error
     return True
 
@@ -160,6 +159,20 @@ class Record:
             )
         prefix = f"{self._key}/"  # SQLite's LIKE ignores case
         return {run.removeprefix(prefix): PeriodState(state) for run, state in found if run.startswith(prefix)}
+
+    def read_calendars(self, transactions: Transactions) -> dict[str, str | None]:
+        """For the record without a run: the row of each job that has a calendar, by KIND/JOB."""
+        query = f"SELECT run, last_position FROM {self._table} WHERE part = '' AND state = 'calendar'"
+        if self.read_or_create(transactions) is None:
+            return {}
+        with transactions.begin() as (_, driver, _):
+            found = sql.texts(driver, query)
+        return {run.removeprefix(self._key): text for run, text in found if run.startswith(self._key)}
+
+    def read_highest_fence(self, transactions: Transactions) -> int:
+        """Of all runs."""
+        with transactions.begin() as (_, driver, _):
+            return int(sql.rows(driver, f"SELECT MAX(fence) FROM {self._table}")[0][0] or 0)
 
     def read_or_create(self, transactions: Transactions) -> dict[str, Row] | None:
         """None if the table did not exist."""

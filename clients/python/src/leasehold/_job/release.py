@@ -19,6 +19,7 @@ from .result import PeriodResult
 from .seal import Sealed
 from .seal_faults import REMEDY, describe_fault, find_fault
 from .transactions import Transactions
+from .unheard import Unheard
 
 _UNSEALED = (
     "finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the "
@@ -38,8 +39,8 @@ _OR_WRONG = (
     "no row, redo the period"
 )
 _DENIED = (
-    "may not use the outbox. Grant its login EXECUTE on the database and SELECT on lease_gate.* on MySQL, or the role "
-    "lease_gate_user on PostgreSQL. Then let the application reconnect"
+    "may not use the outbox. Run 'leasectl apply' with its login and [transfers] in the set-up file, and then let the "
+    "application reconnect"
 )
 
 
@@ -63,7 +64,7 @@ class Release:
         elif not callable(approved):
             raise TypeError(f"approved is a function that gets a period's result, not {approved!r}")
 
-    def prepare(self, transactions: Transactions) -> None:
+    def prepare(self, transactions: Transactions, unheard: Unheard) -> None:
         """Raises in a copy of the database, whose outbox is held, before the coordinator hears of it."""
         try:
             with transactions.begin() as opened:
@@ -73,6 +74,7 @@ class Release:
                 raise LeaseError(f"{self._kind}/{self._name} {_DENIED}: {sql.message_of(error)}") from error
             if "this outbox is held" not in str(error):
                 raise
+            unheard.is_heard = True
             raise LeaseError(f"{self._kind}/{self._name} {_HELD.format(self._outbox.kind)}") from error
         self._create_tables(transactions)
         if Record(f"{self._kind}/{self._name}").read_or_create(transactions) is not None:

@@ -230,6 +230,8 @@ class Coordinator:
 
     def _note_report(self, run: tuple[str, str], state: str, data: Json) -> None:
         """A period that is held or has ended does not wait."""
+        if data.get("code") in ("unprepared", "lost"):  # the test gets the exception itself
+            return
         if "code" not in data:
             self.reports.pop(run, None)
         elif (state, data["code"]) == ("finished", "blocked") and self.reports.get(run, ("",))[0] == "changed":

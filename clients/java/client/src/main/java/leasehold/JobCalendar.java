@@ -3,7 +3,9 @@ package leasehold;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneId;
+import leasehold.annotation.Nullable;
 import leasehold.internal.job.Calendar;
+import leasehold.internal.job.CalendarCall;
 import leasehold.internal.link.Wire;
 
 /** The periods that a job owes: each is due when it has ended. Immutable. An invalid value throws at once. */
@@ -33,6 +35,15 @@ public final class JobCalendar {
     public static JobCalendar of(Every every, String first, String zone) {
         return new JobCalendar(new Calendar(Calendar.Unit.valueOf(every.name()), first, zone, Duration.ZERO),
                 LATE_AFTER, null, null);
+    }
+
+    static JobCalendar of(CalendarCall.Terms terms) {
+        return new JobCalendar(terms.calendar(), terms.lateAfter(), terms.catchUp(), null);
+    }
+
+    /** For framework integrations. */
+    public CalendarCall.Terms terms(@Nullable String after) {
+        return new CalendarCall.Terms(periods, lateAfter, catchUp, after);
     }
 
     /** How long after its end a period is due. The default is none. */

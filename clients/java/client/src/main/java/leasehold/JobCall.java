@@ -30,6 +30,7 @@ import leasehold.internal.job.Call;
 import leasehold.internal.job.Coverage;
 import leasehold.internal.job.Declared;
 import leasehold.internal.job.Entry;
+import leasehold.internal.job.Following;
 import leasehold.internal.job.History;
 import leasehold.internal.job.LateChanges;
 import leasehold.internal.job.Output;
@@ -37,6 +38,7 @@ import leasehold.internal.job.Release;
 import leasehold.internal.job.Reporter;
 import leasehold.internal.job.Sealed;
 import leasehold.internal.job.Span;
+import leasehold.internal.job.Unheard;
 import leasehold.internal.link.Wire;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
@@ -45,7 +47,7 @@ public final class JobCall {
 
     private final Leasehold client;
     private final String job;
-    /** Either the period or the calendar is null. */
+    /** Either the period or the calendar is null. Both are, in a release that takes its job's calendar. */
     private final String period;
     private final JobCalendar calendar;
     private final List<Function<CalendarPeriod, ? extends Iterable<String>>> reads = new ArrayList<>();
@@ -55,6 +57,9 @@ public final class JobCall {
     private final List<String> exempt = new ArrayList<>();
     private final List<Consumer<RunBuilder>> options = new ArrayList<>();
     private String kind = "settlement";
+    private boolean hasOwnKind;
+    private boolean hasOwnDatabase;
+    private String first;
     private DataSource database;
     private DataSource replica;
     private Application application;
@@ -177,9 +182,19 @@ public final class JobCall {
         return this;
     }
 
+    /** For a release that takes its job's calendar: a later period to begin with, if earlier ones are paid. */
+    public JobCall first(String firstPeriod) {
+        if (period != null || calendar != null) {
+            throw new IllegalStateException("first is for a release that takes its job's calendar: use job(name)");
+        }
+        first = Objects.requireNonNull(firstPeriod);
+        return this;
+    }
+
     /** The database with the guarded rows and the output. The default is the client's. */
     public JobCall database(@Nullable DataSource source) {
         database = source;
+        hasOwnDatabase = source != null;
         return this;
     }
 
@@ -197,6 +212,7 @@ public final class JobCall {
     /** The default is settlement. */
     public JobCall kind(String name) {
         kind = name;
+        hasOwnKind = true;
         return this;
     }
 
@@ -223,6 +239,9 @@ public final class JobCall {
 
     /** Calls the code for each period that has work left. Its exception fails the attempt, and is rethrown. */
     public <E extends Exception> JobOutcome execute(Handler<JobPeriod, E> code) throws E {
+        if (period == null && calendar == null) {
+            throw new IllegalStateException("the job " + job + " needs a period or a calendar, unless it is a release");
+        }
         if (reads.isEmpty() && watches.isEmpty()) {
             throw new IllegalStateException("the job " + job + " must say what it depends on, with reads or watch");
         }
@@ -245,6 +264,9 @@ public final class JobCall {
             throw new IllegalStateException("the release " + job + " reads only the sealed rows, so it takes no reads, "
                     + "watch, output, readiness or seal");
         }
+        if (period == null && calendar == null) {
+            return follow().release(to, approved);
+        }
         var release = new Release(historyOf(client, application, database, kind, job),
                 historyOf(client, application, database, kind, after), to, client.outbox(to),
                 Objects.requireNonNull(approved), (name, data) -> send(after + "/" + name, data));
@@ -259,24 +281,66 @@ public final class JobCall {
         return Optional.ofNullable(historyOf(client, new Application() { }, source(), kind, job).readResult(period));
     }
 
-    private <E extends Exception> JobOutcome execute(Handler<JobPeriod, E> code, Release release) throws E {
+    /** The same call with the calendar, the kind and the database of the job that it follows. */
+    private JobCall follow() {
+        refuseTransaction();
+        Application.Job declared = application.findJob(hasOwnKind ? kind : null, after);
+        boolean takesDatabase = declared != null && !hasOwnDatabase;
+        DataSource source = takesDatabase && declared.database() != null ? declared.database() : database;
+        Application framework = takesDatabase ? declared.application() : application;
+        String known = declared != null ? declared.kind() : hasOwnKind ? kind : null;
+        History history = historyOf(client, framework, source, known != null ? known : kind, job);
+        try {
+            var following =
+                    Following.find(history, known, job, after, first, declared == null ? null : declared.terms());
+            var call = new JobCall(client, job, null, JobCalendar.of(following.terms())).kind(following.kind())
+                    .database(source).application(framework).after(after);
+            call.options.addAll(options);
+            return call;
+        } catch (RuntimeException error) {
+            unheard(history, "first").note(history, error);
+            throw error;
+        }
+    }
+
+    private Unheard unheard(History history, String anyPeriod) {
+        String ownKind = history.run().split("/")[0];
+        String subject = job + "/" + anyPeriod;
+        return new Unheard(
+                data -> client.link().call(ownKind, "report", subject, data.put("holder", client.holder()), "reported"),
+                data -> client.link().tell(ownKind, "report", subject, data));
+    }
+
+    private void refuseTransaction() {
         if (Frameworks.manage(null) && !client.backend.isInTestTransaction()) {
             throw new IllegalStateException("a job commits its own chunks, so call it outside a transaction");
         }
+    }
+
+    private <E extends Exception> JobOutcome execute(Handler<JobPeriod, E> code, Release release) throws E {
+        refuseTransaction();
         Entry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
         History history = historyOf(client, application, database, kind, job);
+        Unheard unheard = unheard(history, calendar == null ? period : calendar.periods.first);
+        Reporter coordinator = (name, data) -> {
+            unheard.hear();
+            return report(name, data);
+        };
         client.stopping.enter();
         try {
             if (release != null) {
-                release.prepare();
+                release.prepare(unheard);
             }
             if (calendar == null) {
-                return settle(history, new Span(period, null, null), this::report, code, release);
+                return settle(history, new Span(period, null, null), coordinator, unheard, code, release);
             }
-            var terms = new CalendarCall.Terms(calendar.periods, calendar.lateAfter, calendar.catchUp, after);
-            return new CalendarCall(history, terms, () -> client.backend.now(client.clock), this::report)
-                    .execute((span, reporter) -> settle(history, span, reporter, code, release), watches());
+            return new CalendarCall(history, calendar.terms(after), sealed != null,
+                    () -> client.backend.now(client.clock), coordinator)
+                    .execute((span, reporter) -> settle(history, span, reporter, unheard, code, release), watches());
+        } catch (Exception error) {
+            unheard.note(history, error);
+            throw error;
         } finally {
             client.stopping.leave();
         }
@@ -292,7 +356,7 @@ public final class JobCall {
                 kind + "/" + name);
     }
 
-    private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter,
+    private <E extends Exception> JobOutcome settle(History ofJob, Span span, Reporter reporter, Unheard unheard,
             Handler<JobPeriod, E> code, Release release) throws E {
         Span own = span.in(columnZone());
         var declared = new Declared(kind, own, columnZone() != null,
@@ -302,12 +366,12 @@ public final class JobCall {
                 new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
                 sealed == null ? null : Sealed.describe(output, sealed), release);
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
-                client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp),
+                client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp, unheard),
                 run -> (RunAttempt) run.attempt);
         return call.execute(attempt -> code.handle(new JobPeriod(attempt)));
     }
 
-    private Run start(Span span, boolean again, Object payload, Predicate<JsonNode> givesUp) {
+    private Run start(Span span, boolean again, Object payload, Predicate<JsonNode> givesUp, Unheard unheard) {
         RunBuilder run = client.run(kind, job + "/" + span.name()).waitUpTo(Duration.ofMinutes(1)).afresh(true)
                 .again(again).resume(true).transactional(true).requireGuarded(true).ofJob(job, givesUp)
                 .database(source());
@@ -317,6 +381,7 @@ public final class JobCall {
         reads.forEach(resources -> run.resources(resources.apply(periodOf(span))));
         queriesOf(span).forEach(query -> run.watch(query.sql(), query.parameters()));
         options.forEach(option -> option.accept(run));
+        unheard.hear();
         return client.backend.isInTestTransaction() ? run.start() : application.start(run);
     }
 

@@ -158,6 +158,14 @@ public final class Leasehold implements AutoCloseable {
     }
 
     /**
+     * A job without a calendar of its own, for {@link JobCall#release}. It takes the calendar and the kind of the job
+     * that it comes {@link JobCall#after}, and in Spring also that job's database.
+     */
+    public JobCall job(String name) {
+        return new JobCall(this, name, null, null);
+    }
+
+    /**
      * Makes this client's jobs stop before their next chunk, thaw their rows and return STOPPED, as all later calls do.
      * It waits that long for them. Closing the client, and the JVM's shutdown, do the same.
      */

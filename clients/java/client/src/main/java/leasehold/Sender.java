@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
+import leasehold.internal.job.Application;
 import leasehold.internal.job.Sending;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
@@ -29,20 +30,22 @@ public final class Sender implements Handler<Item, Exception> {
     private final BankCall find;
     private final Recorder recorder;
     private final DataSource database;
+    private final boolean followsJob;
 
     /**
      * {@code send} calls the bank. Any exception but {@link TransferRefusedException} and
      * {@link BankUnavailableException} means that the bank may have paid.
      */
     public Sender(BankCall send) {
-        this(Objects.requireNonNull(send), null, (connection, transfer, receipt) -> { }, null);
+        this(Objects.requireNonNull(send), null, (connection, transfer, receipt) -> { }, null, false);
     }
 
-    private Sender(BankCall send, BankCall find, Recorder recorder, DataSource database) {
+    private Sender(BankCall send, BankCall find, Recorder recorder, DataSource database, boolean followsJob) {
         this.send = send;
         this.find = find;
         this.recorder = recorder;
         this.database = database;
+        this.followsJob = followsJob;
     }
 
     /**
@@ -50,17 +53,22 @@ public final class Sender implements Handler<Item, Exception> {
      * each transfer whose result is unknown.
      */
     public Sender find(BankCall lookup) {
-        return new Sender(send, Objects.requireNonNull(lookup), recorder, database);
+        return new Sender(send, Objects.requireNonNull(lookup), recorder, database, followsJob);
     }
 
     /** Writes in the transaction that records the transfer as sent. */
     public Sender record(Recorder write) {
-        return new Sender(send, find, Objects.requireNonNull(write), database);
+        return new Sender(send, find, Objects.requireNonNull(write), database, followsJob);
     }
 
     /** That of the job. The default is the client's. */
     public Sender database(DataSource source) {
-        return new Sender(send, find, recorder, source);
+        return new Sender(send, find, recorder, source, false);
+    }
+
+    /** For framework integrations: unless it has a database, it takes the one that the job declares. */
+    public Sender followingJob() {
+        return new Sender(send, find, recorder, database, database == null);
     }
 
     @Override
@@ -71,8 +79,11 @@ public final class Sender implements Handler<Item, Exception> {
             return;
         }
         Leasehold client = item.client;
-        var history = JobCall.historyOf(client, client.application, database != null ? database : client.database,
-                names[0], names[1] + "/" + names[2]);
+        Application.Job job = followsJob ? client.application.findJob(names[0], names[1]) : null;
+        DataSource source = database != null ? database
+                : job != null && job.database() != null ? job.database() : client.database;
+        var history = JobCall.historyOf(client, job != null ? job.application() : client.application, source, names[0],
+                names[1] + "/" + names[2]);
         Sending.End end = new Sending(item, history, send, find, recorder).run();
         if (end.delayS() > 0) { // which uses no attempt, so no transfer dies of an outage, and counts for the brake
             Link.LOG.warn("{} is put off: {}", item, end.reason());

@@ -148,7 +148,8 @@ final class Decisions {
         boolean mayWait = row == null || row.is("free");
         if (code == null) {
             reports.remove(label);
-        } else if (mayWait || !List.of("waiting", "foreign").contains(code)) {
+        } else if (!List.of("unprepared", "lost").contains(code) // the test gets the exception itself
+                && (mayWait || !List.of("waiting", "foreign").contains(code))) {
             reports.put(label, code + ": " + data.path("reason").asText());
         }
         if (row == null) {

@@ -62,6 +62,18 @@ final class MemoryTable extends Table {
     }
 
     @Override
+    public synchronized Map<String, Row> readCalendars(Connection connection) {
+        Map<String, Row> rows = readStates(connection, "");
+        rows.values().removeIf(row -> !row.is(State.CALENDAR));
+        return rows;
+    }
+
+    @Override
+    public synchronized long readHighestFence(Connection connection) {
+        return readStates(connection, "").values().stream().mapToLong(Row::fence).max().orElse(0);
+    }
+
+    @Override
     public synchronized void insert(Connection connection, String run, String part, Row row) {
         if (row.is(State.Part.TORN)) {
             marks.put(row, Thread.currentThread());

@@ -6,8 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.time.Duration;
+import java.time.YearMonth;
+import java.time.ZoneOffset;
 import java.util.List;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -38,6 +42,23 @@ class ReleasesTest {
         String seal = payroll.seal("ann 1", "amount");
         assertHeld("NOT_READY", result -> !result.seal().equals(seal));
         assertSends("ann=1");
+    }
+
+    @Test
+    void aReleaseTakesItsJobsCalendarAndKindAndKeepsItsOwnFirstPeriod() {
+        YearMonth last = YearMonth.now(ZoneOffset.UTC).minusMonths(2);
+        Supplier<JobCall> release = () -> payroll.client.job("send").after("pay");
+        assertTrue(assertThrows(LeaseException.class, () -> release.get().release("transfers", result -> true))
+                .getMessage().contains("no calendar of a sealed job with that name"));
+        var calendar = JobCalendar.of(Every.MONTH, last.minusMonths(3).toString(), "UTC").catchUp(9)
+                .delay(Duration.ofDays(62));
+        payroll.client.job("pay", calendar).kind("share-ratio").reads("contract/*").output("payout.period")
+                .seal("payee", "amount").execute(payroll::pay);
+        List<String> sealed = payroll.query("SELECT DISTINCT period FROM payout ORDER BY 1");
+        release.get().first(sealed.get(1)).release("transfers", result -> true);
+        assertEquals(JobOutcome.ALREADY_FINISHED, release.get().release("transfers", result -> true));
+        assertEquals(sealed.stream().skip(1).map(period -> "share-ratio/pay/" + period).toList(),
+                payroll.query("SELECT DISTINCT run FROM leasehold_due ORDER BY 1"));
     }
 
     @ParameterizedTest

@@ -44,6 +44,7 @@ import leasehold.internal.job.Calendar;
 import leasehold.internal.job.Decision;
 import leasehold.internal.job.Entry;
 import leasehold.internal.job.Failure;
+import leasehold.internal.job.Following;
 import leasehold.internal.job.Span;
 import leasehold.internal.job.Table;
 import leasehold.internal.link.Command;
@@ -160,6 +161,18 @@ class RulesTest {
         return each("offsets", 6, row -> assertEquals(row.get(5).equals("yes"),
                 Epochs.hasSkipped(Long.parseLong(row.get(0)), Long.parseLong(row.get(1)), row.get(2).equals("mark"),
                         Long.parseLong(row.get(3)), Long.parseLong(row.get(4)))));
+    }
+
+    @TestFactory
+    Stream<DynamicTest> followers() {
+        return each("followers", 3, row -> {
+            var own = Wire.object().put("first", "2026-03");
+            if (!row.get(1).equals("old")) {
+                own.putObject("terms").put("first", row.get(1));
+            }
+            assertEquals(row.get(2).equals("refused") ? null : row.get(2), Following.firstOf(
+                    row.get(0).equals("-") ? null : row.get(0), row.get(1).equals("none") ? null : own, "2026-01"));
+        });
     }
 
     @TestFactory

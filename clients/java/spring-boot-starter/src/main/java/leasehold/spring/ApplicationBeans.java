@@ -15,9 +15,15 @@ import org.springframework.transaction.PlatformTransactionManager;
  *
  * @param hasDefault whether the only or primary DataSource stands in if none is named
  * @param managerName empty if the database decides
+ * @param jobs null in a job's own call
  */
-record ApplicationBeans(ListableBeanFactory beans, boolean hasDefault, String managerName)
+record ApplicationBeans(ListableBeanFactory beans, boolean hasDefault, String managerName, DeclaredJobs jobs)
         implements Application {
+    @Override
+    public Job findJob(String kind, String name) {
+        return jobs == null ? null : jobs.find(kind, name);
+    }
+
     @Override
     public DataSource defaultDatabase() {
         return hasDefault ? Databases.usual(beans) : null;

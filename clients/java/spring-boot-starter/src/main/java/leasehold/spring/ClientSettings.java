@@ -8,12 +8,12 @@ import leasehold.LeaseObserver;
 import leasehold.Leasehold;
 import leasehold.Mapper;
 import leasehold.Tracing;
-import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.SpringBootVersion;
 import org.springframework.kafka.core.KafkaAdmin;
 
 /** Configures a client from the application's properties and beans. */
-record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties, BeanProperties uses) {
+record ClientSettings(ConfigurableListableBeanFactory beans, LeaseholdProperties properties, BeanProperties uses) {
     private static final String CONNECTION_KEYS = "bootstrap\\.servers|client\\.dns\\.lookup|(security|sasl|ssl)\\..*"
             + "|config\\.providers.*|org\\.springframework\\.boot\\.ssl\\.SslBundle";
 
@@ -26,7 +26,7 @@ record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties,
         if (uses.database() != null) {
             client.database(Databases.named(beans, uses.database()));
         }
-        client.application(new ApplicationBeans(beans, uses.database() == null, ""));
+        client.application(new ApplicationBeans(beans, uses.database() == null, "", new DeclaredJobs(beans)));
         beans.getBeanProvider(LeaseObserver.class).ifUnique(client::observer);
         beans.getBeanProvider(Clock.class).ifUnique(client::clock);
         beans.getBeanProvider(Tracing.class).ifUnique(client::tracing);
@@ -67,7 +67,7 @@ record ClientSettings(ListableBeanFactory beans, LeaseholdProperties properties,
     /** Loaded only if the application has the optional library. */
     private static final class Admin {
         /** Unlike the properties, the bean also knows service connections and SSL bundles. */
-        static Map<String, Object> settings(ListableBeanFactory beans) {
+        static Map<String, Object> settings(ConfigurableListableBeanFactory beans) {
             KafkaAdmin admin = beans.getBeanProvider(KafkaAdmin.class).getIfUnique();
             return admin == null ? null : new HashMap<>(admin.getConfigurationProperties());
         }

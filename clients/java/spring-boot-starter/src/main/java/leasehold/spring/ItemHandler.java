@@ -8,7 +8,8 @@ import java.lang.annotation.Target;
 
 /**
  * Runs a worker for a singleton bean's method while the application context runs. The method returns void and
- * takes an Item, a Batch, or the String key of a {@link StoredFile} that is no longer in use. Attributes take
+ * takes an Item, a Batch, or the String key of a {@link StoredFile} that is no longer in use. Or it takes nothing and
+ * returns the {@link leasehold.Sender} that handles the items, and is called once. Attributes take
  * {@code ${properties}}.
  */
 @Documented

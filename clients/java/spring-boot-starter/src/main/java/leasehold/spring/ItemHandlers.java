@@ -5,6 +5,7 @@ import java.lang.reflect.Method;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.locks.LockSupport;
 import leasehold.Batch;
@@ -12,6 +13,7 @@ import leasehold.Deleter;
 import leasehold.Handler;
 import leasehold.Item;
 import leasehold.Leasehold;
+import leasehold.Sender;
 import leasehold.Worker;
 import leasehold.WorkerBuilder;
 import org.springframework.aop.framework.autoproxy.AutoProxyUtils;
@@ -89,6 +91,10 @@ final class ItemHandlers implements SmartLifecycle {
                 .prefetch(Integer.parseInt(beans.resolveEmbeddedValue(options.prefetch())))
                 .ttl(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.ttl())))
                 .timeout(DurationStyle.detectAndParse(beans.resolveEmbeddedValue(options.timeout())));
+        if (method.getParameterCount() == 0 && method.getReturnType() == Sender.class) {
+            Sender sender = (Sender) ReflectionUtils.invokeMethod(method, bean);
+            return worker.start(Objects.requireNonNull(sender, "the Sender of " + declared).followingJob());
+        }
         Class<?> work = method.getParameterCount() == 1 ? method.getParameterTypes()[0] : null;
         if (work == String.class && method.getReturnType() == void.class) {
             Deleter deleter = beans.getBeanProvider(Deleters.class).getIfAvailable(() -> (any, delete) -> null)
@@ -100,7 +106,8 @@ final class ItemHandlers implements SmartLifecycle {
             return worker.startBatches(deleter);
         }
         if (work != Item.class && work != Batch.class || method.getReturnType() != void.class) {
-            throw new IllegalStateException("@ItemHandler needs a void method with an Item or a Batch: " + declared);
+            throw new IllegalStateException("@ItemHandler needs a void method with an Item or a Batch, or one without "
+                    + "parameters that returns a Sender: " + declared);
         }
         return work == Item.class
                 ? worker.start(item -> invoke(bean, method, item))

@@ -11,6 +11,7 @@ import leasehold.JobCalendar;
 import leasehold.JobCall;
 import leasehold.Leasehold;
 import leasehold.internal.basis.Query;
+import leasehold.internal.job.Application;
 import leasehold.internal.job.Entry;
 import leasehold.internal.job.Sealed;
 import leasehold.internal.link.Wire;
@@ -74,7 +75,7 @@ final class JobAttributes {
         String name = attributes.evaluate(job.name()).toString();
         JobCall options = hasCalendar() ? client.job(name, calendar(attributes))
                 : client.job(name, attributes.evaluate(job.period()).toString());
-        options.application(new ApplicationBeans(beans, true, beans.resolveEmbeddedValue(job.transactionManager())))
+        options.application(application())
                 .kind(beans.resolveEmbeddedValue(job.kind())).reads(period -> of.apply(period).names(job.reads()))
                 .waitUpTo(attributes.duration(job.waitUpTo())).ttl(attributes.duration(job.ttl()))
                 .timeout(attributes.duration(job.timeout())).version(job.version());
@@ -100,6 +101,23 @@ final class JobAttributes {
             options.replica(attributes.database(job.replica()));
         }
         return job.expectEvery().isEmpty() ? options : options.expectEvery(attributes.duration(job.expectEvery()));
+    }
+
+    boolean isSealedJob(String name) {
+        return job.seal().length > 0 && name.equals(beans.resolveEmbeddedValue(job.name()));
+    }
+
+    /** What is known outside a call. */
+    Application.Job outline() {
+        var constants = new Attributes(beans, ANNOTATION, method, null, new Object[0]);
+        boolean isConstant = hasCalendar() && !isExpression(job.first()) && !isExpression(job.zone());
+        return new Application.Job(beans.resolveEmbeddedValue(job.kind()),
+                job.database().isEmpty() ? null : constants.database(job.database()), application(),
+                isConstant ? calendar(constants).terms(null) : null);
+    }
+
+    private Application application() {
+        return new ApplicationBeans(beans, true, beans.resolveEmbeddedValue(job.transactionManager()), null);
     }
 
     private List<String> resolve(String[] attribute) {

@@ -7,6 +7,19 @@ import leasehold.RunBuilder;
 
 /** What a framework knows about the application. The defaults are those of plain JDBC. */
 public interface Application {
+    /**
+     * A sealed job that the application declares.
+     *
+     * @param database null for the client's
+     * @param terms null unless it has a calendar that is known outside its calls
+     */
+    record Job(String kind, DataSource database, Application application, CalendarCall.Terms terms) {}
+
+    /** Null if there is none, or several. A kind of null stands for any. */
+    default Job findJob(String kind, String name) {
+        return null;
+    }
+
     /** The database that the application means if it names none, or null. */
     default DataSource defaultDatabase() {
         return null;

@@ -41,11 +41,14 @@ public final class CalendarCall implements Reporter {
     private final Reporter coordinator;
     /** The period's row of each name in the record, with nothing but its state. */
     private final Map<String, Row> recorded = new TreeMap<>();
+    /** Whether its row has its terms, for a release that names no calendar. */
+    private final boolean storesTerms;
     private CalendarRow jobRow;
     private JsonNode lastAnswer = Wire.object();
 
     /** The history is that of {@code kind/job}. */
-    public CalendarCall(History history, Terms terms, Supplier<Instant> clock, Reporter coordinator) {
+    public CalendarCall(History history, Terms terms, boolean isSealed, Supplier<Instant> clock, Reporter coordinator) {
+        storesTerms = isSealed || terms.after != null;
         this.history = history;
         this.terms = terms;
         this.clock = clock;
@@ -61,6 +64,9 @@ public final class CalendarCall implements Reporter {
         refuseLeftover();
         refuseOtherNames();
         accept();
+        if (storesTerms && !jobRow.has("terms", Following.describe(terms))) {
+            jobRow.change(this::putTerms);
+        }
         JobOutcome outcome = JobOutcome.ALREADY_FINISHED;
         for (List<Span> owed = findOwed(); !owed.isEmpty(); owed = findOwed()) {
             JobOutcome ofOldest = settleOldest(owed, settler);
@@ -184,7 +190,13 @@ public final class CalendarCall implements Reporter {
                     : ", because the days of the recorded period " + odd + " are unknown") + ". Correct first or, if "
                     + "none of these periods has been paid, set catchUp to " + owed);
         }
-        jobRow.change(row -> row.put("every", calendar.unit.toString()).put("first", calendar.first));
+        jobRow.change(row -> putTerms(row.put("every", calendar.unit.toString()).put("first", calendar.first)));
+    }
+
+    private void putTerms(ObjectNode row) {
+        if (storesTerms) {
+            row.set("terms", Following.describe(terms));
+        }
     }
 
     private LeaseException refusal(String period, String reason) {

@@ -21,6 +21,11 @@ final class CalendarRow {
         return content().path(key);
     }
 
+    /** Numbers are compared as they would be read back, whatever their type. */
+    boolean has(String key, ObjectNode value) {
+        return get(key).equals(Note.parse(value.toString()));
+    }
+
     /** The calendar whose first call was accepted, or null. Only its names have a meaning. */
     Calendar accepted() {
         return !get("every").isTextual() ? null : new Calendar(

@@ -119,8 +119,8 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
         } catch (LeaseException error) {
             throw new LeaseException(run + " cannot use the table " + name + ": "
                     + (refusal != null ? refusal : error.getCause()).getMessage()
-                    + (name.equals(Table.NAME) ? ". Run 'leasectl guard grant' for this login, or create" : ". Create")
-                    + " the table and grant SELECT, INSERT, UPDATE and DELETE on it: " + statement, error.getCause());
+                    + ". Run 'leasectl apply', or create the table and grant SELECT, INSERT, UPDATE and DELETE on it: "
+                    + statement, error.getCause());
         }
     }
 

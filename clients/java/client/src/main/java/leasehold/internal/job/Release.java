@@ -39,23 +39,26 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     private static final String HELD = "releases nothing, because this outbox is held as a copy or a restore. Stop the "
             + "job in a copy. After a restore, run 'leasectl outbox restored %1$s'. If the database has only moved, "
             + "run 'leasectl outbox allow %1$s --move'";
-    private static final String DENIED = "may not use the outbox. Grant its login EXECUTE on the database and SELECT "
-            + "on lease_gate.* on MySQL, or the role lease_gate_user on PostgreSQL. Then let the application reconnect";
+    private static final String DENIED = "may not use the outbox. Run 'leasectl apply' with its login and [transfers] "
+            + "in the set-up file, and then let the application reconnect";
 
     private interface Pages {
         void take(List<Due> page) throws SQLException;
     }
 
     /** Throws in a copy of the database, whose outbox is held, before the coordinator hears of it. */
-    public void prepare() {
+    public void prepare(Unheard unheard) {
         try {
             own.transact(null, open -> own.backend().outboxTable().lockSent(open.connection(), to, List.of()));
         } catch (LeaseException error) {
             if (error.getMessage().contains("command denied") || error.getMessage().contains("permission denied")) {
                 throw new LeaseException(own.run() + " " + DENIED + ": " + error.getMessage(), error);
             }
-            throw !error.getMessage().contains("this outbox is held") ? error
-                    : new LeaseException(own.run() + " " + HELD.formatted(to), error);
+            if (!error.getMessage().contains("this outbox is held")) {
+                throw error;
+            }
+            unheard.hear();
+            throw new LeaseException(own.run() + " " + HELD.formatted(to), error);
         }
         createTables();
         if (own.readOrCreate() != null) {

@@ -54,6 +54,16 @@ public class Table {
                 "part = '' AND state = 'finished' AND run LIKE ? ESCAPE '!'", patternOf(prefix)));
     }
 
+    /** The row of each job that has a calendar, by {@code kind/job}. */
+    public Map<String, Row> readCalendars(Connection connection) throws SQLException {
+        return select(connection, "run, " + VALUES, "part = '' AND state = 'calendar'");
+    }
+
+    /** Of all runs. */
+    public long readHighestFence(Connection connection) throws SQLException {
+        return Long.parseLong(Dialect.query(connection, "SELECT COALESCE(MAX(fence), 0) FROM " + NAME).get(0).get(0));
+    }
+
     public void insert(Connection connection, String run, String part, Row row) throws SQLException {
         change(connection, "INSERT INTO " + NAME + " (run, part, fence, commits, state, last_position, basis) "
                 + "VALUES (?, ?, ?, ?, ?, ?, ?)", run, part, row.fence(), row.commits(), row.state(), row.position(),

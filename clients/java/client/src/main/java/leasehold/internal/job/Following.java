@@ -1,0 +1,72 @@
+package leasehold.internal.job;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import leasehold.LeaseException;
+import leasehold.internal.link.Wire;
+
+/** The kind and the calendar that a release takes from the job that it follows. */
+public record Following(String kind, CalendarCall.Terms terms) {
+    /** What a job's row stores of its calendar. */
+    static ObjectNode describe(CalendarCall.Terms terms) {
+        Calendar calendar = terms.calendar();
+        ObjectNode stored = Wire.object().put("every", calendar.unit.toString()).put("first", calendar.first)
+                .put("zone", calendar.zone.getId()).put("delay_ms", calendar.delay.toMillis())
+                .put("late_ms", terms.lateAfter().toMillis());
+        return terms.catchUp() == null ? stored : stored.put("catch_up", terms.catchUp());
+    }
+
+    /**
+     * As in tests/clients/rules/followers.txt.
+     *
+     * @param given may be null
+     * @param own the release's row, or null
+     * @return null if it is refused
+     */
+    public static String firstOf(String given, JsonNode own, String ofEarlier) {
+        return given != null ? given : own == null ? ofEarlier : own.at("/terms/first").textValue();
+    }
+
+    /**
+     * @param kind null for any
+     * @param declared the earlier job's calendar, if a framework knows it; otherwise null, and its row must tell
+     */
+    public static Following find(History record, String kind, String job, String after, String first,
+            CalendarCall.Terms declared) {
+        Map<String, JsonNode> rows = readCalendars(record);
+        List<String> kinds = declared != null ? List.of(kind) : rows.keySet().stream()
+                .filter(run -> run.endsWith("/" + after) && rows.get(run).has("terms")).map(run -> run.split("/")[0])
+                .filter(one -> kind == null || kind.equals(one)).toList();
+        if (kinds.size() != 1) {
+            throw new LeaseException("the release " + job + (kinds.isEmpty() ? " cannot take its calendar from the job "
+                    + after + ", because this database has no calendar of a sealed job with that name. Call that job "
+                    + "first, and check its name and its database"
+                    : " needs a kind, because " + String.join(" and ", kinds) + " have a job " + after));
+        }
+        JsonNode terms = declared != null ? describe(declared) : rows.get(kinds.get(0) + "/" + after).get("terms");
+        String begin = firstOf(first, rows.get(kinds.get(0) + "/" + job), terms.path("first").asText());
+        if (begin == null) {
+            throw new LeaseException("the release " + job + " has run with a calendar of its own, whose first period "
+                    + "is not recorded. Pass that period as first, so that no earlier one is paid again");
+        }
+        var calendar = new Calendar(Calendar.Unit.valueOf(terms.path("every").asText().toUpperCase(Locale.ROOT)), begin,
+                terms.path("zone").asText(), Duration.ofMillis(terms.path("delay_ms").asLong()));
+        return new Following(kinds.get(0), new CalendarCall.Terms(calendar,
+                Duration.ofMillis(terms.path("late_ms").asLong()),
+                terms.has("catch_up") ? Integer.valueOf(terms.get("catch_up").asInt()) : null, after));
+    }
+
+    private static Map<String, JsonNode> readCalendars(History record) {
+        Map<String, JsonNode> rows = new TreeMap<>();
+        if (record.readOrCreate() != null) {
+            record.transact(null, open -> record.table().readCalendars(open.connection())
+                    .forEach((run, row) -> rows.put(run, Note.parse(row.position()))));
+        }
+        return rows;
+    }
+}
