@@ -11,7 +11,10 @@
 #   workers    a worker that removes files, one that delivers messages, and what their effects land in
 #   examples   a producer that asks for a delivery every two seconds, and a reader of the answers (examples/)
 #   royalties  the Spring example on localhost:8080, with a MySQL of its own (examples/spring)
-#   outbox     a forwarder, on localhost:9467, for the database whose URL you put in deploy/secrets/app_database
+#   app        applies $LEASE_APP_FOLDER/leasehold.ini to the database in deploy/secrets/app_database, and runs its forwarder
+#   outbox     only a forwarder for that database, on localhost:9467
+#   alerts     Prometheus, and Alertmanager on localhost:9093, which sends the alerts to $LEASE_ALERT_URL
+#   backup     a daily dump of Leasehold's database in deploy/backups
 #   metrics    Prometheus on localhost:9090, Grafana on localhost:3000 (admin, deploy/secrets/grafana_password)
 #
 # From the host: PostgreSQL on localhost:5432, Kafka on localhost:9092, the coordinators' /metrics, /livez and /readyz
@@ -92,7 +95,7 @@ x-example: &example
 services:
   # Runs at each `up` and exits. Existing files in deploy/secrets are kept; after editing one, run
   # `docker compose up secrets` and restart the services that use it. Only root can write to the volumes.
-  # No other service mounts the checkout, whose files its user may not be allowed to read.
+  # Services that do not run as root mount nothing of the checkout, whose files they may not be allowed to read.
   secrets:
     <<: *contained
     image: debian:trixie-slim
@@ -101,7 +104,10 @@ services:
     network_mode: none
     read_only: true
     command: [bash, /deploy/share-secrets]
+    environment:
+      LEASE_ALERT_URL: ${LEASE_ALERT_URL:-}
     volumes:
+      - ${LEASE_APP_FOLDER:-./deploy}:/app:ro
       - ./deploy:/deploy:ro
       - ./deploy/secrets:/secrets
       - ./sql:/sql:ro
@@ -112,6 +118,9 @@ services:
       - file-server-secrets:/shared/file-server
       - file-worker-secrets:/shared/file-worker
       - forwarder-secrets:/shared/forwarder
+      - apply-secrets:/shared/apply
+      - alertmanager-secrets:/shared/alertmanager
+      - backup-secrets:/shared/backup
       - grafana-secrets:/shared/grafana
       - mysql-secrets:/shared/mysql
       - royalties-guard-secrets:/shared/royalties-guard
@@ -120,6 +129,7 @@ services:
       - mysql-setup:/copies/mysql
       - scripts:/copies/scripts
       - sql:/copies/sql
+      - app-setup:/copies/app
       - prometheus-config:/copies/prometheus
       - grafana-provisioning:/copies/grafana-provisioning
       - grafana-dashboards:/copies/grafana-dashboards
@@ -301,12 +311,29 @@ services:
       init: {condition: service_completed_successfully}
       kafka: {condition: service_healthy}
 
+  # Runs at each `up` and ends. Status 1 means that an operator has changed something, which must not keep the forwarder
+  # from starting. Other commands get the same file and logins: docker compose run --rm apply leasectl apply --plan
+  apply:
+    <<: [*leasehold, *reaches-host]
+    profiles: [app]
+    command: [sh, -c, "leasectl apply; status=$$?; [ $$status = 1 ] || exit $$status"]
+    environment:
+      <<: *worker-environment
+      LEASE_DATABASE_FILE: /run/secrets/admin_database
+      LEASE_APP_DATABASE_FILE: /run/secrets/app_owner_database
+      LEASE_APP_SETUP: /app/leasehold.ini
+    volumes: ["apply-secrets:/run/secrets:ro", "app-setup:/app:ro"]
+    depends_on:
+      init: {condition: service_completed_successfully}
+      kafka: {condition: service_healthy}
+    restart: "no"
+
   # Install the outbox first: docker compose run --rm forwarder leasectl outbox install
-  forwarder:
+  forwarder: &forwarder
     <<: [*worker, *reaches-host]
     profiles: [outbox]
     command: [leasectl, outbox, forward]
-    environment:
+    environment: &forwarder-environment
       <<: *worker-environment
       LEASE_APP_DATABASE_FILE: /run/secrets/app_database
       LEASE_FORWARDER_HTTP: 0.0.0.0:9464
@@ -321,6 +348,17 @@ services:
       timeout: 5s
       retries: 5
       start_period: 120s
+
+  app-forwarder:
+    <<: *forwarder
+    profiles: [app]
+    environment:
+      <<: *forwarder-environment
+      LEASE_APP_SETUP: /app/leasehold.ini
+    volumes: ["forwarder-secrets:/run/secrets", "app-setup:/app:ro"]
+    ports: []
+    depends_on:
+      apply: {condition: service_completed_successfully}
 
   # Takes the deliveries in, unless another receiver is named above.
   inbox:
@@ -408,7 +446,7 @@ services:
 
   prometheus:
     <<: *contained
-    profiles: [metrics]
+    profiles: [metrics, alerts]
     image: prom/prometheus:v3.13.2
     read_only: true
     depends_on:
@@ -423,6 +461,53 @@ services:
       timeout: 5s
       retries: 5
       start_period: 120s
+    restart: unless-stopped
+
+  alertmanager:
+    <<: *contained
+    profiles: [alerts]
+    image: prom/alertmanager:v0.28.1
+    read_only: true
+    entrypoint: [sh, -ec]
+    command:
+      - |
+        [ -s /run/secrets/alertmanager.yml ] || { echo "set LEASE_ALERT_URL in .env, and run 'up' again" >&2; exit 78; }
+        exec alertmanager --config.file=/run/secrets/alertmanager.yml --storage.path=/alertmanager --cluster.listen-address=
+    environment:
+      # Only so that `up` restarts the service when the address changes.
+      LEASE_ALERT_URL: ${LEASE_ALERT_URL:-}
+    extra_hosts: ["host.docker.internal:host-gateway"]
+    depends_on:
+      secrets: {condition: service_completed_successfully}
+    volumes: ["alertmanager-secrets:/run/secrets:ro", "alertmanager-data:/alertmanager"]
+    ports: ["127.0.0.1:${LEASE_PORT_ALERTMANAGER:-9093}:9093"]
+    healthcheck:
+      <<: *answers
+      test: [CMD, wget, --quiet, --spider, "http://127.0.0.1:9093/-/ready"]
+    restart: unless-stopped
+
+  # The dumps are in a folder of the host, which `down --volumes` leaves alone. Like `secrets`, it runs as root.
+  backup:
+    <<: *contained
+    profiles: [backup]
+    image: postgres:15
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    read_only: true
+    tmpfs: [/tmp]
+    entrypoint: [bash, /scripts/backup]
+    command: [daily]
+    environment: {PGHOST: postgres, PGUSER: lease_admin, PGDATABASE: lease}
+    working_dir: /backups
+    volumes:
+      - ${LEASE_BACKUP_FOLDER:-./deploy/backups}:/backups
+      - backup-secrets:/run/secrets:ro
+      - scripts:/scripts:ro
+    depends_on:
+      postgres: {condition: service_healthy}
+    healthcheck:
+      test: [CMD, sh, -c, "find /backups -name 'lease-*Z.dump' -mmin -1500 | grep -q ."]
+      interval: 30s
+      start_period: 600s
     restart: unless-stopped
 
   grafana:
@@ -455,6 +540,7 @@ volumes:
   files:
   leasectl-files:
   prometheus-data:
+  alertmanager-data:
   grafana-data:
   postgres-secrets:
   init-secrets:
@@ -462,6 +548,9 @@ volumes:
   file-server-secrets:
   file-worker-secrets:
   forwarder-secrets:
+  apply-secrets:
+  alertmanager-secrets:
+  backup-secrets:
   grafana-secrets:
   mysql-secrets:
   royalties-guard-secrets:
@@ -470,6 +559,7 @@ volumes:
   mysql-setup:
   scripts:
   sql:
+  app-setup:
   prometheus-config:
   grafana-provisioning:
   grafana-dashboards:

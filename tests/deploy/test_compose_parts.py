@@ -6,15 +6,14 @@ import os
 import pathlib
 import re
 import stat
-import subprocess
 import sys
 import time
 
 import psycopg2.extensions
 import pytest
-import yaml
 
 import harness
+from compose_services import ROOT, SERVICES, Project, needs_root
 from fixtures import folder_of
 from kafka import Kafka
 from leasectl import PERMISSION, Leasectl, small_topics
@@ -23,31 +22,19 @@ from stage import Stage
 from topics import read_topic
 from waiting import eventually
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-SERVICES = yaml.safe_load((ROOT / "docker-compose.yml").read_text(encoding="utf-8"))["services"]
 
-
-def mounts(service):
-    return [mount.split(":")[:2] for mount in service.get("volumes", [])]
-
-
-@pytest.mark.skipif(os.geteuid() != 0, reason="the script runs as root, and gives files to another group")
+@needs_root
 def test_a_checkout_with_crlf_and_umask_027__gives_each_service_files_that_it_can_read(tmp_path):
-    checkout, root = tmp_path / "checkout", tmp_path / "container"
-    git = ["git", "-c", "core.autocrlf=true", "checkout-index", "--all", f"--prefix={checkout}/"]
-    subprocess.run(git, cwd=ROOT, umask=0o027, check=True)
-    volumes = {}
-    for source, target in mounts(SERVICES["secrets"]):
-        volumes[source] = checkout / source if source.startswith(".") else tmp_path / "volumes" / source
-        volumes[source].mkdir(parents=True, exist_ok=True)
-        (root / target[1:]).parent.mkdir(parents=True, exist_ok=True)
-        (root / target[1:]).symlink_to(volumes[source])
+    project = Project(tmp_path)
+    volumes = project.volumes
+    (project.checkout / "deploy/leasehold.ini").write_text("[application]\nname = shop\n")
     stale = volumes["prometheus-config"] / "removed.yml"
     stale.touch()
     for _ in range(2):
-        run(["bash", checkout / "deploy/share-secrets", root])
+        project.share_secrets()
 
-    others = [mount for name, service in SERVICES.items() if name != "secrets" for mount in mounts(service)]
+    as_root = [name for name, service in SERVICES.items() if "DAC_OVERRIDE" in service.get("cap_add", [])]
+    others = [mount for name in SERVICES if name not in as_root for mount in project.mounts(name)]
     assert [source for source, _ in others if source.startswith(".")] == []
     copied = {source: volumes[source] for source, _ in others if source in volumes and not source.endswith("-secrets")}
     for source, volume in copied.items():
@@ -60,7 +47,7 @@ def test_a_checkout_with_crlf_and_umask_027__gives_each_service_files_that_it_ca
         (script,) = SERVICES[name]["command"][1:]
         assert any(
             script.startswith(target) and (copied[source] / os.path.relpath(script, target)).is_file()
-            for source, target in mounts(SERVICES[name])
+            for source, target in project.mounts(name)
         )
 
 

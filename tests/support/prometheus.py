@@ -24,11 +24,12 @@ def promtool(*words, text=None):
 class Prometheus:
     """Scrapes every few seconds, which is also how long a busy machine may take to answer. Its configuration is JSON, which is YAML too."""
 
-    def __init__(self, folder, ports, rules=RULES):
+    def __init__(self, folder, ports, rules=RULES, alertmanager=None):
         self.port = free_port()
         config = os.path.join(folder, "prometheus.json")
         with open(config, "w", encoding="utf-8") as file:
             json.dump({"global": {"scrape_interval": "5s", "scrape_timeout": "5s", "evaluation_interval": "5s"}, "rule_files": [str(rules)],
+                       "alerting": {"alertmanagers": [{"static_configs": [{"targets": [alertmanager]}]}] if alertmanager else []},
                        "scrape_configs": [{"job_name": "leasehold", "static_configs": [{"targets": [f"127.0.0.1:{port}" for port in ports]}]}]}, file)
         self.child = Child("prometheus", ["prometheus", f"--config.file={config}", f"--storage.tsdb.path={folder}/prometheus", "--log.level=warn",
                                           f"--web.listen-address=127.0.0.1:{self.port}"], os.path.join(folder, "prometheus.log"))

@@ -1,7 +1,8 @@
 """The system that `dev` runs things on: one PostgreSQL server and one Kafka broker, throwaway or given.
 
     system.py run [options] -- COMMAND ...   runs a command with LEASE_TEST_BROKERS, LEASE_TEST_DATABASE, LEASE_TEST_BIN set
-    system.py up [options] [--env FILE]      migrates, makes topics, starts a coordinator, and stays until told to stop
+    system.py up [options] [--env FILE] [--app FILE]
+                                             migrates, makes topics, starts a coordinator, and stays until told to stop
     system.py demo [options]                 the same, and plays a story on it
 
 Whatever was started is stopped when the command ends, when we are told to stop, and (by the kernel) when we die.
@@ -13,13 +14,16 @@ import ctypes
 import fcntl
 import glob
 import os
+import pathlib
 import shlex
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
+import time
 
+import application
 from kafka import GivenKafka, Kafka
 from place import Place
 from postgres import Database, GivenPostgres, Postgres
@@ -211,14 +215,19 @@ def keep_token_key(place):
 
 
 def stay_up(options):
-    """The system for somebody to play with, until Ctrl-C, or until the coordinator ends by itself."""
+    """The system for somebody to play with, until Ctrl-C, or until the coordinator or the forwarder ends by itself."""
     with temporary_folder() as folder:
-        with System(folder, options.broker, options.database, quick=False) as system:
+        with System(folder, options.broker, options.database, quick=False) as system, contextlib.ExitStack() as ending:
             database = given_database(system.postgres) if options.database else system.postgres.create_database("leasehold")
             place = Place(system.postgres, system.kafka, options.build, f"{folder}/place", prefix="", database=database)
             place.prepare()
+            if not options.database:
+                ending.enter_context(application.fences_continued(database, pathlib.Path(options.build, "last-fence")))
             key, console = keep_token_key(place), f"127.0.0.1:{free_port()}"
             coordinator = place.coordinator(console=console, **key).start()
+            children = [coordinator.child]
+            if options.app:
+                children.append(application.set_up(place, options.app, os.environ["LEASE_APP_DATABASE"]))
             ctl = os.path.relpath(place.program("leasectl"))
             settings = {"LEASE_BROKERS": place.kafka.brokers, "LEASE_DATABASE": database.uri(), "LEASE_HTTP": f"127.0.0.1:{coordinator.port}"}
             if key["token_key_file"]:
@@ -239,12 +248,14 @@ def stay_up(options):
             if options.env:
                 write_secretly(options.env, "".join(f"{name}={shlex.quote(value)}\n" for name, value in settings.items()))
             try:
-                code = coordinator.child.process.wait()
+                while not (ended := next((child for child in children if not child.is_running()), None)):
+                    time.sleep(0.2)
             except SystemExit:
                 tell("stopping")
-                coordinator.stop()
+                for child in reversed(children):
+                    child.stop()
                 return 0
-            tell(f"dev: the coordinator exited unexpectedly with status {code}; the end of its log:\n{coordinator.child.log_tail()}")
+            tell(f"dev: the {ended.name} exited unexpectedly with status {ended.returncode()}; the end of its log:\n{ended.log_tail()}")
             system.keep_logs()
             return 70
 
@@ -278,6 +289,7 @@ def parse(words):
     run.set_defaults(handler=run_on_system)
     up = commands.add_parser("up")
     up.add_argument("--env", type=os.path.abspath, help="write the connection settings to this file once the system is ready")
+    up.add_argument("--app", type=os.path.abspath, help="apply this set-up file to LEASE_APP_DATABASE, and run its forwarder")
     up.set_defaults(handler=stay_up)
     commands.add_parser("demo").set_defaults(handler=show_demo)
     return parser.parse_args(words)
