@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import re
 import secrets
 import subprocess
 
@@ -10,6 +11,7 @@ import psycopg2.extensions
 from leasectl import PERMISSION, YES, Leasectl
 from mysql_guard import run_client
 from outboxes import App, app_on
+from pages import snippet
 from postgres import Database, GivenPostgres, program_folder
 
 TABLES = {
@@ -114,6 +116,20 @@ class Application:
         if self.is_mysql:
             self.run_as_administrator(self.script.read_text(encoding="utf-8"))
         return self
+
+
+def file_of(*pages, login=None):
+    """The set-up file of a reader who has followed these pages. Without `login`, the application is the owner."""
+    first, *more = (snippet(page, "file") for page in pages)
+    text = "\n".join([first, *(re.sub(r"\[application\].*?\n\n", "", one, flags=re.S) for one in more)])
+    return text.replace("login = shop_app\n", f"login = {login}\n" if login else "")
+
+
+def apply_pages(place, url, *pages):
+    """Applies that file as an administrator, without the rate, which would only slow a test down."""
+    path = pathlib.Path(place.folder, "leasehold.ini")
+    path.write_text(file_of(*pages).replace("rate = 25/s", ""), encoding="utf-8")
+    place.ctl("apply", path, app_database=url)
 
 
 def states(done):

@@ -3,6 +3,7 @@
 
 from pathlib import Path
 
+from adopters import apply_pages
 from java_client import JAVA
 from kafka import JVM_QUICK
 from outboxes import forwarding
@@ -43,10 +44,8 @@ def test_pages__settle_two_months_and_send_each_payout_once(place, request, tmp_
         shop.query(snippet("job-spring.md", "unique"))
         shop.query(snippet("job-money-spring.md", "approval"))
         shop.query("CREATE TABLE receipt (period varchar(20), payee varchar(20), number varchar(100))")
-        for command in snippet("money.md", "setup").splitlines()[:2]:
-            place.ctl(*command.replace("URL", shop.url).split()[1:])
         shop.query("INSERT INTO contract (id, rate) VALUES " + ",".join(f"({n + 1}, 70)" for n in range(CONTRACTS)))
-        place.ctl(*snippet("job-spring.md", "guard").split()[1:-3], "--app-database", shop.url)
+        apply_pages(place, shop.url, "job-spring.md", "money.md")
         settings = [f"--spring.datasource.url={shop.jdbc_url}", "--spring.batch.job.enabled=false"]
         settings += ["--spring.batch.jdbc.initialize-schema=always", "--logging.level.root=WARN"]
         command = [*JAVA, *JVM_QUICK, "-cp", join([classes, *classpath]), "shop.Guided", *settings]

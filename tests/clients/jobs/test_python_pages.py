@@ -12,6 +12,7 @@ from decimal import Decimal
 
 import pytest
 
+from adopters import apply_pages
 from applications import python
 from frameworks import client_of, leasehold, stack_of, url_of
 from outboxes import forwarding
@@ -83,11 +84,11 @@ def for_today(program, name):
 def project(shop, tmp_path):
     """A Django project with the models and the jobs of the pages."""
     model, jobs = snippets("job-django.md", "models", "job")
-    seal, approval, transfers = snippets("job-money.md", "seal", "approval", "transfers")
+    seal, approval, transfers, settings = snippets("job-money.md", "seal", "approval", "transfers", "settings")
     with stack_of(shop, "django") as stack:
         database = stack.connection.settings_dict
     files = {
-        "settings.py": f"DATABASES = {{'default': {database!r}}}\nINSTALLED_APPS = ['shop']\n",
+        "settings.py": f"DATABASES = {{'default': {database!r}}}\nINSTALLED_APPS = ['shop', 'leasehold.django']\n{settings}",
         "shop/__init__.py": "",
         "shop/models.py": MODELS + model + approval,
         "shop/bank.py": BANK,
@@ -110,17 +111,14 @@ def test_django__settles_and_then_sends(place, shop, project):
         file.write_text(for_today(file.read_text(), "royalties"))
     manage("migrate", "--run-syncdb")
     shop.query("INSERT INTO shop_contract (rate) VALUES " + ", ".join(["(70)"] * CONTRACTS))
-    place.ctl(
-        "guard", "add", "shop_contract", "--type", "contract", "--child", "shop_share", "--app-database", shop.url
-    )
-    for command in snippet("money.md", "setup").splitlines()[:2]:
-        place.ctl(*command.replace("URL", shop.url).split()[1:])
+    apply_pages(place, shop.url, "job-django.md", "money.md")
     calls = f"""
 import os, signal, threading, time, leasehold
+from django.core.management import call_command
 from shop import bank
 from shop.jobs import settle_royalties
 from shop.models import Approval, Receipt
-from shop.transfers import release_royalties, serve
+from shop.transfers import release_royalties
 
 def approve():
     result = leasehold.Client().result_of("royalties", "{LAST_MONTH}")
@@ -133,17 +131,17 @@ def stop():
         time.sleep(0.2)
     os.kill(os.getpid(), signal.SIGTERM)
 
-for job in (release_royalties, settle_royalties, release_royalties, approve, release_royalties):
+for job in (settle_royalties, release_royalties, approve, release_royalties):
     print("outcome", job().name)
 threading.Thread(target=stop).start()
-serve()
+call_command("leasehold_workers")
 print("sent", sum(bank.paid.values()), "in", len(bank.calls), "calls")
 """
     with forwarding(place, shop.url):
         (project / "calls.py").write_text(calls)
         said = manage("shell", "-c", "import calls")
     outcomes = re.findall(r"outcome (\w+)", said)
-    assert outcomes == ["NOT_READY", "FINISHED", "NOT_READY", "FINISHED", "ALREADY_FINISHED"]
+    assert outcomes == ["FINISHED", "NOT_READY", "FINISHED", "ALREADY_FINISHED"]
     assert f"sent {70 * (CONTRACTS - 1)} in {CONTRACTS + 1} calls" in said
     problems = [one["subject"] for one in place.ctl_json("stuck", ok=(0, 1)) if "royalties" in one["subject"]]
     assert problems == [f"transfers/settlement/royalties/{LAST_MONTH}/7"]

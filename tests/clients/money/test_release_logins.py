@@ -1,5 +1,5 @@
 # ctest: LABEL clients TIMEOUT 600 TAKES 60
-"""The first release under a login that has only the rights to rows. A DBA does what each error says, once."""
+"""The first release under a login that has only the rights to rows. Each failure is listed, until a DBA has helped."""
 
 import re
 import secrets
@@ -34,11 +34,16 @@ def test_login_without_privileges__is_told_all_that_it_needs(place, app, bank, l
         with payer_of(client, shop, bank, place, tmp_path) as payer:
             return payer.release(f"send-{kind}", "2026-06", "royalties", kind, "*")
 
+    def listed():
+        found = place.ctl_json("stuck", "--problem", "blocked", ok=(0, 1))
+        return [one for one in found if one["subject"] == f"settlement/send-{kind}"]
+
     rows = f"{app.database.name}.*" if app.is_mysql else "ALL TABLES IN SCHEMA public"
     grant_rows = f"GRANT SELECT, INSERT, UPDATE, DELETE ON {rows} TO {login}"
     app.query(grant_rows)
     refusal = release()
-    assert all(words in refusal for words in ("EXECUTE", "lease_gate_user", "reconnect")), refusal
+    assert all(words in refusal for words in ("leasectl apply", "reconnect")), refusal
+    assert "leasectl apply" in listed()[0]["cause"]
 
     app.query(f"GRANT EXECUTE ON {rows} TO {login}" if app.is_mysql else f"GRANT lease_gate_user TO {login}")
     statements = re.findall("CREATE TABLE IF NOT EXISTS [^;]*", release())
@@ -46,3 +51,4 @@ def test_login_without_privileges__is_told_all_that_it_needs(place, app, bank, l
     for statement in [*statements, grant_rows]:
         app.query(statement)
     assert release() == "not_ready"
+    assert listed() == []

@@ -12,11 +12,11 @@ import os
 import subprocess
 from pathlib import Path
 
+from adopters import apply_pages
 from applications import python_environment
 from cache import cached
 from java_client import JAVA, ROOT
 from kafka import JVM_QUICK, jars
-from leasectl import Leasectl
 from outboxes import app_on
 from pages import named_blocks, snippet, snippets
 from processes import run
@@ -122,11 +122,9 @@ class Site:
     def __init__(self, framework, place, app, store, folder):
         self.place, self.app, self.store = place, app, store
         self.shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
-        add_kind, install, forward = snippet("cleanup.md", "setup").splitlines()
-        assert forward == "leasectl outbox forward --app-database URL"
-        self.run_command(add_kind)
-        if (self.page, framework) != ("cleanup", django):  # whose migration does it
-            self.run_command(install)
+        is_migrated = (self.page, framework) == ("cleanup", django)  # whose migration installs the outbox
+        if not is_migrated:
+            apply_pages(place, app.url, "cleanup.md")
         store.create_bucket(Bucket="files")
         store.put_object(Bucket="files", Key="first", Body=b"x")  # asks for the bucket's seven volumes
         store.delete_object(Bucket="files", Key="first")
@@ -135,10 +133,9 @@ class Site:
         self.environment = os.environ | place.environment()
         self.environment |= {"AWS_ENDPOINT_URL": self.throttle.url, "AWS_MAX_ATTEMPTS": "1"}
         self.command, self.prefix = framework(self.page, self.shop, folder, self.environment)
+        if is_migrated:
+            apply_pages(place, app.url, "cleanup.md")
         self.log = app.ending.enter_context((folder / "hosts.log").open("a"))
-
-    def run_command(self, line):
-        return Leasectl.of(self.place)(*line.replace("URL", self.app.url).split()[1:]).check(0)
 
     def host(self):
         host = Host(self.command, self.environment, self.log)

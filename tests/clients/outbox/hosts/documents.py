@@ -36,4 +36,4 @@ if sys.argv[1:]:
     execute_from_command_line()
 else:
     answer_in_background(call)
-    call_command("delete_files")
+    call_command("leasehold_workers")

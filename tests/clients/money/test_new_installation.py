@@ -1,0 +1,188 @@
+# ctest: LABEL clients TIMEOUT 1200 TAKES 120
+"""Leasehold is installed anew, while the application's database keeps its fences, jobs and transfers."""
+
+import contextlib
+import pathlib
+import secrets
+import shlex
+
+import pytest
+
+from audit import Books
+from frameworks import client_of, leasehold
+from harness import Place
+from leasectl import NO, TEMPORARY, YES, Leasectl, small_topics
+from outboxes import SERVERS, app_on
+from payers import TABLES, execute, payer_of
+from shops import mysql_shop, postgresql_shop
+from waiting import eventually
+
+WHO = ("--actor", "ann", "--reason", "installed anew")
+FILE = "[application]\nname = shop\n[guard contract]\n[transfers]\nbackoff = 100ms\n"
+OLD_FENCE = 10**13  # beyond the margin of any jump
+
+
+class Installation:
+    def __init__(self, ending, postgres, kafka, build, folder):
+        self.place = Place(postgres, kafka, build, folder / secrets.token_hex(3))
+        self.ending = ending.enter_context(contextlib.ExitStack())
+        self.ending.callback(self.place.close)
+        self.place.ctl("migrate")
+        small_topics(self.place, 1).coordinator().start()
+        self.file = pathlib.Path(self.place.folder, "leasehold.ini")
+        self.file.write_text(FILE)
+
+    def serve(self, app, expected=YES):
+        self.app, self.ctl = app, Leasectl.of(self.place, app_database=app.url)
+        self.ctl("apply", self.file).check(expected)
+        return self
+
+    def forward(self):
+        forwarder = self.app.forwarder(self.place, app_setup=self.file)
+        self.ending.callback(forwarder.kill)
+        return forwarder
+
+    def payer(self, client, bank):
+        folder = pathlib.Path(self.place.folder)
+        payer = self.ending.enter_context(payer_of(client, self.app.shop, bank, self.place, folder))
+        self.ending.callback(payer.stop)
+        return payer
+
+    def problems(self, code):
+        """Without the application's database, as the console and the alerts see them."""
+        return self.place.ctl_json("stuck", "--problem", code, ok=(YES, NO))
+
+    def adopt(self):
+        """With the command that `stuck` gives."""
+        problem = eventually(lambda: self.problems("not_adopted"), 60, "it is named")[0]
+        names = {"URL": self.app.url, "NAME": "ann", "TEXT": "installed anew"}
+        self.ctl(*(names.get(word, word) for word in shlex.split(problem["choices"][0]["command"])[1:])).check(YES)
+        assert self.problems("not_adopted") == []
+
+    def audit(self):
+        self.place.wait_idle()
+        found = Books(self.place).audit()
+        assert found.code == 0, found
+
+
+@pytest.fixture
+def install(postgres, kafka, build, folder):
+    with contextlib.ExitStack() as ending:
+        yield lambda: Installation(ending, postgres, kafka, build, folder)
+
+
+def with_shop(app):
+    app.shop = (mysql_shop if app.is_mysql else postgresql_shop)(app.database)
+    return app
+
+
+@pytest.fixture(params=SERVERS)
+def old(request, install):
+    with app_on(request.param, request) as app:
+        for statement in [*TABLES, "CREATE TABLE contract (id int PRIMARY KEY)", "INSERT INTO contract VALUES (1)"]:
+            app.query(statement.format(" CHARSET utf8mb4 COLLATE utf8mb4_bin" * app.is_mysql))
+        app.query("INSERT INTO earning VALUES (1, 'ann', '10'), (2, 'bo', '20'), (3, 'closed', '30')")
+        old = install().serve(with_shop(app))
+        old.place.database.query("SELECT setval('lease.fence', %s)", [OLD_FENCE])
+        yield old
+
+
+def settle(installation, period):
+    def pay(chunk):
+        execute(chunk.connection, "INSERT INTO statement SELECT %s, id FROM contract", chunk.period)
+        return leasehold.DONE
+
+    with client_of(installation.place) as client:
+        options = {"reads": "contract/*", "output": "statement.period", "database": installation.app.shop.connect}
+        return client.settle("statements", period, pay, **options).name
+
+
+def test_guarded_job__is_named_and_goes_on_after_one_command(old, install):
+    assert settle(old, "may") == "FINISHED"
+    old.ending.close()
+    new = install().serve(old.app, NO)
+    assert "not_adopted" in [row["problem"] for row in new.ctl("stuck", "-o", "json").json]
+    with pytest.raises(leasehold.LeaseError):
+        settle(new, "june")
+    new.adopt()
+
+    assert [settle(new, period) for period in ("may", "june")] == ["ALREADY_FINISHED", "FINISHED"]
+    assert old.app.query("SELECT period FROM statement ORDER BY period") == [("june",), ("may",)]
+    assert "installed anew" in str(new.place.database.query("SELECT * FROM lease.timeline WHERE event = 'jumped'"))
+    assert "nothing to adopt" in new.ctl("adopt", *WHO).check(YES).err
+    new.ctl("apply", new.file, "--check").check(YES)
+    new.audit()
+
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_half_done_period__is_named_and_paid_once(old, install, bank, client):
+    assert "finished" not in old.payer(client, bank).compute("royalties", "2026-06", {"crash": True})
+    old.ending.close()
+    new = install().serve(old.app, NO)
+    payer = new.payer(client, bank)
+    assert payer.compute("royalties", "2026-06", {}) != "finished"
+    new.adopt()
+    assert payer.compute("royalties", "2026-06", {}) == "finished"
+    assert old.app.query("SELECT count(*), count(DISTINCT payee) FROM royalty") == [(3, 3)]
+
+
+@pytest.mark.parametrize("client", ["driver", "java"])
+def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install, bank, client):
+    def release(payer, period):
+        assert payer.compute(job, period, {"seal": ["payee", "amount"]}) == "finished"
+        assert payer.release("send", period, job, "transfers", "*") == "finished"
+
+    def is_sent(period):
+        return bank.received(f"settlement/{job}/{period}/").keys() == {"ann", "bo"}
+
+    job, asked = f"royalties-{secrets.token_hex(3)}", []
+    bank.fate = lambda reference: asked.append(reference) or ("refused" if reference.endswith("closed") else "ok")
+    payer, forwarder = old.payer(client, bank), old.forward()
+    payer.work("transfers", "no")
+    release(payer, "2026-06")
+    eventually(lambda: is_sent("2026-06") and old.problems("transfer_refused") and len(old.app.keys()) == 1, 60)
+    forwarder.kill()
+    release(payer, "2026-07")
+    old.ending.close()
+
+    new = install().serve(old.app, NO)
+    payer = new.payer(client, bank)
+    payer.work("transfers", "no")
+    new.forward()
+    assert "not forwarded" in eventually(lambda: new.problems("not_adopted"), 60)[0]["cause"] and len(asked) == 3
+    new.adopt()
+    eventually(
+        lambda: is_sent("2026-07") and len(new.problems("transfer_refused")) == 2, 90, "both refusals are listed"
+    )
+    assert payer.release("send", "2026-06", job, "transfers", "*") == "already_finished"
+    assert len(asked) == len(set(asked)) == 6
+
+    bank.fate = lambda _: "ok"
+    new.ctl("retry", f"transfers/settlement/{job}/2026-06/closed", *WHO).check(YES)
+    eventually(lambda: "closed" in bank.received(f"settlement/{job}/2026-06/"), 60, "a retry still sends")
+    new.audit()
+
+
+def test_staging__takes_nothing_from_production(old, install, bank, request):
+    def is_forwarded():
+        return old.place.database.query("SELECT 1 FROM lease.outbox_sources WHERE is_allowed")
+
+    settle(old, "may")
+    forwarder = old.forward()
+    eventually(is_forwarded, 60)
+    staging = install().serve(old.app, NO)
+    old.app.session().enqueue("transfers", "waits").commit()
+    eventually(lambda: old.app.keys("serial IS NOT NULL"), 60, "production forwards")
+    assert "still forwarding" in staging.ctl("adopt", *WHO).check(TEMPORARY).err
+    forwarder.kill()
+
+    server = request.node.callspec.params["old"]
+    with app_on(server, request) as copy:
+        copy.load(old.app.dump())
+        staging = install().serve(with_shop(copy), NO)
+        staging.ctl("adopt", *WHO).check(YES)
+        assert settle(staging, "june") == "FINISHED"
+        staging.forward()
+        assert "copy" in eventually(lambda: staging.problems("outbox_held"), 60)[0]["cause"]
+        assert staging.place.database.query("SELECT 1 FROM lease.leases WHERE kind = 'transfers'") == []
+        staging.ending.close()
