@@ -13,7 +13,7 @@ import pytest
 from adopters import application_on
 from compose_services import SERVICES, Project, needs_root
 from harness import Kafka, Place, Postgres
-from leasectl import DATA, NO, PERMISSION, TEMPORARY, YES, Leasectl
+from leasectl import DATA, NO, PERMISSION, TEMPORARY, YES
 from pages import snippet
 from postgres import program_folder
 from processes import Child
@@ -75,74 +75,84 @@ def test_app__is_applied_at_each_up_and_forwarded(request, small_place, tmp_path
         eventually(lambda: place.database.query("SELECT 1 FROM lease.leases WHERE kind = %s", [shop.files]), 60)
 
 
-@pytest.fixture
-def own_place(build, folder):
-    """On servers of its own, because a restore renames databases, and a lost machine takes Kafka."""
+@contextlib.contextmanager
+def machine(build, folder):
+    """Servers of its own, because a restore renames databases."""
     with temporary_folder(in_memory=True) as data, contextlib.ExitStack() as ending:
         server, broker = Postgres(f"{data}/postgres"), Kafka(f"{data}/kafka")
         for one in (server, broker):
             ending.callback(one.stop)
             one.start()
-        place = Place(server, broker, build, folder).prepare()
+        place = Place(server, broker, build, folder, prefix="").prepare()
+        place.token_key = "kept in deploy/secrets" * 2
         ending.callback(place.end)
         yield place
 
 
-@pytest.mark.parametrize("loses_kafka", [False, True])
-def test_backup__is_restored_as_the_manual_says(own_place, tmp_path, loses_kafka):
-    def backup(*words):
-        return run_service(project, "backup", inside, *words)
+def variables_for(place):
+    login = psycopg2.extensions.parse_dsn(place.database.conninfo)
+    own = {f"PG{key.upper()}": login[key] for key in ("host", "port", "user", "password")}
+    return own | {"PGDATABASE": place.database.name, "PATH": f"{program_folder()}:{os.environ['PATH']}"}
 
-    def finish(name):
-        done = ctl("run", f"settlement/{name}", "--", "sh", "-c", "echo $LEASEHOLD_FENCE")
-        return int(done.out) if done.out.strip() else None
 
-    place, project = own_place, Project(tmp_path)
-    login, ctl = psycopg2.extensions.parse_dsn(place.database.conninfo), Leasectl.of(place)
-    inside = {f"PG{key.upper()}": login[key] for key in ("host", "port", "user", "password")}
-    inside |= {"PGDATABASE": place.database.name, "PATH": f"{program_folder()}:{os.environ['PATH']}"}
+def finish(place, name):
+    return int(place.ctl("run", f"settlement/{name}", "--", "sh", "-c", "echo $LEASEHOLD_FENCE"))
+
+
+def finished(place):
+    return {name for (name,) in place.database.query("SELECT lease FROM lease.leases WHERE state = 'finished'")}
+
+
+def restore(project, place, name):
+    place.database.forget_connection()
+    sessions = "SELECT 1 FROM pg_stat_activity WHERE datname = %s AND backend_type = 'client backend'"
+    eventually(lambda: not place.postgres.query(sessions, [place.database.name]))
+    return run_service(project, "backup", variables_for(place), "restore", name)
+
+
+def follow_manual(project, place, name, *blocks):
+    stop, load, *commands, start = snippet("compose.md", "restore").splitlines()
+    assert "stop coordinator" in stop and "backup restore" in load and start.endswith("up -d")
+    assert restore(project, place, name).returncode == YES and finished(place) == {"before"}
+    for line in commands + [line for block in blocks for line in snippet("compose.md", block).splitlines()]:
+        place.ctl(*shlex.split(line)[1:])
+    place.coordinator().start()
+
+
+def test_backup__is_restored_on_its_machine_and_on_a_new_one(build, folder, tmp_path):
+    project = Project(tmp_path)
     project.share_secrets()
-    coordinator = place.coordinator().start()
-    assert finish("before")
-    name = backup("now").stdout.strip()
-    dump = project.checkout / "deploy/backups" / name
-    assert stat.S_IMODE(dump.stat().st_mode) == 0o600
-    last_fence = finish("after")
-    place.wait_idle()
-    assert backup("restore", name).returncode == TEMPORARY
+    with machine(build, folder) as place:
+        coordinator = place.coordinator().start()
+        finish(place, "before")
+        name = run_service(project, "backup", variables_for(place), "now").stdout.strip()
+        dump = project.checkout / "deploy/backups" / name
+        assert stat.S_IMODE(dump.stat().st_mode) == 0o600
+        last_fence = finish(place, "after")
+        place.wait_idle()
+        assert run_service(project, "backup", variables_for(place), "restore", name).returncode == TEMPORARY
 
-    coordinator.stop()
-    dump.with_name("cut.dump").write_bytes(dump.read_bytes()[: dump.stat().st_size // 2])
-    assert backup("restore", "cut.dump").returncode == DATA
-    assert place.database.value("SELECT count(*) FROM lease.leases") == 2
-    *steps, _ = snippet("compose.md", "restore").splitlines()[1:]
-    if loses_kafka:
-        place.kafka.replace()
-        place.ctl("topics", "apply", "--wait", "120")
-        steps += snippet("compose.md", "new-topics").splitlines()
-    for words in map(shlex.split, steps):
-        if words[0] == "docker":
-            done = backup(words[-2], name)
-            assert done.returncode == YES, done
-            assert place.database.value("SELECT count(*) FROM lease.leases") == 1
-        else:
-            ctl(*words[1:]).check(YES)
-    coordinator.start()
-    assert finish("later") > last_fence
-    assert finish("before") is None and (finish("after") is None) != loses_kafka
+        coordinator.stop()
+        dump.with_name("cut.dump").write_bytes(dump.read_bytes()[: dump.stat().st_size // 2])
+        assert restore(project, place, "cut.dump").returncode == DATA and finished(place) == {"before", "after"}
+        follow_manual(project, place, name)
+        assert finish(place, "later") > last_fence and finished(place) == {"before", "after", "later"}
+
+    with machine(build, folder / "new") as place:
+        place.coordinator().start().stop()
+        follow_manual(project, place, name, "new-topics")
+        assert finish(place, "later") > last_fence and finished(place) == {"before", "later"}
 
 
 def test_daily_backup__keeps_seven_and_those_of_an_earlier_installation(small_place, tmp_path):
-    project, login = Project(tmp_path), psycopg2.extensions.parse_dsn(small_place.database.conninfo)
+    project = Project(tmp_path)
     project.share_secrets()
     small_place.database.query("UPDATE lease.identity SET installed_at = '2020-01-10 00:00Z'")
     folder = project.checkout / "deploy/backups"
     for day in range(9, 20):
         (path := folder / f"lease-202001{day:02}T020000Z.dump").touch()
         os.utime(path, (0, 0))
-    environment = {f"PG{key.upper()}": login[key] for key in ("host", "port", "user", "password")}
-    environment |= {"PGDATABASE": small_place.database.name, "PATH": f"{program_folder()}:{os.environ['PATH']}"}
-    daily = Child("backup", project.command("backup"), tmp_path / "log", environment, cwd=folder).start()
+    daily = Child("backup", project.command("backup"), tmp_path / "log", variables_for(small_place), cwd=folder).start()
     eventually(lambda: len(list(folder.glob("*.dump"))) == 8, 60)
     assert daily.stop() and daily.returncode() == 0
     assert [path.name[12:14] for path in sorted(folder.glob("lease-2020*"))] == [

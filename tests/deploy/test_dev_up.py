@@ -54,7 +54,7 @@ def test_restart__needs_no_command(request, up, tmp_path):
             with up(shop, "--app", shop.file) as ctl:
                 fences.append(run_over_contracts(ctl, month))
                 shop.admin.query(
-                    "INSERT INTO leasehold_job (run, part, state, fence) VALUES (%s, '', 'finished', %s)",
+                    "INSERT INTO leasehold_job (run, part, state, fence, commits) VALUES (%s, '', 'finished', %s, 1)",
                     month,
                     fences[-1],
                 )

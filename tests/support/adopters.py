@@ -52,7 +52,7 @@ class AsLogin:
 
 
 class Application:
-    """`admin`, `owner` and `user` are the same database under three logins. Only the first may create roles or grant."""
+    """`admin`, `owner` and `user` are one database under three logins. Only the first may create roles or grant."""
 
     def __init__(self, admin, folder):
         self.admin, self.is_mysql, self.folder = admin, admin.is_mysql, pathlib.Path(folder)

@@ -49,4 +49,6 @@ def set_up(place: Place, file: str, url: str) -> Child:
     leasectl("apply", "--plan")
     settings["LEASE_FORWARDER_HTTP"] = "127.0.0.1:0"
     argv = [place.program("leasectl"), "outbox", "forward"]
-    return Child("forwarder", argv, f"{place.folder}/forwarder.log", settings).start()
+    forwarder = Child("forwarder", argv, f"{place.folder}/forwarder.log", settings)
+    forwarder.start()
+    return forwarder

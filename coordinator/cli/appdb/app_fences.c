@@ -16,7 +16,7 @@ static const char *const highest[][6] = {
         {"SELECT max(fence) FROM lease.pin", "SELECT max(greatest(fence, min_fence - 1)) FROM lease_gate.resource",
          "SELECT greatest(f.fence_floor, b.last_value) - 1 FROM lease_gate.fence_floor f, lease_gate.base b",
          "SELECT max(fence) FROM leasehold_job"},
-    [APP_MYSQL] = {"SELECT MAX(" OWN_FENCE ") FROM lease_guard.pin_home h WHERE h.home = DATABASE()",
+    [APP_MYSQL] = {("SELECT MAX(" OWN_FENCE ") FROM lease_guard.pin_home h WHERE h.home = DATABASE()"),
                    "SELECT fence FROM lease_guard.home_floor WHERE home = DATABASE()",
                    "SELECT fence FROM lease_gate.resource WHERE home = DATABASE() ORDER BY fence DESC LIMIT 1",
                    "SELECT fence_floor - 1 FROM lease_gate.home WHERE name = DATABASE()",

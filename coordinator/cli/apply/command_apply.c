@@ -79,11 +79,10 @@ static void make(struct plan *plan) {
     for (struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
         if (!step_needs_work(step))
             continue;
-        if (step->party == PARTY_DATABASE && is_left_for(plan, PARTY_DATABASE))
-            step->state = STEP_LEFT;
-        else if (step->type->make(plan, step))
+        bool must_wait = step->party == PARTY_DATABASE && is_left_for(plan, PARTY_DATABASE);
+        if (!must_wait && step->type->make(plan, step))
             step->state = STEP_DONE;
-        else if (step->code == CLI_PERMISSION)
+        else if (must_wait || step->code == CLI_PERMISSION)
             step->state = STEP_LEFT;
         else
             return;

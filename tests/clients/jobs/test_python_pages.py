@@ -25,6 +25,7 @@ from waiting import eventually
 CONTRACTS = 2500
 LAST_MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 WHO = ("--actor", "ann", "--reason", "a test")
+INSTALLED_APPS = "INSTALLED_APPS = ['shop', 'leasehold.django']"
 MODELS = """
 from django.db import models
 
@@ -88,7 +89,7 @@ def project(shop, tmp_path):
     with stack_of(shop, "django") as stack:
         database = stack.connection.settings_dict
     files = {
-        "settings.py": f"DATABASES = {{'default': {database!r}}}\nINSTALLED_APPS = ['shop', 'leasehold.django']\n{settings}",
+        "settings.py": f"DATABASES = {{'default': {database!r}}}\n{INSTALLED_APPS}\n{settings}",
         "shop/__init__.py": "",
         "shop/models.py": MODELS + model + approval,
         "shop/bank.py": BANK,

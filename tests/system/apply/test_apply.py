@@ -192,7 +192,8 @@ def test_owner_without_createrole__is_told_and_later_roles_work(build):
             assert "'leasectl apply' gives" in ctl("outbox", "install").check(YES).err
             server.query("CREATE ROLE lease_gate_user; CREATE ROLE lease_gate_keeper")
             assert "cannot create the roles" not in ctl("outbox", "install").check(YES).err
-            may = "SELECT has_function_privilege('lease_gate_user', 'lease_gate.require(text, bigint, uuid, text)', 'EXECUTE')"
+            function = "lease_gate.require(text, bigint, uuid, text)"
+            may = f"SELECT has_function_privilege('lease_gate_user', '{function}', 'EXECUTE')"
             assert Database(server, "shop").value(may)
         finally:
             server.stop()

@@ -86,11 +86,12 @@ print("release", release_royalties().name)
 @pytest.fixture(scope="module")
 def broker():
     users = " ".join(f'user_{name}="secret"' for name in PRINCIPALS.values())
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule"
     properties = {
         "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "super.users": "User:ANONYMOUS",
         "listener.name.sasl.sasl.enabled.mechanisms": "PLAIN",
-        "listener.name.sasl.plain.sasl.jaas.config": f"org.apache.kafka.common.security.plain.PlainLoginModule required {users};",
+        "listener.name.sasl.plain.sasl.jaas.config": f"{module} required {users};",
     }
     with system.temporary_folder(in_memory=True) as folder:
         broker = Kafka(f"{folder}/kafka", properties=properties, listeners={"SASL": "SASL_PLAINTEXT"})
