@@ -152,7 +152,7 @@ def test_route__keeps_its_released_rows_in_their_order(small_place):
     fail_runs(small_place)
     rows = [row for row in json.loads(Console(coordinator).ask("/api/v1/stuck").text) if row["problem"] in OF_RUNS]
     assert released_part(rows) == [row for row in RELEASED if row[0] in ("refused", "unfinished", "failed")]
-    assert Console(coordinator).ask("/api/v1/stuck", problem="no_forwarder").status == 400  # which it cannot know
+    assert Console(coordinator).ask("/api/v1/stuck", problem="outbox_setting").status == 400  # which it cannot know
 
 
 def test_choices__are_whole_commands_and_say_what_they_destroy(reader):
@@ -193,4 +193,4 @@ def test_stuck__lists_all_of_one_problem(reader):
     assert [(row["problem"], row["count"]) for row in rows] == [("failed", 6)] * 6
     assert rows[-1]["subject"] == "settlement/pay/outside_chunks"
     assert "--types" in reader("stuck", "--problem", "faild").check(USAGE).err
-    assert "--app-database" in reader("stuck", "--problem", "no_forwarder").check(USAGE).err
+    assert "--app-database" in reader("stuck", "--problem", "outbox_setting").check(USAGE).err
