@@ -5,10 +5,7 @@ import secrets
 
 import pytest
 
-from audit import Books
-from fixtures import folder_of
-from harness import Place
-from leasectl import small_topics
+from audited import audited_place
 from maven import install_client
 from mirror import Mirror
 from services import Services
@@ -18,20 +15,11 @@ HERE = pathlib.Path(__file__).resolve().parent
 
 @pytest.fixture(scope="module")
 def place(request, postgres, kafka, build):
-    place = Place(postgres, kafka, build, folder_of(request, build))
-    try:
-        place.ctl("migrate")
-        place.database.query((HERE.parents[1] / "sql/gate/gate.sql").read_text(encoding="utf-8"))
-        place.database.query("GRANT USAGE ON SCHEMA lease_gate TO lease_reader")
-        place.database.query("GRANT SELECT ON ALL TABLES IN SCHEMA lease_gate TO lease_reader")
-        place.database.query("GRANT SELECT ON ALL SEQUENCES IN SCHEMA lease_gate TO lease_reader")
-        small_topics(place).coordinator().start()
+    gate = [(HERE.parents[1] / "sql/gate/gate.sql").read_text(encoding="utf-8")]
+    grants = ("USAGE ON", "SELECT ON ALL TABLES IN", "SELECT ON ALL SEQUENCES IN")
+    gate += [f"GRANT {grant} SCHEMA lease_gate TO lease_reader" for grant in grants]
+    with audited_place(request, postgres, kafka, build, gate) as place:
         yield place
-        place.wait_idle()
-        found = Books(place).audit()
-        assert found.code == 0, found
-    finally:
-        place.close()
 
 
 @pytest.fixture

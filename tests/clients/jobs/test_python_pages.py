@@ -16,6 +16,7 @@ from adopters import apply_pages
 from applications import python
 from frameworks import client_of, leasehold, stack_of, url_of
 from outboxes import forwarding
+from page_models import MODELS
 from pages import snippet, snippets
 from processes import run
 from royalties import execute
@@ -26,19 +27,6 @@ CONTRACTS = 2500
 LAST_MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 WHO = ("--actor", "ann", "--reason", "a test")
 INSTALLED_APPS = "INSTALLED_APPS = ['shop', 'leasehold.django']"
-MODELS = """
-from django.db import models
-
-class Contract(models.Model):
-    rate = models.IntegerField()
-    account = property(lambda self: f"account-{self.id}")
-
-class Share(models.Model):
-    contract = models.ForeignKey(Contract, models.CASCADE)
-
-class Receipt(models.Model):
-    period, contract_id, number = models.CharField(max_length=10), models.BigIntegerField(), models.TextField()
-"""
 BANK = """
 paid, calls = {}, []
 

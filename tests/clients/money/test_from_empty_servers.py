@@ -20,6 +20,7 @@ from harness import Kafka, Place
 from kafka import JVM_QUICK, jars
 from leasectl import PERMISSION, YES, Leasectl
 from outboxes import SERVERS
+from page_models import MODELS
 from pages import snippet, snippets
 from place import INPUTS, OUTPUTS
 from processes import Child, run
@@ -29,19 +30,6 @@ CONTRACTS = 300
 NOISE = ("not_visible", "outbox_setting")  # of the tests' own servers
 MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 PRINCIPALS = {"application": "shop", "forwarder": "forwarder", "coordinator": "coordinator", "operator": "kim"}
-MODELS = """
-from django.db import models
-
-class Contract(models.Model):
-    rate = models.IntegerField()
-    account = property(lambda self: f"account-{self.id}")
-
-class Share(models.Model):
-    contract = models.ForeignKey(Contract, models.CASCADE)
-
-class Receipt(models.Model):
-    period, contract_id, number = models.CharField(max_length=10), models.BigIntegerField(), models.TextField()
-"""
 BANK = """
 class Rejected(Exception):
     pass

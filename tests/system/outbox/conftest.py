@@ -4,26 +4,16 @@ import secrets
 
 import pytest
 
-from audit import Books
-from fixtures import folder_of
+from audited import audited_place
 from forwarding import leasehold
-from harness import Place
-from leasectl import Leasectl, small_topics
+from leasectl import Leasectl
 from outboxes import SERVERS, app_on
 
 
 @pytest.fixture(scope="module")
 def place(request, postgres, kafka, build):
-    place = Place(postgres, kafka, build, folder_of(request, build))
-    try:
-        place.ctl("migrate")
-        small_topics(place).coordinator().start()
+    with audited_place(request, postgres, kafka, build) as place:
         yield place
-        place.wait_idle()
-        found = Books(place).audit()
-        assert found.code == 0, found
-    finally:
-        place.close()
 
 
 @pytest.fixture(params=SERVERS)
