@@ -1,9 +1,10 @@
 # ctest: LABEL dev,slow TIMEOUT 900 TAKES 120
-"""`dev up` is started again and again on one application's database."""
+"""`dev up` is started again and again on one application's database. Each time, its forwarder is killed."""
 
 import contextlib
 import os
 import shlex
+import signal
 import sys
 
 import pytest
@@ -11,7 +12,7 @@ import pytest
 from adopters import application_on
 from leasectl import YES, Leasectl
 from pages import ROOT
-from processes import Child
+from processes import Child, command_line, descendants
 from waiting import eventually
 
 
@@ -21,17 +22,25 @@ def up(build, tmp_path):
     own.mkdir()
     (own / "coordinator").symlink_to(f"{build}/coordinator")
 
+    exported = {}  # as in a shell that has loaded the settings of the last run
+
     @contextlib.contextmanager
     def up(shop, *words):
         (file := tmp_path / "env").unlink(missing_ok=True)
         command = [sys.executable, ROOT / "tools/local/system.py", "--build", own, "up", "--env", file, *words]
         child = Child(
-            "up", command, tmp_path / "up.log", {"LEASE_APP_DATABASE": shop.admin.url}, death_signal="TERM"
+            "up", command, tmp_path / "up.log", exported | {"LEASE_APP_DATABASE": shop.owner.url}, death_signal="TERM"
         ).start()
         try:
+            if shop.is_mysql and not exported:
+                eventually(lambda: child.must_run() or "waiting until" in child.log_tail(), 300, every=0.2)
+                shop.run_as_administrator(shop.script.read_text())
             eventually(lambda: child.must_run() or file.exists(), 300, every=0.2)
-            settings = dict(word.split("=", 1) for word in shlex.split(file.read_text()))
-            settings = {name.removeprefix("LEASE_"): value for name, value in settings.items()}
+            exported.update(word.split("=", 1) for word in shlex.split(file.read_text()))
+            settings = {name.removeprefix("LEASE_"): value for name, value in exported.items()}
+            for pid in descendants(child.pid):
+                if "outbox forward" in command_line(pid):
+                    os.kill(pid, signal.SIGKILL)
             yield Leasectl(os.path.join(own, "coordinator/cli/leasectl"), app_database=shop.user.url, **settings)
         finally:
             assert child.stop(120) and child.returncode() == 0, child.log_tail()
@@ -47,8 +56,9 @@ def run_over_contracts(ctl, name):
     )
 
 
-def test_restart__needs_no_command(request, up, tmp_path):
-    with application_on("postgresql", request, tmp_path) as shop:
+@pytest.mark.parametrize("server", ["postgresql", "mariadb"])
+def test_restart__needs_no_command(request, up, tmp_path, server):
+    with application_on(server, request, tmp_path) as shop:
         fences = []
         for month in ("may", "june"):
             with up(shop, "--app", shop.file) as ctl:

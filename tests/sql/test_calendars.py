@@ -224,3 +224,9 @@ def test_reopened__is_in_each_grant_until_the_period_finishes(lane, ending):
     start_over(lane)
     lane.grant_of(period())
     assert "reopened" not in last_basis(lane)
+
+
+def test_failed_call__replaces_what_the_period_has_waited_for(lane):
+    lane.decide(report(code="waiting", why="it is not approved"))
+    lane.decide(command("settlement", "report", OLD, holder="h1", code="unprepared", why="no such table: approval"))
+    assert problems(lane)[OLD].startswith("owed: at the job's last call, the call failed: no such table: approval")

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
+import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
@@ -15,7 +17,8 @@ if TYPE_CHECKING:
     from place import Place
     from postgres import Database
 
-DIFFERS = 1
+DIFFERS, NEEDS_SCRIPT = 1, 77
+PAUSE_S = 3
 RESERVED = 10**9  # more fences than one run issues
 
 
@@ -34,21 +37,41 @@ def set_up(place: Place, file: str, url: str) -> Child:
     """Applies the file, and returns the application's forwarder, started."""
     settings = place.environment(app_database=url, app_setup=file)
 
-    def leasectl(*words: str, allowed: tuple[int, ...] = (0,), is_quiet: bool = False) -> None:
-        output = subprocess.PIPE if is_quiet else None
+    def leasectl(*words: str, allowed: tuple[int, ...] = (0,)) -> subprocess.CompletedProcess[str]:
         argv = [place.program("leasectl"), *words]
-        done = subprocess.run(argv, env=os.environ | settings, stdout=output, stderr=output, text=True, check=False)
+        done = subprocess.run(argv, env=os.environ | settings, capture_output=True, text=True, check=False)
         if done.returncode not in allowed:
-            raise RuntimeError(
-                f"{done.stdout or ''}{done.stderr or ''}leasectl {words[0]} exited with {done.returncode}"
-            )
+            raise RuntimeError(f"{done.stdout}{done.stderr}leasectl {words[0]} exited with {done.returncode}")
+        return done
 
-    leasectl("apply", "--scripts", os.path.dirname(file), allowed=(0, DIFFERS), is_quiet=True)
+    def plan() -> list[dict[str, str]]:
+        """A look can fail while the script runs."""
+        done = leasectl("apply", "--plan", "-o", "json", allowed=tuple(range(100)))
+        return list(json.loads(done.stdout)) if done.returncode == 0 else [{"state": "missing"}]
+
+    apply, outcomes = ("apply", "--scripts", os.path.dirname(file)), (0, DIFFERS, NEEDS_SCRIPT)
+    if (done := leasectl(*apply, allowed=outcomes)).returncode == NEEDS_SCRIPT:
+        print(f"{done.stdout}{done.stderr}waiting until that is done; Ctrl-C stops", flush=True)
+        while any(step["state"] in ("missing", "outdated") for step in plan()):
+            time.sleep(PAUSE_S)
+        leasectl(*apply, allowed=(0, DIFFERS))
     if place.postgres.is_throwaway:
-        leasectl("adopt", "--actor", "dev", "--reason", "./dev up was started again", is_quiet=True)
-    leasectl("apply", "--plan")
+        leasectl("adopt", "--actor", "dev", "--reason", "./dev up was started again")
+    done = leasectl("apply", "--plan")
+    print(done.stdout + done.stderr, flush=True)
     settings["LEASE_FORWARDER_HTTP"] = "127.0.0.1:0"
     argv = [place.program("leasectl"), "outbox", "forward"]
     forwarder = Child("forwarder", argv, f"{place.folder}/forwarder.log", settings)
     forwarder.start()
     return forwarder
+
+
+def keep_running(forwarder: Child) -> None:
+    """Starts it again after a pause, as a deployment would."""
+    if not forwarder.is_running():
+        print(
+            f"dev: the forwarder exited with {forwarder.returncode()}, and starts again:\n{forwarder.log_tail(3)}",
+            flush=True,
+        )
+        time.sleep(PAUSE_S)
+        forwarder.start()

@@ -215,7 +215,9 @@ def keep_token_key(place):
 
 
 def stay_up(options):
-    """The system for somebody to play with, until Ctrl-C, or until the coordinator or the forwarder ends by itself."""
+    """The system for somebody to play with, until Ctrl-C, or until the coordinator ends by itself."""
+    if f"/{FOLDER_PREFIX}" in os.environ.get("LEASE_TOKEN_KEY_FILE", "") and not os.path.exists(os.environ["LEASE_TOKEN_KEY_FILE"]):
+        del os.environ["LEASE_TOKEN_KEY_FILE"]      # the shell still has the exports of the last run
     with temporary_folder() as folder:
         with System(folder, options.broker, options.database, quick=False) as system, contextlib.ExitStack() as ending:
             database = given_database(system.postgres) if options.database else system.postgres.create_database("leasehold")
@@ -225,9 +227,7 @@ def stay_up(options):
                 ending.enter_context(application.fences_continued(database, pathlib.Path(options.build, "last-fence")))
             key, console = keep_token_key(place), f"127.0.0.1:{free_port()}"
             coordinator = place.coordinator(console=console, **key).start()
-            children = [coordinator.child]
-            if options.app:
-                children.append(application.set_up(place, options.app, os.environ["LEASE_APP_DATABASE"]))
+            forwarder = options.app and application.set_up(place, options.app, os.environ["LEASE_APP_DATABASE"])
             ctl = os.path.relpath(place.program("leasectl"))
             settings = {"LEASE_BROKERS": place.kafka.brokers, "LEASE_DATABASE": database.uri(), "LEASE_HTTP": f"127.0.0.1:{coordinator.port}"}
             if key["token_key_file"]:
@@ -248,14 +248,17 @@ def stay_up(options):
             if options.env:
                 write_secretly(options.env, "".join(f"{name}={shlex.quote(value)}\n" for name, value in settings.items()))
             try:
-                while not (ended := next((child for child in children if not child.is_running()), None)):
+                while coordinator.child.is_running():
+                    if forwarder:
+                        application.keep_running(forwarder)
                     time.sleep(0.2)
             except SystemExit:
                 tell("stopping")
-                for child in reversed(children):
-                    child.stop()
+                if forwarder:
+                    forwarder.stop()
+                coordinator.stop()
                 return 0
-            tell(f"dev: the {ended.name} exited unexpectedly with status {ended.returncode()}; the end of its log:\n{ended.log_tail()}")
+            tell(f"dev: the coordinator exited unexpectedly with status {coordinator.child.returncode()}; the end of its log:\n{coordinator.child.log_tail()}")
             system.keep_logs()
             return 70
 

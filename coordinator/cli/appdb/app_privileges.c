@@ -80,8 +80,7 @@ void app_privileges_append_login(enum app_dialect dialect, const char *login, st
     append_account(dialect, login, dialect == APP_MYSQL ? '`' : '"', sql);
 }
 
-/* As information_schema spells it. */
-static void append_grantee(enum app_dialect dialect, const char *login, struct buf *text) {
+void app_privileges_append_grantee(enum app_dialect dialect, const char *login, struct buf *text) {
     if (dialect != APP_MYSQL) {
         buf_append_text(text, login);
         return;
@@ -110,7 +109,7 @@ static void append_database_grant(const char *privileges, const char *login, str
     buf_append_text(script, ", REPLACE(COALESCE((\n  SELECT table_schema FROM information_schema.schema_privileges\n"
                             "   WHERE grantee = ");
     buf_reset(&text);
-    append_grantee(APP_MYSQL, login, &text);
+    app_privileges_append_grantee(APP_MYSQL, login, &text);
     append_mysql_text(buf_text(&text), script);
     buf_append_text(script, " AND CAST(DATABASE() AS BINARY) LIKE table_schema\n"
                             "   ORDER BY LOCATE('%', table_schema) > 0, LENGTH(table_schema) DESC LIMIT 1), "
@@ -143,7 +142,7 @@ void app_privileges_append_grant(enum app_dialect dialect, const struct app_priv
 bool app_privileges_check(struct app_db *db, const struct app_privilege *privilege, const char *login, bool *ret_has,
                           struct error *error) {
     struct buf grantee = BUF_INIT;
-    append_grantee(app_db_dialect(db), login, &grantee);
+    app_privileges_append_grantee(app_db_dialect(db), login, &grantee);
     const char *const parameters[] = {buf_text(&grantee), privilege->privileges, privilege->type, privilege->objects};
     const char *sql =
         embedded_query(app_db_dialect(db) == APP_MYSQL ? "apply/has_privilege_mysql" : "apply/has_privilege");
@@ -157,7 +156,7 @@ bool app_privileges_find_login(struct app_db *db, const char *login, bool *ret_f
                                struct error *error) {
     struct buf grantee = BUF_INIT;
     bool is_mysql = app_db_dialect(db) == APP_MYSQL;
-    append_grantee(app_db_dialect(db), login, &grantee);
+    app_privileges_append_grantee(app_db_dialect(db), login, &grantee);
     *ret_found = false;
     *ret_sees_all = !is_mysql;
     bool is_ok =

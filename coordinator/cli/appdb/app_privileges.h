@@ -29,6 +29,8 @@ const struct app_privilege *app_privileges_of(enum app_dialect dialect);
 
 /* On MySQL, a login is USER or USER@HOST. */
 void app_privileges_append_login(enum app_dialect dialect, const char *login, struct buf *sql);
+/* As information_schema spells it. */
+void app_privileges_append_grantee(enum app_dialect dialect, const char *login, struct buf *text);
 /* Appends one or more statements, each followed by a NUL. */
 void app_privileges_append_grant(enum app_dialect dialect, const struct app_privilege *privilege, const char *login,
                                  struct buf *script);

@@ -4,6 +4,7 @@
 #include "coordinator/cli/appdb/app_job.h"
 #include "coordinator/report/embedded.h"
 
+#include <jansson.h>
 #include <string.h>
 
 /* The payee follows the third slash. */
@@ -44,6 +45,35 @@ void transfer_record_release(struct transfer_record *record) {
     buf_release(&record->due);
     buf_release(&record->receipt);
     buf_release(&record->detail);
+}
+
+static void keep_prefix(void *prefix, const struct app_row *row) {
+    json_t *plan = json_loads(row->values[0] != NULL ? row->values[0] : "", 0, NULL);
+    const char *kind = NULL, *run = NULL;
+    if (json_unpack(plan, "{s:{s:s,s:s}}", "transfers", "kind", &kind, "prefix", &run) == 0 && run[0] != '\0') {
+        buf_reset(prefix);
+        buf_appendf(prefix, "%s/%s", kind, run);
+    }
+    json_decref(plan);
+}
+
+bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
+                          struct buf *ret_prefix, const struct app_reader *reader, struct error *error) {
+    struct buf run = BUF_INIT;
+    buf_appendf(&run, "%s/%s", kind[0] != '\0' ? kind : "settlement", lease);
+    bool is_ok =
+        app_job_query(db, "SELECT last_position FROM leasehold_job WHERE run = $1 AND part = ''",
+                      (const char *const[]){buf_text(&run)}, 1, &(struct app_reader){keep_prefix, ret_prefix}, error) ||
+        strcmp(error->code, "42P01") == 0;
+    if (is_ok && ret_prefix->size > 0) {
+        const char *sealed = strchr(ret_prefix->data, '/') + 1;
+        buf_reset(&run);
+        buf_append(&run, sealed, strlen(sealed) - 1);
+        is_ok = app_job_query(db, embedded_query("transfer_list"),
+                              (const char *const[]){buf_text(&run), state != NULL ? state : ""}, 2, reader, error);
+    }
+    buf_release(&run);
+    return is_ok;
 }
 
 bool transfer_record_resolve(struct app_db *db, const char *reference, bool was_sent, const char *receipt,

@@ -14,6 +14,11 @@ bool transfer_record_read(struct app_db *db, const char *reference, struct trans
     MUST_USE;
 void transfer_record_release(struct transfer_record *record);
 
+/* Gives the rows of transfer_list.sql for a release's period, whose `kind` may be empty. Before the first, `ret_prefix`
+ * gets what precedes the payee in a transfer's id. There are none if the job's record has no such release. */
+bool transfer_record_list(struct app_db *db, const char *kind, const char *lease, const char *state,
+                          struct buf *ret_prefix, const struct app_reader *reader, struct error *error) MUST_USE;
+
 /* Stores an operator's verdict, if the transfer is undecided. `receipt` may be NULL. */
 bool transfer_record_resolve(struct app_db *db, const char *reference, bool was_sent, const char *receipt,
                              const char *who, struct error *error) MUST_USE;

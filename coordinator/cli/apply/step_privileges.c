@@ -1,7 +1,7 @@
 /* The steps of `leasectl apply` that give a login its privileges.
  *
  * On MySQL, only an administrator sees another account's privileges. So each grant is also recorded in
- * lease_gate.granted, which belongs to the server as the grants do, and other logins go by that. */
+ * lease_gate.granted, which belongs to the server as the grants do, and other logins ask a procedure there. */
 #include "coordinator/cli/appdb/app_privileges.h"
 #include "coordinator/cli/apply/plan.h"
 #include "coordinator/cli/guard/guard_sql.h"
@@ -39,8 +39,7 @@ static bool has_record(const struct plan *plan) {
 
 static bool is_recorded(struct plan *plan, const struct step *step, const struct app_privilege *privilege,
                         bool *ret_has, struct error *error) {
-    static const char sql[] = "SELECT 1 FROM lease_gate.granted WHERE home = DATABASE() AND login = $1 AND object = $2 "
-                              "AND privileges = $3";
+    static const char sql[] = "CALL lease_gate.still_granted(DATABASE(), $1, $2, $3)";
     return app_db_query(plan->db, sql, (const char *const[]){step->subject, privilege->objects, privilege->privileges},
                         3, &(struct app_reader){app_db_note_row, ret_has}, error) ||
            app_db_is_unavailable(error);
@@ -75,15 +74,23 @@ static void write_record(const struct plan *plan, const struct step *step, struc
     buf_append(script, "\0INSERT IGNORE INTO lease_gate.granted VALUES",
                sizeof "\0INSERT IGNORE INTO lease_gate.granted VALUES" - 1);
     const char *separator = "";
+    struct buf grantee = BUF_INIT;
+    app_privileges_append_grantee(APP_MYSQL, step->subject, &grantee);
     for (const struct app_privilege *one = app_privileges_of(APP_MYSQL); one->uses != 0; one++) {
         if (!is_needed(plan, step, one))
             continue;
         buf_appendf(script, "%s\n  (DATABASE(), ", separator);
         mysql_append_quoted(step->subject, '\'', script);
-        buf_appendf(script, ", '%s', '%s')", one->objects, one->privileges);
+        buf_appendf(script, ", '%s', '%s', '%s', ", one->objects, one->privileges, one->type);
+        mysql_append_quoted(buf_text(&grantee), '\'', script);
+        buf_append_byte(script, ')');
         separator = ",";
     }
-    buf_append(script, "\0COMMIT", sizeof "\0COMMIT");
+    static const char commit[] = "\0COMMIT\0DROP PROCEDURE IF EXISTS lease_gate.still_granted";
+    const char *procedure = strstr(embedded_query("apply/still_granted_mysql"), "CREATE");
+    buf_append(script, commit, sizeof commit);
+    buf_append(script, procedure, strlen(procedure) + 1);
+    buf_release(&grantee);
 }
 
 static bool look(struct plan *plan, struct step *step) {
@@ -95,7 +102,7 @@ static bool look(struct plan *plan, struct step *step) {
         step_set(step, STEP_MISSING, "%s",
                  step->type == &step_access ? "EXECUTE on the database, from its next connection on" : "grants");
     else if (is_ok)
-        step_set(step, STEP_IN_PLACE, "%s", is_seen ? "" : "as recorded when they were granted");
+        step->state = STEP_IN_PLACE;
     buf_release(&script);
     return is_ok;
 }

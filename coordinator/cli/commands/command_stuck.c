@@ -107,7 +107,7 @@ static void ask_application(struct cli *cli, struct app_problems *problems) {
                         find_adoption(cli, db, problems, &error)))
         add_problem(problems, &(struct app_problem){
                                   "not_visible", "outbox", error.message,
-                                  .choices = {{"to see which privileges it needs", "leasectl outbox install --help"}}});
+                                  .choices = {{"to see how to give it the privileges", "leasectl apply --help"}}});
     app_db_free(db);
 }
 

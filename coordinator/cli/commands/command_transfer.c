@@ -6,7 +6,10 @@
 #include <string.h>
 
 static enum cli_exit run_count(struct cli *cli) {
-    const struct listing listing = {&report_transfer_counts, "that job has released no such period", NULL};
+    const struct listing listing = {&report_transfer_counts,
+                                    "that job has released no such period here. For one of an earlier installation, "
+                                    "use 'leasectl transfer ls' with --app-database",
+                                    NULL};
     char kind[LISTING_NAME_SIZE];
     const char *job;
     struct error error;
@@ -16,6 +19,8 @@ static enum cli_exit run_count(struct cli *cli) {
 }
 
 /* ---- ls ---- */
+
+#define NOTHING "no such transfer has reached the coordinator; see 'leasectl transfer count'"
 
 struct details {
     struct app_db *db;
@@ -41,6 +46,63 @@ static void fill_details(void *context, const char **values) {
     values[TRANSFER_DETAIL] = text_or_null(&record->detail);
 }
 
+struct recorded {
+    struct output output;
+    struct buf prefix;
+    int64_t left;
+};
+
+static void print_recorded(void *context, const struct app_row *row) {
+    enum { PAYEE, STATE, AMOUNT, RECEIPT, DETAIL };
+    struct recorded *list = context;
+    struct buf id = BUF_INIT;
+    buf_appendf(&id, "%s%s", buf_text(&list->prefix), row->values[PAYEE]);
+    if (list->left-- > 0)
+        output_row(&list->output,
+                   (const char *const[]){buf_text(&id), row->values[PAYEE], row->values[STATE], NULL,
+                                         row->values[AMOUNT], row->values[RECEIPT], row->values[DETAIL]});
+    buf_release(&id);
+}
+
+/* A new installation does not know the periods that an earlier one has released. */
+static enum cli_exit list_recorded(struct cli *cli, struct app_db *db, const char *const *parameters) {
+    struct recorded list = {.left = REPORT_ROWS};
+    struct error error;
+    if (!arguments_number(&cli->arguments, "limit", 1, REPORT_ROWS_MAX, &list.left, &error) ||
+        !report_check(&report_transfers, parameters, &error))
+        return cli_fail_usage(cli, &error);
+    output_begin(&list.output, cli->out, cli->format, cli->colored, report_transfers.columns, TRANSFER_COLUMNS);
+    bool is_ok = transfer_record_list(db, parameters[0], parameters[1], parameters[2], &list.prefix,
+                                      &(struct app_reader){print_recorded, &list}, &error);
+    output_end(&list.output);
+    if (is_ok && list.prefix.size == 0)
+        cli_note(cli, NOTHING);
+    else if (is_ok)
+        cli_note(cli, "the coordinator does not know this period, so these are from the application's record%s",
+                 list.left < 0 ? "; raise --limit for the rest" : "");
+    buf_release(&list.prefix);
+    return is_ok ? CLI_YES : app_db_fail(cli, &error);
+}
+
+/* The listing itself reports an error. */
+static bool is_unknown(struct cli *cli, const char *kind, const char *lease) {
+    struct db *db = NULL;
+    struct db_result *found = NULL;
+    struct db_params params;
+    struct error error;
+    db_params_init(&params);
+    db_param_text(&params, kind);
+    db_param_text(&params, lease);
+    bool has_none = cli_connect(cli, 0, CLI_QUERY_MS, &db, &error) &&
+                    db_query_text(db, "SELECT 1 FROM lease.releases WHERE lease = $2::text AND $1::text IN ('', kind)",
+                                  &params, &found, &error) &&
+                    db_rows(found) == 0;
+    db_result_free(found);
+    db_params_release(&params);
+    db_free(db);
+    return has_none;
+}
+
 static enum cli_exit run_ls(struct cli *cli) {
     struct details details = {0};
     const struct listing_fill fill = {fill_details, &details};
@@ -51,11 +113,10 @@ static enum cli_exit run_ls(struct cli *cli) {
     if (cli->options.app_database != NULL &&
         !app_db_open(cli->options.app_database, CLI_QUERY_MS, &details.db, &details.error))
         return app_db_fail(cli, &details.error);
-    const struct listing listing = {&report_transfers,
-                                    "no such transfer has reached the coordinator; see 'leasectl transfer count'",
-                                    details.db != NULL ? &fill : NULL};
-    enum cli_exit code =
-        listing_run(cli, &listing, (const char *const[]){kind, lease, arguments_text(&cli->arguments, "state")});
+    const struct listing listing = {&report_transfers, NOTHING, details.db != NULL ? &fill : NULL};
+    const char *const parameters[] = {kind, lease, arguments_text(&cli->arguments, "state")};
+    enum cli_exit code = details.db != NULL && is_unknown(cli, kind, lease) ? list_recorded(cli, details.db, parameters)
+                                                                            : listing_run(cli, &listing, parameters);
     app_db_free(details.db);
     transfer_record_release(&details.record);
     return details.has_failed ? app_db_fail(cli, &details.error) : code;

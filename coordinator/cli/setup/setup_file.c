@@ -298,18 +298,27 @@ bool setup_file_read(const char *path, struct setup_file *ret_file, struct error
     struct buf text = BUF_INIT;
     struct reader reader = {.file = ret_file, .error = error};
     *ret_file = (struct setup_file){.path = path};
-    bool is_ok = read_text(path, &text, error);
+    struct buf mistakes = BUF_INIT;
+    bool is_ok = read_text(path, &text, error), is_in_bad_section = false;
     for (const char *at = buf_text(&text); is_ok && *at != '\0';) {
         size_t size = strcspn(at, "\r\n");
         char *whole = memory_copy_bytes(at, size), *line = copy_without_comment(whole, size);
         reader.line++;
-        is_ok = read_line(&reader, line);
+        is_in_bad_section &= line[0] != '[';
+        if (!is_in_bad_section && !read_line(&reader, line)) {
+            bool is_first = mistakes.size == 0;
+            buf_appendf(&mistakes, "%s%s", is_first ? "" : ". Line ",
+                        error->message + (is_first ? 0 : strnlen(error->message, strlen(path) + 1)));
+            is_in_bad_section = line[0] == '[';
+        }
         at += size + (at[size] == '\r');
         at += *at == '\n';
         free(whole);
         free(line);
     }
+    is_ok = is_ok && (mistakes.size == 0 || error_set(error, ERROR_REJECT, "setup_file", "%s", buf_text(&mistakes)));
     buf_release(&text);
+    buf_release(&mistakes);
     return is_ok && check_whole(&reader);
 }
 

@@ -66,7 +66,7 @@ END
 $$;
 
 -- A call has failed before it could report or start anything. If the job's calendar or that period is known, the period is
--- listed once it is late, and a passing fault raises no alarm.
+-- listed once it is late, so a passing fault raises no alarm. The failure then replaces what the period has waited for.
 CREATE OR REPLACE FUNCTION lease.note_failed_call(c lease.input, p_job text, p_at timestamptz) RETURNS void
 LANGUAGE plpgsql AS $$
 BEGIN
@@ -75,6 +75,7 @@ BEGIN
    WHERE NOT EXISTS (SELECT FROM lease.calendar k WHERE k.job = p_job AND k.kind = c.kind)
      AND NOT EXISTS (SELECT FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind)
   ON CONFLICT (lease, kind) DO UPDATE SET cause = EXCLUDED.cause WHERE x.code = 'unprepared';
+  UPDATE lease.period_report x SET cause = 'the call failed: ' || c.why WHERE x.kind = c.kind AND x.job = p_job AND x.code = 'waiting';
 END
 $$;
 

@@ -156,6 +156,12 @@ def test_transfers__are_held_until_adopted_and_nobody_is_paid_again(old, install
     )
     assert payer.release("send", "2026-06", job, "transfers", "*") == "already_finished"
     assert len(asked) == len(set(asked)) == 6
+    (unpaid,) = new.ctl("transfer", "ls", "settlement/send/2026-06", "--state", "unpaid", "-o", "json").check(YES).json
+    assert (unpaid["id"], unpaid["state"], unpaid["amount"]) == (
+        f"transfers/settlement/{job}/2026-06/closed",
+        "refused",
+        "30",
+    )
 
     bank.fate = lambda _: "ok"
     new.ctl("retry", f"transfers/settlement/{job}/2026-06/closed", *WHO).check(YES)

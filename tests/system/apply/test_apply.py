@@ -136,6 +136,15 @@ def test_drift__is_found_and_mended(place, shop):
     shop.apply(place, "--check", by=shop.admin).check(YES)
 
 
+def test_revoked_privilege__is_found_by_the_owner(place, shop):
+    shop.set_up(place)
+    privilege = f"EXECUTE ON `{shop.admin.database.name}`.*" if shop.is_mysql else "USAGE ON SCHEMA lease_outbox"
+    shop.admin.query(f"REVOKE {privilege} FROM {shop.login}")
+    assert states(shop.apply(place, "--check").check(NO))["privileges", shop.login] == "missing"
+    shop.set_up(place).apply(place, "--check").check(YES)
+    shop.user.session().enqueue(shop.files, "a.png").commit()
+
+
 def test_second_application__does_not_get_the_first_ones_kind(place, shop):
     place.ctl("kind", "add", shop.files, "--mode", "pool", "--outbox-of", "other")
     assert "belongs to the application other" in shop.apply(place).check(DATA).err

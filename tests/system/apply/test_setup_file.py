@@ -53,6 +53,17 @@ def test_mistake__is_named_with_its_line(read, old, new, message):
     assert message in read(FILE.replace(old, new)).check(DATA).err
 
 
+def test_several_mistakes__are_named_together(read):
+    said = read(
+        FILE.replace("child", "chlid").replace("[transfers]", "[transfer]").replace("[files]", "[files]\nbugdet = 1")
+    )
+    assert all(
+        words in said.check(DATA).err
+        for words in (":6: unknown key", "Line 9: unknown section", "Line 13: unknown key")
+    )
+    assert "rate" not in said.err
+
+
 @pytest.mark.parametrize("encoding", ["utf-16", "cp949"])
 def test_other_encoding__is_refused(read, encoding):
     assert "as UTF-8" in read(FILE.replace("= share", "= 지분").encode(encoding)).check(DATA).err
