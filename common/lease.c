@@ -37,7 +37,7 @@ static const struct command_row command_rows[LEASE_COMMAND_COUNT] = {
     [LEASE_COMMAND_RESUME] = {"resume", RUN | POOL},
     [LEASE_COMMAND_DISMISS] = {"dismiss", RUN | POOL},
     [LEASE_COMMAND_RETIRE] = {"retire", RUN},
-    [LEASE_COMMAND_REPORT] = {"report", RUN},
+    [LEASE_COMMAND_REPORT] = {"report", RUN | POOL},
     [LEASE_COMMAND_ANNOUNCE] = {"announce", POOL},
 };
 

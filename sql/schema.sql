@@ -147,6 +147,14 @@ CREATE TABLE lease.dedup (
   earlier_commits boolean
 ) PARTITION BY LIST (slot);
 
+-- The worker that has last started to delete the files of each kind, and what a check has found in it.
+CREATE TABLE lease.deleter (
+  kind text COLLATE "C" NOT NULL,
+  cause text,
+  started_at timestamp with time zone NOT NULL,
+  CONSTRAINT deleter_pkey PRIMARY KEY (kind)
+);
+
 CREATE TABLE lease.demand (
   kind text COLLATE "C" NOT NULL,
   worker text COLLATE "C" NOT NULL,
@@ -718,6 +726,8 @@ CREATE TABLE lease.period_report (
   code text NOT NULL,
   since timestamp with time zone NOT NULL,
   cause text,
+  other_causes text[] NOT NULL DEFAULT '{}'::text[],
+  late_at timestamp with time zone,
   CONSTRAINT period_report_pkey PRIMARY KEY (lease, kind),
   CONSTRAINT report_has_known_code CHECK (code = ANY (ARRAY['waiting'::text, 'foreign'::text, 'blocked'::text, 'changed'::text, 'left'::text, 'unprotected'::text, 'unprepared'::text]))
 );

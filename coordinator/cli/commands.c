@@ -5,7 +5,7 @@ const struct cli_command *const cli_commands[] = {
     &command_run, &command_work, &command_request, &command_retry, &command_cancel, &command_dismiss, &command_retire,
     &command_start_over, &command_close, &command_pause, &command_resume, &command_send,
     &command_ls, &command_show, &command_timeline, &command_who, &command_can_edit, &command_line, &command_edits, &command_tail,
-    &command_stuck, &command_jobs, &command_workers, &command_top, &command_lag, &command_stats, &command_doctor,
+    &command_stuck, &command_explain, &command_jobs, &command_workers, &command_top, &command_lag, &command_stats, &command_doctor,
     &command_cases, &command_resolve, &command_revoke, &command_extend, &command_hold, &command_leave,
     &command_dlq_ls, &command_dlq_show, &command_dlq_replay, &command_dlq_drop,
     &command_guard_add, &command_guard_fence, &command_guard_grant, &command_guard_ls, &command_guard_check, &command_guard_convert, &command_guard_remove,

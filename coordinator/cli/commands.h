@@ -13,6 +13,7 @@ extern const struct cli_command command_ls;
 extern const struct cli_command command_who;
 extern const struct cli_command command_can_edit;
 extern const struct cli_command command_stuck;
+extern const struct cli_command command_explain;
 extern const struct cli_command command_top;
 extern const struct cli_command command_lag;
 extern const struct cli_command command_stats;

@@ -4,6 +4,7 @@
 #include "coordinator/console/console_private.h"
 #include "coordinator/console/html.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static void append_data(struct buf *page, const char *name, const char *value) {
@@ -23,6 +24,14 @@ static void begin_button(struct buf *page, const char *action, const char *kind)
 static void append_button(struct buf *page, const char *action, const char *label, const char *kind) {
     begin_button(page, action, kind);
     buf_appendf(page, ">%s…</button>", label);
+}
+
+void controls_append_amount(const char *id, struct buf *page) {
+    char *kind = memory_copy_bytes(id, strcspn(id, "/"));
+    begin_button(page, "payload", kind);
+    append_data(page, "lease", id + strlen(kind) + 1);
+    buf_append_text(page, ">Show amount…</button>");
+    free(kind);
 }
 
 /* A count's column is named after its condition. */

@@ -10,6 +10,9 @@ rows_draw_fn controls_draw_lease;           /* one lease and its errors; retry, 
 rows_draw_fn controls_draw_lease_of_period; /* without what the period itself tells */
 rows_draw_fn controls_draw_jobs;            /* dismiss or retire */
 
+/* A button that asks for the token, and then shows the payload of the transfer KIND/NAME. */
+void controls_append_amount(const char *id, struct buf *page);
+
 /* Whether the command is offered for all leases in that state. */
 bool controls_applies_to(enum lease_command command, const char *state);
 /* Buttons for all that match the parameters of report_leases, a row of them for each kind among `rows`. None unless the

@@ -12,9 +12,10 @@ enum { STEP = 12, LEFT = 26, TOP = 14, YEAR_SIZE = 4 };
 /* The mark tells the state without its color. */
 static const struct {
     const char *name, *mark;
-} states[] = {{"finished", ""},   {"running", "▸"},    {"due", ""},          {"open", ""},     {"closed", "–"},
-              {"owed", "!"},      {"unfinished", "!"}, {"late_change", "~"}, {"refused", "!"}, {"blocked", "×"},
-              {"cancelled", "×"}, {"failed", "×"},     {"sending", "▸"},     {"doubted", "?"}};
+} states[] = {
+    {"finished", ""},   {"running", "▸"},    {"due", ""},          {"open", ""},     {"closed", "–"},
+    {"owed", "!"},      {"unfinished", "!"}, {"late_change", "~"}, {"refused", "!"}, {"blocked", "×"},
+    {"cancelled", "×"}, {"failed", "×"},     {"sending", "▸"},     {"doubted", "?"}, {"awaiting_approval", "…"}};
 enum { STATES = sizeof states / sizeof *states };
 
 struct cell {

@@ -1,6 +1,7 @@
 /* See job.h. */
 #include "coordinator/console/job.h"
 
+#include "coordinator/console/controls.h"
 #include "coordinator/console/grid.h"
 #include "coordinator/console/html.h"
 #include "coordinator/console/rows.h"
@@ -147,17 +148,60 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
     buf_append_text(page, "</section>");
 }
 
-/* For a release: the counts of its last periods, and who is not paid in the oldest that is still being sent. */
+/* What each state says about the money. A waiting transfer may be paid, and wait only for the application's record. */
+static const char *heading_of(const char *state) {
+    static const struct {
+        const char *state, *heading;
+    } headings[] = {{"refused", "Refused, and not paid"},
+                    {"withheld", "Withheld, and not paid"},
+                    {"differs", "Paid, but another amount is due now"},
+                    {"waiting", "Being sent or recorded"},
+                    {"failed", "Failed, and perhaps paid"}};
+    for (size_t i = 0; i < sizeof headings / sizeof *headings; i++)
+        if (strcmp(state, headings[i].state) == 0)
+            return headings[i].heading;
+    return "Undecided, and perhaps paid";
+}
+
+/* The rows are in the order of their states. Amounts are the application's data, so they need the token. */
+static void append_open_transfers(const struct console *console, const struct report_rows *left, const char *period,
+                                  struct buf *page) {
+    const char *values[TRANSFER_COLUMNS], *heading = NULL;
+    const struct output_column *columns = left->report->columns;
+    for (size_t row = 0; row < left->count; row++) {
+        report_read(left, row, values);
+        if (heading != heading_of(values[TRANSFER_STATE])) {
+            buf_append_text(page, heading != NULL ? "</tbody></table><h3>" : "<h3>");
+            html_append(page, period);
+            heading = heading_of(values[TRANSFER_STATE]);
+            buf_appendf(page, ": %s</h3><table><tbody>", heading);
+        }
+        buf_append_text(page, "<tr><td data-name=\"TRANSFER\">");
+        html_append_lease(page, values[TRANSFER_ID]);
+        buf_append_text(page, "</td><td data-name=\"SINCE\">");
+        if (values[TRANSFER_SINCE] != NULL)
+            rows_append_cell(page, &columns[TRANSFER_SINCE], values[TRANSFER_SINCE]);
+        buf_append_text(page, "</td><td class=\"number\">");
+        if (console->options.token != NULL)
+            controls_append_amount(values[TRANSFER_ID], page);
+        buf_append_text(page, "</td></tr>");
+    }
+    buf_appendf(page,
+                "</tbody></table><p class=\"quiet\"><code>leasectl transfer ls</code> with <code>--app-database</code> "
+                "lists %seach amount and receipt.</p>",
+                left->is_cut ? "the others, and " : "");
+}
+
+/* For a release: the counts of its last periods, and the open transfers of the oldest that are still being sent. */
 static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
                              const char *job, struct buf *page) {
-    static const char *const count_names[] = {"period",   "waiting", "sent",    "refused", "undecided", "differs",
-                                              "withheld", "failed",  "dropped", "purged",  NULL};
-    static const char *const names[] = {"id", "state", "since", NULL};
+    static const char *const count_names[] = {"period",  "amount",   "waiting", "sent",    "refused", "undecided",
+                                              "differs", "withheld", "failed",  "dropped", "purged",  NULL};
     const char *values[OUTPUT_COLUMNS_MAX];
-    size_t rows[LISTED_TRANSFERS];
+    size_t rows[RELEASED_PERIODS];
     struct report_rows counts = {0};
     struct error error;
-    for (size_t i = 0; i < LISTED_TRANSFERS; i++)
+    for (size_t i = 0; i < RELEASED_PERIODS; i++)
         rows[i] = i;
     bool is_ok = console_ask(console, &report_transfer_counts, REPORT_SHORT, (const char *const[]){kind, job},
                              RELEASED_PERIODS, &counts, &error);
@@ -177,14 +221,8 @@ static void append_transfers(struct console *console, const struct report_rows *
         is_ok = console_ask(console, &report_transfers, REPORT_SHORT,
                             (const char *const[]){kind, values[rows_column(periods->report, "lease")], "unpaid"},
                             LISTED_TRANSFERS, &left, &error);
-        if (is_ok && left.count > 0) {
-            buf_append_text(page, "<h3>Not paid in ");
-            html_append(page, values[rows_column(periods->report, "period")]);
-            buf_append_text(page, "</h3>");
-            append_table(&left, rows, left.count, names, page);
-            if (left.is_cut)
-                buf_append_text(page, "<p class=\"quiet\"><code>leasectl transfer ls</code> lists the others.</p>");
-        }
+        if (is_ok && left.count > 0)
+            append_open_transfers(console, &left, values[rows_column(periods->report, "period")], page);
         report_release(&left);
     }
     if (!is_ok) {

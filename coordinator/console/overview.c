@@ -111,7 +111,10 @@ static void append_jobs(const struct answer *jobs, const struct answer *stuck, s
     const char *values[JOB_COLUMNS] = {[JOB_TOTAL] = "None"};
     if (jobs->rows.count > 0)
         report_read(&jobs->rows, 0, values);
-    buf_appendf(&verdict, "%s %s late or in trouble", values[JOB_TOTAL], jobs->rows.count > 1 ? "are" : "is");
+    if (has_other_problem)
+        buf_append_text(&verdict, "Something needs attention");
+    else
+        buf_appendf(&verdict, "%s %s late or in trouble", values[JOB_TOTAL], jobs->rows.count > 1 ? "are" : "is");
     begin_card("jobs", "Jobs", jobs->rows.count > 0 || has_other_problem ? "warn" : "good", buf_text(&verdict), page);
     if (has_other_problem) /* such as a broken guard, which no job has met yet */
         buf_appendf(page, "<p class=\"causes\">%s</p>", buf_text(&titles));

@@ -31,6 +31,12 @@ static void append_entry(const struct report_rows *rows, size_t row, struct buf 
     }
     buf_append_text(page, "</span><div>");
     rows_append_cell(page, &columns[STUCK_CAUSE], values[STUCK_CAUSE]);
+    const struct finding_type *finding = finding_type_find(values[STUCK_CODE]);
+    if (finding != NULL) {
+        buf_appendf(page, "<details class=\"finding\"><summary>About <code>%s</code></summary><p>", finding->code);
+        html_append(page, finding->explanation);
+        buf_append_text(page, "</p></details>");
+    }
     rows_append_folded_choices(page, values[STUCK_CHOICES]);
     buf_append_text(page, "</div></li>");
 }

@@ -168,16 +168,19 @@ static void print_kept(struct output *output) {
     memcpy(output->headed, output->filled, sizeof output->headed);
     size_t last = last_printed(output);
     const char *cell = buf_text(&output->cells);
-    for (size_t row = 0; row < output->kept; row++)
+    for (size_t row = 0; row < output->kept; row++) {
+        const char *choices = "";
         for (size_t i = 0; i < output->column_count; i++) {
             if (!is_shown(output, i))
                 continue;
             if (is_printed(output, i))
                 print_cell(output, i, cell, i == last);
             else if (output->columns[i].kind == OUTPUT_CHOICES)
-                fputs(cell, output->file);
+                choices = cell;
             cell += strlen(cell) + 1;
         }
+        fputs(choices, output->file);
+    }
     fflush(output->file);
     output->kept = 0;
     buf_reset(&output->cells);

@@ -33,7 +33,7 @@ enum output_kind {
     OUTPUT_REMAINING, /* milliseconds: "in 4.2 s" or "4.2 s ago" in the table, bare in JSON */
     OUTPUT_DURATION,  /* milliseconds: "4.2 s" in the table, bare in JSON */
     OUTPUT_TIME,      /* text, in RFC 3339: who shows tables may make it relative */
-    OUTPUT_CHOICES,   /* the JSON of choices.h: in a table, lines under the row. The last column, if there is one */
+    OUTPUT_CHOICES,   /* the JSON of choices.h: in a table, lines under the row. At most one column */
 };
 
 enum output_place { OUTPUT_EVERYWHERE, OUTPUT_ONLY_TABLE, OUTPUT_ONLY_JSON };

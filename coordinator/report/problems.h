@@ -1,14 +1,16 @@
-/* The catalogue of the problems that `leasectl stuck` lists. It gives their order, the command's help, the console's
- * groups and, through tests/checks/docs/test_generated.py, the schema's codes and the manual's table.
+/* The catalogue in findings/, as tables: the problems that `leasectl stuck` lists, and all codes. The problems give
+ * that command's order and help, the console's groups and, through tests/checks/docs/test_generated.py, the schema's
+ * codes.
  *
- * To add a problem, add a row in problems.c, and the query queries/problems/<code>.sql. That returns, most urgent
- * first, without a LIMIT and found by an index:
+ * A new problem needs an entry in findings/problems.toml, and the query queries/problems/<code>.sql. That returns, most
+ * urgent first, without a LIMIT and found by an index:
  *
  *   subject   what has the problem
  *   since     when it began, or NULL
  *   cause     what is wrong, and whatever remedy is no command
  *   command   a command that is safe when pasted alone; NULL if the first choice is
  *   choices   the remedy, of lease.choice
+ *   code      optional: the finding, if the problem has several causes
  *
  * It may read run_problem and old_case of queries/stuck.sql. Then run `LEASE_TEST_WRITE=1 ./dev test docs`. */
 #ifndef LEASE_REPORT_PROBLEMS_H
@@ -41,6 +43,20 @@ struct problem_type {
 extern const struct problem_type problem_types[]; /* worst first; ends with a code of NULL */
 
 const struct problem_type *problem_type_find(const char *code); /* NULL: unknown */
+
+/* Each problem is one too. */
+struct finding_type {
+    const char *code, *title, *severity;
+    const char *problem; /* under which it is listed; NULL: none */
+    const char *explanation;
+    const char *choices; /* a line for each; NULL: they depend on the case */
+    const char *see;     /* a page below docs/, or NULL */
+    bool holds_release, is_check;
+};
+
+extern const struct finding_type finding_types[]; /* ends with a code of NULL */
+
+const struct finding_type *finding_type_find(const char *code); /* NULL: unknown */
 const char *problem_severity_name(enum problem_severity severity);
 
 /* The statement of report_stuck. */

@@ -63,7 +63,7 @@ enum { TRANSFER_ID, TRANSFER_PAYEE, TRANSFER_STATE, TRANSFER_SINCE, TRANSFER_AMO
 extern const struct report *const reports[]; /* all of them; ends with NULL */
 enum {
     STUCK_PROBLEM, STUCK_SUBJECT, STUCK_SINCE, STUCK_AGE, STUCK_DETAIL, STUCK_COMMAND, STUCK_SEVERITY, STUCK_TITLE, STUCK_COUNT,
-    STUCK_CAUSE, STUCK_CHOICES, STUCK_COLUMNS
+    STUCK_CAUSE, STUCK_CHOICES, STUCK_CODE, STUCK_COLUMNS
 };
 /* The columns of report_lease that leasectl show fills in, counted from its end. */
 enum { LEASE_PAYLOAD_COLUMN = -12 };

@@ -299,6 +299,7 @@ static const struct output_column stuck_columns[] = {
     {"count", "COUNT", OUTPUT_NUMBER, OUTPUT_ONLY_JSON},
     {"cause", "WHAT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"choices", "WHAT TO DO", OUTPUT_CHOICES, OUTPUT_EVERYWHERE},
+    {"code", "CODE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 _Static_assert(sizeof stuck_columns / sizeof *stuck_columns == STUCK_COLUMNS, "report.h names each column");
 

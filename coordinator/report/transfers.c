@@ -43,6 +43,7 @@ static const struct output_column count_columns[] = {
     {"failed", "FAILED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"dropped", "DROPPED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"purged", "PURGED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"amount", "TOTAL AMOUNT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_transfer_counts = {

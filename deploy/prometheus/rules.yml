@@ -224,8 +224,29 @@ groups:
           summary: '{{ $labels.run }} has a time zone that PostgreSQL lacks'
           description: The coordinator's PostgreSQL no longer has a job's time zone. The job's calls are refused, and its late periods are not reported.
           runbook: '"leasectl stuck" names the zone. Install it on that server, or give the job the same zone under its current name.'
+      - alert: LeaseholdTransferRefused
+        expr: (max by (kind) (lease_transfers_stopped{problem="transfer_refused"}) or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} transfers of {{ $labels.kind }} were refused'
+          description: The bank has refused transfers, and their payees are not paid.
+          runbook: '"leasectl stuck" lists them. Correct each account, and retry its transfer.'
+      - alert: LeaseholdTransferUndecided
+        expr: (max by (kind) (lease_transfers_stopped{problem="transfer_undecided"}) or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} transfers of {{ $labels.kind }} may or may not have been paid'
+          description: Calls of the bank have ended without an answer. They are not sent again until a person decides.
+          runbook: '"leasectl stuck" lists them. Look at the statement of the bank, and record each verdict with "leasectl transfer resolve". Do not pay one by hand before that.'
+      - alert: LeaseholdTransferDiffers
+        expr: (max by (kind) (lease_transfers_stopped{problem="transfer_differs"}) or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} payees of {{ $labels.kind }} are due another amount than they got'
+          description: A period was redone after these payees had been paid.
+          runbook: '"leasectl stuck" lists them. Book each difference for a later period, and then dismiss the transfer.'
       - alert: LeaseholdItemsDie
-        expr: max by (kind) (lease_items_dead) > 0
+        expr: max by (kind) (lease_items_dead - on (instance, kind) (sum by (instance, kind) (lease_transfers_stopped) or on (instance, kind) 0 * lease_items_dead)) > 0
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.kind }} items have used all their attempts'
@@ -255,7 +276,7 @@ groups:
           description: Items have been ready for more than five minutes, and no worker claims or holds any of their kind.
           runbook: Start a worker of that kind, or check its log. "leasectl ls --state ready" lists the items.
       - alert: LeaseholdNotAdopted
-        expr: max by (subject) (lease_application_problem{problem="not_adopted"})
+        expr: (max by (subject) (lease_application_problem{problem="not_adopted"}) or vector(0)) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

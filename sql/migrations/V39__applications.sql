@@ -13,6 +13,8 @@ ALTER TABLE lease.outbox_source
   ADD CONSTRAINT source_has_known_problem CHECK (problem IN ('stranger', 'copy', 'clone', 'behind', 'waiting', 'unadopted'));
 
 ALTER TABLE lease.period_report
+  ADD COLUMN other_causes text[] NOT NULL DEFAULT '{}',   -- earlier ones with other findings, which still hold
+  ADD COLUMN late_at timestamptz,                         -- of a period that waits for its approval
   DROP CONSTRAINT report_has_known_code,
   ADD CONSTRAINT report_has_known_code
     CHECK (code IN ('waiting', 'foreign', 'blocked', 'changed', 'left', 'unprotected', 'unprepared'));
@@ -27,6 +29,11 @@ COMMENT ON TABLE lease.foreign_fence IS 'Fences that an application''s database 
 
 CREATE TABLE lease.adopted_outbox (place text COLLATE "C" PRIMARY KEY, adopted_at timestamptz NOT NULL);
 COMMENT ON TABLE lease.adopted_outbox IS 'The outboxes that an operator has taken over from another installation.';
+
+UPDATE lease.command SET modes = '{run,pool}' WHERE command = 'report';
+
+CREATE TABLE lease.deleter (kind text COLLATE "C" PRIMARY KEY, cause text, started_at timestamptz NOT NULL);
+COMMENT ON TABLE lease.deleter IS 'The worker that has last started to delete the files of each kind, and what a check has found in it.';
 
 UPDATE lease.setting SET schema_version = 39;
 

@@ -75,6 +75,10 @@ CREATE OR REPLACE VIEW lease.outbox_problems AS
    WHERE p.holds AND s.is_allowed AND s.problem IS NULL AND s.seen_at > statement_timestamp() - interval '1 minute';
 COMMENT ON VIEW lease.outbox_problems IS 'What keeps applications'' outboxes and jobs from working, as their forwarders and jobs have said.';
 
-GRANT SELECT ON lease.installation, lease.outbox_problems TO lease_coordinator, lease_reader;
+CREATE OR REPLACE VIEW lease.deleters AS
+  SELECT d.kind, lease.finding_in(d.cause) AS code, lease.without_finding(d.cause) AS cause, d.started_at FROM lease.deleter d;
+COMMENT ON VIEW lease.deleters IS 'The kinds whose workers delete files, and what a check has found in the last one that started.';
+
+GRANT SELECT ON lease.deleters, lease.installation, lease.outbox_problems TO lease_coordinator, lease_reader;
 GRANT SELECT ON lease.outbox_sources, lease.outbox_items TO lease_coordinator, lease_reader;
 RESET ROLE;

@@ -1,7 +1,7 @@
 SET LOCAL ROLE lease_owner;
 
 -- A release is a period whose result has `transfers`. Each transfer is an item of the kind `sends`, and its name is the
--- prefix and the payee. No view here shows an amount, which is application data.
+-- prefix and the payee. No view here shows a payee's amount, which is application data.
 
 CREATE OR REPLACE VIEW lease.transfers AS
   SELECT l.kind, l.lease,
@@ -19,9 +19,10 @@ CREATE OR REPLACE VIEW lease.releases AS
   SELECT h.kind, h.lease, h.job, a.transfers ->> 'kind' COLLATE "C" AS sends, a.transfers ->> 'prefix' COLLATE "C" AS prefix,
          (left(a.transfers ->> 'prefix', -1) || '0') COLLATE "C" AS prefix_end,   -- the character after the slash
          (a.transfers ->> 'count')::bigint AS released, a.transfers ->> 'last' COLLATE "C" AS last, a.began_at, a.ended_at,
-         (a.ended_at < statement_timestamp() - k.keep_final) IS TRUE AS may_be_purged
+         (a.ended_at < statement_timestamp() - k.keep_final) IS TRUE AS may_be_purged, a.amount
     FROM lease.period_history h
-   CROSS JOIN LATERAL (SELECT x.result -> 'transfers' AS transfers, x.began_at, x.ended_at FROM lease.period_attempt x
+   CROSS JOIN LATERAL (SELECT x.result -> 'transfers' AS transfers, x.result #>> '{totals,amount}' AS amount, x.began_at, x.ended_at
+                         FROM lease.period_attempt x
                         WHERE x.lease = h.lease AND x.kind = h.kind AND x.result IS NOT NULL ORDER BY x.number DESC LIMIT 1) a
     LEFT JOIN lease.kind k ON k.kind = a.transfers ->> 'kind'
    WHERE a.transfers IS NOT NULL;
@@ -83,6 +84,22 @@ CREATE OR REPLACE VIEW lease.unsent_periods AS
      AND lease.transfers_left(h.kind, h.lease) = 'waiting';
 COMMENT ON VIEW lease.unsent_periods IS 'The periods that were released six hours ago or earlier, and still have waiting transfers.';
 
+CREATE OR REPLACE VIEW lease.release_problems AS
+  SELECT r.kind, r.lease, r.job, coalesce('transfer_' || d.code, k.problem) AS problem, coalesce(d.since, r.ended_at) AS since
+    FROM lease.releases r
+    LEFT JOIN LATERAL (SELECT t.code, t.since FROM lease.dead_transfers t
+                        WHERE t.kind = r.sends AND t.lease >= r.prefix AND t.lease < r.prefix_end AND t.code <> 'withheld' LIMIT 1) d ON true
+   CROSS JOIN lease.transfers_left(r.kind, r.lease) l (what)
+   CROSS JOIN LATERAL (SELECT CASE
+           WHEN l.what = 'dead' THEN 'dead'
+           WHEN (SELECT b.is_braked FROM lease.brakes b WHERE b.kind = r.sends) THEN 'braked'
+           WHEN (SELECT x.is_paused FROM lease.kind x WHERE x.kind = r.sends) THEN 'paused'
+           WHEN EXISTS (SELECT FROM lease.stalls s WHERE s.problem = 'no_worker' AND s.subject = r.sends) THEN 'no_worker'
+           ELSE coalesce((SELECT min(o.problem) FROM lease.outbox_problems o WHERE o.subject = r.sends),
+                         CASE WHEN r.ended_at < statement_timestamp() - interval '6 hours' THEN 'unsent' END) END) k (problem)
+   WHERE l.what IS NOT NULL AND coalesce(d.code, k.problem) IS NOT NULL;
+COMMENT ON VIEW lease.release_problems IS 'The released periods whose transfers do not get through, each with one cause.';
+
 -- For `leasectl outbox restored`: those of the items, a JSON array, that are transfers. It shows amounts, so lease_reader may
 -- not call it. `leasectl transfer resolve --paid-elsewhere` begins the reason of its retry with those words.
 CREATE OR REPLACE FUNCTION lease.transfer_amounts(p_kind text, p_keys json) RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean)
@@ -96,6 +113,6 @@ $$;
 
 GRANT EXECUTE ON FUNCTION lease.transfers_left TO lease_coordinator, lease_reader;
 GRANT EXECUTE ON FUNCTION lease.transfer_amounts TO lease_operator;
-GRANT SELECT ON lease.transfers, lease.releases, lease.transfer_counts, lease.dead_transfers, lease.unsent_periods
+GRANT SELECT ON lease.transfers, lease.releases, lease.transfer_counts, lease.dead_transfers, lease.unsent_periods, lease.release_problems
   TO lease_coordinator, lease_reader;
 RESET ROLE;

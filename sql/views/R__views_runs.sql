@@ -2,7 +2,8 @@ SET LOCAL ROLE lease_owner;
 
 -- What keeps each run from finishing. `command` is safe when pasted alone: it changes nothing, or lets the same generation
 -- continue, because start-over and close lack their confirmation there. A job's report is newer than its last attempt.
--- `remedy` names the choices of lease.run_choices. Of a job's late periods that have not begun, only a month of days is listed.
+-- `remedy` names the choices of lease.run_choices, and `code` the finding. A run has a row for each of its findings.
+-- Of a job's late periods that have not begun, only a month of days is listed.
 CREATE OR REPLACE VIEW lease.run_problems AS
   WITH owed AS MATERIALIZED (
   SELECT c.kind, c.job, p.lease COLLATE "C", p.state, p.due_at, p.is_late, p.waits_for, p.is_cut
@@ -24,7 +25,7 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                                          || CASE WHEN a.has_expired THEN ', and then an attempt stopped renewing' ELSE '' END
                 WHEN (l.health).commit_generation IS NULL AND j.job IS NOT NULL THEN 'an operator has reopened it, and it has not finished since'
                 ELSE 'an attempt that may have committed did not finish' END,
-                ' (' || left(e.error, 300) || ')', '; progress: ' || j.progress,
+                ' (' || left(lease.without_finding(e.error), 300) || ')', '; progress: ' || j.progress,
                 ': ' || CASE s.step
                   WHEN 'start-over' THEN CASE WHEN c.after IS NOT NULL THEN 'it may have sent money, so keep its rows'
                                               WHEN j.code = 'basis_changed' AND j.job IS NOT NULL
@@ -57,7 +58,8 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            WHEN 'keep' THEN '{keep_effects,leave}'
            WHEN 'run' THEN CASE j.state WHEN 'failed' THEN '{see_history,keep_effects,leave}' ELSE '{see_history,leave}' END
            WHEN 'call' THEN '{see_progress,paid_elsewhere,abandon}'
-           ELSE '{see_progress}' END AS remedy
+           ELSE '{see_progress}' END AS remedy,
+         CASE WHEN s.step IN ('start-over', 'kept', 'unsendable', 'recheck') THEN j.code END AS code
     FROM lease.jobs j JOIN lease.lease l ON l.kind = j.kind AND l.lease = j.lease
     LEFT JOIN owed o ON o.kind = j.kind AND o.lease = j.lease
     LEFT JOIN lease.follower c ON c.kind = j.kind AND c.job = j.job
@@ -83,29 +85,24 @@ CREATE OR REPLACE VIEW lease.run_problems AS
          r.kind, r.lease, r.job, coalesce(o.due_at, r.since), NULL, NULL,
          CASE r.code
            WHEN 'changed' THEN concat(CASE WHEN h.is_closed THEN 'it was closed, but ' ELSE 'it has finished, but ' END,
-                                      coalesce(r.cause, 'what it read has changed'),
+                                      coalesce(f.cause, 'what it read has changed'),
                                       CASE WHEN h.is_closed THEN '. This job sends nothing for it: settle whatever is owed in a later period'
                                            WHEN c.after IS NOT NULL
                                            THEN '. Whatever it has sent still has the old amounts: settle the difference in a later period' END)
-           WHEN 'foreign' THEN coalesce(r.cause, 'its output has rows that the job did not write')
-           WHEN 'blocked' THEN coalesce(r.cause, 'the job refuses to begin it: see its log')
-           WHEN 'unprepared' THEN concat('its call failed before it began a period, so it pays nobody', ': ' || r.cause)
-           WHEN 'unprotected' THEN coalesce(r.cause, 'its chunks use a table that is not protected: see its log')
-           WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(r.cause, 'it was not ready'),
+           WHEN 'foreign' THEN coalesce(f.cause, 'its output has rows that the job did not write')
+           WHEN 'blocked' THEN coalesce(f.cause, 'the job refuses to begin it: see its log')
+           WHEN 'unprepared' THEN concat('its call failed before it began a period, so it pays nobody', ': ' || f.cause)
+           WHEN 'unprotected' THEN coalesce(f.cause, 'its chunks use a table that is not protected: see its log')
+           WHEN 'waiting' THEN concat('at the job''s last call, ', coalesce(f.cause, 'it was not ready'),
                                       ': it is settled by the first call after that has changed')
-           ELSE concat('it was not ready', ' (' || r.cause || ')', ', and a later period has finished. Call the job for this period by hand') END,
-         format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN c.after IS NULL THEN 'start-over' ELSE 'dismiss' END
+           ELSE concat('it was not ready', ' (' || f.cause || ')', ', and a later period has finished. Call the job for this period by hand') END,
+         format(CASE r.code WHEN 'changed' THEN 'leasectl ' || CASE WHEN 'redo' = ANY (m.remedy) THEN 'start-over' ELSE 'dismiss' END
                                                 || ' %s --actor NAME --reason TEXT'
                             WHEN 'blocked' THEN 'leasectl timeline %s'
                             WHEN 'unprepared' THEN 'leasectl apply --help'
                             WHEN 'unprotected' THEN 'leasectl dismiss %s --actor NAME --reason TEXT'
                             ELSE 'leasectl close %s --actor NAME --reason TEXT' END, lease.shell_word(r.kind || '/' || r.lease)),
-         CASE r.code WHEN 'changed' THEN CASE WHEN c.after IS NULL THEN '{settled_later,redo}' ELSE '{settled_later}' END
-                     WHEN 'foreign' THEN '{rows_have_paid,delete_rows}'
-                     WHEN 'blocked' THEN '{see_history}'
-                     WHEN 'unprotected' THEN '{hide}'
-                     WHEN 'unprepared' THEN '{set_up,retire}'
-                     ELSE '{follow,paid_elsewhere,abandon}' END
+         m.remedy::text, coalesce(f.code, CASE r.code WHEN 'foreign' THEN 'foreign_rows' WHEN 'unprepared' THEN 'first_call_failed' END)
     FROM (SELECT DISTINCT kind, job, code FROM lease.period_report) g
    CROSS JOIN LATERAL (   -- no more than a job can have periods, whatever names it has reported on
          SELECT * FROM lease.period_report x
@@ -115,7 +112,12 @@ CREATE OR REPLACE VIEW lease.run_problems AS
     LEFT JOIN lease.follower c ON c.kind = r.kind AND c.job = r.job
     LEFT JOIN LATERAL (SELECT x.state = 'cancelled' FROM lease.period_history x
                         WHERE r.code = 'changed' AND x.lease = r.lease AND x.kind = r.kind LIMIT 1) h (is_closed) ON true
-   WHERE r.code <> 'waiting' OR coalesce(o.is_late, r.since < statement_timestamp() - interval '12 hours')),
+   CROSS JOIN LATERAL (SELECT lease.without_finding(m), lease.finding_in(m) FROM unnest(r.other_causes || r.cause) m) f (cause, code)
+   CROSS JOIN lease.remedy_of(CASE WHEN r.code NOT IN ('unprotected', 'left') THEN f.code END,
+         CASE r.code WHEN 'changed' THEN '{settled_later,redo}' WHEN 'foreign' THEN '{rows_have_paid,delete_rows}'
+                     WHEN 'blocked' THEN '{see_history}' WHEN 'unprotected' THEN '{hide}' WHEN 'unprepared' THEN '{set_up,retire}'
+                     ELSE '{follow,paid_elsewhere,abandon}' END::text[], r.other_causes || r.cause, c.after IS NOT NULL) m (remedy)
+   WHERE r.code <> 'waiting' OR coalesce(r.late_at <= statement_timestamp(), o.is_late, r.since < statement_timestamp() - interval '12 hours')),
   late AS (
   SELECT 'owed', o.kind, o.lease, o.job, o.due_at, NULL, CASE s.step WHEN 'wait' THEN o.waits_for END,
          CASE s.step WHEN 'running' THEN 'it is late, and an attempt is running'
@@ -125,30 +127,35 @@ CREATE OR REPLACE VIEW lease.run_problems AS
                      ELSE 'no call has settled it: check the job''s timer and its log' END
            || CASE WHEN o.is_cut THEN '. The later periods that it owes are not listed here, but by ''leasectl jobs JOB''' ELSE '' END,
          'leasectl jobs --kind ' || o.kind,
-         CASE s.step WHEN 'reopen' THEN '{go_on,paid_elsewhere,abandon}' WHEN 'timer' THEN '{see_jobs,retire}' ELSE '{see_jobs}' END
+         CASE s.step WHEN 'reopen' THEN '{go_on,paid_elsewhere,abandon}' WHEN 'timer' THEN '{see_jobs,retire}' ELSE '{see_jobs}' END,
+         NULL
     FROM owed o
    CROSS JOIN LATERAL (
          SELECT CASE WHEN o.state = 'held' THEN 'running' WHEN o.state IN ('cancelled', 'failed') THEN 'reopen'
                      WHEN o.waits_for IS NOT NULL THEN 'wait'
                      WHEN (SELECT k.is_paused FROM lease.kind k WHERE k.kind = o.kind) THEN 'paused' ELSE 'timer' END) s (step)
    WHERE o.is_late AND NOT EXISTS (SELECT FROM lease.period_report r WHERE r.lease = o.lease AND r.kind = o.kind)
+     AND NOT EXISTS (SELECT FROM lease.period_report r WHERE r.lease = o.waits_for AND r.kind = o.kind AND r.code = 'waiting'
+                                                         AND r.late_at > statement_timestamp())   -- for its approval
      AND NOT EXISTS (SELECT FROM lease.refused_start r WHERE r.lease = o.lease AND r.kind = o.kind)
      AND (o.state IS NULL OR NOT EXISTS (SELECT FROM attempts a WHERE a.lease = o.lease AND a.kind = o.kind))),
   doubted AS (
   SELECT 'doubted', h.kind, h.lease, h.job, h.changed_at, NULL, NULL,
-         'it has finished, but no money is released, because '
-           || (SELECT left(string_agg(d.doubt, '. Also, '), 1000) FROM jsonb_array_elements_text(h.result -> 'doubts') d (doubt)),
-         'leasectl jobs ' || lease.shell_word(h.kind || '/' || h.job), '{amounts_right,redo}'
-    FROM lease.period_history h WHERE h.result ?& '{seal,doubts}' AND h.doubts_dismissed_by IS NULL),
+         'it has finished, but no money is released, because ' || lease.without_finding(d.doubt),
+         'leasectl jobs ' || lease.shell_word(h.kind || '/' || h.job),
+         CASE WHEN m.remedy = '{}' THEN '{writes_confirmed}' ELSE '{amounts_right,redo}' END, lease.finding_in(d.doubt)
+    FROM lease.period_history h, LATERAL (SELECT ARRAY(SELECT jsonb_array_elements_text(h.result -> 'doubts'))) a (doubts),
+         lease.remedy_of(NULL, '{redo}', a.doubts, false) m (remedy), unnest(a.doubts[:10]) d (doubt)
+   WHERE h.result ?& '{seal,doubts}' AND h.doubts_dismissed_by IS NULL),
   zones AS (
   SELECT 'unknown_zone', c.kind, c.job, c.job, c.reported_at, NULL, NULL,
          'its calls are refused, and its late periods are not found, because ' || lease.lacking_zone_text(c.zone),
-         'SELECT name FROM pg_timezone_names ORDER BY name', '{see_zones,retire}'
+         'SELECT name FROM pg_timezone_names ORDER BY name', '{see_zones,retire}', NULL
     FROM lease.calendar c WHERE NOT lease.is_zone(c.zone)),
   refused AS (
   SELECT 'refused', r.kind, r.lease, r.job, r.since, NULL, NULL, 'its scheduled start was refused: ' || r.cause,
          coalesce('leasectl show ' || lease.shell_word(r.blocked_by), 'leasectl timeline ' || lease.shell_word(r.kind || '/' || r.lease)),
-         '{see_blocker}'
+         '{see_blocker}', NULL
     FROM lease.refused_start r),
   overdue AS (
   SELECT 'overdue', j.kind, j.lease, j.job, j.due_at, j.progress, NULL,
@@ -156,12 +163,12 @@ CREATE OR REPLACE VIEW lease.run_problems AS
            || ': check its scheduler',
          CASE WHEN j.state IS NULL THEN 'leasectl jobs --kind ' || j.kind
               ELSE 'leasectl timeline ' || lease.shell_word(j.kind || '/' || j.lease) END,
-         CASE WHEN j.state IS NULL THEN '{see_jobs,retire}' ELSE '{see_history,retire}' END
+         CASE WHEN j.state IS NULL THEN '{see_jobs,retire}' ELSE '{see_history,retire}' END, NULL
     FROM lease.jobs j WHERE j.is_overdue)
   -- A replaced view must keep the collations of its columns.
   SELECT p.problem, p.kind, p.lease, p.since, lease.advice_text(p.cause, p.command, r.choices) COLLATE "default" AS advice,
          p.command COLLATE "C", p.progress, p.job COLLATE "C", p.cause COLLATE "default", r.choices, p.waits_for COLLATE "C",
-         p.remedy::text[]
+         p.remedy::text[], coalesce(p.code, p.problem) COLLATE "C" AS code
     FROM (TABLE attempts UNION ALL TABLE reports UNION ALL TABLE late UNION ALL TABLE doubted UNION ALL TABLE zones
           UNION ALL TABLE refused UNION ALL TABLE overdue) p,
          LATERAL (SELECT lease.run_choices(p.remedy::text[], p.kind, p.lease, p.job, p.command)) r (choices);

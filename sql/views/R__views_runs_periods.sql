@@ -4,17 +4,19 @@ SET LOCAL ROLE lease_owner;
 CREATE OR REPLACE VIEW lease.periods AS
   WITH problem (by_lease) AS MATERIALIZED (
     SELECT jsonb_object_agg(q.kind || '/' || q.lease, q)
-      FROM (SELECT DISTINCT ON (kind, lease) kind, lease, problem, cause, command, remedy, waits_for
-              FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC) q)
+      FROM (SELECT DISTINCT ON (kind, lease) kind, lease, problem, cause, command, remedy, waits_for, code
+              FROM lease.run_problems WHERE problem <> 'overdue' ORDER BY kind, lease, since DESC, code) q)
   SELECT k.kind, k.lease, k.job, CASE WHEN starts_with(k.lease, k.job || '/') THEN substr(k.lease, length(k.job) + 2) ELSE k.lease END AS period,
          CASE WHEN h.state = 'held' THEN 'running'
               WHEN p.problem IN ('blocked', 'late_change', 'doubted', 'refused')   -- unless it is a copy that is blocked
-               AND (h.state = 'finished' AND starts_with(r.cause, 'it has finished in the database ')) IS NOT TRUE THEN p.problem
+               AND (h.state = 'finished' AND (p.code = 'finished_in_copy'   -- clients of 0.6.0 send no code
+                    OR starts_with(r.cause, 'it has finished in the database '))) IS NOT TRUE THEN p.problem
               WHEN (h.result ? 'transfers') IS TRUE AND lease.transfers_left(h.kind, h.lease) IS NOT NULL THEN 'sending'
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
               WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.state
               WHEN p.problem IS NOT NULL THEN p.problem
+              WHEN r.code = 'waiting' AND r.late_at IS NOT NULL THEN 'awaiting_approval'
               WHEN k.is_late THEN 'owed'
               WHEN NOT k.is_late THEN 'due'
               ELSE 'open' END AS state,
@@ -28,7 +30,10 @@ CREATE OR REPLACE VIEW lease.periods AS
          CASE WHEN p.problem <> 'owed' OR p.waits_for IS NULL THEN a.choices END AS choices,
          h.result ->> 'seal' AS seal, h.result -> 'doubts' AS doubts, h.doubts_dismissed_by, h.result -> 'accepted' AS accepted
     FROM (SELECT kind, lease, job, min(due_at) AS due_at, bool_or(is_late) AS is_late, min(waits_for) AS waits_for
-            FROM (SELECT kind, lease, job, due_at, is_late, waits_for FROM lease.owed_periods   -- read only for the job that is asked for
+            FROM (SELECT kind, lease, job, due_at, is_late AND NOT EXISTS (   -- unless an approval is awaited in time
+                           SELECT FROM lease.period_report r WHERE r.lease = coalesce(o.waits_for, o.lease) AND r.kind = o.kind
+                                                               AND r.code = 'waiting' AND r.late_at > statement_timestamp()) AS is_late, waits_for
+                    FROM lease.owed_periods o   -- read only for the job that is asked for
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_history
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.period_report WHERE code NOT IN ('unprotected', 'unprepared')
                   UNION ALL SELECT kind, lease, job, NULL, NULL, NULL FROM lease.refused_start WHERE job IS NOT NULL) known
@@ -36,8 +41,8 @@ CREATE OR REPLACE VIEW lease.periods AS
     LEFT JOIN LATERAL (SELECT * FROM lease.period_history x WHERE x.lease = k.lease AND x.kind = k.kind LIMIT 1) h ON true
     LEFT JOIN lease.period_report r ON r.lease = k.lease AND r.kind = k.kind
    CROSS JOIN LATERAL jsonb_to_record((SELECT by_lease FROM problem) -> (k.kind || '/' || k.lease))
-              AS p (problem text, cause text, command text COLLATE "C", remedy text[], waits_for text)
-   CROSS JOIN LATERAL (SELECT coalesce(p.cause, r.cause, CASE WHEN k.is_late THEN 'it waits for ' || k.waits_for END),
+              AS p (problem text, cause text, command text COLLATE "C", remedy text[], waits_for text, code text)
+   CROSS JOIN LATERAL (SELECT coalesce(p.cause, lease.without_finding(r.cause), CASE WHEN k.is_late THEN 'it waits for ' || k.waits_for END),
                               CASE WHEN p.remedy IS NOT NULL THEN lease.run_choices(p.remedy, k.kind, k.lease, k.job, p.command) END) a (cause, choices)
     LEFT JOIN LATERAL (SELECT x.holder, x.since, (x.health).progress FROM lease.lease x
                         WHERE h.state <> 'finished' AND x.lease = k.lease AND x.kind = k.kind LIMIT 1) l ON true;

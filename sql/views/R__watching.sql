@@ -12,15 +12,17 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   ), cases AS MATERIALIZED (
     SELECT what, count(*) AS value FROM lease.open_cases GROUP BY what
   ), died AS MATERIALIZED (
-    SELECT kind, count(*) FILTER (WHERE ended_at > statement_timestamp() - interval '1 hour') AS value, count(*) AS total
-      FROM (SELECT kind, ended_at FROM lease.lease WHERE state = 'dead' AND dismissed_at IS NULL ORDER BY ended_at DESC LIMIT 100000) d GROUP BY kind
+    SELECT kind, count(*) FILTER (WHERE ended_at > statement_timestamp() - interval '1 hour') AS value, count(*) AS total,
+           count(*) FILTER (WHERE code = 'refused') AS refused, count(*) FILTER (WHERE code = 'undecided') AS undecided,
+           count(*) FILTER (WHERE code = 'differs') AS differs
+      FROM (SELECT kind, ended_at, (health).code FROM lease.lease WHERE state = 'dead' AND dismissed_at IS NULL ORDER BY ended_at DESC LIMIT 100000) d GROUP BY kind
   ), jobs AS MATERIALIZED (
     SELECT kind, count(failed_at) AS failed, count(*) FILTER (WHERE is_overdue) AS overdue FROM lease.jobs GROUP BY kind
   ), named AS MATERIALIZED (   -- 100 of each problem, and 500 in all (METRIC_SERIES_MAX). Each job's oldest comes first, so none hides another.
     SELECT * FROM (SELECT kind || '/' || lease AS run, problem, progress, row_number() OVER (PARTITION BY problem ORDER BY of_job, since) AS no
                      FROM (SELECT kind, lease, problem, progress, since,
                                   row_number() OVER (PARTITION BY problem, kind, coalesce(job, lease) ORDER BY since) AS of_job
-                             FROM (SELECT kind, lease, job, problem, progress, since FROM lease.run_problems
+                             FROM (SELECT DISTINCT kind, lease, job, problem, progress, since FROM lease.run_problems
                                    UNION ALL SELECT kind, lease, NULL, 'unsent', NULL, since FROM lease.unsent_periods) every) r) p
      WHERE no <= 100 ORDER BY no LIMIT 500
   )
@@ -56,6 +58,10 @@ CREATE OR REPLACE VIEW lease.watched_state AS
   (SELECT DISTINCT 'lease_application_problem', subject, problem, 1 FROM lease.outbox_problems ORDER BY 3, 2 LIMIT 500)
   UNION ALL
   SELECT DISTINCT 'lease_run_progress_info', run, progress, 1 FROM named WHERE progress <> ''
+  UNION ALL
+  SELECT 'lease_transfers_stopped', n.kind, m.problem, m.value
+    FROM died n, LATERAL (VALUES ('transfer_refused', n.refused), ('transfer_undecided', n.undecided), ('transfer_differs', n.differs)) m (problem, value)
+   WHERE m.value > 0
   UNION ALL
   SELECT m.metric, b.kind, NULL, coalesce(m.value, 0)
     FROM lease.brakes b LEFT JOIN died n USING (kind),

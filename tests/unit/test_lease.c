@@ -73,7 +73,7 @@ static void lease_commands__have_their_modes(void **state) {
         {LEASE_COMMAND_EDIT, false, false, true}, {LEASE_COMMAND_CANCEL, true, true, true},
         {LEASE_COMMAND_RETRY, true, true, false}, {LEASE_COMMAND_PAUSE, true, true, false}, {LEASE_COMMAND_RESUME, true, true, false},
         {LEASE_COMMAND_LEAVE, true, false, false}, {LEASE_COMMAND_DISMISS, true, true, false}, {LEASE_COMMAND_RETIRE, true, false, false},
-        {LEASE_COMMAND_REPORT, true, false, false}, {LEASE_COMMAND_ANNOUNCE, false, true, false},
+        {LEASE_COMMAND_REPORT, true, true, false}, {LEASE_COMMAND_ANNOUNCE, false, true, false},
     };
     assert_int_equal(LENGTH(rows), LEASE_COMMAND_COUNT);
     for (size_t i = 0; i < LENGTH(rows); i++) {

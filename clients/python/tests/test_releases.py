@@ -74,7 +74,7 @@ def test_approval_that_is_no_function__is_refused(payroll):
 def test_rows_that_differ_from_their_seal__are_not_released(payroll, edit):
     payroll.seal("ann 1; bo 2", also="currency")
     payroll.query(edit)
-    assert payroll.release().endswith("have changed since they were sealed") and payroll.send() == ""
+    assert payroll.release().endswith("have changed since they were sealed [unsendable]") and payroll.send() == ""
 
 
 def test_rows_that_change_after_the_release__change_no_transfer(payroll):

@@ -40,7 +40,8 @@ static void add_row(struct app_problems *problems, const struct problem_type *ty
                                             [STUCK_SEVERITY] = problem_severity_name(type->severity),
                                             [STUCK_TITLE] = type->title,
                                             [STUCK_CAUSE] = found->cause,
-                                            [STUCK_CHOICES] = buf_text(&choices)};
+                                            [STUCK_CHOICES] = buf_text(&choices),
+                                            [STUCK_CODE] = type->code};
     problems->values = memory_resize(problems->values, ++problems->count, sizeof row);
     for (size_t i = 0; i < STUCK_COLUMNS; i++)
         problems->values[((problems->count - 1) * STUCK_COLUMNS) + i] = memory_copy_text(row[i]);
@@ -164,7 +165,7 @@ const struct cli_command command_stuck = {
     .help =
         "Shows up to five entries for each problem. Under each are its choices: a condition, and a command in which\n"
         "you fill in NAME, TEXT, URL and KEY. A choice that destroys data says so. Run commands that do not begin\n"
-        "with leasectl in an SQL client.\n"
+        "with leasectl in an SQL client. 'leasectl explain CODE' explains an entry's code.\n"
         "\n"
         "With --app-database, the problems there are listed first. Only it finds those with (*).\n"
         "\n",

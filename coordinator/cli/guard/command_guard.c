@@ -1,5 +1,6 @@
 /* leasectl guard: each subcommand is one SQL statement, and prints its rows. MySQL's are in mysql_guard.c. */
 #include "coordinator/cli/appdb/app_db.h"
+#include "coordinator/cli/appdb/app_plans.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/guard/guard_sql.h"
 #include "coordinator/cli/guard/mysql/mysql_check.h"
@@ -294,6 +295,21 @@ static enum cli_exit run_ls(struct cli *cli) {
     return execute(cli, statement);
 }
 
+/* A job's output cannot be guarded, because the job must write it. The check itself reports a failure to connect. */
+static void append_check(struct cli *cli, struct buf *sql) {
+    const char *url = cli->options.app_database != NULL ? cli->options.app_database : cli->options.database;
+    struct app_db *db = NULL;
+    struct buf outputs = BUF_INIT;
+    struct error unread;
+    if (url != NULL && app_db_open(url, CLI_QUERY_MS, &db, &unread))
+        app_plans_append_outputs(db, &outputs);
+    buf_append_text(sql, "WITH output (tables) AS (SELECT ");
+    guard_sql_literal(sql, buf_text(&outputs));
+    buf_appendf(sql, "::text)\n%s", embedded_query("guard_check"));
+    buf_release(&outputs);
+    app_db_free(db);
+}
+
 static enum cli_exit run_check(struct cli *cli) {
     bool has_query = arguments_has(&cli->arguments, "query");
     if (!has_query && arguments_has(&cli->arguments, "type"))
@@ -302,11 +318,16 @@ static enum cli_exit run_check(struct cli *cli) {
         return mysql_check_run(cli, finding_columns);
     struct error error;
     struct buf sql = BUF_INIT;
-    buf_append_text(&sql, "SELECT type, table_name, code, stops_starts::text, finding, remedy FROM ");
-    bool is_ok = !has_query || guard_sql_query_findings(&sql, &cli->arguments, &error);
-    buf_append_text(&sql, " ORDER BY 4 DESC, 1, 2, 5");
+    bool is_ok = true;
+    if (has_query) {
+        buf_append_text(&sql, "SELECT type, table_name, code, stops_starts::text, finding, remedy FROM ");
+        is_ok = guard_sql_query_findings(&sql, &cli->arguments, &error);
+        buf_append_text(&sql, " ORDER BY 4 DESC, 1, 2, 5");
+    } else {
+        append_check(cli, &sql);
+    }
     const struct statement statement = {
-        .sql = has_query ? buf_text(&sql) : embedded_query("guard_check"),
+        .sql = buf_text(&sql),
         .needs_guard = true,
         .columns = finding_columns,
         .note_if_empty = "no findings",

@@ -5,6 +5,7 @@
 #include "common/lease.h"
 #include "coordinator/cli/setup/kind_settings.h"
 #include "coordinator/cli/setup/kind_topic.h"
+#include "coordinator/report/problems.h"
 #include "coordinator/report/text.h"
 
 #include <ctype.h>
@@ -34,6 +35,7 @@ static const struct {
     {"files", "KIND", "files", {NULL}},
     {"kind", "KIND", .keys = {"mode", "outbox"}},
     {"kafka", .keys = {"application", "forwarder", "coordinator", "operator"}},
+    {.word = "silenced"},
 };
 enum { TYPES = sizeof types / sizeof *types };
 
@@ -226,6 +228,33 @@ static bool read_values(const struct reader *reader, struct setup_section *secti
     }
 }
 
+/* The key is a check's code, and after a space perhaps a subject. */
+static bool read_silence(const struct reader *reader, struct setup_section *section, const char *line, size_t size) {
+    const char *checks[KEYS_MAX];
+    size_t count = 0, code_size = strcspn(line, " \t=:");
+    char *code = copy_word(line, code_size), *subject = config_text_trim(line + code_size, size - code_size);
+    char *reason = copy_value(section, "", line + size + 1, strlen(line + size + 1));
+    const struct finding_type *type = finding_type_find(code);
+    for (const struct finding_type *one = finding_types; one->code != NULL && count < KEYS_MAX; one++)
+        if (one->is_check)
+            checks[count++] = one->code;
+    bool is_ok = type == NULL        ? refuse_unknown(reader, "check", code, checks, count)
+                 : !type->is_check   ? refuse(reader, "%s is no check, and cannot be silenced", code)
+                 : reason[0] == '\0' ? refuse(reader, "give the reason for which %s is silenced", code)
+                                     : section->entry_count < SETUP_ENTRIES_MAX ||
+                                           refuse(reader, "the limit is %d values in a section", SETUP_ENTRIES_MAX);
+    if (is_ok) {
+        struct buf key = BUF_INIT;
+        buf_appendf(&key, "%s%s%s", code, subject[0] != '\0' ? " " : "", subject);
+        section->entries[section->entry_count++] =
+            (struct setup_entry){buf_take(&key, NULL), memory_copy_text(reason), reader->line};
+    }
+    free(code);
+    free(subject);
+    free(reason);
+    return is_ok;
+}
+
 static bool read_pair(const struct reader *reader, const char *line) {
     const struct setup_file *file = reader->file;
     size_t size = strcspn(line, "=:");
@@ -234,6 +263,8 @@ static bool read_pair(const struct reader *reader, const char *line) {
                       "neither key = value nor [section] nor a comment. A list is continued by repeating its key");
     if (file->count == 0)
         return refuse(reader, "a key must follow a section, such as [application]");
+    if (file->sections[file->count - 1].type == SETUP_SILENCED)
+        return read_silence(reader, &file->sections[file->count - 1], line, size);
     char *key = copy_word(line, size);
     bool is_ok = read_values(reader, &file->sections[file->count - 1], key, line + size + 1);
     free(key);
@@ -294,13 +325,12 @@ static bool check_whole(struct reader *reader) {
     return true;
 }
 
-bool setup_file_read(const char *path, struct setup_file *ret_file, struct error *error) {
-    struct buf text = BUF_INIT;
+bool setup_file_parse(const char *path, const char *text, struct setup_file *ret_file, struct error *error) {
     struct reader reader = {.file = ret_file, .error = error};
     *ret_file = (struct setup_file){.path = path};
     struct buf mistakes = BUF_INIT;
-    bool is_ok = read_text(path, &text, error), is_in_bad_section = false;
-    for (const char *at = buf_text(&text); is_ok && *at != '\0';) {
+    bool is_in_bad_section = false;
+    for (const char *at = text; *at != '\0';) {
         size_t size = strcspn(at, "\r\n");
         char *whole = memory_copy_bytes(at, size), *line = copy_without_comment(whole, size);
         reader.line++;
@@ -316,10 +346,17 @@ bool setup_file_read(const char *path, struct setup_file *ret_file, struct error
         free(whole);
         free(line);
     }
-    is_ok = is_ok && (mistakes.size == 0 || error_set(error, ERROR_REJECT, "setup_file", "%s", buf_text(&mistakes)));
-    buf_release(&text);
+    bool is_ok = mistakes.size == 0 || error_set(error, ERROR_REJECT, "setup_file", "%s", buf_text(&mistakes));
     buf_release(&mistakes);
     return is_ok && check_whole(&reader);
+}
+
+bool setup_file_read(const char *path, struct setup_file *ret_file, struct error *error) {
+    struct buf text = BUF_INIT;
+    *ret_file = (struct setup_file){.path = path};
+    bool is_ok = read_text(path, &text, error) && setup_file_parse(path, buf_text(&text), ret_file, error);
+    buf_release(&text);
+    return is_ok;
 }
 
 void setup_file_release(struct setup_file *file) {
@@ -390,6 +427,15 @@ bool setup_file_has_guard(const struct setup_file *file) {
 bool setup_file_has_jobs(const struct setup_file *file) {
     return setup_file_has_guard(file) || setup_file_find(file, SETUP_JOBS) != NULL ||
            setup_file_find(file, SETUP_TRANSFERS) != NULL;
+}
+
+const char *setup_file_silence(const struct setup_file *file, const char *code, const char *subject) {
+    const struct setup_section *section = setup_file_find(file, SETUP_SILENCED);
+    struct buf key = BUF_INIT;
+    buf_appendf(&key, "%s %s", code, subject != NULL ? subject : "");
+    const char *reason = setup_section_get(section, buf_text(&key));
+    buf_release(&key);
+    return reason != NULL ? reason : setup_section_get(section, code);
 }
 
 int64_t setup_file_keep_effects_ms(const struct setup_file *file) {

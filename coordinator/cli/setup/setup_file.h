@@ -15,7 +15,8 @@ enum setup_type {
     SETUP_TRANSFERS,
     SETUP_FILES,
     SETUP_KIND,
-    SETUP_KAFKA
+    SETUP_KAFKA,
+    SETUP_SILENCED
 };
 
 enum { SETUP_ENTRIES_MAX = 56 }; /* of a section; with its defaults, they fit into one command's options */
@@ -44,6 +45,8 @@ struct setup_file {
 const char *setup_file_path(const struct cli *cli);
 /* Release the file after a failure too. An error has the code setup_file, and names the line. */
 bool setup_file_read(const char *path, struct setup_file *ret_file, struct error *error) MUST_USE;
+/* The same for a text. `path` is for messages. */
+bool setup_file_parse(const char *path, const char *text, struct setup_file *ret_file, struct error *error) MUST_USE;
 void setup_file_release(struct setup_file *file);
 
 /* The first of that type, or NULL. */
@@ -63,6 +66,8 @@ bool setup_file_has_outbox(const struct setup_file *file);
 /* Whether it has a guard or a fenced table. */
 bool setup_file_has_guard(const struct setup_file *file);
 bool setup_file_has_jobs(const struct setup_file *file);
+/* The reason for which it silences a check, or NULL. `subject` may be NULL. */
+const char *setup_file_silence(const struct setup_file *file, const char *code, const char *subject);
 /* For how long the gate keeps effect keys. */
 int64_t setup_file_keep_effects_ms(const struct setup_file *file);
 

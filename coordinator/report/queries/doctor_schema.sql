@@ -19,4 +19,5 @@ SELECT 'relay', 'warning', 'decisions have been unpublished for more than 10 s',
 UNION ALL
 SELECT 'guard', 'warning', format('%s: %s%s', f.table_name, f.finding, CASE WHEN f.stops_starts THEN '; no run can cover its rows' ELSE '' END), f.remedy FROM lease.guard_findings f
 UNION ALL
-SELECT 'guard', 'ok', format('%s guarded tables, all intact', (SELECT count(*) FROM lease.guarded_tables)), NULL WHERE NOT EXISTS (SELECT FROM lease.guard_findings)
+SELECT 'guard', 'ok', CASE count(*) WHEN 0 THEN 'none in this database; --app-database checks those of an application' ELSE format('%s guarded tables, all intact', count(*)) END, NULL
+  FROM lease.guarded_tables HAVING NOT EXISTS (SELECT FROM lease.guard_findings)

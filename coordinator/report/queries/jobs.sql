@@ -2,7 +2,7 @@
 -- The limit takes each job's first rows before any job's later ones, so that no backlog hides another job.
 WITH problem AS MATERIALIZED (
   SELECT DISTINCT ON (kind, lease) kind, lease, job, problem, since, cause, command, remedy, waits_for FROM lease.run_problems
-   WHERE problem IN ('unfinished', 'blocked', 'owed', 'doubted', 'late_change', 'unprotected', 'unknown_zone') ORDER BY kind, lease, problem),
+   WHERE problem IN ('unfinished', 'blocked', 'owed', 'doubted', 'late_change', 'unprotected', 'unknown_zone') ORDER BY kind, lease, problem, code),
 known AS (
   SELECT kind, lease, coalesce(j.job, r.job, c.job, CASE WHEN p.problem <> 'unfinished' THEN p.job END) AS job,
          CASE WHEN j.is_overdue THEN 'overdue' WHEN p.problem <> 'unfinished' THEN p.problem WHEN j.failures > 0 THEN 'failed'

@@ -1,15 +1,15 @@
 -- $1 one problem or NULL, $2 limit. The frame around the queries in problems/, which problems.c puts at the mark; see problems.h.
 -- Of all problems, it gives the first five of each, and a row that says where the others are listed.
-WITH run_problem AS MATERIALIZED (SELECT problem, kind, lease, job, since, cause, command, remedy, waits_for FROM lease.run_problems),
+WITH run_problem AS MATERIALIZED (SELECT problem, kind, lease, job, since, cause, command, remedy, waits_for, code FROM lease.run_problems),
 old_case AS MATERIALIZED (   -- a run that has just expired may be continued
   SELECT * FROM lease.open_cases
    WHERE what IN ('unfenced', 'extended') OR what = 'lapsed' AND state = 'free' AND claimed_at < statement_timestamp() - interval '1 minute'
    ORDER BY claimed_at LIMIT 1000),
-found (rank, problem, severity, title, list, place, count, subject, since, cause, command, choices) AS (
+found (rank, problem, severity, title, list, place, count, subject, since, cause, command, choices, code) AS (
 /* problems */
 ),
 shown AS (
-  SELECT rank, problem, severity, title, place, count, since,
+  SELECT rank, problem, severity, title, place, count, since, code,
          CASE WHEN is_rest THEN '...' ELSE subject END AS subject,
          CASE WHEN is_rest THEN 'more of these are not shown' ELSE cause END AS cause,
          CASE WHEN is_rest THEN coalesce(list, all_of_them) ELSE coalesce(command, choices -> 0 ->> 'command') END AS command,
@@ -20,5 +20,5 @@ shown AS (
 SELECT problem, subject, to_char(since AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"'),
        CASE WHEN since IS NOT NULL THEN greatest(0, floor(extract(epoch FROM statement_timestamp() - since) * 1000))::bigint END,
        CASE WHEN is_rest THEN cause ELSE lease.advice_text(cause, command, choices) END, command,
-       severity, title, count, cause, choices
+       severity, title, count, cause, choices, code
   FROM shown ORDER BY rank, place

@@ -159,7 +159,7 @@ BEGIN
       END IF;
       r.state := c.bundle_state;
     WHEN c.command IN ('pause', 'resume') THEN r := lease.decide_pause(c);
-    WHEN c.command = 'report' THEN r := lease.decide_report(c, p_at);
+    WHEN c.command = 'report' THEN r := lease.decide_report(c, k, p_at);
     WHEN c.command = 'announce' THEN r := lease.decide_announce(c, k, p_at);
     WHEN c.command = 'claim' THEN r.outcome := 'waiting';   -- until lease.answer_claims knows better
     WHEN c.command = 'edit' THEN r := lease.decide_edit(c, k, p_at, p_leases);

@@ -2,15 +2,21 @@ SET LOCAL ROLE lease_owner;
 
 -- A job's word on one of its periods, outside any attempt. It changes no lease, and tells the job the period's state.
 -- Outcomes in order: malformed; reported. Locks: the job's calendar, then its reports.
-CREATE OR REPLACE FUNCTION lease.decide_report(c lease.input, p_at timestamptz) RETURNS lease.result
+DROP FUNCTION IF EXISTS lease.decide_report(lease.input, timestamptz);
+CREATE OR REPLACE FUNCTION lease.decide_report(c lease.input, k lease.kind, p_at timestamptz) RETURNS lease.result
 LANGUAGE plpgsql AS $$
 DECLARE
   v_calendar lease.calendar := json_populate_record(NULL::lease.calendar, c.payload::json);
   l constant lease.lease := (SELECT x FROM lease.lease x WHERE x.kind = c.kind AND x.lease = c.subject);
   r lease.result := lease.unapplied(l, c, 'reported');
 BEGIN
+  IF c.code = 'deleter' AND k.mode = 'pool' THEN
+    INSERT INTO lease.deleter VALUES (c.kind, c.why, p_at) ON CONFLICT (kind) DO UPDATE SET cause = c.why, started_at = p_at;
+    RETURN r;
+  END IF;
   v_calendar.job := split_part(c.subject, '/', 1);
-  r.field := CASE WHEN strpos(c.subject, '/') < 2 THEN 'subject'
+  r.field := CASE WHEN c.code = 'deleter' OR k.mode = 'pool' THEN 'code'
+                  WHEN strpos(c.subject, '/') < 2 THEN 'subject'
                   WHEN v_calendar.every IS NULL THEN NULL
                   WHEN lease.first_day(v_calendar, v_calendar.first) IS NULL THEN 'first'
                   WHEN lease.first_day(v_calendar, v_calendar.next) IS NULL THEN 'next'
@@ -20,6 +26,7 @@ BEGIN
     r.reason := 'out_of_range';
     r.state := NULL;
     r.basis := jsonb_build_object('detail', CASE
+      WHEN r.field = 'code' THEN 'must be deleter for a pool kind, and only for one'
       WHEN r.field = 'subject' THEN 'must be JOB/PERIOD'
       WHEN r.field = 'first' THEN format('must name a %s of the years 2000 to 2999, such as %s', v_calendar.every,
                                          CASE v_calendar.every WHEN 'month' THEN '2026-06' ELSE '2026-06-01' END)
@@ -50,11 +57,7 @@ BEGIN
      WHERE x.kind = c.kind AND x.job = v_calendar.job AND x.code IN ('waiting', 'foreign', 'blocked') AND x.lease <> c.subject;
   END IF;
   IF c.code IN ('blocked', 'changed', 'unprotected') OR c.code IS NOT NULL AND coalesce(l.state, 'free') = 'free' THEN
-    INSERT INTO lease.period_report AS x
-    VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN v_calendar.job ELSE c.subject END, v_calendar.job, c.code, p_at,
-            c.why || CASE c.code WHEN 'unprotected' THEN format('. The total of %s may be wrong already: check it', c.subject) ELSE '' END)
-    ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause
-      WHERE (x.code, c.code, l.state::text) IS DISTINCT FROM ('changed', 'blocked', 'finished');   -- a copy's call must not hide that
+    PERFORM lease.note_report(c, v_calendar.job, l.state, p_at);
   ELSIF c.code IS NULL THEN
     DELETE FROM lease.period_report x WHERE x.lease = c.subject AND x.kind = c.kind AND x.code IN ('waiting', 'blocked');
   END IF;
@@ -65,6 +68,30 @@ BEGIN
 END
 $$;
 
+-- A finished period and a job collect their findings, one for each code. Any other report replaces the last.
+CREATE OR REPLACE FUNCTION lease.note_report(c lease.input, p_job text, p_state text, p_at timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+  v_finding constant text := lease.finding_in(c.why);
+  v_patience constant interval := CASE WHEN c.code = 'waiting' AND v_finding = 'awaiting_approval'
+    THEN coalesce((c.payload::json ->> 'approve_ms')::bigint * interval '1 ms', interval '7 days') END;
+  v_cause constant text := CASE c.code WHEN 'unprotected'
+    THEN concat(lease.without_finding(c.why), '. The total of ', c.subject, ' may be wrong already: check it', ' [' || v_finding || ']')
+    ELSE c.why END;
+BEGIN
+  INSERT INTO lease.period_report AS x (kind, lease, job, code, since, cause, late_at)
+  VALUES (c.kind, CASE c.code WHEN 'unprotected' THEN p_job ELSE c.subject END, p_job, c.code, p_at,
+          CASE WHEN c.why IS NOT NULL THEN v_cause END, p_at + v_patience)
+  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause,
+    other_causes = ARRAY(SELECT o FROM unnest(x.other_causes || x.cause) o
+                          WHERE x.code = c.code AND c.code IN ('changed', 'unprotected') AND o IS NOT NULL
+                            AND lease.finding_in(o) IS DISTINCT FROM v_finding),
+    since = CASE WHEN v_patience IS NOT NULL AND x.late_at IS NULL THEN p_at ELSE x.since END,
+    late_at = CASE WHEN x.late_at IS NULL THEN p_at ELSE x.since END + v_patience
+   WHERE (x.code, c.code, p_state) IS DISTINCT FROM ('changed', 'blocked', 'finished');   -- a copy's call must not hide that
+END
+$$;
+
 -- A call has failed before it could report or start anything. If the job's calendar or that period is known, the period is
 -- listed once it is late, so a passing fault raises no alarm. The failure then replaces what the period has waited for.
 CREATE OR REPLACE FUNCTION lease.note_failed_call(c lease.input, p_job text, p_at timestamptz) RETURNS void
@@ -72,10 +99,12 @@ LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO lease.period_report AS x
   SELECT c.kind, p_job, p_job, 'unprepared', p_at, c.why
-   WHERE NOT EXISTS (SELECT FROM lease.calendar k WHERE k.job = p_job AND k.kind = c.kind)
+   WHERE NOT EXISTS (SELECT FROM lease.calendar y WHERE y.job = p_job AND y.kind = c.kind)
      AND NOT EXISTS (SELECT FROM lease.period_history h WHERE h.lease = c.subject AND h.kind = c.kind)
   ON CONFLICT (lease, kind) DO UPDATE SET cause = EXCLUDED.cause WHERE x.code = 'unprepared';
-  UPDATE lease.period_report x SET cause = 'the call failed: ' || c.why WHERE x.kind = c.kind AND x.job = p_job AND x.code = 'waiting';
+  UPDATE lease.period_report x SET cause = 'the call failed: ' || c.why,
+         late_at = CASE WHEN x.late_at > p_at + interval '1 hour' THEN p_at + interval '1 hour' ELSE x.late_at END
+   WHERE x.kind = c.kind AND x.job = p_job AND x.code = 'waiting';
 END
 $$;
 

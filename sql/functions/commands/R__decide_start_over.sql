@@ -39,10 +39,10 @@ CREATE OR REPLACE FUNCTION lease.note_closed_followers(l lease.lease, p_at times
 LANGUAGE plpgsql AS $$
 BEGIN
   INSERT INTO lease.period_report (kind, lease, job, code, since, cause)
-  SELECT h.kind, h.lease, h.job, 'changed', p_at, format('an operator has since reopened this period of the job %s', f.after)
+  SELECT h.kind, h.lease, h.job, 'changed', p_at, format('an operator has since reopened this period of the job %s [earlier_reopened]', f.after)
     FROM lease.follower f JOIN lease.period_history h ON h.kind = f.kind AND h.lease = f.job || substr(l.lease, length(f.after) + 1)
    WHERE f.kind = l.kind AND f.after = (l.health).job AND lease.is_closed(h.code)
-  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause;
+  ON CONFLICT (lease, kind) DO UPDATE SET code = EXCLUDED.code, cause = EXCLUDED.cause, other_causes = '{}';
 END
 $$;
 

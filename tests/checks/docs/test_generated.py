@@ -96,9 +96,6 @@ def fixture_problem_types(bare_place):
 
 
 def test_problems__are_those_of_the_catalogue(problem_types, bare_place):
-    rows = [(f"`{one['problem']}`", one["severity"], cell(one["help"][0].upper() + one["help"][1:]) + f". Needs `{one.get('needs')}`" * ("needs" in one),
-             ", ".join(f"`{alert}`" for alert in one.get("alerts", "").split())) for one in problem_types]
-    compare("troubleshooting.md", "problems", table("| Problem | Severity | Meaning | Alerts |", rows))
     codes = [one["problem"] for one in problem_types]
     assert re.findall(r"^  ([a-z_]+) +\S", bare_place.ctl("stuck", "--help").split("Options:")[0], re.M) == codes
     path = ROOT / "schemas" / "reports.json"

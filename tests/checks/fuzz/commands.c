@@ -387,6 +387,7 @@ void commands_write_data(const struct command *command, struct buf *json) {
         write_text(json, "zone", command->calendar.zone);
         write_text(json, "after", command->calendar.after);
         write_number(json, "highest_fence", command->calendar.highest_fence);
+        write_number(json, "approve_ms", command->calendar.approve_ms);
         write_number(json, "delay_ms", command->delay_ms);
         write_number(json, "late_ms", command->calendar.late_ms);
     } else if (command->command >= LEASE_COMMAND_RETRY || (command->command == LEASE_COMMAND_CANCEL && command->edit_id == NULL)) {

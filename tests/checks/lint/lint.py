@@ -25,6 +25,7 @@ CLANG_TIDY = ("clang-tidy-19", "--quiet", f"--config-file={ROOT}/.clang-tidy", f
 SHALLOW = tuple(f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow"))
 RUFF_CONFIG = f"--config={ROOT}/ruff.toml"
 PYTHON_CLIENT = "clients/python/src/leasehold"
+GENERATED = ("_say.py", "Say.java")  # a line for each message of the catalogue
 LANGUAGES = {
     ".c": "c",
     ".h": "c",
@@ -75,7 +76,7 @@ def language_of(path: Path) -> str | None:
 
 
 def written_in(language: str, files: list[str]) -> list[str]:
-    return [name for name in files if language_of(Path(name)) == language]
+    return [name for name in files if language_of(Path(name)) == language and Path(name).name not in GENERATED]
 
 
 def digest(manifest: str) -> str:

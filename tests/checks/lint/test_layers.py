@@ -21,7 +21,7 @@ def test_leasectl__has_no_circle_of_folders():
 
 
 def test_java__internal_packages_use_only_those_below_them():
-    order = ["link", "attempt", "jdbc", "files", "basis", "job", "backend"]
+    order = ["text", "link", "attempt", "jdbc", "files", "basis", "job", "money", "backend"]
     graph = uses(ROOT / "clients/java/client/src/main/java/leasehold/internal", r"leasehold\.internal\.(\w+)\.")
     assert set(graph) == set(order) and "link" in graph["job"]
     assert {name: used - set(order[: order.index(name)]) for name, used in graph.items()} == dict.fromkeys(order, set())

@@ -9,7 +9,7 @@ from pages import ROOT
 
 CLIENTS = [
     "clients/python/src/leasehold/_db/transfers.py",
-    "clients/java/client/src/main/java/leasehold/internal/job/TransferTables.java",
+    "clients/java/client/src/main/java/leasehold/internal/money/TransferTables.java",
 ]
 
 

@@ -92,6 +92,25 @@ def test_correct_job__follows_its_rates_and_leaves_the_undisturbed_result(books)
     assert books.shop.query("SELECT sum(amount) FROM bill") == [(280,)]
 
 
+@pytest.mark.parametrize("books", ["django", "sqlalchemy"], indirect=True)
+def test_table_that_is_only_loaded__gets_the_line_to_add(books):
+    def amount(number):
+        books.value("SELECT 1 FROM contract c LEFT JOIN sale s ON s.id = c.id")
+        return books.rate(number)
+
+    (doubt,) = books.rehearse(amount).doubts
+    assert 'exempt=["sale"]' in doubt and 'watch="SELECT * FROM sale"' in doubt and "[unprotected_read]" in doubt
+    assert books.rehearse(amount, exempt=["sale"]).doubts == []
+    assert books.rehearse(amount, watch="SELECT * FROM sale").doubts == []
+    assert books.rehearse(books.rate, check=lambda chunk: bool(execute(chunk, "SELECT 1 FROM sale"))).doubts == []
+
+
+def test_integer_rate_of_one__is_no_flag(books, request):
+    books.shop.query("UPDATE contract SET rate = 1")
+    request.addfinalizer(lambda: books.shop.query("UPDATE contract SET rate = 70"))
+    assert books.rehearse(books.rate).followed == ["contract.rate"]
+
+
 @every_stack
 def test_functools_cache__is_found(books):
     with pytest.raises(AssertionError, match=r"(?s)an edit \(contract.rate \+ 8\).*amount=.*78.*a cache keeps"):

@@ -95,7 +95,7 @@ class Month:
 
     def counts(self):
         (row,) = self.ctl("transfer", "count", f"{KIND}/{self.release_job}/{self.period}", "-o", "json").json
-        return {key: count for key, count in row.items() if count and key not in ("id", "period", "released")}
+        return {key: count for key, count in row.items() if count and key not in ("id", "period", "released", "amount")}
 
     def await_counts(self, **expected):
         eventually(lambda: self.counts() == expected, 60, f"the transfers are {expected}", every=0.2)

@@ -79,10 +79,10 @@ def test_refused_transfer_and_dead_forwarder__reach_a_webhook_and_slack(request,
         def arrives(text, limit):
             eventually(lambda: text in inbox.text_at("/hook") and text in inbox.text_at("/slack"), limit, text, every=1)
 
-        arrives("transfers items have used all their attempts", 180)
+        arrives("1 transfers of transfers were refused", 180)
         arrives("LeaseholdPeriodBlocked", 180)
         assert "&lt;!channel&gt; is blocked" in inbox.text_at("/slack") and "<!channel>" not in inbox.text_at("/slack")
-        assert "ForwarderStopped" not in inbox.text_at("/hook")
+        assert "ForwarderStopped" not in inbox.text_at("/hook") and "ItemsDie" not in inbox.text_at("/hook")
         forwarder.kill()
         arrives("No forwarder of transfers is working", 600)
 

@@ -27,7 +27,7 @@ from processes import Child, run
 from waiting import eventually
 
 CONTRACTS = 300
-NOISE = ("not_visible", "outbox_setting")  # of the tests' own servers
+NOISE = ("not_visible", "outbox_setting", "tables_unseen")  # of the tests' own servers
 MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 PRINCIPALS = {"application": "shop", "forwarder": "forwarder", "coordinator": "coordinator", "operator": "kim"}
 BANK = """
@@ -230,6 +230,9 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         eventually(lambda: list(folder.glob("media/.quarantine/**/계약서.txt")), 60, "the file is quarantined")
         assert not list(folder.glob("media/documents/*"))
         eventually(lambda: [row for row in ctl("stuck", "-o", "json").json if row["problem"] not in NOISE] == [], 60)
+        found = ctl("doctor", folder / "leasehold.ini", "-o", "json").json
+        assert [row for row in found if row["state"] != "ok" and row["check"] not in NOISE] == []
+        assert {"set-up", "guards", "jobs", "kinds"} <= {row["check"] for row in found}
         for words in (
             ["pause", "transfers"],
             ["resume", "transfers"],

@@ -45,9 +45,13 @@ def received(site, period):
 def await_counts(site, period, **expected):
     def counts():
         (row,) = site.ctl("transfer", "count", f"settlement/send-royalties/{period}", "-o", "json").json
-        return {key: count for key, count in row.items() if count and key not in ("id", "period", "released")}
+        return {key: count for key, count in row.items() if count and key not in ("id", "period", "released", "amount")}
 
-    eventually(lambda: counts() == expected, 60, f"the transfers of {period} are {expected}", every=0.1)
+    def has_them():
+        assert counts() == expected
+        return True
+
+    eventually(has_them, 60, f"the transfers of {period} are {expected}", every=0.1)
 
 
 def files(site):

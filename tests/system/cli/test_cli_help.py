@@ -10,14 +10,14 @@ from leasectl import CONFIGURATION, NO, UNAVAILABLE, USAGE, YES, Leasectl
 COMMANDS = [
     "run", "work", "request", "retry", "cancel", "dismiss", "retire", "start-over", "close", "pause", "resume", "send",
     "ls", "show", "timeline", "who", "can-edit", "line", "edits", "tail",
-    "stuck", "jobs", "workers", "top", "lag", "stats", "doctor",
+    "stuck", "explain", "jobs", "workers", "top", "lag", "stats", "doctor",
     "cases", "resolve", "release", "extend", "hold", "leave",
     "dlq ls", "dlq show", "dlq replay", "dlq drop",
     "guard add", "guard fence", "guard grant", "guard ls", "guard check", "guard convert", "guard remove",
     "outbox install", "outbox forward", "outbox withdraw", "outbox restored", "outbox allow", "outbox fate",
     "transfer count", "transfer ls", "transfer resolve",
-    "migrate", "topics", "kind add", "kind ls", "kind set", "config show", "completion",
-    "accept", "restore", "jump",
+    "migrate", "topics", "apply", "kind add", "kind ls", "kind set", "config show", "completion",
+    "accept", "restore", "jump", "adopt",
 ]
 NOWHERE = {"LEASE_DATABASE": "host=127.0.0.1 port=1 user=nobody connect_timeout=2", "LEASE_BROKERS": "127.0.0.1:1"}
 

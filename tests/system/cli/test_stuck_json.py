@@ -179,7 +179,9 @@ def test_choices__are_whole_commands_and_say_what_they_destroy(reader):
 
 def test_stuck__prints_each_choice_under_its_problem(reader):
     lines = reader("stuck", "--problem", "late_change").check(YES).lines
-    assert lines[1].startswith("late_change  settlement/fees/4") and lines[1].endswith("it has finished, but a cause")
+    assert lines[1].startswith("late_change  settlement/fees/4") and lines[1].endswith(
+        "it has finished, but a cause  late_change"
+    )
     assert [line.strip() for line in lines[2:]] == [
         "once you have settled the difference in a later period:",
         "leasectl dismiss settlement/fees/4" + WHO,

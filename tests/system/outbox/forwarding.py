@@ -22,8 +22,8 @@ def record(client, kind):
 def stuck(place, app):
     """The outbox's problems. Each suggested command is pasted, and must change no row."""
     rows, before = place.ctl_json("stuck", app_database=app.url), app.keys()
+    rows = [row for row in rows if "count" not in row]  # the coordinator's own, which include those of earlier tests
     found = {row["problem"]: row for row in rows if "outbox" in row["problem"] + row["subject"]}
-    found.pop("outbox_held", None)  # the coordinator lists those of earlier tests too
     for row in found.values():
         if row["command"].startswith("leasectl"):
             place.ctl(*shlex.split(row["command"])[1:], ok=(0, 1), app_database=app.url)

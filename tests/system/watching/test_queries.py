@@ -31,7 +31,7 @@ def of_rules():
     """Of an alert the side that is compared: it has a value also while all is well."""
     for group in yaml.safe_load(RULES.read_text(encoding="utf-8"))["groups"]:
         for rule in group["rules"]:
-            compared = re.fullmatch(r"(.*) (?:==|<|>) [0-9.]+", rule["expr"])
+            compared = re.fullmatch(r"(.*) (?:==|<|>) [0-9.]+(?: or .*lease_application_problem.*)?", rule["expr"])
             assert compared or "record" in rule, f"{rule['alert']} is not of the form: expression comparison number"
             yield compared.group(1) if compared else rule["expr"]
 

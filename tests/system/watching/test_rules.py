@@ -34,6 +34,10 @@ def problem(what, values=steady(1)):
     return {f'lease_run_problem{{run="settlement/pay/06",problem="{what}"}}': values}
 
 
+def stopped(why):
+    return {f'lease_transfers_stopped{{kind="transfers",problem="transfer_{why}"}}': steady(1), 'lease_items_dead{kind="transfers"}': steady(1)}
+
+
 def asked(**parts):
     return {f'lease_survey_timestamp_seconds{{part="{name}"}}': values for name, values in parts.items()}
 
@@ -73,7 +77,12 @@ ALERTS = {
     "LeaseholdJobUnprotected": (problem("unprotected"), problem("owed")),
     "LeaseholdZoneUnknown": (problem("unknown_zone"), problem("owed")),
     "LeaseholdItemsDie": ({'lease_items_dead{kind="cleanup"}': steady(1), 'lease_items_died{kind="cleanup"}': steady(0)},
-                          {'lease_items_dead{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)}),
+                          {'lease_items_dead{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)} | stopped("undecided")),
+    "LeaseholdTransferRefused": (stopped("refused"), stopped("undecided")),
+    "LeaseholdTransferUndecided": (stopped("undecided"), stopped("refused")),
+    "LeaseholdTransferDiffers": (stopped("differs"), stopped("refused")),
+    "LeaseholdNotAdopted": ({'lease_application_problem{subject="settlement/pay",problem="not_adopted"}': steady(1)},
+                            {'lease_application_problem{subject="files",problem="no_forwarder"}': steady(1)}),
     "LeaseholdBudgetSpent": ({'lease_kind_over_budget{kind="files"}': steady(1)}, {'lease_kind_over_budget{kind="files"}': steady(0)}),
     "LeaseholdKindBraked": ({'lease_kind_braked{kind="files"}': steady(1)}, {'lease_kind_braked{kind="files"}': f"0x{MINUTES // STEP - 2} 1 1"}),
     "LeaseholdForwarderStopped": ({'lease_outbox_up{job="f",instance="a"}': "1 1"},

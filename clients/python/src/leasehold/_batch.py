@@ -7,6 +7,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field
 from typing import NoReturn
 
+from . import _say as say
 from ._attempt import managed
 from ._attempt.attempt import Attempt, Phase
 from ._db import bridge
@@ -147,7 +148,7 @@ class Batch:
         for position, entry in enumerate(self.items):
             self.check()
             if clock() >= self._lease._stop_at:
-                entry._give_up("its worker stopped before it reached this item of the bundle", True)
+                entry._give_up(say.BUNDLE_UNREACHED(), True)
                 continue
             item = _Bundled(self._lease, entry)
             item._handle(handler)

@@ -6,9 +6,11 @@ import os
 import threading
 import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, cast
 
 from . import _async, _backend, _frameworks
+from . import _say as say
 from ._attempt.attempt import Terms
 from ._attempt.unmanaged import OBSERVERS
 from ._basis.basis import RunBasis
@@ -234,6 +236,7 @@ class Client:
         after: str,
         to: str,
         approved: Callable[[PeriodResult], bool] | None = None,
+        approve_within: float | timedelta | None = None,
         first: str | None = None,
         database: DatabaseSource = None,
         kind: str | None = None,
@@ -249,7 +252,8 @@ class Client:
         nothing, if the rows differ from the seal. A period that is redone is released again, after a new approval.
 
         Without `approved`, it sends each period unapproved, and logs a warning. `approved=lambda _: True` says that
-        you want that.
+        you want that. A period that has waited for its approval for `approve_within` seconds, by default seven days,
+        is reported as late.
         """
         source = self._database_of_job(database)
         if period is None:
@@ -274,6 +278,8 @@ class Client:
             ready=release.is_ready,
             after=check_name(after, NAME_BYTES),
             conclude=release.conclude,
+            approve_within=approve_within.total_seconds() if isinstance(approve_within, timedelta) else approve_within,
+            is_unapproved=approved is None,
         )
         return self._call(job, period, source, [], Terms(ttl, RELEASE_TIMEOUT_S, None), 60, None, release.prepare)
 
@@ -395,7 +401,7 @@ class Client:
             data = fields(items=part, delay_ms=millis(delay), again=again or None)
             result = link.call(kind, "request", link.holder, data, "answered")
             if "original" in result:
-                raise Unanswered(f"the result of a bulk {kind}.request was lost; later items were not sent")
+                raise Unanswered(say.BULK_RESULT_LOST(kind))
             refused |= {
                 one["lease"]: one["outcome"] for one in result.get("items", ()) if one["outcome"] != "requested"
             }
@@ -472,12 +478,16 @@ class Client:
         return cluster.link(self) if cluster else Link(self._kafka, self._name, self._timeout)
 
     def _start_worker(self, kind: str, handler: Any, bundles: bool, options: WorkerOptions) -> Worker:
+        deleter = handler if isinstance(handler, Deleter) else None
         handler, loop = adapt(handler, bundles)
         self._check_process()
         with self._lock:
             self._check_usable()
             worker = Worker(self._new_link, kind, handler, loop, **options)
             self._workers.add(worker)
+        if deleter and _backend.current.outboxes is None:  # for `leasectl doctor`, and so not in a test kit
+            finding = say.NO_QUARANTINE(kind) if deleter._quarantine is None else None
+            worker._link.tell(kind, "report", "deleter", fields(code="deleter", reason=finding))
         return worker
 
     def _connect(self) -> Runs:

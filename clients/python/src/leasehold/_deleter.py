@@ -10,6 +10,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterat
 from typing import Any, NamedTuple, TypeVar
 
 from . import _async, _frameworks
+from . import _say as say
 from ._batch import Batch, Entry
 from ._db import bridge, outbox, sql
 from ._db.database import Source, check_source
@@ -30,11 +31,6 @@ from ._types import DatabaseSource
 T = TypeVar("T")
 Loop = asyncio.AbstractEventLoop | None
 
-_UNKNOWN = (
-    "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy "
-    "of the database, from another application or from before a restore"
-)
-_NO_QUARANTINE = "its file is in quarantine, but this worker has none: switch the quarantine on again"
 _KEYS_PER_QUESTION = 1000  # as in the largest bundle
 
 
@@ -157,7 +153,7 @@ class Deleter:
             keys = sorted(entry.name for entry in batch.items)
             sent = self._call(connection, loop, lambda one: table.lock_sent(one, kind, keys))
             if not (remembers := self._call(connection, loop, table.remembers)) and self._quarantine is not None:
-                raise LeaseError("a quarantine needs version 3 of the outbox: run 'leasectl outbox install'")
+                raise LeaseError(say.OUTBOX_TOO_OLD())
             used = _used(sorted(sent), lambda keys: _finished(self._in_use(connection, keys), loop))
             unused = sorted(set(sent).difference(used, purges if self._quarantine is None else ()))
             begun = unused and sorted(self._call(connection, loop, lambda one: table.begin_work(one, kind, unused)))
@@ -170,8 +166,8 @@ class Deleter:
         """None if nothing was decided."""
         key, fate = entry.name, None
         if key not in check.sent:
-            log.error("%s/%s was %s", kind, key, _UNKNOWN)
-            entry.fail(_UNKNOWN, retry=False)
+            log.error("%s/%s was %s", kind, key, say.NOT_FROM_OUTBOX())
+            entry.fail(say.NOT_FROM_OUTBOX(), retry=False)
             outcome = "unknown"
         else:
             try:
@@ -190,7 +186,7 @@ class Deleter:
     def _act(self, entry: Entry, check: _Check, loop: Loop) -> Fate | None:
         key, store = entry.name, self._store if self._quarantine is not None else None
         if _is_purge(entry) and not store:
-            raise LeaseError(_NO_QUARANTINE)
+            raise LeaseError(say.QUARANTINE_OFF())
         if key in check.used:
             return steps.keep(store, key, check.used[key], _is_purge(entry)) if store else Fate("kept", check.used[key])
         if key not in check.begun:
@@ -203,7 +199,7 @@ class Deleter:
             try:
                 _require_done(_finished(self._after(key), loop), "after")
             except Exception as error:  # the file is gone all the same, which its fate must say
-                log.warning("%s is deleted, but `after` has failed: %r", key, error)
+                log.warning(say.AFTER_FAILED(key, repr(error)))
                 entry.fail(error, retry=not isinstance(error, self._permanent))
         return fate
 

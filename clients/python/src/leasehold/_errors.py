@@ -3,11 +3,18 @@
 from datetime import datetime
 from typing import Any
 
+from . import _say as say
+from ._message import split
 from ._wire import Json, parse_time
 
 
 class LeaseError(Exception):
     """The base class. Raised itself for a missing topic, a missing ACL or a closed client."""
+
+    @property
+    def finding(self) -> str | None:
+        """The code of its cause, if it has one. `leasectl explain` takes it."""
+        return split(str(self))[1]
 
 
 class Unanswered(LeaseError):
@@ -114,7 +121,7 @@ class CheckFailed(LeaseError):
         self.reason = reason
 
     def __str__(self) -> str:
-        return f"{self.args[0]} has not finished: {self.reason}. Correct the cause, then use leasectl retry"
+        return say.CHECK_FAILED(self.args[0], self.reason)
 
 
 def refusal(result: Json) -> LeaseError:

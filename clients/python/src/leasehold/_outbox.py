@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterable
 
+from . import _say as say
 from ._db import bridge, outbox, sql
 from ._errors import TooLate
 from ._wire import Json, check_name, check_payload, encode
@@ -18,7 +19,7 @@ class Outbox:
 
     def __init__(self, kind: str) -> None:
         if not re.fullmatch("[a-z][a-z0-9_-]{0,31}", kind):
-            raise ValueError(f"invalid kind {kind!r}: use 1 to 32 lower-case letters, digits, _ or -, a letter first")
+            raise ValueError(say.KIND_INVALID(repr(kind)))
         self.kind = kind
 
     def enqueue(self, connection: sql.Connection, key: str, payload: Json | None = None, *, delay: float = 0) -> None:
@@ -44,9 +45,9 @@ class Outbox:
         _check(connection, [key])
         verdict = outbox.current().remove(connection, self.kind, key)
         if verdict == "too_late":
-            raise TooLate(f"{self.kind}/{key} cannot be withdrawn: its work may have begun")
+            raise TooLate(say.WITHDRAWAL_TOO_LATE(self.kind, key))
         if verdict == "none" and not missing_ok:
-            raise TooLate(f"{self.kind}/{key} cannot be withdrawn: it has ended, or was never enqueued")
+            raise TooLate(say.NOTHING_TO_WITHDRAW(self.kind, key))
         return verdict == "withdrawn"
 
     def reference(self, connection: sql.Connection, key: str) -> bool:
@@ -58,7 +59,7 @@ class Outbox:
         _check(connection, [key])
         (verdict,) = outbox.current().reference(connection, self.kind, [key])
         if verdict == "too_late":
-            raise TooLate(f"{self.kind}/{key} cannot be referenced: its deletion has begun")
+            raise TooLate(say.TOO_LATE(self.kind, key))
         return verdict != "none"
 
     async def aenqueue(
@@ -94,5 +95,5 @@ def is_key(key: str) -> bool:
 def _check(connection: sql.Connection, keys: list[str]) -> None:
     for key in keys:
         if check_name(key).startswith("~bundle/"):
-            raise ValueError(f"invalid key {key!r}: keys that begin with ~bundle/ are reserved")
+            raise ValueError(say.KEY_RESERVED(repr(key)))
     sql.require_transaction(sql.driver_of(connection), "the outbox must share a transaction with the change")

@@ -6,6 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from . import _async, _frameworks
+from . import _say as say
 from ._attempt import managed
 from ._attempt.attempt import Attempt, Phase, Terms
 from ._attempt.checks import Basis
@@ -133,18 +134,11 @@ class Run(Lease):
             self._announces_once, self._attempt.announce = False, self._announce
         if self._warns_of_once:
             self._warns_of_once = False
-            log.warning(
-                "%s is a new generation, so once does not skip what its unfinished predecessor committed. "
-                "To continue such work, use Client.settle, or resume=True",
-                self,
-            )
+            log.warning(say.ONCE_STARTS_ANEW(self, "Client.settle, or resume=True"))
         is_new = super().once(connection, effect)
         if self._own_effects is not None:
             if not is_new and effect not in self._own_effects:
-                raise LeaseError(
-                    f"{self} is afresh, but once would skip {effect!r}, which an earlier attempt committed. "
-                    "Use gate for work that is redone"
-                )
+                raise LeaseError(say.ONCE_WOULD_SKIP(self, repr(effect)))
             self._own_effects.add(effect)
         return is_new
 
@@ -338,7 +332,7 @@ class Run(Lease):
         with self._renewals.link.lock:
             self._renewals.remove(self._attempt)
         if self._would_mix or blocker:
-            reason = reason_of(blocker or "its rows changed after an earlier attempt that may have committed")
+            reason = reason_of(blocker or say.WOULD_MIX())
             data = {"reason": reason, "code": "blocked" if blocker else "basis_changed"}
             with contextlib.suppress(LeaseError):
                 self._call("fail", data | {"retry": True, "rolled_back": True}, "failed")

@@ -11,6 +11,7 @@ from decimal import Decimal
 from typing import Any, NoReturn
 
 from . import _async, _frameworks
+from . import _say as say
 from ._db import outbox, transfers
 from ._db.database import Source, check_source
 from ._db.transfers import Row, Transfers
@@ -27,16 +28,12 @@ SENDS_MAX = 25  # under one key, with an unknown result; with the delays, that t
 DELAY_MAX_S, WAIT_S = 300, 10
 _OPEN = ("begun", "undecided")  # the bank may have it
 _REASONS = {
-    "refused": "refused, and nothing was paid",
-    "undecided": "the bank may or may not have made it",
-    "differs": "it was paid with another amount than is due now",
-    "withheld": "not sent, because its period is being redone or was closed",
+    "refused": say.TRANSFER_REFUSED(),
+    "undecided": say.TRANSFER_UNDECIDED(),
+    "differs": say.TRANSFER_DIFFERS(),
+    "withheld": say.TRANSFER_WITHHELD(),
 }
 _NEGATIVE = "its amount is negative"
-_UNKNOWN = (
-    "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a "
-    "copy of the database, from another application or from before a restore"
-)
 
 
 class TransferRefused(Exception):
@@ -92,7 +89,7 @@ class Sender:
 
     def __call__(self, item: Item) -> Json | None:
         if item.name.count("/") < 3:
-            item.fail("this is no transfer: only a release may enqueue items of this kind", retry=False)
+            item.fail(say.NO_TRANSFER(), retry=False)
             return None
         with contextlib.closing(Transactions(self._database)) as transactions:
             try:
@@ -122,7 +119,7 @@ class _Attempt:
             is_in_outbox = outbox.current().lock_sent(driver, self._item.kind, [self._item.name])
             self._read(driver)
             if not is_in_outbox and not (self._row and self._row.state == "confirmed"):  # which needs no bank
-                self._item.fail(_UNKNOWN, retry=False)
+                self._item.fail(say.TRANSFER_NOT_FROM_OUTBOX(), retry=False)
                 return None
             row = self._begin(driver)
         if row is None:

@@ -8,6 +8,9 @@ from decimal import Decimal
 from typing import Any, TypeVar
 from uuid import UUID
 
+from . import _say as say
+from ._message import shorten
+
 Json = dict[str, Any]
 T = TypeVar("T")
 
@@ -68,7 +71,7 @@ def fields(**values: object) -> Json:
 
 def check_name(name: str, limit: int = NAME_BYTES) -> str:
     if _NOT_IN_NAMES.search(name) or not 0 < len(name.encode()) <= limit:
-        raise ValueError(f"invalid name {name!r}: use 1 to {limit} bytes of UTF-8 without control characters")
+        raise ValueError(say.NAME_INVALID(repr(name), limit))
     return name
 
 
@@ -97,7 +100,7 @@ def check_payload(payload: Json | None) -> Json | None:
 
 def reason_of(cause: str | BaseException) -> str:
     text = cause if isinstance(cause, str) else f"{type(cause).__name__}: {cause}"
-    return _NOT_IN_NAMES.sub(" ", text[:REASON_CHARACTERS]).strip() or "no reason given"
+    return _NOT_IN_NAMES.sub(" ", shorten(text, REASON_CHARACTERS)).strip() or "no reason given"
 
 
 def split(entries: Iterable[tuple[T, str, object]], limit: int = ITEMS) -> Iterator[tuple[list[T], list[object]]]:

@@ -1,6 +1,7 @@
 /* Collects the findings of the catalog, of trial writes and of lease_guard; see mysql_check.h. */
 #include "coordinator/cli/guard/mysql/mysql_check.h"
 
+#include "coordinator/cli/appdb/app_plans.h"
 #include "coordinator/cli/guard/mysql/mysql_script.h"
 #include "coordinator/cli/guard/mysql/mysql_session.h"
 #include "coordinator/cli/guard/mysql/mysql_trial.h"
@@ -13,7 +14,8 @@ struct check {
     struct mysql_session session;
     struct output output;
     bool has_query;
-    struct buf types; /* with --query, those that it uses, as ",a,b," */
+    struct buf types;   /* with --query, those that it uses, as ",a,b," */
+    struct buf outputs; /* without --query, the tables that jobs fill, likewise */
     size_t findings;
     long tables; /* guarded or fenced, in this database */
 };
@@ -24,13 +26,25 @@ static void print_finding(void *context, const struct app_row *row) {
     output_row(&check->output, row->values);
 }
 
+static bool is_open_output(const struct check *check, const struct app_row *row) {
+    if (strcmp(row->values[CODE], "related_not_guarded") != 0)
+        return false;
+    struct buf table = BUF_INIT;
+    buf_append_byte(&table, ',');
+    app_plans_append_bare(row->values[TABLE], &table);
+    buf_append_byte(&table, ',');
+    bool is_output = strstr(buf_text(&check->outputs), buf_text(&table)) != NULL;
+    buf_release(&table);
+    return is_output;
+}
+
 /* A query is concerned with the damage and the open links of its own guards. */
 static void print_if_concerned(void *context, const struct app_row *row) {
     struct check *check = context;
     struct buf type = BUF_INIT;
     buf_appendf(&type, ",%s,", row->values[TYPE] != NULL ? row->values[TYPE] : "");
-    if (!check->has_query ||
-        (strstr(buf_text(&check->types), type.data) != NULL &&
+    if ((!check->has_query && !is_open_output(check, row)) ||
+        (check->has_query && strstr(buf_text(&check->types), type.data) != NULL &&
          (strcmp(row->values[STOPS_STARTS], "true") == 0 || strcmp(row->values[CODE], "related_not_guarded") == 0)))
         print_finding(check, row);
     buf_release(&type);
@@ -140,6 +154,8 @@ static bool check_guards(struct check *check) {
 
 static bool print_findings(struct check *check, const struct output_column *columns) {
     struct cli *cli = check->session.cli;
+    if (!check->has_query)
+        app_plans_append_outputs(check->session.db, &check->outputs);
     output_begin(&check->output, cli->out, cli->format, cli->colored, columns, FINDING_COLUMNS);
     bool is_ok =
         check_writes(check) && check_guards(check) &&
@@ -160,6 +176,7 @@ enum cli_exit mysql_check_run(struct cli *cli, const struct output_column *colum
     mysql_reads_release(&reads);
     buf_release(&json);
     buf_release(&check.types);
+    buf_release(&check.outputs);
     if (is_ok && check.session.version > 0 && check.session.version < MYSQL_FENCED_VERSION)
         cli_note(cli, "until 'leasectl guard add' upgrades lease_guard, each commit of a run reads all covered rows");
     if (is_ok && check.findings == 0 && check.tables == 0)

@@ -236,8 +236,23 @@ DECLARE
   v_handler constant text := format($body$EXCEPTION
     WHEN transaction_rollback THEN RAISE;
     WHEN OTHERS THEN PERFORM lease.check_unknown_edit(%L, TG_RELID); EXIT one_row;$body$, m.type);
-BEGIN
-  RETURN format($body$-- %1$s
+  v_holes constant jsonb := jsonb_build_object(
+    'column_types', (SELECT string_agg((lease.column_of(m.relation, c)).atttypid::text, ' ')
+                       FROM unnest(coalesce(v_compared, lease.structural_columns(m))) c),
+    'type', quote_literal(m.type),
+    'member', m.no,
+    'statement', lease.text_of_statement(m, v_compared, v_links),
+    'is_unchanged', lease.text_of_same(v_compared, 'OLD', 'NEW'),
+    'has_same_links', lease.text_of_same(v_links, 'OLD', 'NEW'),
+    'begin_access', E'\n  ' || v_handler || E'\n  END;\n  ' || access.before || E'\n  BEGIN',
+    'old_resources', lease.text_of_resources(m, 'OLD'),
+    'new_resources', lease.text_of_resources(m, 'NEW'),
+    'end_access', access.after,
+    'handler', v_handler,
+    'shortcut', lease.text_of_shortcut(m, 'EXIT one_row'),
+    'no_resource', quote_literal(CASE WHEN m.is_shared THEN '{}' ELSE '{NULL}' END),
+    'upkeep', lease.text_of_upkeep(m));
+  v_template constant text := $body$-- @column_types@
 DECLARE
   v_old text[];
   v_new text[];
@@ -255,13 +270,13 @@ BEGIN
     IF current_setting('session_replication_role') = 'replica' AND lease.is_replicated() THEN
       RETURN NULL;
     ELSIF TG_OP = 'TRUNCATE' THEN
-      PERFORM lease.check_truncate(%2$L, %3$s, TG_RELID);
+      PERFORM lease.check_truncate(@type@, @member@, TG_RELID);
       RETURN NULL;
     END IF;
   END IF;
   IF TG_LEVEL = 'STATEMENT' THEN
     IF current_setting('transaction_isolation') <> 'read committed' THEN RETURN NULL; END IF;
-    %14$s
+    @statement@
     IF TG_OP <> 'INSERT' THEN OPEN olds FOR TABLE old_rows; END IF;
     IF TG_OP <> 'DELETE' THEN OPEN news FOR TABLE new_rows; END IF;
   END IF;
@@ -275,37 +290,33 @@ BEGIN
   BEGIN
     IF TG_OP <> 'UPDATE' THEN
       is_relinked := true;
-    ELSIF %4$s THEN
+    ELSIF @is_unchanged@ THEN
       EXIT one_row;
     ELSE
-      is_relinked := NOT %5$s;
-    END IF;%6$s
-    v_old := CASE TG_OP WHEN 'INSERT' THEN '{}'::text[] ELSE %7$s END;
-    v_new := CASE WHEN NOT is_relinked THEN v_old WHEN TG_OP = 'DELETE' THEN '{}'::text[] ELSE %8$s END;
-    %9$s
-  %10$s
-  END;%12$s
-  IF is_orphan THEN PERFORM lease.hold_starts(%2$L); END IF;
-  FOREACH v_id IN ARRAY coalesce(nullif(CASE WHEN v_old = v_new THEN v_old ELSE v_old || v_new END, '{}'), %13$L) LOOP
-    FOREACH v_fence IN ARRAY lease.lock_for_edit(%2$L, v_id, %3$s = 0 AND v_id <> ALL (v_old)) LOOP
-      PERFORM lease.check_side_edit(%2$L, %3$s, coalesce(v_id, '*'), v_fence, TG_OP, OLD, NEW, %3$s = 0 AND v_id <> ALL (v_new));
+      is_relinked := NOT @has_same_links@;
+    END IF;@begin_access@
+    v_old := CASE TG_OP WHEN 'INSERT' THEN '{}'::text[] ELSE @old_resources@ END;
+    v_new := CASE WHEN NOT is_relinked THEN v_old WHEN TG_OP = 'DELETE' THEN '{}'::text[] ELSE @new_resources@ END;
+    @end_access@
+  @handler@
+  END;@shortcut@
+  IF is_orphan THEN PERFORM lease.hold_starts(@type@); END IF;
+  FOREACH v_id IN ARRAY coalesce(nullif(CASE WHEN v_old = v_new THEN v_old ELSE v_old || v_new END, '{}'), @no_resource@) LOOP
+    FOREACH v_fence IN ARRAY lease.lock_for_edit(@type@, v_id, @member@ = 0 AND v_id <> ALL (v_old)) LOOP
+      PERFORM lease.check_side_edit(@type@, @member@, coalesce(v_id, '*'), v_fence, TG_OP, OLD, NEW, @member@ = 0 AND v_id <> ALL (v_new));
     END LOOP;
   END LOOP;
-  %11$s
+  @upkeep@
   END;
   IF TG_LEVEL = 'ROW' THEN RETURN NULL; END IF;
   END LOOP;
   IF TG_OP <> 'INSERT' THEN CLOSE olds; END IF;
   IF TG_OP <> 'DELETE' THEN CLOSE news; END IF;
   RETURN NULL;
-END$body$,
-    (SELECT string_agg((lease.column_of(m.relation, c)).atttypid::text, ' ')
-       FROM unnest(coalesce(v_compared, lease.structural_columns(m))) c),
-    m.type, m.no, lease.text_of_same(v_compared, 'OLD', 'NEW'), lease.text_of_same(v_links, 'OLD', 'NEW'),
-    E'\n  ' || v_handler || E'\n  END;\n  ' || access.before || E'\n  BEGIN',
-    lease.text_of_resources(m, 'OLD'), lease.text_of_resources(m, 'NEW'), access.after, v_handler,
-    lease.text_of_upkeep(m), lease.text_of_shortcut(m, 'EXIT one_row'), CASE WHEN m.is_shared THEN '{}' ELSE '{NULL}' END,
-    lease.text_of_statement(m, v_compared, v_links));
+END$body$;
+BEGIN
+  RETURN (SELECT string_agg(CASE p.no % 2 WHEN 0 THEN v_holes ->> p.piece ELSE p.piece END, '' ORDER BY p.no)   -- NULL is no text
+            FROM unnest(string_to_array(v_template, '@')) WITH ORDINALITY p (piece, no));
 END
 $$;
 

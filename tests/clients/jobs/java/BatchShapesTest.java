@@ -22,6 +22,8 @@ import org.springframework.batch.core.StepExecutionListener;
 import org.springframework.batch.item.Chunk;
 import org.springframework.batch.item.ItemWriter;
 import org.springframework.batch.item.support.ListItemReader;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** Settlements in Spring Batch, each rehearsed in a faulty and a corrected form. */
 class BatchShapesTest extends Shapes {
@@ -100,6 +102,26 @@ class BatchShapesTest extends Shapes {
             passes(job(), launchStep(() -> batches.step("pay", IDS, wrapIf(isWrapped, new Summarizing())).build()));
             assertEquals(2800, sum("total", "summary"));
         }
+    }
+
+    @Test
+    void aWriterThatOnlyAddsUp() throws Exception {
+        var own = new TransactionTemplate(beans.getBean(PlatformTransactionManager.class));
+        class Adding extends Summarizing {
+            @Override
+            public void write(Chunk<? extends Integer> chunk) {
+                total += 70 * chunk.size();
+            }
+
+            @Override
+            public ExitStatus afterStep(StepExecution step) {
+                return own.execute(status -> super.afterStep(step));
+            }
+        }
+
+        var code = launchStep(() -> batches.step("add", IDS, new Adding()).build());
+        kit.rehearse(this::reset, () -> job().execute(code));
+        assertEquals(2800, sum("total", "summary"));
     }
 
     @Test

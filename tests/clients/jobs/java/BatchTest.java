@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.zaxxer.hikari.HikariDataSource;
 import jakarta.persistence.EntityManagerFactory;
+import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 import javax.sql.DataSource;
@@ -13,7 +14,10 @@ import leasehold.BasisChangedException;
 import leasehold.Handler;
 import leasehold.JobOutcome;
 import leasehold.JobPeriod;
+import leasehold.Lease;
+import leasehold.LeaseException;
 import leasehold.NotCommittedException;
+import leasehold.spring.CurrentRun;
 import leasehold.spring.LeasedJobListener;
 import leasehold.spring.LeasedWriter;
 import org.junit.jupiter.api.Test;
@@ -156,6 +160,40 @@ class BatchTest extends Books {
             }
         }
         assertAllPaidAt(70);
+    }
+
+    @Test
+    void anExecutionThatAKillHasLeftIsEndedByTheNextAttempt() throws Exception {
+        JobExecution[] killed = {null};
+        failAt(25);
+        assertThrows(NotCommittedException.class,
+                () -> settle(job -> killed[0] = launch(same -> same, step("pay", job.fence()), job.fence())));
+        killed[0].setStatus(BatchStatus.STARTED);
+        killed[0].setEndTime(null);
+        beans.getBean(JobRepository.class).update(killed[0]);
+        var explorer = beans.getBean(JobExplorer.class);
+        assertEquals(1, explorer.findRunningJobExecutions("payout").size());
+        assertEquals(JobOutcome.FINISHED, settle(this::pay));
+        assertEquals(0, explorer.findRunningJobExecutions("payout").size());
+        assertAllPaidAt(70);
+    }
+
+    @Test
+    void aRefusedCommitOfAFaultTolerantStepNamesItsCause() {
+        skips = true;
+        JobExecution[] refused = {null};
+        hooks.put(25, () -> operate("revoke"));
+        assertThrows(LeaseException.class, () -> settle(job -> {
+            Lease lease = CurrentRun.get();
+            hooks.put(26, () -> {
+                for (int i = 0; i < 1200 && lease.isHeld(); i++) {
+                    Thread.sleep(50);
+                }
+            });
+            refused[0] = launch(same -> same, step("pay", job.fence()), job.fence());
+        }));
+        List<Throwable> failures = refused[0].getAllFailureExceptions();
+        assertTrue(failures.stream().anyMatch(LeaseException.class::isInstance), failures.toString());
     }
 
     @Test

@@ -149,6 +149,29 @@ class EditsTest extends Shapes {
     }
 
     @Test
+    void aOneToOneTableThatIsOnlyLoaded() throws Exception {
+        jdbc.execute("CREATE TABLE detail (contract_id int, note varchar(9))");
+        try {
+            var code = paying(id -> jdbc.queryForObject("SELECT c.rate FROM contract c LEFT JOIN detail d "
+                    + "ON d.contract_id = c.id WHERE c.id = ?", int.class, id));
+            passes(job(PAYOUT).exempt("sale"), code);
+            fails(() -> rehearse(job(PAYOUT).exempt("sale"), code, Rehearsal::failOnDoubts), "exempt = \"detail\"",
+                    "watch = \"SELECT * FROM detail\"", "[unprotected_read]");
+            rehearse(job(PAYOUT).exempt("sale", "detail"), code, Rehearsal::failOnDoubts);
+            rehearse(job(PAYOUT).exempt("sale"), code, one -> one.guarded("contract", "detail").failOnDoubts());
+        } finally {
+            jdbc.execute("DROP TABLE detail");
+        }
+    }
+
+    @Test
+    void anIntegerRateOfOne() {
+        jdbc.update("UPDATE contract SET rate = 1");
+        fails(job(PAYOUT), paying(rates::of), "an edit (contract.rate + 1)", "@Cacheable");
+        jdbc.update("UPDATE contract SET rate = 70");
+    }
+
+    @Test
     void aCacheableRate() throws Exception {
         IDS.forEach(rates::of); // as an earlier test may have
         fails(job(PAYOUT), paying(rates::of), "an edit (contract.rate + 8)", "amount=78", "@Cacheable");

@@ -1,5 +1,6 @@
 """The share of an attempt's time that goes to comparing its basis before commits."""
 
+from .. import _say as say
 from .._link.kafka import log
 from .._link.link import clock
 
@@ -27,8 +28,4 @@ class Pace:
         is_most = self._compared_s > max(WARN_S, (clock() - self._began) / 2)
         if is_most and has_watches and not (self.is_sparing or self._has_warned):
             self._has_warned = True
-            log.warning(
-                "%s spends most of its time reading its watched queries, which it does before each commit. "
-                "Use Client.settle, or compare_sparingly=True",
-                self._label,
-            )
+            log.warning(say.WATCHES_SLOW(self._label, "Client.settle, or compare_sparingly=True"))

@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from .. import _say as say
 from .._db import sql
 from .._db.gate import Pass, missing
 from .._link.kafka import log
@@ -124,7 +125,7 @@ class Unmanaged:
                 has_key = any(one.effect is not None and at == xid for one, at in self._xids[login].items())
                 try:
                     if has_key and sql.status(driver) == sql.OPEN and _statuses(login, [xid])[xid] == "in progress":
-                        log.warning("%s was given up after once(), so its transaction is rolled back", self._label)
+                        log.warning(say.GIVEN_UP_AFTER_ONCE(self._label))
                         sql.rows(driver, "ROLLBACK AND CHAIN")  # the driver still expects to be in one
                 except sys.modules[login[0]].Error as error:
                     log.warning("could not roll back the transaction of %s: %s", self._label, error)
@@ -132,9 +133,4 @@ class Unmanaged:
     def _warn(self, cause: str) -> None:
         if self._kind not in _warned_kinds:
             _warned_kinds.add(self._kind)
-            log.warning(
-                "%s finishes, but cannot tell whether its gated transaction committed: %s. "
-                "Write inside its transaction(connection). This is logged once for each kind.",
-                self._label,
-                cause,
-            )
+            log.warning(say.COMMIT_UNKNOWN(self._label, cause, "its transaction(connection)"))

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from .. import _frameworks
+from .. import _say as say
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, Hold, Moment, Route, T
 from .._db import sql
@@ -71,10 +72,7 @@ class RunBasis(Basis):
     def require_guards(self) -> None:
         if missing := sorted(self._types - self._guarded):
             self.disconnect()
-            raise LeaseError(
-                f"the job reads {missing[0]}, but its database shows this login no guard of that type. Name the "
-                f"database that has it, or add it: leasectl guard add TABLE --type {missing[0]}"
-            )
+            raise LeaseError(say.NO_GUARD(missing[0]))
 
     def sources(self) -> list[tuple[str, str]]:
         rows = self._rows or (self._pin.digest_of_rows() if self._pin and self._guarded else "")
@@ -177,10 +175,7 @@ class RunBasis(Basis):
 
     def confirm_primary(self) -> None:
         if self._pin and self._pin.is_open and self._pin.close(BUSY_S, UNAVAILABLE_S) in ("lost", None):
-            raise NotCommitted(
-                f"{self._attempt} has not finished: a new connection does not find its pin, so the database may "
-                "have failed over"
-            )
+            raise NotCommitted(say.PIN_NOT_FOUND(self._attempt))
 
     def note_renewal(self, is_renewed: bool) -> None:
         if self._pin:

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, TypeAlias, TypeVar
 
+from .. import _say as say
 from .._attempt.checks import Route
 from .._db import sql, statements
 from .._db.database import Database, Source, impatient
@@ -255,10 +256,7 @@ class Watcher:
         except Exception as error:
             if sql.number_of(error) != 1205 and sql.sqlstate(error) != "55P03":
                 raise
-            raise NotCommitted(
-                f"a transaction has rolled back to let a migration of a watched table go first, which would otherwise "
-                f"block the application; the next attempt repeats it: {self}"
-            ) from error
+            raise NotCommitted(say.MIGRATION_FIRST(self)) from error
 
     def _digest(self, driver: Any) -> str:
         return digest.of_query(driver, self._statement, self._parameters)

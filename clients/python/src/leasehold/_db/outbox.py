@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from .. import _backend
+from .. import _say as say
 from .._errors import LeaseError
 from . import sql
 from .stream import stream
@@ -48,18 +49,21 @@ def is_installed(connection: sql.Connection) -> bool:
         return bool(sql.rows(connection, _IS_INSTALLED[dialect]))
 
 
+def is_held(error: Exception) -> bool:
+    """Of `lock_sent`, which signals nothing else. MySQL's drivers give a signal's number, and not its SQLSTATE."""
+    return sql.sqlstate(error) == "55000" or sql.number_of(error) == sql.SIGNALLED
+
+
 @contextlib.contextmanager
 def _dialect_of(connection: sql.Connection) -> Iterator[str]:
     dialect = sql.dialect(sql.driver_of(connection))
     if dialect is None:
-        raise ValueError("the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit")
+        raise ValueError(say.OUTBOX_UNSUPPORTED())
     try:
         yield dialect
     except Exception as error:
         if sql.is_missing_routine(error) or sql.sqlstate(error) == "42P01" or sql.number_of(error) == 1146:
-            advice = "this database has no outbox, or one of an earlier release: run 'leasectl outbox install'"
-            advice += ", or the migration that installs it"
-            raise LeaseError(advice) from error
+            raise LeaseError(say.NO_OUTBOX()) from error
         raise
 
 

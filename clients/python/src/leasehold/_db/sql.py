@@ -238,6 +238,10 @@ def number_of(error: BaseException) -> int | None:
     return next((first for first in firsts if isinstance(first, int)), None)
 
 
+def is_denied(error: BaseException) -> bool:
+    return sqlstate(error) == "42501" or number_of(error) in (1044, 1142, 1143, 1370)
+
+
 def message_of(error: BaseException) -> str:
     """The server's own text."""
     *_, first = causes(error)

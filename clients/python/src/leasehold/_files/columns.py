@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 from fnmatch import fnmatchcase
 from typing import Literal, NamedTuple
 
+from .. import _say as say
 from .._db import sql
 from .._db.stream import stream
 from .._errors import LeaseError
@@ -36,7 +37,7 @@ class Column:
     def __init__(self, name: str, *, contains: bool = False, key: Callable[[str], str | None] | None = None) -> None:
         parts = [part.strip('"`') for part in name.split(".")]
         if len(parts) not in (2, 3) or not all(parts):
-            raise ValueError(f"invalid column {name!r}: write table.column or schema.table.column")
+            raise ValueError(say.COLUMN_INVALID(repr(name)))
         if contains and key:
             raise ValueError(f"give {name} either contains or key")
         self._name, self._contains, self._key = name, contains, key
@@ -81,8 +82,7 @@ class Column:
         try:
             return self._key(value) if self._key else value
         except Exception as error:
-            cause = f"the key function of {self._name} fails for the value {value[:200]!r}: {error!r}"
-            raise LeaseError(f"no file is deleted, because {cause}") from error
+            raise LeaseError(say.KEY_FUNCTION_FAILS(self._name, repr(value[:200]), repr(error))) from error
 
 
 class Columns:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager
 from typing import Any, NamedTuple, TypeVar
 
+from .. import _say as say
 from .._db import outbox, sql
 from .._errors import LeaseError
 from .._outbox import Outbox, is_key
@@ -42,7 +43,7 @@ def listing(store: Store, folder: str) -> Iterator[tuple[str, int, float]]:
     try:
         yield from ((key, size, changed.timestamp()) for key, size, changed in store.objects(folder))
     except Exception as error:
-        raise LeaseError(f"the store cannot be listed, so it was not compared: {error!r}") from error
+        raise LeaseError(say.STORE_UNLISTED(repr(error))) from error
 
 
 class Report:
@@ -68,7 +69,7 @@ class Report:
                 yield finding
             yield from (Finding("unchecked", label, None, obstacle) for label, obstacle in self._unchecked.items())
             for label, count in sorted(self._counts_elsewhere.items()):
-                detail = f"keeps {count} of the files, which your own schema does not name"
+                detail = say.KEPT_ELSEWHERE(count)
                 yield Finding("elsewhere", label, self._bytes_elsewhere[label], detail)
             search = Search(self._used_names, self._unused_names, self._site.begin)
             yield from search.run(self._columns, self._progress)
@@ -87,7 +88,7 @@ class Report:
                 self._note(key, _OBJECT, [size, changed <= old])
             is_empty = False
         if is_empty:
-            raise LeaseError("the store lists no file, so nothing was queued: check its bucket or folder")
+            raise LeaseError(say.STORE_EMPTY())
 
     def _read_database(self) -> None:
         """The columns come last, when the sieve has every name."""
@@ -191,19 +192,13 @@ class Report:
 
     def _refuse_in_doubt(self, search: Search) -> None:
         for label, obstacle in self._unchecked.items():
-            raise LeaseError(f"nothing was queued, because {label} cannot be checked: {obstacle}")
+            raise LeaseError(say.ORPHANS_IN_DOUBT(label, obstacle))
         for label, is_read in search.naming_unused.items():
             if not is_read or len(self._unused_names) == PAGE:
-                raise LeaseError(
-                    f"nothing was queued, because {label} names orphans, and the search cannot tell all of them: "
-                    "declare that column, or ignore it if its rows need no file"
-                )
+                raise LeaseError(say.ORPHANS_NAMED(label))
         used, missing = self._counts["used"], self._counts["missing"]
         if used == 0 or missing > used or len(self._unlisted) == PAGE:
-            raise LeaseError(
-                f"nothing was queued, because the store has {used} of the files in use and lacks {missing}: check "
-                "that the store and the database belong together, and that the columns hold keys and not URLs"
-            )
+            raise LeaseError(say.STORE_DIFFERS(used, missing))
 
     def _queue(self, prefix: str, mentioned: set[str]) -> Iterator[Finding]:
         self._strays.seek(0)

@@ -3,6 +3,7 @@
 import itertools
 from collections.abc import Iterator
 
+from .. import _say as say
 from .._db import outbox
 from .._errors import TooLate
 from .._outbox import Outbox
@@ -30,12 +31,12 @@ def _restore_one(site: Site, deletions: Outbox, key: str, reason: str | None) ->
             if not store.exists(copy):
                 return Finding("failed", key, None, "it is not in the quarantine")
             if store.exists(key):
-                return Finding("failed", key, None, "the store has another file with this key")
+                return Finding("failed", key, None, say.KEY_TAKEN())
             deletions.reference(connection, key)
             outbox.current().remember(connection, deletions.kind, [key], "restored", reason)
             store.move(copy, key)
     except TooLate:
-        return Finding("failed", key, None, "a worker is moving or purging it: try again")
+        return Finding("failed", key, None, say.RESTORE_BUSY())
     except Exception as error:
         return Finding("failed", key, None, repr(error))
     return Finding("restored", key, None, reason or "in use")

@@ -4,6 +4,7 @@ import functools
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
+from .. import _say as say
 from .._errors import LeaseError
 from .._link.kafka import log
 from .catalog import Place
@@ -22,17 +23,16 @@ class Scope(NamedTuple):
         own = [place for place in found if place.is_own]
         places = own + [place for place in found if not (place.is_own or self.ignores(place))]
         if not places:
-            raise LeaseError(f"no file is deleted, because this login sees no column {name}")
+            raise LeaseError(say.COLUMN_MISSING(name))
         for place in (place for place in places if place.obstacle):
-            cause = f"{place.label} cannot be checked: {place.obstacle}"
             if place.is_own:
-                raise LeaseError(f"no file is deleted, because {cause}")
+                raise LeaseError(say.COLUMN_UNCHECKED(place.label, place.obstacle))
             if self.is_strict or not own:
-                raise LeaseError(f"no file is deleted, because {cause}. If its rows need no file, ignore that column")
-            _warn_once(cause)
+                raise LeaseError(say.OTHER_COLUMN_UNCHECKED(place.label, place.obstacle))
+            _warn_once(say.OTHER_COLUMN_SKIPPED(place.label, place.obstacle))
         return places
 
 
 @functools.cache
-def _warn_once(cause: str) -> None:
-    log.warning("a file that only another schema uses may be deleted, because %s", cause)
+def _warn_once(text: str) -> None:
+    log.warning(text)

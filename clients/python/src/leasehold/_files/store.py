@@ -8,6 +8,8 @@ from collections.abc import Iterable, Iterator
 from datetime import datetime, timezone
 from pathlib import Path
 
+from .. import _say as say
+
 QUARANTINE = ".quarantine/"
 
 
@@ -81,5 +83,5 @@ class FolderStore(Store):
 
     def _path(self, key: str) -> Path:
         if any(part in ("", ".", "..") for part in key.split("/")):
-            raise ValueError(f"invalid key {key!r}: it must be a path below the folder, without . or ..")
+            raise ValueError(say.KEY_OUTSIDE(repr(key)))
         return self._root / key

@@ -5,16 +5,17 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple, NoReturn
 
+from .. import _say as say
 from .._errors import Final, Held, LeaseError
 from .._link.kafka import log
 from .._run import Run
-from .._wire import Json, fields, parse_time, reason_of
+from .._wire import Json, fields, millis, parse_time, reason_of
 from . import decision, place
 from .calendar import Period
 from .decision import Action
 from .findings import Findings
 from .job import Job
-from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
+from .record import PERIOD, PeriodState, Record, Row
 from .settlement import Blocked, Closed, Foreign, Settlement, Waiting
 from .stopping import Stop, Stopped
 from .transactions import Transactions
@@ -84,8 +85,8 @@ class Call:
     def settle(self, is_table_new: bool = False) -> Outcome:
         rows = self._record.read_or_create(self._transactions)
         if rows and self._record.find_leftovers(self._transactions):
-            self._warn(LEFT_OVER, "blocked")
-            raise LeaseError(f"{self._label} did not begin: {LEFT_OVER}")
+            self._warn(say.RECORD_LEFT_OVER(), "blocked")
+            raise LeaseError(f"{self._label} did not begin: {say.RECORD_LEFT_OVER()}")
         if outcome := _OF_RECORD.get((rows or {}).get(PERIOD, Row()).state):
             return self._logged(outcome)
         try:
@@ -95,11 +96,7 @@ class Call:
             return self._logged(Outcome.NOT_READY, f": {waiting}")
         except Foreign as foreign:
             self._report("foreign", str(foreign))
-            raise LeaseError(
-                f"{self._label} did not begin: {foreign}. If they have paid the period in full, use leasectl "
-                "close --paid-elsewhere; if in part, first pay the rest in the same way. Delete them only if none was "
-                "paid, because the job then pays everybody"
-            ) from None
+            raise LeaseError(say.FOREIGN_ROWS_REFUSAL(self._label, foreign)) from None
         except Blocked as blocked:
             self._warn(str(blocked), "blocked")
             raise LeaseError(f"{self._label} did not begin: {blocked}") from None
@@ -129,7 +126,7 @@ class Call:
 
     def _await_end(self, due_at: float, coordinators_time: str) -> None:
         if (early_s := due_at - parse_time(coordinators_time).timestamp()) > SKEW_S:
-            reason = f"a host's clock is ahead: by the coordinator's, it is due only in {early_s:.0f} seconds"
+            reason = say.CLOCK_AHEAD(round(early_s))
             log.warning("%s does not begin, because %s", self._label, reason)
             raise Waiting(reason)
         time.sleep(max(0, early_s))
@@ -161,11 +158,11 @@ class Call:
                 self._record.mark_finished(self._transactions)
                 return self._logged(Outcome.ALREADY_FINISHED)
             if state != "finished" and not is_trial:
-                raise LeaseError(f"{self._label} has failed and needs an operator: see leasectl stuck") from refusal
+                raise LeaseError(say.NEEDS_OPERATOR(self._label)) from refusal
             if self._job.is_release:  # it has been reopened, or a restore has lost its record
                 return self._finish(start(again=True), False)
             if here and (there := refusal.result.get("place", here)) != here:
-                self._leave_alone(place.explain(here, there))
+                self._leave_alone(say.FINISHED_IN_COPY(there, here))
             settlement = start(again=True)
             if not is_trial:
                 settlement.disown("has finished")
@@ -174,8 +171,8 @@ class Call:
 
     def _finish(self, settlement: Settlement, is_table_new: bool) -> Outcome:
         settlement.settle(is_table_new)
-        if settlement.doubts:
-            self._warn(". Also, ".join(settlement.doubts), "changed")
+        for doubt in settlement.doubts:
+            self._warn(doubt, "changed")
         return self._logged(Outcome.FINISHED)
 
     def _leave_alone(self, reason: str) -> NoReturn:
@@ -186,6 +183,7 @@ class Call:
 
     def _report(self, code: str | None, reason: str | None) -> Json:
         data = fields(code=code, reason=reason and reason_of(reason), after=self._job.after)
+        data |= fields(approve_ms=millis(self._job.approve_within))
         return self._host.report(self._period.name, data)
 
     def _warn(self, reason: str, code: str = "unprotected") -> None:
@@ -193,7 +191,7 @@ class Call:
         try:
             self._report(code, reason)
         except LeaseError as error:
-            log.warning("cannot report that on %s, so leasectl stuck will miss it: %s", self._label, error)
+            log.warning(say.REPORT_LOST(self._label, error))
 
     def _logged(self, outcome: Outcome, detail: str = "") -> Outcome:
         (log.warning if outcome is Outcome.STOPPED else log.info)("%s %s%s", self._label, outcome.value, detail)

@@ -4,6 +4,7 @@ import json
 from typing import NoReturn
 
 from .. import _backend
+from .. import _say as say
 from .._errors import LeaseError
 from .._link.kafka import log
 from .._link.link import clock
@@ -14,7 +15,7 @@ from .call import Call, Host, Outcome
 from .findings import hash_of
 from .following import terms_of
 from .job import Job
-from .record import LEFT_OVER, PERIOD, PeriodState, Record, Row
+from .record import PERIOD, PeriodState, Record, Row
 from .transactions import Transactions
 
 REMINDER_S = 86400  # the calendar is reported this often, in case the coordinator has lost it
@@ -97,18 +98,15 @@ class CatchUp:
     def _refuse_leftovers(self) -> None:
         for name in sorted(self._record.find_leftovers(self._transactions, of_periods=True)):
             if (number := self._calendar._number(name)) is not None and number >= 0:
-                self._refuse(LEFT_OVER, name)
+                self._refuse(say.RECORD_LEFT_OVER(), name)
 
     def _check_bounds(self, period: Period, is_first: bool) -> str | None:
         """Returns what to report of the first period, where a calendar may begin anywhere."""
         if period.name in self._states and seams.has_moved(self._job, period, self._transactions):
-            self._refuse("it is half paid, and its bounds have changed. Set the zone back until it has finished")
+            self._refuse(say.BOUNDS_MOVED())
         misfit = seams.find_misfit(self._job, period, self._states, self._transactions)
         if misfit and not is_first:
-            self._refuse(
-                f"{misfit}, because the calendar's zone has changed. Set the zone back. Or set first to {period.name}, "
-                "and correct those hours in a later period"
-            )
+            self._refuse(say.ZONE_CHANGED(misfit, period.name))
         return misfit
 
     def _accepted(self) -> Calendar | None:
@@ -128,10 +126,7 @@ class CatchUp:
                 was_other = earlier._number(name) is not None
             every = earlier.every if earlier and earlier._number(name) is not None else every
             if (was_other or own._number(name) is None) and days_after(day, every, 1) > own._first_day:
-                self._refuse(
-                    f"the job has a record of the period {name}, whose days its calendar would settle again. Spell "
-                    f"first ({own.first}) that way, or set it after that period"
-                )
+                self._refuse(say.PERIOD_RESPELLED(name, own.first))
 
     def _accept(self) -> None:
         """Bounds the first call, so that a mistyped first period does not pay years."""
@@ -141,11 +136,7 @@ class CatchUp:
         odd = next((name for name in self._states if not read_name(name)), None) if own.catch_up is None else None
         limit, owed = 0 if odd else own._recent if own.catch_up is None else own.catch_up, len(self._find_owed())
         if owed > limit:
-            self._refuse(
-                f"its first call would settle {owed} periods from first = {own.first}, and catch_up allows {limit}"
-                f"{f', because the days of the recorded period {odd} are unknown' if odd else ''}. Correct first or, "
-                f"if none of these periods has been paid, set catch_up to {owed}"
-            )
+            self._refuse(say.TOO_MANY_PERIODS(owed, own.first, "catch_up", limit, say.DAYS_UNKNOWN(odd) if odd else ""))
         is_trial = not (self._row or self._states) and self._job.deletes_output and self._transactions.is_sqlite
         terms = terms_of(own) if self._job.sealing or self._job.after else None
         more = fields(trial_until=own._name(owed) if is_trial else None, terms=terms)
@@ -180,7 +171,7 @@ class CatchUp:
         try:
             self._report(name, data)
         except LeaseError as error:
-            log.warning("cannot report on %s, so leasectl stuck may miss it: %s", self._job.run_of(name), error)
+            log.warning(say.REPORT_LOST(self._job.run_of(name), error))
 
     def _store(self, **members: object) -> None:
         """Hosts write the job's row without a lease. If another was faster, a later call repeats the write."""

@@ -11,6 +11,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from .. import _backend, _frameworks
+from .. import _say as say
 from .._attempt import managed
 from .._attempt.attempt import Attempt
 from .._attempt.checks import Basis, Check, ChunkScope, Hold, Moment, Route, chunk_scope
@@ -31,10 +32,6 @@ from .transactions import Open, Transactions, stand_in
 POSITION_BYTES = 10000
 POSITIONS_KEPT = 100_000  # of a part; after that, one for each doubling still finds any circle
 AUDIT_COMMITS = 1  # a chunk that commits more often elsewhere, and writes nothing itself, has its output there
-_REPEAT_ADVICE = (
-    ", so rows may be paid twice. Cancel the period if it goes round in circles. If the loop only reads several "
-    "tables with the same ids, dismiss this report, and give each table its own step to end such reports"
-)
 
 
 class Done(enum.Enum):
@@ -273,9 +270,7 @@ class _Loop:
         was_loose = row.state is PartState.WROTE_ELSEWHERE
         is_loose = not self._has_written and (scope.other_commits > 0 or not is_seen or was_loose)
         if is_loose and not was_loose and result is not DONE:
-            log.warning(
-                "%s: a chunk wrote only in other transactions, so a crash will make it start over", self._attempt
-            )
+            log.warning(say.CHUNK_WROTE_APART(self._attempt))
         state = progress.last_state if result is DONE else PartState.WROTE_ELSEWHERE if is_loose else PartState.WORKING
         after, note = before if result is DONE else position_text(result), row.note
         if result is not DONE and self._has_passed(before, after, row.commits):
@@ -299,22 +294,16 @@ class _Loop:
     def _note_return(self, note: Note, after: str) -> Note:
         if self._is_strict:
             self._is_spoiled = True
-            raise CheckFailed(
-                f"{self._part.kind}/{self._part.name}",
-                f"a chunk returned the earlier position {after[:100]}, so rows are paid again; a position must be "
-                "unique, and the rows must be read in its order",
-            )
+            raise CheckFailed(f"{self._part.kind}/{self._part.name}", say.POSITION_CYCLE(self._part._key, after[:100]))
         if note.repeat:
             return note
-        reason = f"its part '{self._part._key}' returned to the position {after[:100]}{_REPEAT_ADVICE}"
+        reason = say.POSITION_REPEATS(self._part._key, after[:100])
         log.warning("%s: %s", self._attempt, reason)
         return note._replace(repeat=reason)
 
     def _record_damage(self, row: Row) -> None:
         if self._is_torn:
-            log.warning(
-                "%s: a chunk wrote only in other transactions and then failed, so it must start over", self._attempt
-            )
+            log.warning(say.CHUNK_TORN(self._attempt))
         try:
             with self._transactions.begin() as (_, driver, _):
                 state = PeriodState.MUST_START_OVER if self._is_spoiled else None

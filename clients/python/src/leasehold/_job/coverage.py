@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from .. import _backend
+from .. import _say as say
 from .._attempt.checks import Basis
 from .._db import sql
 from .._db.statements import UNSEEN
@@ -39,17 +40,14 @@ def find_unprotected(
         left -= watched.reads if watched else set()
     if not left:
         return None
-    return (
-        f"its chunks read {', '.join(sorted(left))}, which is neither guarded nor watched, so an edit could mix two "
-        "states of it in one period. Guard or watch it, or list it in the job's exempt"
-    )
+    return say.UNPROTECTED_READ(", ".join(sorted(left)))
 
 
 def find_misread_bounds(job: Job, period: Period, basis: Basis) -> str | None:
     """Describes a watched query that compares a bound with a column of the other sort: only one of them has a zone."""
     if not (job.calendar and (query := basis.find_zone_dependent(period.start))):
         return None
-    return (
+    return say.ZONE_MISMATCH(
         "a watched query reads the period's bounds in the session's time zone, so the job may cover other hours than "
         "its period's. For a column without a zone, name the zone of its values in the calendar's column_zone, and "
         f"pass each bound with replace(tzinfo=None). For any other, pass it as it is: {query}"
@@ -62,10 +60,7 @@ def find_updated_apart(job: Job, parts: Iterable[Row], updated: Iterable[str]) -
     left = sorted(filter(tables.is_users, tables.bare(updated) - own.writes - _declared(job)))
     if not (left and own.has_all_writes):
         return None
-    return (
-        f"its chunks update {', '.join(left)} in another transaction, so a crash can repeat or lose that change. "
-        "Check those rows, and update them in the chunk's transaction, or list the table in the job's exempt"
-    )
+    return say.UPDATED_APART(", ".join(left))
 
 
 def is_blind(job: Job, parts: Iterable[Row], driver: Any, discarded: Iterable[str]) -> bool:
@@ -83,10 +78,7 @@ def find_own_change(written: Iterable[str], basis: Basis) -> str:
     """What to add to the cause when a watched query has changed. Empty if it reads no table that the chunks write."""
     if not (basis.has_changed_watch and (both := sorted(tables.bare(basis.watched_names()).intersection(written)))):
         return ""
-    return (
-        f". The job writes {', '.join(both)} too. If its own chunks change what that query selects or filters on, "
-        "every attempt fails so: leave those columns out of the query"
-    )
+    return say.OWN_CHANGE(", ".join(both))
 
 
 def find_undiscarded(job: Job, parts: Iterable[Row], driver: Any) -> str | None:
@@ -94,7 +86,4 @@ def find_undiscarded(job: Job, parts: Iterable[Row], driver: Any) -> str | None:
     left = Note.highest(row.note for row in parts).touched.writes - _declared(job)
     if not (left and (discarded := tables.find_touched(driver, job.name)) and (left := left - discarded.writes)):
         return None
-    return (
-        f"its chunks have written {', '.join(sorted(left))}, which its discard leaves as it is, so starting over "
-        "writes it twice. Undo that in a discard function, or list it in the job's exempt"
-    )
+    return say.UNDISCARDED_WRITE(", ".join(sorted(left)), "a discard function")

@@ -4,6 +4,7 @@ import contextlib
 import re
 from collections import Counter
 
+from .. import _say as say
 from .._attempt.checks import Basis, Route
 from .._db import sql
 from . import tables
@@ -51,11 +52,8 @@ class Detours:
             found |= words & (guarded | watched) - tables.bare(basis.names_watched_in(site)) - tables.bare(job.exempt)
         if not found:
             return None
-        return (
-            f"its code reads {', '.join(sorted(found))} in another database than the one that is guarded or watched. "
-            "A replica may lag, and then has old values. Read in the job's own database, as with using() or "
-            "chunk.session. Or watch those rows on the replica"
-        )
+        remedy = "Read in the job's own database, as with using() or chunk.session. Or watch those rows on the replica"
+        return say.READ_IN_REPLICA(", ".join(sorted(found)), remedy)
 
 
 def _site_of(driver: object) -> sql.Description:

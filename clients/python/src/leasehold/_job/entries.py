@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import timedelta
 from typing import Any, NamedTuple
 
+from .. import _say as say
 from .calendar import Calendar, Period, read_name
 from .tables import bare
 
@@ -71,7 +72,7 @@ def _parse_one(entry: str, earlier: Iterable[Entry]) -> Entry:
         return Entry(table, column, [column, " = ", Value("period"), *further])
     key = _NAME.findall(found[3])
     if not (parents := rows_in(earlier, "".join(key[-2:-1]))[1]):
-        raise ValueError(f"invalid output {entry!r}: it must refer to table.column of an earlier entry's table")
+        raise ValueError(say.OUTPUT_WITHOUT_PARENT(repr(entry)))
     return Entry(table, None, [column, " IN (SELECT ", Name(key), " FROM ", Name(key[:-1]), " WHERE ", *parents, ")"])
 
 
@@ -80,7 +81,7 @@ def parse_kept(entries: Sequence[str], kept: str) -> tuple[Name, Condition, str]
     found = _ENTRY.fullmatch(kept)
     names = _NAME.findall(found[1]) if found and not found[3] else [""]
     if not (found and (rows := rows_in(parse(entries).values(), names[-1])[1])):
-        raise ValueError(f"invalid keep {kept!r}: name a table of the output, as in payout WHERE status = 'PAID'")
+        raise ValueError(say.KEEP_INVALID(repr(kept)))
     return Name(names), rows, found[2] or "1 = 1"
 
 
@@ -168,8 +169,4 @@ def _quoted(*names: str | None) -> str:
 
 
 def _invalid(entry: str) -> ValueError:
-    return ValueError(
-        f"invalid output {entry!r}: name a table and its period column, such as payout.period, optionally followed by "
-        f"WHERE and a condition; or a table, WHERE and a condition with any of :{', :'.join(_VALUES)}; or a foreign "
-        "key, as in line.payout_id REFERENCES payout.id"
-    )
+    return ValueError(say.OUTPUT_INVALID(repr(entry), ", :".join(_VALUES)))

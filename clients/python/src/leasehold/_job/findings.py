@@ -4,6 +4,7 @@ import hashlib
 from collections.abc import Mapping
 from typing import Any
 
+from .. import _say as say
 from .calendar import Period
 from .chunks import Chunk, Part, Work, ask, key_of
 from .decision import Cause, Fact
@@ -59,9 +60,9 @@ class Findings(dict[Fact, str]):
         if job.can_discard:
             self[Fact.BUILT_IN if job.deletes_output else Fact.FUNCTION] = ""
         if isinstance(self._row.state, PeriodState) and self._row.state in _STATES:
-            self[_STATES[self._row.state]] = "an operator or an earlier attempt has marked its output to be discarded"
+            self[_STATES[self._row.state]] = say.MARKED_TO_DISCARD()
         if Fact.MIXED in self and "outdated" in self._row.plan:
-            self[Fact.OUTDATED] = self[Fact.MIXED] = "what it reads changed while its chunks ran"
+            self[Fact.OUTDATED] = self[Fact.MIXED] = say.CHANGED_WHILE_RUNNING()
         elif Fact.MIXED in self and not self._row.plan and self._has_ended():  # leasectl's mark removes the plan
             self[Fact.OUTDATED] = self[Fact.MIXED] = "an operator has started it over"
         self._add_parts()
@@ -94,11 +95,11 @@ class Findings(dict[Fact, str]):
         row = Record(self._job.run_of(self._period.name, after)).read_in(driver).get(PERIOD)
         self.earlier = digest_of_earlier(row)
         if row and row.state is PeriodState.CLOSED:
-            self[Fact.UNREADY] = f"an operator has closed this period of the job {after}, so close this one too"
+            self[Fact.UNREADY] = say.EARLIER_CLOSED(after)
         elif expected not in (None, self.earlier):
-            self[Fact.UNREADY] = f"the job {after} has started this period over"
+            self[Fact.UNREADY] = say.EARLIER_STARTED_OVER(after)
         elif self.earlier is None:
-            self[Fact.UNREADY] = f"the job {after} has not finished this period"
+            self[Fact.UNREADY] = say.EARLIER_UNFINISHED(after)
 
     def add_basis(self, sources: list[tuple[str, str]]) -> None:
         """Each source has a description and a digest."""
@@ -120,12 +121,9 @@ class Findings(dict[Fact, str]):
         booked = self._row.plan.get("reversed", {})
         if filled := next((entry for entry, count in counts.items() if count > booked.get(entry, 0)), None):
             rows = f"{counts[filled]} row{'s' * (counts[filled] != 1)}"
-            self[Fact.ROWS] = f"its output {label_of(filled)} has {rows} of this period, which the job did not write"
+            self[Fact.ROWS] = say.FOREIGN_ROWS(label_of(filled), rows)
         elif counts and every.wrote and not any(every.rows.values()):
-            self[Fact.UNSEEN] = (
-                f"its chunks have changed rows, but its output {', '.join(map(label_of, counts))} has none of this "
-                "period; the declared output may be wrong"
-            )
+            self[Fact.UNSEEN] = say.OUTPUT_UNSEEN(", ".join(map(label_of, counts)))
         if loss := find_loss(expected, counts):
             self[Fact.GONE] = loss
         if counts and counts[first := self._job.output[0]] <= booked.get(first, 0) and not self._job.allow_empty:
@@ -161,7 +159,7 @@ class Findings(dict[Fact, str]):
     def _add_version(self) -> None:
         stored, own = self._row.plan.get("version", 0), self._job.version
         if own > stored:
-            self[Fact.NEWER] = f"its version changed from {stored} to {own}"
+            self[Fact.NEWER] = say.VERSION_CHANGED(stored, own)
         elif own < stored:
             self[Fact.OLDER] = (
                 f"version {stored} has begun it, and this host has version {own} (to go back to that for good, use "

@@ -1,19 +1,11 @@
 """The calendar and the kind that a release takes from the job that it follows, through that job's row in the record."""
 
+from .. import _say as say
 from .._errors import LeaseError
 from .._wire import Json, fields, millis, parse_object
 from .calendar import Calendar
 from .record import Record
 from .transactions import Transactions
-
-_UNKNOWN = (
-    "cannot take its calendar from the job {}, because this database has no calendar of a sealed job with that name. "
-    "Call that job first, and check its name and its database"
-)
-_OWN_CALENDAR = (
-    "has run with a calendar of its own, whose first period is not recorded. Pass that period as first, so that no "
-    "earlier one is paid again"
-)
 
 
 def terms_of(calendar: Calendar) -> Json:
@@ -39,12 +31,12 @@ def follow(
     kinds = [run.partition("/")[0] for run, row in rows.items() if run.partition("/")[2] == after and "terms" in row]
     kinds = [one for one in kinds if kind in (None, one)]
     if not kinds:
-        raise LeaseError(f"the release {name} {_UNKNOWN.format(after)}")
+        raise LeaseError(say.NO_CALENDAR(name, after))
     if len(kinds) > 1:
-        raise LeaseError(f"the release {name} needs a kind, because {' and '.join(sorted(kinds))} have a job {after}")
+        raise LeaseError(say.KIND_AMBIGUOUS(name, " and ".join(sorted(kinds)), after))
     earlier = rows[f"{kinds[0]}/{after}"]
     if not (first := first_of(first, rows.get(f"{kinds[0]}/{name}"), earlier)):
-        raise LeaseError(f"the release {name} {_OWN_CALENDAR}")
+        raise LeaseError(say.FIRST_UNKNOWN(name))
     terms = earlier["terms"]
     times = {"delay": terms["delay_ms"] / 1000, "late_after": terms["late_ms"] / 1000}
     return kinds[0], Calendar(terms["every"], first=first, zone=terms["zone"], catch_up=terms.get("catch_up"), **times)

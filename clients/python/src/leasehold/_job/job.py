@@ -1,10 +1,12 @@
 """What the user has declared about a job."""
 
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from .. import _say as say
 from .._db.database import Source
+from .._message import split
 from .._wire import Json, check_name, fields
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
@@ -12,6 +14,7 @@ from .entries import parse_kept
 
 NAME_BYTES = 100
 PARTS = 1000
+APPROVAL_MAX_S = 400 * 86400
 VERSION_MAX = 2**31 - 1
 
 
@@ -39,7 +42,9 @@ class Job:
     sealing: Json | None = None
     """The columns of its seal."""
     conclude: Callable[[Chunk], Json] | None = None
-    """That of a release."""
+    """That of a release, like the following."""
+    approve_within: float | None = None
+    is_unapproved: bool = False
 
     def __post_init__(self) -> None:
         for name in filter(None, (self.name, self.after)):
@@ -47,6 +52,8 @@ class Job:
                 raise ValueError(f"invalid name {name!r}: a job's name has no slash")
         for kept in self.keep:
             parse_kept(self.output, kept)
+        if not 0 <= (self.approve_within or 0) <= APPROVAL_MAX_S:
+            raise ValueError(f"approve_within must be 0 to 400 days, not {self.approve_within} seconds")
         if self.after == self.name:
             raise ValueError(f"the job {self.name} cannot come after itself")
         if type(self.version) is not int or not 0 <= self.version <= VERSION_MAX:
@@ -73,6 +80,16 @@ class Job:
         planned = self.calendar or self.output or self.version or self.after or self.ready
         return bool(planned or self.checks or self.totals or self.exempt or self.allow_empty)
 
+    def find_lacks(self) -> Iterator[str]:
+        """What `leasectl doctor` reports of it."""
+        job = f"{self.kind}/{self.name}"
+        if not (self.output or self.discard or self.after):
+            yield say.NO_OUTPUT(job)
+        if self.sealing and not self.checks:
+            yield say.NO_CHECK(job)
+        if self.is_unapproved:
+            yield say.NO_APPROVAL(job)
+
     def run_of(self, period: str, job: str | None = None) -> str:
         return f"{self.kind}/{job or self.name}/{period}"
 
@@ -83,6 +100,7 @@ class Job:
             version=self.version, steps=steps, sealed=True, output=list(self.output) or None, after=self.after
         )
         plan |= fields(strict=self.is_strict or None, sealing=self.sealing, release=self.is_release or None)
+        plan |= fields(lacks=[split(one)[1] for one in self.find_lacks()] or None)
         if self.calendar:
             zone = self.calendar.column_zone or self.calendar.zone
             plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": zone}

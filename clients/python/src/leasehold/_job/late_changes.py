@@ -4,6 +4,7 @@ import contextlib
 import json
 from collections.abc import Callable
 
+from .. import _say as say
 from .._basis.watch import Watchers
 from .._link.kafka import log
 from .._wire import Json, reason_of
@@ -43,14 +44,16 @@ def compare(job: Job, periods: list[Period], transactions: Transactions, report:
             forms = {
                 one.key: one for own in watchers.of(for_period(job.watch, period)) for one in (own, own.as_before())
             }
-            found = {
-                key: (f"the result of {one}", hash_of(one.read_now())) for key, one in forms.items() if key in stored
-            }
+            found = {key: hash_of(one.read_now()) for key, one in forms.items() if key in stored}
+            queries = " and ".join(str(forms[key]) for key, digest in found.items() if digest != stored[key])
+            reasons = [say.LATE_ROWS(queries)] if queries else []
             earlier = job.after and Record(job.run_of(period.name, job.after)).read(transactions).get(PERIOD)
-            if _AFTER in stored and (digest := digest_of_earlier(earlier or None)):
-                found[_AFTER] = f"the period of the job {job.after}", digest
-            if changed := [label for key, (label, digest) in found.items() if digest != stored[key]]:
-                log.warning("%s has finished, but %s has changed since", run, reason := " and ".join(changed))
-                report(period.name, {"code": "changed", "reason": reason_of(f"{reason} has changed since")})
-                plan = row.plan | {"watched": stored | {key: digest for key, (_, digest) in found.items()}}
+            if _AFTER in stored and (digest := digest_of_earlier(earlier or None)) and digest != stored[_AFTER]:
+                found[_AFTER] = digest
+                reasons.append(say.EARLIER_REDONE(job.after))
+            for reason in reasons:
+                log.warning("%s has finished, but %s", run, reason)
+                report(period.name, {"code": "changed", "reason": reason_of(reason)})
+            if reasons:
+                plan = row.plan | {"watched": stored | found}
                 record.replace(transactions, row, PeriodState.FINISHED, json.dumps(plan, ensure_ascii=False))

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
+from .. import _say as say
 from .._db import sql
 from .calendar import Period
 from .entries import Condition, Name, Value, label_of, parse, parse_kept, values_of
@@ -44,11 +45,7 @@ class Output:
         for text, (table, rows, condition) in self._kept.items():
             head = f"SELECT count(kept) FROM (SELECT CASE WHEN ({condition}\n) THEN 1 END AS kept FROM "
             if count := int(self._execute(driver, [head, table, " WHERE ", *rows, f"{lock}) marked"])[0][0]):
-                return (
-                    f"it must start over, but {count} of its rows must be kept: {label_of(text)}. Do not delete them. "
-                    "Undo the change, or accept it with leasectl retry --accept-change. Or use leasectl close "
-                    "--paid-elsewhere, and settle the difference in a later period"
-                )
+                return say.MUST_KEEP(count, label_of(text))
         return None
 
     def delete(self, driver: Any) -> None:

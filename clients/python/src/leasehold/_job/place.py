@@ -1,5 +1,6 @@
 """Which database a job is in. A dump that is restored over it has the same place, and a copy has another."""
 
+from .. import _say as say
 from .._db import sql
 from .._link.kafka import log
 from .transactions import Transactions
@@ -20,14 +21,5 @@ def find(transactions: Transactions) -> str | None:
             query = _QUERIES.get(sql.dialect(driver))
             return str(sql.text_of(sql.rows(driver, query)[0][0])) if query else None
     except Exception as error:
-        log.warning("a job cannot tell its database from a copy of it: %s", error)
+        log.warning(say.PLACE_UNKNOWN(error))
         return None
-
-
-def explain(own: str, other: str) -> str:
-    """The view lease.periods knows a copy's report by its first words."""
-    return (
-        f"it has finished in the database {other}, but the job also runs in {own}, which does not show that. If one "
-        "is a copy, stop its job or give it its own Leasehold. Only if the second is the real one, as after a restore, "
-        "use leasectl start-over with it"
-    )

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from .. import _backend
+from .. import _say as say
 from .._db import sql
 from .._errors import LeaseError, LeaseLost, NotCommitted
 from .._wire import Json, parse_object
@@ -34,10 +35,6 @@ _TABLES: dict[str | None, str] = {
 }
 
 
-LEFT_OVER = (
-    "every table but leasehold_job was replaced after its last attempt. If an older dump was restored, use leasectl "
-    "start-over. If the output is intact, set newest_table to NULL in leasehold_job, and dismiss the report"
-)
 _OF_JOB = "run LIKE %s ESCAPE '!'"
 
 
@@ -265,7 +262,7 @@ class Record:
     def advance(self, driver: Any, part: str, last: Row, state: PartState, position: str, note: str | None) -> Row:
         """Refused unless the part is still where the chunk began."""
         if not self._delete(driver, self._mark_of(part, last)):
-            raise NotCommitted(f"{self._run}: a chunk went on after its transaction had rolled back")
+            raise NotCommitted(say.CHUNK_AFTER_ROLLBACK(self._run))
         values = {"state": state.value, "last_position": position, "basis": note}
         self._update(driver, part, values, f" AND commits = {last.commits}")
         return Row(last.commits + 1, state, position, note)
@@ -314,9 +311,7 @@ class Record:
 
     def _require(self, count: int) -> None:
         if count != 1:
-            raise LeaseLost(
-                f"{self._run} (fence {self._fence}) cannot commit: another has changed its row in {self._table}"
-            )
+            raise LeaseLost(say.RECORD_TAKEN_OVER(self._run, self._fence, self._table))
 
 
 def is_missing(error: Exception) -> bool:

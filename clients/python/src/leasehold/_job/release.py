@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from decimal import Decimal, localcontext
 
+from .. import _say as say
 from .._db import outbox, sql, transfers
 from .._db.transfers import Transfers
 from .._errors import LeaseError, NotCommitted, Unsendable
@@ -17,31 +18,9 @@ from .findings import Unready, answer_of, digest_of_earlier, digests_in
 from .record import PERIOD, PeriodState, Record, Row, create_table
 from .result import PeriodResult
 from .seal import Sealed
-from .seal_faults import REMEDY, describe_fault, find_fault
+from .seal_faults import describe_fault, find_fault
 from .transactions import Transactions
 from .unheard import Unheard
-
-_UNSEALED = (
-    "finished without a seal: declare one in that job, for later periods. Send this one with the code that sent the "
-    "periods before it. If there is none, see leasectl stuck"
-)
-_HELD = (
-    "releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, "
-    "run 'leasectl outbox restored {0}'. If the database has only moved, run 'leasectl outbox allow {0} --move'"
-)
-_DOUBTED = "has doubts: redo it if its amounts are wrong, or else confirm them with leasectl dismiss --doubts"
-_UNAPPROVED = (
-    "sends each period without an approval. Pass approved= a function that looks up the approval of result.seal, or "
-    "approved=lambda _: True if you want none"
-)
-_OR_WRONG = (
-    ", or release 0.6.0 has sealed them wrongly, which could pay one payee the amounts of others. If you have changed "
-    "no row, redo the period"
-)
-_DENIED = (
-    "may not use the outbox. Run 'leasectl apply' with its login and [transfers] in the set-up file, and then let the "
-    "application reconnect"
-)
 
 
 class Release:
@@ -60,7 +39,7 @@ class Release:
         self._compared = set[str]()
         """The seals that this call has compared with their rows."""
         if approved is None:
-            log.warning("%s/%s %s", kind, name, _UNAPPROVED)
+            log.warning(say.NO_APPROVAL(f"{kind}/{name}"))
         elif not callable(approved):
             raise TypeError(f"approved is a function that gets a period's result, not {approved!r}")
 
@@ -70,12 +49,12 @@ class Release:
             with transactions.begin() as opened:
                 outbox.current().lock_sent(opened.connection, self._outbox.kind, [])
         except Exception as error:
-            if "command denied" in str(error) or "permission denied" in str(error):
-                raise LeaseError(f"{self._kind}/{self._name} {_DENIED}: {sql.message_of(error)}") from error
-            if "this outbox is held" not in str(error):
+            if sql.is_denied(error):
+                raise LeaseError(say.OUTBOX_DENIED(f"{self._kind}/{self._name}", sql.message_of(error))) from error
+            if not outbox.is_held(error):
                 raise
             unheard.is_heard = True
-            raise LeaseError(f"{self._kind}/{self._name} {_HELD.format(self._outbox.kind)}") from error
+            raise LeaseError(say.OUTBOX_HELD(f"{self._kind}/{self._name}", self._outbox.kind)) from error
         self._create_tables(transactions)
         if Record(f"{self._kind}/{self._name}").read_or_create(transactions) is not None:
             self._reopen_redone(transactions)
@@ -108,11 +87,11 @@ class Release:
         if "seal" not in plan or "unsendable" in plan:
             return True
         if plan.get("doubts") and "doubts_dismissed_by" not in self._report(f"{self._after}/{chunk.period}", {}):
-            raise Unready(f"{run} {_DOUBTED}")
+            raise Unready(say.RELEASE_IN_DOUBT(run))
         if self._approved is not None and not answer_of(
             self._approved(PeriodResult._of(chunk.period, plan)), "approved"
         ):
-            raise Unready(f"the result of {run} is not approved; its seal is {plan['seal']}")
+            raise Unready(say.AWAITING_APPROVAL(run, plan["seal"]))
         return True
 
     def copy(self, chunk: Chunk) -> object:
@@ -124,7 +103,7 @@ class Release:
             for page in table.pages(seal):
                 for payee, amount in page:
                     if fault := describe_fault(payee, 1, amount):
-                        raise Unsendable(f"{run} {fault}{REMEDY}")
+                        raise Unsendable(say.UNSENDABLE(run, fault))
         table.replace_earlier(seal)
         return DONE
 
@@ -166,11 +145,11 @@ class Release:
     def _compare(self, sealed: Sealed, run: str, plan: Json, table: Transfers | None) -> None:
         """Raises unless the rows can be sent, and are those of the seal. With a table, it compares a new copy."""
         if fault := find_fault(sealed):
-            raise Unsendable(f"{run} {fault}{REMEDY}")
+            raise Unsendable(say.UNSENDABLE(run, fault))
         if sealed.digest(table.copy(plan["seal"], *sealed.amounts()) if table else None) != plan["seal"]:
             may_be_wrong = "seal_checked" not in plan and sealed.is_aggregate
-            change = f"the rows of {run} in {plan['sealing']['table']} have changed since they were sealed"
-            raise Unsendable(change + _OR_WRONG * may_be_wrong)
+            change = say.SEAL_BROKEN_OR_WRONG if may_be_wrong else say.SEAL_BROKEN
+            raise Unsendable(change(run, plan["sealing"]["table"]))
         self._compared.add(plan["seal"])
 
     def _run_of(self, chunk: Chunk) -> str:
@@ -183,10 +162,10 @@ class Release:
         """The plan of the result that this attempt has found to be ready. Raises unless it has a usable seal."""
         own = Record(f"{self._kind}/{self._name}/{chunk.period}").read_in(sql.driver_of(chunk.connection))
         if digest_of_earlier(earlier := self._read_earlier(chunk)) not in digests_in(own.get(PERIOD, Row()).basis):
-            raise NotCommitted(f"{self._run_of(chunk)} was started over during its release")
+            raise NotCommitted(say.REDONE_IN_RELEASE(self._run_of(chunk)))
         plan = earlier.plan
         if "seal" not in plan:
-            raise Unsendable(f"{self._run_of(chunk)} {_UNSEALED}")
+            raise Unsendable(say.UNSEALED(self._run_of(chunk)))
         if "unsendable" in plan:
-            raise Unsendable(f"{self._run_of(chunk)} {plan['unsendable']}{REMEDY}")
+            raise Unsendable(say.UNSENDABLE(self._run_of(chunk), plan["unsendable"]))
         return plan

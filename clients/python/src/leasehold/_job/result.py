@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 
+from .. import _say as say
 from .._db.database import Source
 from .._wire import Json, check_name, fields
 from .entries import label_of
@@ -35,7 +36,7 @@ class PeriodResult:
         result = result_of(plan)
         totals = {name: Decimal(text) for name, text in result.get("totals", {}).items()}
         doubts, accepted = (tuple(result.get(key, ())) for key in ("doubts", "accepted"))
-        doubts += (f"it cannot be released, because it {plan['unsendable']}",) if "unsendable" in plan else ()
+        doubts += (say.CANNOT_RELEASE(plan["unsendable"]),) if "unsendable" in plan else ()
         return cls(period, result.get("seal"), result["version"], result.get("rows", {}), totals, doubts, accepted)
 
 

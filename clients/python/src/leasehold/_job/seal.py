@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
 from typing import Any
 
+from .. import _say as say
 from .._basis import digest
 from .._db import sql
 from .._types import OutputColumn
@@ -40,9 +41,9 @@ class Seal:
             one if isinstance(one, str) else column_text(one) for one in (self.payee, self.amount, *also)
         )
         if not output:
-            raise ValueError("a seal covers a job's declared output, so the job needs output=")
+            raise ValueError(say.SEAL_WITHOUT_OUTPUT())
         if not all(one.strip() for one in (payee, amount, *more)) or payee == amount:
-            raise ValueError("a seal needs a payee and an amount, which are different columns")
+            raise ValueError(say.SEAL_INVALID())
         return {"table": table_in(output, f"{payee} {amount}"), "payee": payee, "amount": amount, "also": more}
 
 

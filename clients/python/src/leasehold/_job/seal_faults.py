@@ -2,12 +2,12 @@
 
 import re
 
+from .. import _say as say
 from .._db import transfers
 from .entries import Condition, Name, expression_of
 from .formula import Formula
 from .seal import Sealed
 
-REMEDY = ". Correct the job or its input, and redo the period"
 # ISO 4217. Those of WORDS are also words, names or countries, so two of them alone prove nothing.
 CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND BRL BSD BTN BWP BYN BZD CAD CDF CHF CLP
     CNY CRC CVE CZK DJF DKK DOP DZD EGP ERN ETB EUR FJD FKP GBP GHS GIP GMD GNF GTQ GYD HKD HNL HTG HUF IDR ILS INR IQD
@@ -30,7 +30,7 @@ def find_fault(sealed: Sealed) -> str | None:
         return _find_in_list(sealed)
     formula, columns = Formula(sealed.amount), {name.lower(): name for name in sealed.read_column_names()}
     if formula.takes_only_others(sealed.columns["table"], columns, Formula(sealed.columns["payee"])):
-        return "has an amount that adds up the rows of other payees: seal SUM(amount), without a window or a subquery"
+        return say.AMOUNT_OF_OTHERS()
     if (fault := _find_in_list(sealed)) or not sealed.is_aggregate:
         return fault
     read = {name: Name([f'"{columns[name]}"']) for name in sorted(formula.names & columns.keys())}
@@ -40,18 +40,17 @@ def find_fault(sealed: Sealed) -> str | None:
 def describe_fault(payee: str | None, count: int, amount: str | None) -> str | None:
     """Of a payee who is in the list `count` times."""
     if not payee:
-        return f"has a row without a payee, or with one that is no text; its amount is {amount}"
+        return say.PAYEE_MISSING(amount)
     if not _PAYEE.fullmatch(payee) or len(payee.encode()) > transfers.PAYEE_BYTES:
-        rule = f"at most {transfers.PAYEE_BYTES} bytes, no control character, and no space at either end"
-        return f"has the unusable payee {payee[:60]!r}: a payee has {rule}"
+        return say.PAYEE_UNUSABLE(repr(payee[:60]), transfers.PAYEE_BYTES)
     if count == 0:
-        return f"has rows for the payee {payee!r}, whom its sealed list lacks"
+        return say.PAYEE_UNLISTED(payee)
     if count > 1:
-        return f"has {count} rows for the payee {payee!r}: seal SUM(amount), or a column that is unique"
+        return say.PAYEE_REPEATED(count, payee)
     if amount is None:
-        return f"has no amount for the payee {payee!r}"
+        return say.AMOUNT_MISSING(payee)
     if not _AMOUNT.fullmatch(amount):
-        return f"has the amount {amount[:60]!r} for the payee {payee!r}, which is no plain decimal number"
+        return say.AMOUNT_INVALID(repr(amount[:60]), payee)
     return None
 
 
@@ -78,7 +77,7 @@ def _find_missing(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> st
         lacks.append(")")
     query: Condition = ["SELECT ", *sealed.text(sealed.payee), *sealed.rows, " AND ((", *lacks[1:], ") LIMIT 1"]
     for (payee,) in sealed.ask(query) if lacks else ():
-        return f"has no amount in a row of the payee {payee!r}; if that means 0, put COALESCE(amount, 0) inside the sum"
+        return say.TERM_MISSING(payee)
     return None
 
 
@@ -86,10 +85,7 @@ def _find_bare(sealed: Sealed, formula: Formula, read: dict[str, Name]) -> str |
     """MariaDB, SQLite and a lenient MySQL take such a column from any row of the group."""
     for name in sorted(formula.bare_names & read.keys()):
         for payee, lowest, highest in _find_difference(sealed, sealed.text(read[name])):
-            return (
-                f"has {lowest[:60]!r} and {highest[:60]!r} in {name} for the payee {payee!r}, and its amount takes "
-                "only one of them: move that column into the sum"
-            )
+            return say.COLUMN_BARE(repr(lowest[:60]), repr(highest[:60]), name, payee)
     return None
 
 
@@ -101,11 +97,7 @@ def _find_mixed(sealed: Sealed, formula: Formula) -> str | None:
             continue
         is_named = any(map(_CURRENCY_COLUMN.fullmatch, names))
         for payee, lowest, highest in _find_difference(sealed, value, only_currencies=not is_named):
-            return (
-                f"adds up the currencies {lowest[:60]!r} and {highest[:60]!r} for the payee {payee!r}: convert the "
-                "amounts in the job, or settle each currency in a job of its own. If they are converted already, take "
-                f"{column} out of the seal"
-            )
+            return say.CURRENCIES_MIXED(repr(lowest[:60]), repr(highest[:60]), payee, column)
     return None
 
 

@@ -9,10 +9,12 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NoReturn
 
 from .. import _backend, _frameworks
+from .. import _say as say
 from .._attempt.checks import Check, ChunkScope
 from .._errors import BasisChanged, CheckFailed, LeaseError, NotCommitted, Unsendable
 from .._link.kafka import log
 from .._link.link import clock
+from .._message import extend, split
 from .._run import Run
 from .._wire import Json, fields, reason_of
 from . import chunks, coverage, decision, doubts, failure, late_changes
@@ -29,25 +31,14 @@ from .output import Counts, Output
 from .record import PERIOD, PartState, PeriodState, Record, Row
 from .result import result_of, totals_of
 from .seal import Sealed
-from .seal_faults import REMEDY, find_fault
+from .seal_faults import find_fault
 from .stopping import Stop, Stopped
 from .transactions import Open, Transactions
 
 REPORT_S = 5
 PROGRESS_CHARACTERS = 200
 # In a plan, only while the job declares them.
-_DECLARED = ("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable")
-_ADVICE = (
-    ". The next call starts over if the job can then discard all that it wrote. Otherwise undo all of that yourself, "
-    "and use leasectl start-over"
-)
-_FOLLOWERS_ADVICE = ". It may have sent money, so keep its rows, and see leasectl stuck"
-_SENT_BEFORE = (
-    "earlier code of this job has begun to send it, and a release would pay those payees again. Finish the period with "
-    "that code. Or wait until the bank's statement covers the job's last attempt, pay by other means those who are not "
-    "on it, and use leasectl close --paid-elsewhere. An earlier statement or your own tables may lack the last "
-    "payments, and those payees would be paid twice"
-)
+_DECLARED = ("output", "after", "strict", "sealing", "seal", "seal_checked", "unsendable", "lacks")
 
 
 class Waiting(Exception):
@@ -72,19 +63,20 @@ class Settlement(chunks.Progress):
     def __init__(
         self, run: Run, job: Job, period: Period, transactions: Transactions, stop: Stop, warn: Callable[[str], object]
     ) -> None:
-        """`warn` tells operators why the total may be wrong. Each call replaces the text of the last."""
+        """`warn` tells operators why the total may be wrong."""
         self._run, self._attempt, self._job, self._period = run, run._attempt, job, period
         self._transactions, self._stop, self._output = transactions, stop, Output(job.output, period, job.keep)
         self._record = Record(job.run_of(period.name), run.fence)
         self._rows: dict[str, Row] = {}
         self._plan: Json = {}  # once the period is complete
         self._earlier: str | None = None
-        self._warn, self._warnings = warn, dict[str, str]()
+        self._warn, self._warnings = warn, dict[str | None, str]()
         self.doubts: list[str] = []
         """What operators must check once the period has finished."""
         self._report_at, self._has_failed = 0.0, threading.Event()
         self._is_mixed = self._is_unchecked = False
         self._block: Cause | None = None
+        self._blocked_by: str | None = None
         self._detours = Detours()
         self._attempt.before_read = self._detours.note
         must_compare = self._attempt.basis.compares_at_close and (job.is_strict or job.can_discard)
@@ -98,10 +90,7 @@ class Settlement(chunks.Progress):
 
     def disown(self, fact: str) -> NoReturn:
         """Only an operator can tell whether the output was lost with the record, so the run fails for good."""
-        cause = (
-            f"it {fact}, but leasehold_job in this database does not show that. Was the database restored, or does "
-            "another one use the same job name? If the output is incomplete, use leasectl start-over"
-        )
+        cause = say.RECORD_LOST(fact)
         try:
             self._record.take_over(self._transactions)
             self._set_mixed()
@@ -120,7 +109,7 @@ class Settlement(chunks.Progress):
             raise
         self._run._finish_checked(result_of(self._plan))
         self._record.mark_finished(self._transactions)
-        self.doubts += [doubts.BLIND] * ("blind" in self._plan) + self._plan.get("input", [])
+        self.doubts += [say.BLIND_START_OVER()] * ("blind" in self._plan) + self._plan.get("input", [])
         if "seal" in self._plan:  # they are listed as its doubts
             self.doubts = []
 
@@ -133,7 +122,7 @@ class Settlement(chunks.Progress):
 
     def note(self, part: Part, row: Row) -> None:
         self._rows[part._key] = row
-        self._warn_of(repeat=row.note.repeat)
+        self._warn_of(row.note.repeat)
         if clock() >= self._report_at:
             self._report_at = clock() + REPORT_S
             self._run._report(f"at least {self._describe()}"[:PROGRESS_CHARACTERS])
@@ -149,7 +138,7 @@ class Settlement(chunks.Progress):
         if rows[PERIOD].state is PeriodState.CLOSED:  # since the call read it
             raise Closed
         if self._job.is_release and "release" not in rows[PERIOD].plan and (rows[PERIOD].plan or len(rows) > 1):
-            raise Blocked(_SENT_BEFORE)
+            raise Blocked(say.SENT_BY_EARLIER_CODE())
         for is_last in (False, True):
             if has_work := self._begin(rows):
                 self._add_parts()
@@ -167,7 +156,7 @@ class Settlement(chunks.Progress):
     def _end_after(self, error: BaseException) -> None:
         if isinstance(error, BasisChanged) and not error.has_finished:
             hint = coverage.find_own_change(self._attempt.written, self._attempt.basis)
-            error.args = error.args[0], error.args[1] + hint
+            error.args = error.args[0], extend(error.args[1], hint)
         mark, ending, code = failure.of(self._find_failure_facts(error))
         if mark is not Mark.KEEP:
             self._spoil(mark is Mark.OUTDATED)
@@ -175,9 +164,17 @@ class Settlement(chunks.Progress):
             self._run.release()
         else:
             retry = ending is Ending.FAIL
-            self._run._abort(_cause_of(error), code=code, retry=retry, progress=self._describe())
+            self._run._abort(self._cause_of(error), code=code, retry=retry, progress=self._describe())
         if ending is Ending.RELEASE or (isinstance(error, Exception) and not isinstance(error, LeaseError)):
             self._count_again()
+
+    def _cause_of(self, error: BaseException) -> str | BaseException:
+        """Without the exception's advice, because reports give their own."""
+        if isinstance(error, BasisChanged):
+            return self._blocked_by or str(error.args[1])
+        return (
+            error.reason if isinstance(error, CheckFailed) else str(error) if isinstance(error, Unsendable) else error
+        )
 
     def _find_failure_facts(self, error: BaseException) -> set[failure.Fact]:
         """A part's loop has recorded its own damage, because it may run in another process."""
@@ -243,8 +240,8 @@ class Settlement(chunks.Progress):
         elif action is Action.CONTINUE:
             log.info("%s continues after %s", self._run, self._describe())
             if self._attempt.basis.compares_at_close and sources[0][1] not in digests_in(period.basis):
-                self.doubts.append(doubts.UNCOMPARED)
-            self._warn_of(repeat=Note.highest(row.note for row in rows.values()).repeat)
+                self.doubts.append(say.ROWS_UNCOMPARED())
+            self._warn_of(Note.highest(row.note for row in rows.values()).repeat)
             fences = f"{period.fences},{self._run.fence}"
             earlier = {key: value for key, value in period.plan.items() if key not in _DECLARED}
             plan = earlier | job.describe(self._period) | {"since": int(fences.partition(",")[0])}
@@ -279,9 +276,9 @@ class Settlement(chunks.Progress):
             with self._transactions.begin() as (_, driver, _):
                 change = doubts.find_changed_input(self._job, self._period.name, driver, own_writes)
         except Exception as error:
-            log.warning("%s cannot count the output of the job %s: %s", self._run, self._job.after, error)
+            log.warning(say.INPUT_UNCOUNTED(self._run, self._job.after, error))
             return None
-        self._warn_of(input=change)
+        self._warn_of(change)
         return [change] if change else None
 
     def _complete(self) -> str | None:
@@ -328,12 +325,12 @@ class Settlement(chunks.Progress):
         """The members of the plan. A fault stops only the release, because the rows themselves may be right."""
         sealed = Sealed(driver, self._job.run_of(self._period.name), plan, self._period)
         if fault := find_fault(sealed):
-            log.error("%s cannot be released, because it %s%s", self._run, fault, REMEDY)
+            log.error(say.UNSENDABLE(f"{self._run} cannot be released, because it", fault))
         return fields(seal=sealed.digest(), seal_checked=True, unsendable=fault)
 
     def _list_doubts(self, plan: Json) -> list[str]:
         found = [*plan.get("doubts", ()), *plan.get("input", ()), *self._warnings.values(), *self.doubts]
-        found += [doubts.BLIND] * ("blind" in plan) + [doubts.UNCHECKED] * self._is_unchecked
+        found += [say.BLIND_START_OVER()] * ("blind" in plan) + [say.PROTECTION_UNCHECKED()] * self._is_unchecked
         return list(dict.fromkeys(map(reason_of, found)))
 
     def _confirm(self, state: PeriodState | None) -> None:
@@ -342,9 +339,9 @@ class Settlement(chunks.Progress):
             verdict = self._attempt.basis.verdict([Check.CLOSE])
         if verdict == "changed":
             self._set_mixed(is_outdated=True)
-            raise BasisChanged.of(self._run, "its guarded rows have changed without a trigger, as by replication")
+            raise BasisChanged.of(self._run, say.CHANGED_WITHOUT_TRIGGER())
         if verdict is None:
-            raise NotCommitted(f"{self._run} has not finished: its guarded rows could not be compared")
+            raise NotCommitted(say.ROWS_NOT_COMPARED(self._run))
         with self._transactions.begin() as (_, driver, _):
             self._record.update_period(driver, state)
 
@@ -355,10 +352,11 @@ class Settlement(chunks.Progress):
             raise Foreign(reason)
         if cause is Cause.CHECK:
             raise CheckFailed(self._job.run_of(self._period.name), reason)
-        self._block, advice = cause, _FOLLOWERS_ADVICE if self._job.after else _ADVICE
-        raise BasisChanged.of(
-            self._run, reason if cause is Cause.KEPT else f"{reason}, after {self._describe()}{advice}"
-        )
+        self._block = cause
+        if cause is not Cause.KEPT:
+            self._blocked_by = f"{split(reason)[0]}, after {self._describe()}"
+            reason = (say.BASIS_CHANGED_AFTER_SENDING if self._job.after else say.BASIS_CHANGED)(self._blocked_by)
+        raise BasisChanged.of(self._run, reason)
 
     def _start_over(self, cause: str, basis: str) -> None:
         """A discard that is refused, or fails, changes nothing, so the period can go on once the change is undone."""
@@ -402,25 +400,26 @@ class Settlement(chunks.Progress):
         if undiscarded := coverage.find_undiscarded(job, rows, driver):
             if job.output:
                 self._refuse(Action.BLOCK, Cause.MIXED, undiscarded)
-            self._warn_of(undiscarded=undiscarded)
+            self._warn_of(undiscarded)
 
     def _report_tables(self) -> None:
         rows, basis = self._rows.values(), self._attempt.basis
-        self._warn_of(repeat=Note.highest(row.note for row in rows).repeat)
+        self._warn_of(Note.highest(row.note for row in rows).repeat)
         try:
             apart = coverage.find_updated_apart(self._job, rows, self._attempt.updated_apart)
             read = coverage.find_unprotected(self._job, self._period.name, rows, basis, self._transactions)
-            self._warn_of(apart=apart, read=read, zone=coverage.find_misread_bounds(self._job, self._period, basis))
-            self._warn_of(detour=self._detours.describe(self._job, basis, self._transactions))
+            self._warn_of(apart, read, coverage.find_misread_bounds(self._job, self._period, basis))
+            self._warn_of(self._detours.describe(self._job, basis, self._transactions))
         except Exception as error:  # a report must not keep a period from finishing
             self._is_unchecked = True
-            log.warning("%s cannot tell whether the tables that it reads are protected: %s", self._run, error)
+            log.warning(say.TABLES_UNCHECKED(self._run, error))
 
-    def _warn_of(self, **reasons: str | None) -> None:
-        """Reports the first reason of each kind, together with the attempt's earlier ones."""
-        if new := {kind: reason for kind, reason in reasons.items() if reason and kind not in self._warnings}:
-            self._warnings = self._warnings | new
-            self._warn(". Also, ".join(self._warnings.values()))
+    def _warn_of(self, *reasons: str | None) -> None:
+        """Reports the first reason with each code."""
+        for reason in filter(None, reasons):
+            if (code := split(reason)[1]) not in self._warnings:
+                self._warnings = self._warnings | {code: reason}
+                self._warn(reason)
 
     def _count_again(self) -> None:
         """Chunks count only now and then. With an exact count, the next attempt misses even a single row."""
@@ -494,10 +493,3 @@ class Settlement(chunks.Progress):
         rows = sorted(pair for pair in dict(self._rows).items() if pair[1].state is not PartState.COMMITTED_ITSELF)
         text = "; ".join(of(row) if len(rows) == 1 else f"{key}: {of(row)}" for key, row in rows)
         return reason_of(text or "0 chunks")[:PROGRESS_CHARACTERS]
-
-
-def _cause_of(error: BaseException) -> str | BaseException:
-    """Without the exception's advice, because reports give their own."""
-    if isinstance(error, BasisChanged):
-        return str(error.args[1]).partition(_ADVICE)[0].partition(_FOLLOWERS_ADVICE)[0]
-    return error.reason if isinstance(error, CheckFailed) else str(error) if isinstance(error, Unsendable) else error

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from .. import _backend
+from .. import _say as say
 from .._db import sql
 from .._db.statements import UNSEEN
 from .._link.kafka import log
@@ -99,8 +100,7 @@ def find_touched(driver: Any, job: str) -> Touched | None:
         if job not in _warned:
             _warned.add(job)
             remedy = _REMEDIES.get(statement or "")
-            message = "%s cannot see which tables its chunks use, so it will not report one that is unprotected%s"
-            (log.warning if remedy else log.info)(message, job, f": {remedy}" if remedy else "")
+            (log.warning if remedy else log.info)(say.TABLES_UNSEEN(job, f": {remedy}" if remedy else ""))
         return None
     locks = [(sql.text_of(name).lower(), is_write) for name, is_write, *schema in found if not _is_servers(schema)]
     locks = [lock for lock in locks if is_users(lock[0])]

@@ -3,6 +3,7 @@
 import contextlib
 from collections.abc import Callable, Iterator
 
+from .. import _say as say
 from .._errors import LeaseLost
 from .._link.kafka import log
 from .._wire import Json, reason_of
@@ -30,5 +31,5 @@ class Unheard:
                 elif isinstance(error, LeaseLost):
                     self._tell({"code": "lost", "highest_fence": Record("").read_highest_fence(transactions)})
             except Exception as other:
-                log.warning("cannot report that on %s, so leasectl stuck may miss it: %s", self._label, other)
+                log.warning(say.REPORT_LOST(self._label, other))
             raise

@@ -13,6 +13,7 @@ from typing import Any
 
 from django.db import connections, transaction
 
+from .. import _say as say
 from .._db import outbox
 from .._errors import TooLate
 from .._frameworks import hooks
@@ -86,7 +87,7 @@ def _keys(field: Any, names: set[Any]) -> set[str]:
 
 
 def _too_late(kind: str, key: str) -> TooLate:
-    return TooLate(f"{kind}/{key} cannot be referenced: its deletion has begun")
+    return TooLate(say.TOO_LATE(kind, key))
 
 
 def _put_off(db: Any, keys: set[str]) -> bool:

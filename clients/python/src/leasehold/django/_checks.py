@@ -1,18 +1,23 @@
 """The system checks."""
 
 import inspect
-from collections.abc import Iterator
+import sys
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
 from types import CodeType
-from typing import Any
+from typing import Any, NamedTuple
 
 import django
 from django.apps import apps
 from django.conf import settings
 from django.core import checks
+from django.core.exceptions import ImproperlyConfigured
 from django.db import connections
 from django.db.models import signals
 from django.db.models.fields.files import FieldFile, ImageFieldFile
 
+from .. import _say as say
+from .._message import split
 from . import _files
 from ._deleting import file_deleted
 
@@ -20,40 +25,80 @@ TESTED = ((4, 1), (4, 2), (5, 0), (5, 1), (5, 2), (6, 0), (6, 1))
 """The versions of Django on which the wrappers of its private methods are tested."""
 
 
+class _Finding(NamedTuple):
+    id: str
+    subject: Any
+    text: str
+    hint: str
+    level: int = checks.WARNING
+    """What release 0.6.0 did not report is only INFO, so that it fails no `check --fail-level WARNING`."""
+
+
 def check(**_: object) -> list[Any]:
     found = (*_of_the_project(), *(one for field in _files.delays for one in _of_a_field(field)))
-    return [checks.Warning(text, hint, subject, f"leasehold.W00{number}") for number, subject, text, hint in found]
+    return [
+        checks.CheckMessage(one.level, one.text, one.hint, one.subject, f"leasehold.{one.id}")
+        for one in found
+        if not _is_silenced(one)
+    ]
 
 
-def _of_the_project() -> Iterator[tuple[int, Any, str, str]]:
+def _is_silenced(finding: _Finding) -> bool:
+    reasons, code = getattr(settings, "LEASEHOLD_SILENCED", {}), split(finding.text)[1]
+    if not isinstance(reasons, Mapping) or not all(reasons.values()):
+        raise ImproperlyConfigured('LEASEHOLD_SILENCED gives a reason for each check: {"no_quarantine": "REASON"}')
+    return code in reasons or f"{code} {finding.subject}" in reasons
+
+
+def _of_the_project() -> Iterator[_Finding]:
     for field in _files.all_fields():
-        if _files.is_watched(field.storage) and field.model._meta.managed and not _is_indexed(field):
-            text = "It has no index, so each check before a deletion reads the whole table."
-            yield 1, field, text, "Add db_index=True, or give the kind bundles, which share one read among their files."
+        if _files.is_watched(field.storage) and _is_users(field.model) and not _is_indexed(field):
+            hint = "Add db_index=True, or give the kind bundles, which share one read among their files."
+            yield _Finding("W001", field, say.COLUMN_NOT_INDEXED(), hint)
     for alias in _files.databases():
         if connections[alias].vendor not in _files.VENDORS:
-            text = f"The database {alias} can have no outbox, so the files of its registered models are never deleted."
-            yield 2, None, text, "Use PostgreSQL, MySQL or MariaDB."
+            yield _Finding("W002", None, say.NO_OUTBOX_POSSIBLE(alias), "Use PostgreSQL, MySQL or MariaDB.")
+        elif getattr(settings, "LEASEHOLD_FILES_QUARANTINE", None) is None:
+            hint = "Set LEASEHOLD_FILES_QUARANTINE = 30 * 86400."
+            yield _Finding("I001", None, say.NO_QUARANTINE(_files.outbox_of(alias).kind), hint, checks.INFO)
     if _files.delays and apps.is_installed("django_cleanup"):
-        text = "django-cleanup deletes files at once, even those that another row uses."
-        yield 3, None, text, "Remove it from INSTALLED_APPS."
+        yield _Finding("W003", None, say.DJANGO_CLEANUP(), "Remove it from INSTALLED_APPS.")
     if _files.delays and django.VERSION[:2] not in TESTED:
-        text = f"Leasehold wraps private methods of Django, and was not tested with Django {django.__version__}."
-        yield 4, None, text, "Upgrade Leasehold, or switch the quarantine on and watch report_files."
+        hint = "Upgrade Leasehold, or switch the quarantine on and watch report_files."
+        yield _Finding("W004", None, say.DJANGO_UNTESTED(django.__version__), hint)
 
 
-def _of_a_field(field: Any) -> Iterator[tuple[int, Any, str, str]]:
-    if field.has_default() and callable(field.default) and not getattr(settings, "LEASEHOLD_FILES_KEEP", ()):
-        text = "A function picks its default. If it can pick several files, each is deleted once no row has it."
-        yield 5, field, text, "List them in LEASEHOLD_FILES_KEEP."
-    if not getattr(settings, "LEASEHOLD_FILES_ROUTE", ()):
-        for function in filter(_calls_a_storage, _run_at_a_deletion(field.model)):
-            text = f"{function.__module__}.{function.__qualname__} seems to delete files at once, even shared ones."
-            yield 6, field, text, "Remove it, or list the field's folder in LEASEHOLD_FILES_ROUTE."
+def _of_a_field(field: Any) -> Iterator[_Finding]:
+    is_picked = field.has_default() and callable(field.default)
+    if is_picked and (level := _judge("LEASEHOLD_FILES_KEEP", field.get_default)):
+        yield _Finding("W005", field, say.DEFAULT_NOT_KEPT(), "List them in LEASEHOLD_FILES_KEEP.", level)
+    for function in filter(_calls_a_storage, _run_at_a_deletion(field.model)):
+        if level := _judge("LEASEHOLD_FILES_ROUTE", lambda: field.generate_filename(field.model(), "a.png")):
+            text = say.DELETES_AT_ONCE(f"{function.__module__}.{function.__qualname__}")
+            yield _Finding(
+                "W006", field, text, "Remove it, or list the field's folder in LEASEHOLD_FILES_ROUTE.", level
+            )
     deleting = {one for one in field.attr_class.__mro__ if "delete" in vars(one)}  # Django's may come first
     if deleting - {FieldFile, ImageFieldFile} and not file_deleted.has_listeners():
-        text = "Its files have their own delete(), which the worker does not call, so thumbnails may stay for good."
-        yield 7, field, text, "Delete them in a receiver of leasehold.django.file_deleted."
+        hint = "Delete them in a receiver of leasehold.django.file_deleted."
+        yield _Finding("W007", field, say.THUMBNAILS_STAY(), hint)
+
+
+def _judge(setting: str, find_name: Callable[[], object]) -> int:
+    """The finding's level, or 0 if the setting's patterns cover a name of this field."""
+    if not getattr(settings, setting, ()):
+        return int(checks.WARNING)
+    try:
+        name = find_name()
+    except Exception:  # the user's function needs a saved row, or a table that is not there yet
+        return 0
+    return 0 if not name or _files.matcher(setting)(str(name)) else int(checks.INFO)
+
+
+def _is_users(model: Any) -> bool:
+    """Whether the project can give it an index."""
+    folders = Path(getattr(sys.modules.get(model.__module__), "__file__", None) or "").parts
+    return model._meta.managed and {"site-packages", "dist-packages"}.isdisjoint(folders)
 
 
 def _run_at_a_deletion(model: Any) -> Iterator[Any]:

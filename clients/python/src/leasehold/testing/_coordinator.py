@@ -237,7 +237,9 @@ class Coordinator:
         elif (state, data["code"]) == ("finished", "blocked") and self.reports.get(run, ("",))[0] == "changed":
             return
         elif state == "free" or data["code"] not in ("waiting", "foreign"):
-            self.reports[run] = Report(data["code"], data["reason"])
+            code, reason = self.reports.get(run, ("", ""))
+            adds = code == data["code"] and code in ("changed", "unprotected") and data["reason"] not in reason
+            self.reports[run] = Report(data["code"], f"{reason}\n" * adds + data["reason"])
 
     def _begin_generation(self, kind: str, name: str, last: Record | None, is_item: bool, data: Json) -> Record:
         record = Record(kind, name, is_item, "ready" if is_item else "free", data.get("payload"))

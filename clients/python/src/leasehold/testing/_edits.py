@@ -2,9 +2,10 @@
 
 import contextlib
 from collections import Counter
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple, Protocol
 
+from .. import _say as say
 from .._db.database import Source
 from . import _inputs
 from ._inputs import Input, Protection
@@ -12,15 +13,6 @@ from ._queries import Queries
 from ._snapshot import Snapshot, describe_rows
 
 Rows = dict[str, Counter[str]]
-
-_CACHED = (
-    "a cache keeps the old value beyond its attempt, such as functools.cache or a field. Read the value anew in each "
-    "attempt"
-)
-_UNPROTECTED = (
-    "{} is neither guarded nor watched, so the job does not notice the edit. Add its guard's type to reads, or watch "
-    "it. If it is guarded already, name it in the rehearsal's guarded; if it never changes, in the job's exempt"
-)
 
 
 class Plays(Protocol):
@@ -82,8 +74,17 @@ class Edits:
                 if one.table.lower() in words and (has_all or one.column.lower() in words):
                     doubts.append(fact := f"the job reads {one} only in its first run: {text[:200]}")
                     if one.table in self._protection.named:
-                        raise AssertionError(f"{fact}\n  likely cause: {_CACHED}")
+                        raise AssertionError(f"{fact}\n  likely cause: {say.INPUT_CACHED('functools.cache')}")
         return doubts
+
+    def doubt_reads(self, tables: Iterable[str]) -> list[str]:
+        """Of tables that the chunks read. A child that the amounts depend on is taken for guarded, but one that is
+        only loaded is easily overlooked."""
+        guarded = self._protection.named - (self._protection.children - {one.table for one in self.followed})
+        return [
+            say.UNPROTECTED_READ_REHEARSED(table, f'exempt=["{table}"]', f'watch="SELECT * FROM {table}"')
+            for table in sorted(set(tables) - guarded - {table for table, _ in self._written})
+        ]
 
     def clear_caches(self) -> None:
         for cache in self._caches:
@@ -115,7 +116,7 @@ class Edits:
                 if expected[name] != found[name]
                 for line in describe_rows(name, expected[name], found[name], "if it begins after the edit")
             ]
-            cause = _CACHED if is_protected else _UNPROTECTED.format(one.table)
+            cause = say.INPUT_CACHED("functools.cache") if is_protected else say.INPUT_UNPROTECTED(one.table)
             event = f"after a crash after {place.chunk}, and an edit ({one} {change[0]})"
             raise AssertionError("\n".join([f"the job's result is wrong {event}", *lines, f"  likely cause: {cause}"]))
 

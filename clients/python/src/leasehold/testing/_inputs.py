@@ -18,6 +18,12 @@ _NO_AMOUNT = re.compile(
     r"(.*_)?(id|no|seq|idx|key|at|time|ms|version|fence|code|cd|type|kind|status|state|year|month|day|date|period|order)",
     re.IGNORECASE,
 )
+# Such a column is no flag, even if the test's data has only 0 and 1.
+_AMOUNT = re.compile(
+    r"(?!is_|has_|use_)(.*_)?"
+    r"(rate|ratio|pct|percent|percentage|bps|fee|amount|amt|price|cost|share|commission|quantity|qty|points|factor)",
+    re.IGNORECASE,
+)
 
 
 class Input(NamedTuple):
@@ -40,7 +46,7 @@ def find_inputs(before: Snapshot, unchanged: Iterable[tuple[str, str]], keys: li
             continue
         if any(isinstance(value, float) for value in values):
             yield Input(name, column, [("* 0.5", "* 2"), ("* 2", "* 0.5")])
-        elif any(isinstance(value, Decimal) for value in values) or not values <= {0, 1}:
+        elif any(isinstance(value, Decimal) for value in values) or not values <= {0, 1} or _AMOUNT.fullmatch(column):
             unit = Decimal(1).scaleb(min(int(Decimal(value).as_tuple().exponent) for value in values))
             step = max(unit, max(map(abs, values)) // (8 * unit) * unit)
             pairs = [(f"+ {one:f}", f"- {one:f}") for one in dict.fromkeys([step, unit])]
@@ -65,6 +71,8 @@ class Protection:
         self._watches = [spell(one.query, one.parameters, one.database or source) for one in watches]
         self.named: set[str] = set()
         """The tables that are known to be guarded or watched, and the children that may be."""
+        self.children: set[str] = set()
+        """Those of them that a guard may just as well leave out."""
         self.is_certain = bool(types or watches)
         """Whether no other table is. A job that declares no basis claims that nothing changes."""
 
@@ -76,10 +84,14 @@ class Protection:
                 raise ValueError(f"the rehearsal's guarded names {unknown[0]}, but there is no such table")
             self.named, self.is_certain = self.named | set(guarded), True
             return
+        sure = set(self.named)
         for kind in self._types:
             installed = self._find_guarded(kind)
-            found = {name for name in tables_now if tables.bare([name]) <= installed} or _guess(kind, tables_now, keys)
+            found = {name for name in tables_now if tables.bare([name]) <= installed}
+            sure |= found or _named_like(kind, tables_now)
+            found = found or _guess(kind, tables_now, keys)
             self.named, self.is_certain = self.named | found, self.is_certain and bool(found)
+        self.children = self.named - sure
 
     def read_watches(self) -> object:
         """A value that changes with their rows, also through a view. It is always new if they cannot be read here."""
@@ -99,11 +111,15 @@ def words_of(statement: str) -> set[str]:
     return set(re.findall(r"[\w$]+", statement.lower()))
 
 
-def _guess(kind: str, tables_now: Snapshot, keys: list[Key]) -> set[str]:
-    """The tables that are named like the type, and all that lead to them."""
+def _named_like(kind: str, tables_now: Snapshot) -> set[str]:
     word = re.sub(r"[\W_]", "", kind.lower())
     endings = (word, f"{word}s", f"{word}es", f"{word[:-1]}ies")
-    found = {name for name in tables_now if re.sub(r"[\W_]", "", name.lower()).endswith(endings)}
+    return {name for name in tables_now if re.sub(r"[\W_]", "", name.lower()).endswith(endings)}
+
+
+def _guess(kind: str, tables_now: Snapshot, keys: list[Key]) -> set[str]:
+    """The tables that are named like the type, and all that lead to them."""
+    word, found = re.sub(r"[\W_]", "", kind.lower()), _named_like(kind, tables_now)
     for _ in tables_now if found else ():
         links = {f"{name.lower().rpartition('_')[2].removesuffix('s')}_id" for name in found} | {f"{word}_id"}
         found |= {key.table for key in keys if key.target in found}

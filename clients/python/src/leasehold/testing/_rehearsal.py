@@ -147,6 +147,9 @@ class Director(Backend):
         doubts = edits.refuse_kept_queries(queries, last)
         if not protection.is_certain and (assumed := {one.table for one in edits.followed} - protection.named):
             doubts.append(f"it assumed that {', '.join(sorted(assumed))} is guarded; pass guarded to check that")
+        if protection.is_certain and not job.after:
+            read = bare(queries.reads[job.name]) - harmless
+            doubts += edits.doubt_reads(name for name in before if is_users(name) and bare([name]) <= read)
         for doubt in doubts:
             log.warning("the rehearsal has passed, but %s", doubt)
         return list(map(str, edits.followed)), doubts

@@ -134,7 +134,7 @@ class WithoutADatabase(SimpleTestCase):
 
     def warnings(self):
         found = {one.id.removeprefix("leasehold.") for one in checks.run_checks() if one.id.startswith("leasehold")}
-        return found - {"W001", "W002"}
+        return found - {"W001", "W002", "I001"}
 
     def test_an_untested_django_is_named(self):
         with mock.patch.object(django, "VERSION", (9, 0, 0, "final", 0)):
@@ -145,6 +145,36 @@ class WithoutADatabase(SimpleTestCase):
             self.assertEqual(self.warnings(), {"W005"})
             with override_settings(LEASEHOLD_FILES_KEEP=["*.png"]):
                 self.assertEqual(self.warnings(), set())
+
+    def levels(self, name):
+        return [one.level for one in checks.run_checks() if one.id == f"leasehold.{name}"]
+
+    def test_a_setting_for_another_field_silences_nothing(self):
+        def tidy(instance, **_):
+            instance.file.storage.delete(instance.file.name)
+
+        signals.post_delete.connect(tidy, sender=Scan)
+        self.addCleanup(signals.post_delete.disconnect, tidy, sender=Scan)
+        field = Scan._meta.get_field("file")
+        with mock.patch.multiple(field, default=lambda: "one.png", _get_default=lambda: "one.png", upload_to="scans"):
+            with override_settings(LEASEHOLD_FILES_KEEP=["placeholders/*"], LEASEHOLD_FILES_ROUTE=["documents/*"]):
+                self.assertEqual(self.levels("W005") + self.levels("W006"), [checks.INFO] * 2)
+            with override_settings(LEASEHOLD_FILES_KEEP=["one.png"], LEASEHOLD_FILES_ROUTE=["scans/*"]):
+                self.assertEqual(self.warnings(), set())
+
+    def test_an_installed_packages_model_needs_no_index(self):
+        self.assertEqual(self.levels("W001"), [checks.WARNING])
+        with mock.patch("archive.models.__file__", "/usr/lib/site-packages/archive/models.py"):
+            self.assertEqual(self.levels("W001"), [])
+
+    @override_settings(LEASEHOLD_FILES_QUARANTINE=None)
+    def test_a_check_is_silenced_with_a_reason(self):
+        self.assertEqual(self.levels("I001"), [checks.INFO] * (connection.vendor != "sqlite"))
+        reasons = {"no_quarantine": "the bucket has versions", "column_not_indexed archive.Link.file": "ten rows"}
+        with override_settings(LEASEHOLD_SILENCED=reasons):
+            self.assertEqual(self.levels("I001") + self.levels("W001"), [])
+        with override_settings(LEASEHOLD_SILENCED=["no_quarantine"]), self.assertRaisesRegex(Exception, "a reason"):
+            checks.run_checks()
 
     def test_a_receiver_that_deletes_is_named(self):
         def audit(instance, **_):

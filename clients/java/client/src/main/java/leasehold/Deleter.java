@@ -23,6 +23,7 @@ import leasehold.internal.files.Site;
 import leasehold.internal.files.Usage;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /**
  * A handler of batches that checks each key of an {@link Outbox} again before it deletes its object. A key in use is
@@ -41,11 +42,6 @@ public final class Deleter implements Handler<Batch, Exception> {
         void forget(Connection connection, List<String> keys) throws Exception;
     }
 
-    private static final String UNKNOWN = "not deleted: the outbox in the worker's database has not sent this key. It "
-            + "was withdrawn, or it comes from a copy of the database, from another application or from before a "
-            + "restore";
-    private static final String NO_QUARANTINE =
-            "its file is in quarantine, but this worker has none: switch the quarantine on again";
     /** As in the largest bundle. */
     private static final int KEYS_PER_QUESTION = 1000;
 
@@ -129,6 +125,10 @@ public final class Deleter implements Handler<Batch, Exception> {
         return new Restore(site(client, kind)).run(keys);
     }
 
+    boolean hasQuarantine() {
+        return quarantine != null;
+    }
+
     @Override
     public void handle(Batch batch) throws Exception {
         Item lease = batch.lease;
@@ -158,7 +158,7 @@ public final class Deleter implements Handler<Batch, Exception> {
             check.sent.addAll(table.lockSent(connection, lease.kind(), keys));
             check.remembers = table.remembers(connection);
             if (!check.remembers && quarantine != null) {
-                throw new LeaseException("a quarantine needs version 3 of the outbox: run 'leasectl outbox install'");
+                throw new LeaseException(Say.OUTBOX_TOO_OLD.of());
             }
             check.used.putAll(Usage.among(inUse, connection, OutboxTable.ordered(check.sent)));
             List<String> unused = OutboxTable.ordered(check.sent).stream()
@@ -180,8 +180,8 @@ public final class Deleter implements Handler<Batch, Exception> {
     private String settle(String kind, Batch.Entry entry, Check check, Map<Fate, List<String>> fates)
             throws InterruptedException {
         if (!check.sent.contains(entry.name())) {
-            Link.LOG.error("{}/{} was {}", kind, entry.name(), UNKNOWN);
-            entry.fail(UNKNOWN, false);
+            Link.LOG.error("{}/{} was {}", kind, entry.name(), Say.NOT_FROM_OUTBOX.of());
+            entry.fail(Say.NOT_FROM_OUTBOX.of(), false);
             return "unknown";
         }
         try {
@@ -208,7 +208,7 @@ public final class Deleter implements Handler<Batch, Exception> {
     private Fate act(Batch.Entry entry, Check check) throws Exception {
         String key = entry.name();
         if (isPurge(entry) && quarantine == null) {
-            throw new LeaseException(NO_QUARANTINE);
+            throw new LeaseException(Say.QUARANTINE_OFF.of());
         }
         if (check.used.containsKey(key)) {
             return quarantine == null ? new Fate("kept", check.used.get(key), false)
@@ -224,7 +224,7 @@ public final class Deleter implements Handler<Batch, Exception> {
             } catch (InterruptedException interrupt) {
                 throw interrupt;
             } catch (Exception error) { // the file is gone all the same, which its fate must say
-                Link.LOG.warn("{} is deleted, but `after` has failed: {}", key, error.toString());
+                Link.LOG.warn(Say.AFTER_FAILED.of(key, error));
                 entry.fail(error.toString(), !isPermanent.test(error));
             }
         }

@@ -34,12 +34,12 @@ import leasehold.internal.job.Following;
 import leasehold.internal.job.History;
 import leasehold.internal.job.LateChanges;
 import leasehold.internal.job.Output;
-import leasehold.internal.job.Release;
 import leasehold.internal.job.Reporter;
 import leasehold.internal.job.Sealed;
 import leasehold.internal.job.Span;
 import leasehold.internal.job.Unheard;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.Release;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
 public final class JobCall {
@@ -60,6 +60,7 @@ public final class JobCall {
     private boolean hasOwnKind;
     private boolean hasOwnDatabase;
     private String first;
+    private Duration approveWithin;
     private DataSource database;
     private DataSource replica;
     private Application application;
@@ -182,6 +183,13 @@ public final class JobCall {
         return this;
     }
 
+    /** For a release: how long a period may wait for its approval before it is late. The default is seven days. */
+    public JobCall approveWithin(Duration limit) {
+        Wire.checkRange("approveWithin, in days,", Math.floorDiv(limit.getSeconds(), 86400), 0, 399);
+        approveWithin = limit;
+        return this;
+    }
+
     /** For a release that takes its job's calendar: a later period to begin with, if earlier ones are paid. */
     public JobCall first(String firstPeriod) {
         if (period != null || calendar != null) {
@@ -269,7 +277,8 @@ public final class JobCall {
         }
         var release = new Release(historyOf(client, application, database, kind, job),
                 historyOf(client, application, database, kind, after), to, client.outbox(to),
-                Objects.requireNonNull(approved), (name, data) -> send(after + "/" + name, data));
+                Objects.requireNonNull(approved), (name, data) -> send(after + "/" + name, data),
+                client.backend.transferTables());
         return execute(release::work, release);
     }
 
@@ -296,6 +305,7 @@ public final class JobCall {
             var call = new JobCall(client, job, null, JobCalendar.of(following.terms())).kind(following.kind())
                     .database(source).application(framework).after(after);
             call.options.addAll(options);
+            call.approveWithin = approveWithin;
             return call;
         } catch (RuntimeException error) {
             unheard(history, "first").note(history, error);
@@ -386,6 +396,9 @@ public final class JobCall {
     }
 
     private JsonNode report(String name, ObjectNode data) {
+        if (approveWithin != null) {
+            data.put("approve_ms", approveWithin.toMillis());
+        }
         return send(job + "/" + name, after == null ? data : data.put("after", after));
     }
 

@@ -9,6 +9,7 @@ import java.util.List;
 import leasehold.annotation.Nullable;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /**
  * Requests items of one pool kind if the application's transaction commits, through the outbox in its own database.
@@ -26,8 +27,7 @@ public final class Outbox {
 
     Outbox(Leasehold client, String kind) {
         if (!kind.matches("[a-z][a-z0-9_-]{0,31}")) {
-            throw new IllegalArgumentException(
-                    "invalid kind '" + kind + "': use 1 to 32 lower-case letters, digits, _ or -, a letter first");
+            throw new IllegalArgumentException(Say.KIND_INVALID.of("'" + kind + "'"));
         }
         this.client = client;
         this.kind = kind;
@@ -73,7 +73,7 @@ public final class Outbox {
         check(connection, List.of(key));
         String verdict = client.backend.outboxTable().reference(connection, kind, List.of(key)).get(0);
         if (verdict.equals("too_late")) {
-            throw new TooLateException(kind + "/" + key + " cannot be referenced: its deletion has begun");
+            throw new TooLateException(Say.TOO_LATE.of(kind, key));
         }
         return !verdict.equals("none");
     }
@@ -85,7 +85,7 @@ public final class Outbox {
     /** Removes the waiting row. Throws TooLateException if there is none, because its work may have begun or ended. */
     public void withdraw(Connection connection, String key) throws SQLException {
         if (!withdrawIfPresent(connection, key)) {
-            throw new TooLateException(kind + "/" + key + " cannot be withdrawn: it has ended, or was never enqueued");
+            throw new TooLateException(Say.NOTHING_TO_WITHDRAW.of(kind, key));
         }
     }
 
@@ -101,7 +101,7 @@ public final class Outbox {
         check(connection, List.of(key));
         String verdict = client.backend.outboxTable().remove(connection, kind, key);
         if (verdict.equals("too_late")) {
-            throw new TooLateException(kind + "/" + key + " cannot be withdrawn: its work may have begun");
+            throw new TooLateException(Say.WITHDRAWAL_TOO_LATE.of(kind, key));
         }
         return verdict.equals("withdrawn");
     }
@@ -125,8 +125,7 @@ public final class Outbox {
     private static void check(Connection connection, Collection<String> keys) throws SQLException {
         for (String key : keys) {
             if (Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/")) {
-                throw new IllegalArgumentException(
-                        "invalid key '" + key + "': keys that begin with ~bundle/ are reserved");
+                throw new IllegalArgumentException(Say.KEY_RESERVED.of("'" + key + "'"));
             }
         }
         if (connection.getAutoCommit()) {

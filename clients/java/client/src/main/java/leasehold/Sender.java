@@ -7,9 +7,10 @@ import java.util.Objects;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.job.Application;
-import leasehold.internal.job.Sending;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.Sending;
+import leasehold.internal.text.Say;
 
 /** A handler of items that sends each transfer of {@link JobCall#release} once. Immutable. */
 public final class Sender implements Handler<Item, Exception> {
@@ -75,7 +76,7 @@ public final class Sender implements Handler<Item, Exception> {
     public void handle(Item item) {
         String[] names = item.name().split("/", 4);
         if (names.length < 4) {
-            item.fail("this is no transfer: only a release may enqueue items of this kind", false);
+            item.fail(Say.NO_TRANSFER.of(), false);
             return;
         }
         Leasehold client = item.client;
@@ -84,7 +85,7 @@ public final class Sender implements Handler<Item, Exception> {
                 : job != null && job.database() != null ? job.database() : client.database;
         var history = JobCall.historyOf(client, job != null ? job.application() : client.application, source, names[0],
                 names[1] + "/" + names[2]);
-        Sending.End end = new Sending(item, history, send, find, recorder).run();
+        Sending.End end = new Sending(item, history, client.backend.transferTables(), send, find, recorder).run();
         if (end.delayS() > 0) { // which uses no attempt, so no transfer dies of an outage, and counts for the brake
             Link.LOG.warn("{} is put off: {}", item, end.reason());
             item.later(Duration.ofSeconds(end.delayS()), end.reason());

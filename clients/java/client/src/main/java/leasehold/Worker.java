@@ -20,6 +20,7 @@ import leasehold.internal.link.Command;
 import leasehold.internal.link.Demand;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
 public final class Worker implements AutoCloseable {
@@ -60,6 +61,15 @@ public final class Worker implements AutoCloseable {
         client.workers.add(this);
         link.onGrant = this::take;
         link.timers.add(this::tick);
+    }
+
+    /** For {@code leasectl doctor}, and so not in a test kit. */
+    void declare(Deleter deleter) {
+        if (!client.backend.isInProcess()) {
+            var data = Wire.object().put("code", "deleter");
+            link.tell(kind, "report", "deleter",
+                    deleter.hasQuarantine() ? data : data.put("reason", Say.NO_QUARANTINE.of(kind)));
+        }
     }
 
     public String holder() {
@@ -202,8 +212,7 @@ public final class Worker implements AutoCloseable {
         hung.removeIf(item -> !running.contains(item));
         for (Item item : running) {
             if (item.hangs(now) && inHand.contains(item) && hung.size() < HUNG_MAX && hung.add(item)) {
-                Link.LOG.warn("the handler of {} hangs; another thread takes its place ({} of at most {})",
-                        item, hung.size(), HUNG_MAX);
+                Link.LOG.warn(Say.HANDLER_HANGS.of(item, hung.size(), HUNG_MAX));
             }
         }
         int size = concurrency + hung.size();

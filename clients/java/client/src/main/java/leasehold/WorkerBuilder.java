@@ -68,6 +68,10 @@ public final class WorkerBuilder {
 
     /** The handler gets all the items of a bundle at once. */
     public Worker startBatches(Handler<Batch, Exception> handler) {
-        return new Worker(this, item -> new Batch(item).handle(handler));
+        var worker = new Worker(this, item -> new Batch(item).handle(handler));
+        if (handler instanceof Deleter deleter) {
+            worker.declare(deleter);
+        }
+        return worker;
     }
 }

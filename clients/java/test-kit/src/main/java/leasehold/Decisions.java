@@ -150,7 +150,11 @@ final class Decisions {
             reports.remove(label);
         } else if (!List.of("unprepared", "lost").contains(code) // the test gets the exception itself
                 && (mayWait || !List.of("waiting", "foreign").contains(code))) {
-            reports.put(label, code + ": " + data.path("reason").asText());
+            String reason = data.path("reason").asText();
+            String earlier = reports.getOrDefault(label, "");
+            boolean adds = List.of("changed", "unprotected").contains(code) && earlier.startsWith(code + ": ")
+                    && !earlier.contains(reason);
+            reports.put(label, (adds ? earlier + "\n" : code + ": ") + reason);
         }
         if (row == null) {
             return answer(kind, subject, "reported");

@@ -14,6 +14,7 @@ import leasehold.internal.job.Coverage;
 import leasehold.internal.job.Outline;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** A rehearsal's second half: it edits one input at a time, and compares with a run that began on the edited data. */
 final class Edits {
@@ -37,11 +38,7 @@ final class Edits {
     }
 
     private static final int QUERY_CHARACTERS = 200;
-    private static final String CACHED = "a cache keeps the old value beyond its attempt, such as @Cacheable, "
-            + "Hibernate's second-level cache or a field. Read the value anew in each attempt.";
-    private static final String UNPROTECTED = "%s is neither guarded nor watched, so the job does not notice the edit. "
-            + "Add its guard's type to reads, or watch it. If it is guarded already, name it in the rehearsal's "
-            + "guarded; if it never changes, in the job's exempt.";
+    private static final String CACHED = Say.INPUT_CACHED.of("@Cacheable, Hibernate's second-level cache") + ".";
 
     private final Plays plays;
     private final Snapshot.Reader database;
@@ -52,6 +49,7 @@ final class Edits {
     private final List<Input> followed = new ArrayList<>();
     /** Those whose edit has not changed the result. */
     private final List<Input> unfollowed = new ArrayList<>();
+    private final List<String> doubts = new ArrayList<>();
     private Snapshot unedited;
 
     Edits(Plays plays, Snapshot.Reader database, Comparison comparison, Protection protection) {
@@ -61,8 +59,8 @@ final class Edits {
         this.protection = protection;
     }
 
-    /** The play is the first undisturbed one, and has left the tables {@code after}. */
-    void rehearse(Play first, Snapshot after, Outline job, List<Place> places) throws Exception {
+    /** The play is the first undisturbed one, and has left the tables {@code after}. Returns its doubts. */
+    List<String> rehearse(Play first, Snapshot after, Outline job, List<Place> places) throws Exception {
         List<Input> inputs = findInputs(first.beginnings.get(0), after, job);
         unedited = after.only(written);
         for (Input input : inputs) {
@@ -76,9 +74,24 @@ final class Edits {
         Set<String> assumed = followed.stream().map(Input::table).collect(Collectors.toCollection(TreeSet::new));
         assumed.removeAll(protection.named());
         if (!protection.isCertain() && !assumed.isEmpty()) {
-            Link.LOG.warn("The rehearsal has passed, but assumed that {} is guarded; call guarded to check that",
-                    assumed);
+            doubts.add("assumed that " + assumed + " is guarded; call guarded to check that");
         }
+        if (protection.isCertain() && !job.hasEarlierJob()) {
+            after.tables().keySet().stream().filter(table -> first.reads.contains(Snapshot.bare(table)))
+                    .filter(table -> !isAccountedFor(table, job)).forEach(table -> doubts.add(
+                            Say.UNPROTECTED_READ_REHEARSED.of(table, "exempt = \"" + table + "\"",
+                                    "watch = \"SELECT * FROM " + table + "\"")));
+        }
+        return doubts;
+    }
+
+    /** A child that the amounts depend on is taken for guarded. One that is only loaded is easily overlooked. */
+    private boolean isAccountedFor(String table, Outline job) {
+        String bare = Snapshot.bare(table);
+        boolean isFollowed = followed.stream().anyMatch(input -> input.table().equals(table));
+        return job.exempt().contains(bare) || job.output().contains(bare) || !Outline.isUsers(bare)
+                || written.stream().anyMatch(column -> column.startsWith(table + "."))
+                || protection.named().contains(table) && (isFollowed || !protection.children().contains(table));
     }
 
     /** Also finds the columns that are written. */
@@ -146,7 +159,7 @@ final class Edits {
                     + " " + change.operation() + ") " + place + ", the job finished with another result than if it "
                     + "begins after the edit."
                     + differences.stream().map(one -> "\n" + one).collect(Collectors.joining())
-                    + "\nLikely cause: " + (startsOver ? CACHED : UNPROTECTED.formatted(input.table())));
+                    + "\nLikely cause: " + (startsOver ? CACHED : Say.INPUT_UNPROTECTED.of(input.table()) + "."));
         }
     }
 
@@ -160,7 +173,7 @@ final class Edits {
                 if (protection.named().contains(input.table())) {
                     throw new AssertionError("The job " + fact + "\nLikely cause: " + CACHED);
                 }
-                Link.LOG.warn("The rehearsal has passed, but the job {}", fact);
+                doubts.add("the job " + fact);
             }
         }
     }

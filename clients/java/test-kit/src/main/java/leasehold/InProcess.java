@@ -29,11 +29,11 @@ import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.ChunkEnd;
 import leasehold.internal.job.Outline;
 import leasehold.internal.job.Table;
-import leasehold.internal.job.TransferTables;
 import leasehold.internal.job.Transactions;
 import leasehold.internal.link.Command;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferTables;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 
 /** Takes the place of Kafka, the coordinator and the SQL gate. Its monitor is taken after a link's, never before. */
@@ -187,8 +187,8 @@ final class InProcess implements Backend {
     }
 
     @Override
-    public void beforeRead(String sql) {
-        Optional.ofNullable(play).ifPresent(one -> one.noteQuery(sql));
+    public void beforeRead(String sql, boolean isInChunk) {
+        Optional.ofNullable(play).ifPresent(one -> one.noteQuery(sql, isInChunk));
     }
 
     @Override

@@ -10,7 +10,7 @@ import java.util.Objects;
 import java.util.TreeMap;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
-import leasehold.internal.job.TransferTables;
+import leasehold.internal.money.TransferTables;
 
 /** Takes the place of leasehold_due and leasehold_transfer. Its rows roll back with those of the jobs' table. */
 final class MemoryTransfers extends TransferTables {

@@ -3,6 +3,7 @@ package leasehold;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -28,11 +29,14 @@ final class Play {
     }
 
     private static final Pattern VALUES = Pattern.compile("(?:(?:'[^']*+'|\\?|\\b\\d[\\d.]*+)[\\s,]*+)++");
+    private static final Pattern SOURCE = Pattern.compile("(?i)\\b(?:from|join)[\\s(]+([\\p{L}\\p{N}_$.\"`]+)");
 
     /** Of each run, in the order in which they began. */
     final Map<String, Outline> outlines = new LinkedHashMap<>();
     /** Without their values. */
     final Set<String> queries = ConcurrentHashMap.newKeySet();
+    /** The tables that the chunks of the first run have read. */
+    final Set<String> reads = new TreeSet<>();
     /** What happens at its place instead of a crash, or null. */
     volatile Runnable event;
     /** How many chunks each part had, in the order in which the parts began. */
@@ -47,6 +51,8 @@ final class Play {
     private final Place place;
     private final Set<String> runs = new TreeSet<>();
     private final Map<Part, Integer> fullChunks = new LinkedHashMap<>();
+    /** No chunk follows the reads of a check or a discard function. */
+    private final Set<String> uncommittedReads = ConcurrentHashMap.newKeySet();
     private Thread crashing;
     private boolean hasCrashed;
     private boolean hasLoop;
@@ -66,8 +72,13 @@ final class Play {
         return fullChunks.values().stream().anyMatch(count -> count > 1) || !hasLoop && !chunks.isEmpty();
     }
 
-    void noteQuery(String sql) {
-        queries.add(VALUES.matcher(sql).replaceAll("? "));
+    void noteQuery(String sql, boolean isInChunk) {
+        String text = VALUES.matcher(sql).replaceAll("? ");
+        queries.add(text);
+        if (isInChunk) {
+            SOURCE.matcher(sql).results().forEach(found -> uncommittedReads.add(
+                    Snapshot.bare(found.group(1).replaceAll("[\"`]", "").toLowerCase(Locale.ROOT))));
+        }
     }
 
     synchronized Set<String> findFinished() {
@@ -80,6 +91,7 @@ final class Play {
 
     synchronized void begin(String run, Transactions database, Outline outline) {
         runs.add(run);
+        uncommittedReads.clear();
         outlines.put(run, outline);
         hasTimer |= isInside(".ScheduledMethodRunnable", "run");
         if (place == null ? beginnings.isEmpty() : place.part.run.equals(run)) {
@@ -95,8 +107,11 @@ final class Play {
     synchronized void beforeCommit(ChunkEnd chunk) {
         var part = new Part(chunk.run(), chunk.part(), chunk.canDiscard());
         int number = chunks.merge(part, 1, Integer::sum);
+        if (outlines.size() == 1) {
+            reads.addAll(uncommittedReads);
+        }
         fullChunks.merge(part, chunk.endsLoop() ? 0 : 1, Integer::sum);
-        hasLoop |= !isInside(JobPeriod.class.getName(), "step") && !backend.transactions.isOfTasklet();
+        hasLoop |= !isInside(JobPeriod.class.getName(), "step") && !backend.transactions.isOutsideLoop();
         if (hasCrashed || place == null || !part.equals(place.part) || number != place.chunk) {
             return;
         }

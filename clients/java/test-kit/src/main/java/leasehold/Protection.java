@@ -11,9 +11,10 @@ import leasehold.internal.job.Outline;
  * What guards and watches cover in production. A test's database seldom has the guards, so this may be a guess.
  *
  * @param named the tables that are known to be guarded or watched, and the children that may be
+ * @param children those of them that a guard may just as well leave out
  * @param isCertain whether no other table is; a job that declares no basis claims that nothing changes
  */
-record Protection(Set<String> named, boolean isCertain) {
+record Protection(Set<String> named, Set<String> children, boolean isCertain) {
     /** @param guarded as the test has named them, or null */
     static Protection of(Outline job, Snapshot snapshot, Snapshot.Reader database, Set<String> guarded) {
         Set<String> named = among(snapshot, job.watchedWords());
@@ -24,16 +25,20 @@ record Protection(Set<String> named, boolean isCertain) {
                 }
             }
             named.addAll(guarded);
-            return new Protection(named, true);
+            return new Protection(named, Set.of(), true);
         }
         boolean isCertain = !job.types().isEmpty() || !job.watchedWords().isEmpty();
+        Set<String> sure = new HashSet<>(named);
         for (String type : job.types()) {
             Set<String> installed = among(snapshot, database.findGuarded(type));
             Set<String> found = installed.isEmpty() ? guess(type, snapshot, database) : installed;
             named.addAll(found);
+            sure.addAll(installed.isEmpty() ? namedLike(type, snapshot) : installed);
             isCertain &= !found.isEmpty();
         }
-        return new Protection(named, isCertain);
+        Set<String> children = new HashSet<>(named);
+        children.removeAll(sure);
+        return new Protection(named, children, isCertain);
     }
 
     boolean covers(String table) {
@@ -45,13 +50,18 @@ record Protection(Set<String> named, boolean isCertain) {
                 .collect(Collectors.toCollection(HashSet::new));
     }
 
+    private static Set<String> namedLike(String type, Snapshot snapshot) {
+        String word = lettersOf(type);
+        List<String> endings = List.of(word, word + "s", word + "es", word.replaceFirst(".$", "ies"));
+        return snapshot.tables().keySet().stream()
+                .filter(table -> endings.stream().anyMatch(lettersOf(table)::endsWith))
+                .collect(Collectors.toCollection(HashSet::new));
+    }
+
     /** The tables that are named like the type, and all that lead to them. */
     private static Set<String> guess(String type, Snapshot snapshot, Snapshot.Reader database) {
         String word = lettersOf(type);
-        List<String> endings = List.of(word, word + "s", word + "es", word.replaceFirst(".$", "ies"));
-        Set<String> found = snapshot.tables().keySet().stream()
-                .filter(table -> endings.stream().anyMatch(lettersOf(table)::endsWith))
-                .collect(Collectors.toCollection(HashSet::new));
+        Set<String> found = namedLike(type, snapshot);
         for (int size = 0; size < found.size();) {
             size = found.size();
             Set<String> links = new HashSet<>(Set.of(word + "_id"));

@@ -115,6 +115,7 @@ public final class Rehearsal {
     /** Null unless the test has named them. */
     private Set<String> guarded;
     private boolean edits = true;
+    private boolean failsOnDoubts;
 
     Rehearsal(TestLeasehold kit, InProcess backend, JobPeriod.Action reset, JobPeriod.Action job) {
         this.kit = kit;
@@ -138,6 +139,12 @@ public final class Rehearsal {
     /** Names all tables that production guards for this job, also children. Otherwise the rehearsal guesses them. */
     public Rehearsal guarded(String... names) {
         guarded = Stream.of(names).map(name -> name.toLowerCase(Locale.ROOT)).collect(Collectors.toSet());
+        return this;
+    }
+
+    /** Fails where it would only warn, as it does of a table that the chunks read and nothing may protect. */
+    public Rehearsal failOnDoubts() {
+        failsOnDoubts = true;
         return this;
     }
 
@@ -185,8 +192,12 @@ public final class Rehearsal {
                 .map(place -> new Place(place.part(), Math.max(1, place.chunks() / 2), place.chunks(), false))
                 .distinct().toList();
         var protection = Protection.of(first.outlines.get(run), expected.tables, tables, guarded);
-        new Edits(new Stage(expected), tables, comparison, protection)
+        List<String> doubts = new Edits(new Stage(expected), tables, comparison, protection)
                 .rehearse(first, expected.tables, first.outlines.get(run), places);
+        if (failsOnDoubts && !doubts.isEmpty()) {
+            throw new AssertionError("The job's results were right, but " + String.join("\nAlso, ", doubts));
+        }
+        doubts.forEach(doubt -> Link.LOG.warn("The rehearsal has passed, but {}", doubt));
     }
 
     /** Returns the undisturbed result. */

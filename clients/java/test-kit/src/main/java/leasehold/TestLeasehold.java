@@ -34,8 +34,8 @@ public final class TestLeasehold implements AutoCloseable {
         /** Runs the action, if it can, right after the commit and before any callback of the application. */
         default void atCommit(Runnable action) {}
 
-        /** Whether it is that of a Spring Batch step that reads no items. */
-        default boolean isOfTasklet() {
+        /** Whether it is that of a Spring Batch step that reads no items, or has read them all in several chunks. */
+        default boolean isOutsideLoop() {
             return false;
         }
 

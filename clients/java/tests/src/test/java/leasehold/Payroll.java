@@ -20,8 +20,8 @@ import leasehold.internal.attempt.Attempt;
 import leasehold.internal.backend.Backend;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.job.Table;
-import leasehold.internal.job.TransferTables;
 import leasehold.internal.link.Link;
+import leasehold.internal.money.TransferTables;
 
 /**
  * A job that copies earning to payout, its release, and a bank, as payroll.py has them for Python. The kit is the

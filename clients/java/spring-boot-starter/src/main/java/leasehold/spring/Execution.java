@@ -1,6 +1,8 @@
 package leasehold.spring;
 
 import java.lang.reflect.InvocationTargetException;
+import java.time.LocalDateTime;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -77,6 +79,13 @@ record Execution(Object job) {
         return step != null && (Long) call(step, "getReadCount") == 0;
     }
 
+    /** Whether this thread's step has completed several chunks, and now calls its listeners. */
+    static boolean isAfterChunks() {
+        Object step = step();
+        return step != null && call(step, "getStatus") == BatchStatus.COMPLETED
+                && (Long) call(step, "getCommitCount") > 1;
+    }
+
     /** Null unless the object is a JobParameters with that Long. */
     static Object parameter(Object parameters, String name) {
         return parameters.getClass().getSimpleName().equals("JobParameters") ? call(parameters, "getLong", name) : null;
@@ -108,6 +117,33 @@ record Execution(Object job) {
         Object step = step();
         if (step != null) {
             call(step, "setTerminateOnly");
+        }
+    }
+
+    /** A fault-tolerant step would report only that it was interrupted. */
+    static void stopStep(Throwable cause) {
+        if (step() != null) {
+            addFailure(cause);
+            stopStep();
+        }
+    }
+
+    /** The other executions of its job that a JobExplorer, or the JobRepository of Batch 6, takes for running. */
+    List<Execution> othersRunning(Object explorer) {
+        return ((Collection<?>) call(explorer, "findRunningJobExecutions", jobName())).stream().map(Execution::of)
+                .filter(other -> other.id() != id()).toList();
+    }
+
+    /** Records that it has ended, for a process that cannot. */
+    void saveAsFailed(Object repository, String reason) {
+        List<Object> running = new ArrayList<>((Collection<?>) call(job, "getStepExecutions"));
+        running.removeIf(step -> !((BatchStatus) call(step, "getStatus")).isRunning());
+        running.add(job);
+        for (Object one : running) {
+            call(one, "setStatus", BatchStatus.FAILED);
+            call(one, "setExitStatus", ExitStatus.FAILED.addExitDescription(reason));
+            call(one, "setEndTime", LocalDateTime.now());
+            call(repository, "update", one);
         }
     }
 
@@ -196,7 +232,10 @@ record Execution(Object job) {
     @SuppressWarnings("unchecked")
     void unwrapRefusals() {
         for (Object step : (Collection<?>) call(job, "getStepExecutions")) {
-            ((List<Throwable>) call(step, "getFailureExceptions")).replaceAll(Execution::unwrap);
+            var failures = (List<Throwable>) call(step, "getFailureExceptions");
+            List<Throwable> unwrapped = failures.stream().map(Execution::unwrap).distinct().toList();
+            failures.clear();
+            failures.addAll(unwrapped);
         }
     }
 

@@ -20,6 +20,7 @@ import leasehold.TooLateException;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 import org.hibernate.SharedSessionContract;
 import org.hibernate.engine.spi.SharedSessionContractImplementor;
 
@@ -177,6 +178,6 @@ final class FileKeys {
     }
 
     private static TooLateException tooLate(String kind, String key) {
-        return new TooLateException(kind + "/" + key + " cannot be referenced: its deletion has begun");
+        return new TooLateException(Say.TOO_LATE.of(kind, key));
     }
 }

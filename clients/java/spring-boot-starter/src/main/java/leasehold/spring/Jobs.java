@@ -23,6 +23,7 @@ import org.springframework.aop.support.NameMatchMethodPointcutAdvisor;
 import org.springframework.aop.support.RootClassFilter;
 import org.springframework.batch.core.BatchStatus;
 import org.springframework.batch.core.repository.JobRepository;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 
 /**
@@ -51,8 +52,8 @@ final class Jobs {
 
     /** Advises the job repositories. */
     static final class PostProcessor extends AbstractBeanFactoryAwareAdvisingPostProcessor {
-        PostProcessor(ObjectProvider<Leasehold> client) {
-            var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) call -> watch(call, client));
+        PostProcessor(ObjectProvider<Leasehold> client, BeanFactory beans) {
+            var watch = new NameMatchMethodPointcutAdvisor((MethodInterceptor) call -> watch(call, client, beans));
             watch.setMappedNames("createJobExecution", "add", "createStepExecution", "update",
                     "updateExecutionContext");
             watch.setClassFilter(new RootClassFilter(JobRepository.class));
@@ -97,7 +98,8 @@ final class Jobs {
         }
     }
 
-    private static Object watch(MethodInvocation call, ObjectProvider<Leasehold> client) throws Throwable {
+    private static Object watch(MethodInvocation call, ObjectProvider<Leasehold> client, BeanFactory beans)
+            throws Throwable {
         String method = call.getMethod().getName();
         Object repository = ((ProxyMethodInvocation) call).getProxy();
         Execution updated = Execution.of(call.getArguments()[0]);
@@ -118,7 +120,7 @@ final class Jobs {
         Execution begun = Execution.ofNewStep(call);
         if (begun != null && HOLDERS.containsKey(begun.job())) {
             SplitCommits.refuseRestart(begun);
-            share(begun, repository);
+            share(begun, repository, beans);
         }
         Object result = call.proceed();
         Execution created = Execution.of(result);
@@ -129,14 +131,15 @@ final class Jobs {
     }
 
     /** Spring Batch would save the job's context only after the first step, too late for a crash or a partition. */
-    private static void share(Execution execution, Object repository) throws IOException {
+    private static void share(Execution execution, Object repository, BeanFactory beans) throws IOException {
         List<Holder> holders = HOLDERS.get(execution.job());
         if (execution.get(PERMITS + execution.id(), String.class) == null) {
             execution.put(PERMITS + execution.id(), JSON.writeValueAsString(
                     holders.stream().map(one -> Transaction.permitOf(one.lease)).filter(Permit::hasPin).toList()));
-            if (holders.stream().anyMatch(one -> Period.of(one.lease) != null)) {
+            holders.stream().map(one -> Period.of(one.lease)).filter(Objects::nonNull).findFirst().ifPresent(period -> {
                 execution.put(OF_PERIOD, true);
-            }
+                DeadExecutions.succeed(execution, period.run(), repository, beans);
+            });
             execution.saveContext(repository);
         }
     }

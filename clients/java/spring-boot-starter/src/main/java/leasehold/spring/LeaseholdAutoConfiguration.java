@@ -5,6 +5,7 @@ import java.util.List;
 import leasehold.LeaseObserver;
 import leasehold.Leasehold;
 import leasehold.Tracing;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -118,8 +119,8 @@ public class LeaseholdAutoConfiguration {
     @ConditionalOnClass(name = "org.springframework.batch.core.repository.JobRepository")
     static class Batch {
         @Bean
-        static Jobs.PostProcessor leaseholdJobRepositories(ObjectProvider<Leasehold> client) {
-            return new Jobs.PostProcessor(client);
+        static Jobs.PostProcessor leaseholdJobRepositories(ObjectProvider<Leasehold> client, BeanFactory beans) {
+            return new Jobs.PostProcessor(client, beans);
         }
     }
 

@@ -74,7 +74,7 @@ final class Participant implements TransactionSynchronization {
             transaction.beforeCommit(SpringTransactions.connections(), false);
         } catch (LeaseException refusal) {
             if (SpringTransactions.HAS_BATCH) {
-                Execution.stopStep();
+                Execution.stopStep(refusal);
             }
             throw refusal;
         }

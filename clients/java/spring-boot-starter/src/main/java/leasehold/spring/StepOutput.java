@@ -107,9 +107,10 @@ final class StepOutput implements TransactionSynchronization {
         try {
             chunk.beforeCommit();
         } catch (SQLException | LeaseException error) {
-            Execution.stopStep();
-            throw error instanceof LeaseException refusal ? refusal
+            LeaseException refusal = error instanceof LeaseException own ? own
                     : new LeaseException(period.run() + " cannot record the position of " + step, error);
+            Execution.stopStep(refusal);
+            throw refusal;
         }
     }
 

@@ -17,6 +17,7 @@ import leasehold.Leasehold;
 import leasehold.Worker;
 import leasehold.internal.files.Column;
 import leasehold.internal.files.Scope;
+import leasehold.internal.text.Say;
 import org.hibernate.engine.spi.SessionFactoryImplementor;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -60,7 +61,10 @@ final class StoredFiles implements ItemHandlers.Deleters, SmartInitializingSingl
             options.queue = new FileQueue(new FileKeys(client, Map.of()), kinds.get(name).database, name,
                     kinds.get(name).longestDelay());
         });
-        var command = new FileCommand(beans.getBean(Environment.class));
+        var environment = beans.getBean(Environment.class);
+        settings.values().stream().filter(kind -> kind.store != null && kind.quarantine == null)
+                .forEach(kind -> StartUpChecks.report(environment, Say.NO_QUARANTINE, kind.name));
+        var command = new FileCommand(environment);
         if (command.isAsked()) {
             require(settingsOf(command.kind()).store != null,
                     "leasehold.files.command needs a FileKind bean with a store, for the kind " + command.kind());

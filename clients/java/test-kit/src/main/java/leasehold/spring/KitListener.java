@@ -105,8 +105,8 @@ final class KitListener extends AbstractTestExecutionListener implements TestLea
     }
 
     @Override
-    public boolean isOfTasklet() {
-        return SpringTransactions.HAS_BATCH && Execution.isInStepWithoutItems();
+    public boolean isOutsideLoop() {
+        return SpringTransactions.HAS_BATCH && (Execution.isInStepWithoutItems() || Execution.isAfterChunks());
     }
 
     @Override

@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import leasehold.Transaction.Outcome;
 import leasehold.internal.link.Pass;
+import leasehold.internal.text.Say;
 
 /** What became of an attempt's transactions, which decides whether it may finish. Thread-safe. */
 public final class Ledger {
@@ -192,7 +193,7 @@ public final class Ledger {
             }
         }
         if (has(Fact.REFUSAL)) {
-            return "one of its writes was refused, because the lease was lost or its rows had changed";
+            return Say.WRITE_REFUSED.of();
         }
         if (has(Fact.COMPLETE) || !givenUp.isEmpty()) {
             return null;

@@ -3,6 +3,7 @@ package leasehold.internal.attempt;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /** The share of an attempt's time that goes to comparing its basis before commits. Thread-safe. */
 public final class Pace {
@@ -25,8 +26,7 @@ public final class Pace {
     void note(Attempt attempt, long ms) {
         boolean isMost = comparedMs.addAndGet(ms) > Math.max(WARN_MS, (Link.now() - since) / 2);
         if (isMost && !isSparing && attempt.checks.haveWatches() && !hasWarned.getAndSet(true)) {
-            Link.LOG.warn("{} spends most of its time reading its watched queries, which it does before each commit. "
-                    + "Use a settlement job, or compareSparingly", attempt);
+            Link.LOG.warn(Say.WATCHES_SLOW.of(attempt, "a settlement job, or compareSparingly"));
         }
     }
 }

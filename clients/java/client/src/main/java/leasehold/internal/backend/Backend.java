@@ -9,9 +9,10 @@ import java.util.function.Predicate;
 import leasehold.internal.job.JobHooks;
 import leasehold.internal.link.Pass;
 import leasehold.internal.link.Transport;
+import leasehold.internal.money.MoneyHooks;
 
 /** What a client talks to: Kafka and the database or, in the test kit, a coordinator and a gate in this process. */
-public interface Backend extends Transport, JobHooks {
+public interface Backend extends Transport, JobHooks, MoneyHooks {
     /** Whether the gate admits each pass. The predicate knows those of the holder's open transactions. */
     default Boolean[] admit(JsonNode grant, List<Pass> passes, Predicate<Pass> isPending) {
         throw new UnsupportedOperationException();

@@ -15,6 +15,7 @@ import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /**
  * What the application's database guards of a run.
@@ -66,9 +67,7 @@ public record Guards(Database database, Set<String> types, Map<String, List<Stri
         for (String resource : resources) {
             String type = resource.split("/", 2)[0];
             if (guards == null || !guards.types.contains(type)) {
-                throw new LeaseException("the job reads " + type + ", but its database has no guard of that type. Name "
-                        + "the database that has it, or add it: leasectl guard add TABLE --type " + type
-                        + " --columns COLUMNS");
+                throw new LeaseException(Say.NO_GUARD.of(type));
             }
         }
     }

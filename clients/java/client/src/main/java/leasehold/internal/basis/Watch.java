@@ -9,6 +9,7 @@ import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Borrowed;
 import leasehold.internal.jdbc.Database;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.text.Say;
 
 /** A watched query of one attempt, in one database. Each reading looks where the first one did. Thread-safe. */
 public final class Watch {
@@ -72,9 +73,7 @@ public final class Watch {
         } catch (LeaseException error) {
             if (error.getCause() instanceof SQLException sql
                     && (sql.getErrorCode() == LOCK_TIMEOUT_MYSQL || "55P03".equals(sql.getSQLState()))) {
-                throw new NotCommittedException("a transaction has rolled back to let a migration of a watched table "
-                        + "go first, which would otherwise block the application; the next attempt repeats it: "
-                        + query, error);
+                throw new NotCommittedException(Say.MIGRATION_FIRST.of(query), error);
             }
             throw error;
         }

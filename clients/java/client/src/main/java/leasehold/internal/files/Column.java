@@ -17,6 +17,7 @@ import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Rows;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /**
  * A column that names files. It is read with plain SQL, because filters and soft deletion hide rows whose files must
@@ -43,8 +44,7 @@ public record Column(String table, String column, boolean contains, UnaryOperato
 
     public static Column named(String name, boolean contains, UnaryOperator<String> key) {
         if (!name.matches("[^.(]+(\\.[^.]+){1,2}")) {
-            throw new IllegalArgumentException(
-                    "invalid column '" + name + "': write table.column or schema.table.column");
+            throw new IllegalArgumentException(Say.COLUMN_INVALID.of("'" + name + "'"));
         }
         int dot = name.lastIndexOf('.');
         return new Column(name.substring(0, dot), name.substring(dot + 1), contains, key);
@@ -107,8 +107,8 @@ public record Column(String table, String column, boolean contains, UnaryOperato
         try {
             return key == null ? value : key.apply(value);
         } catch (RuntimeException error) {
-            throw new LeaseException("no file is deleted, because the key function of " + table + "." + column
-                    + " fails for the value '" + Wire.reason(value, 200) + "': " + error, error);
+            throw new LeaseException(Say.KEY_FUNCTION_FAILS.of(table + "." + column,
+                    "'" + Wire.reason(value, 200) + "'", error), error);
         }
     }
 

@@ -14,6 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import leasehold.Store;
+import leasehold.internal.text.Say;
 
 /** See {@link Store#of}. */
 public record Folder(Path root) implements Store {
@@ -68,8 +69,7 @@ public record Folder(Path root) implements Store {
         Path path = root.toAbsolutePath().normalize();
         if (Arrays.stream(key.split("/", -1)).anyMatch(List.of("", ".", "..")::contains)
                 || !path.resolve(key).normalize().startsWith(path)) {
-            throw new IllegalArgumentException(
-                    "invalid key '" + key + "': it must be a path below the folder, without . or ..");
+            throw new IllegalArgumentException(Say.KEY_OUTSIDE.of("'" + key + "'"));
         }
         return path.resolve(key);
     }

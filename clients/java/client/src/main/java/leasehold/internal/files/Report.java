@@ -17,6 +17,7 @@ import leasehold.Finding;
 import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.text.Say;
 
 /** Compares the store, the columns and the outbox. Each is read once into temporary files, so memory stays flat. */
 public final class Report {
@@ -93,7 +94,7 @@ public final class Report {
             compare();
             unchecked.forEach((label, obstacle) -> out.accept(new Finding("unchecked", label, null, obstacle)));
             elsewhere.forEach((label, sizes) -> out.accept(new Finding("elsewhere", label, sizes.getSum(),
-                    "keeps " + sizes.getCount() + " of the files, which your own schema does not name")));
+                    Say.KEPT_ELSEWHERE.of(sizes.getCount()))));
             var search = new Search(site, usedNames, names);
             search.run(out, progress);
             for (String type : List.of("used", "queued", "quarantined", "orphan", "missing")) {
@@ -119,7 +120,7 @@ public final class Report {
                     isCopy ? "copy" : one.changed().isAfter(old) ? "new" : "old", String.valueOf(one.size()));
         });
         if (countOf("objects") == 0) {
-            throw new LeaseException("the store lists no file, so nothing was queued: check its bucket or folder");
+            throw new LeaseException(Say.STORE_EMPTY.of());
         }
         progress.accept("read all " + countOf("objects") + " objects");
         site.database().inTransaction(connection -> {
@@ -247,18 +248,15 @@ public final class Report {
 
     private void refuseInDoubt(Search search) {
         unchecked.forEach((label, obstacle) -> {
-            throw new LeaseException("nothing was queued, because " + label + " cannot be checked: " + obstacle);
+            throw new LeaseException(Say.ORPHANS_IN_DOUBT.of(label, obstacle));
         });
         search.namingUnused.forEach((label, isRead) -> {
             if (!isRead || names.size() == Site.PAGE) {
-                throw new LeaseException("nothing was queued, because " + label + " names orphans, and the search "
-                        + "cannot tell all of them: declare that column, or ignore it if its rows need no file");
+                throw new LeaseException(Say.ORPHANS_NAMED.of(label));
             }
         });
         if (countOf("used") == 0 || countOf("missing") > countOf("used") || unlisted.size() == Site.PAGE) {
-            throw new LeaseException("nothing was queued, because the store has " + countOf("used") + " of the files "
-                    + "in use and lacks " + countOf("missing") + ": check that the store and the database belong "
-                    + "together, and that the columns hold keys and not URLs");
+            throw new LeaseException(Say.STORE_DIFFERS.of(countOf("used"), countOf("missing")));
         }
     }
 

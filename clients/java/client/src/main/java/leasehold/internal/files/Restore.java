@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import leasehold.Finding;
 import leasehold.TooLateException;
+import leasehold.internal.text.Say;
 
 /** Brings files back from the quarantine. It goes by the store, so it also works after a restore of the database. */
 public final class Restore {
@@ -50,7 +51,7 @@ public final class Restore {
                 return new Finding("failed", key, null, "it is not in the quarantine");
             }
             if (site.store().exists(key)) {
-                return new Finding("failed", key, null, "the store has another file with this key");
+                return new Finding("failed", key, null, Say.KEY_TAKEN.of());
             }
             site.database().inTransaction(connection -> {
                 site.outbox().reference(connection, key);
@@ -59,7 +60,7 @@ public final class Restore {
             });
             return new Finding("restored", key, null, reason == null ? "in use" : reason);
         } catch (TooLateException late) {
-            return new Finding("failed", key, null, "a worker is moving or purging it: try again");
+            return new Finding("failed", key, null, Say.RESTORE_BUSY.of());
         } catch (InterruptedException interrupt) {
             throw interrupt;
         } catch (Exception error) {

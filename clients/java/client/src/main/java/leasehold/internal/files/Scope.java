@@ -8,6 +8,7 @@ import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.files.Catalog.Place;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /**
  * Which tables of one name the check reads. The rules are in tests/clients/rules/places.txt.
@@ -32,19 +33,18 @@ public record Scope(List<Pattern> ignore, boolean isStrict) {
         List<Place> places =
                 Stream.concat(own.stream(), found.stream().filter(one -> !one.isOwn() && !ignores(one))).toList();
         if (places.isEmpty()) {
-            throw new LeaseException("no file is deleted, because this login sees no column " + name);
+            throw new LeaseException(Say.COLUMN_MISSING.of(name));
         }
         for (Place place : places.stream().filter(one -> one.obstacle() != null).toList()) {
-            String cause = place.label() + " cannot be checked: " + place.obstacle();
             if (place.isOwn()) {
-                throw new LeaseException("no file is deleted, because " + cause);
+                throw new LeaseException(Say.COLUMN_UNCHECKED.of(place.label(), place.obstacle()));
             }
             if (isStrict || own.isEmpty()) {
-                throw new LeaseException(
-                        "no file is deleted, because " + cause + ". If its rows need no file, ignore that column");
+                throw new LeaseException(Say.OTHER_COLUMN_UNCHECKED.of(place.label(), place.obstacle()));
             }
-            if (WARNED.add(cause)) {
-                Link.LOG.warn("a file that only another schema uses may be deleted, because {}", cause);
+            String warning = Say.OTHER_COLUMN_SKIPPED.of(place.label(), place.obstacle());
+            if (WARNED.add(warning)) {
+                Link.LOG.warn(warning);
             }
         }
         return places;

@@ -9,6 +9,7 @@ import leasehold.Handler;
 import leasehold.LeaseException;
 import leasehold.Outbox;
 import leasehold.Store;
+import leasehold.internal.text.Say;
 
 /** A Deleter's parts, for its report and its restore. */
 public record Site(String kind, Outbox outbox, Store store, Database database, Check check, Declared declared,
@@ -34,7 +35,7 @@ public record Site(String kind, Outbox outbox, Store store, Database database, C
         } catch (InterruptedException | UncheckedIOException own) {
             throw own;
         } catch (Exception error) {
-            throw new LeaseException("the store cannot be listed, so it was not compared: " + error, error);
+            throw new LeaseException(Say.STORE_UNLISTED.of(error), error);
         }
     }
 }

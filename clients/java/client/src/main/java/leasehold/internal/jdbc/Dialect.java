@@ -156,4 +156,10 @@ public enum Dialect {
         }
         return found;
     }
+
+    /** Whether the login lacks a privilege. */
+    public static boolean isDenied(Throwable error) {
+        return error instanceof SQLException sql
+                && ("42501".equals(sql.getSQLState()) || List.of(1044, 1142, 1143, 1370).contains(sql.getErrorCode()));
+    }
 }

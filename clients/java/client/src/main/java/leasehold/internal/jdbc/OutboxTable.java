@@ -16,6 +16,7 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** The calls of the outbox, in the application's transaction. The test kit replaces them. */
 public class OutboxTable {
@@ -23,11 +24,11 @@ public class OutboxTable {
     private static final int MYSQL_NO_SUCH_ROUTINE = 1305;
     /** At three bytes each, well below the smallest max_allowed_packet that a supported server has by default. */
     private static final int CHARACTERS_PER_CALL = 500_000;
+    /** The SQLSTATE of {@code lockSent} in a copy or a restore. */
+    public static final String HELD = "55000";
     private static final String PAYLOAD_AND_DELAY = ", ?::text::jsonb, ? * interval '1 s'";
     private static final Map<String, String> MORE = Map.of("enqueue", PAYLOAD_AND_DELAY, "enqueue_all",
             PAYLOAD_AND_DELAY, "confirm", ", ?", "remember", ", ?::text, ?::text");
-    private static final String NO_OUTBOX =
-            "this database has no outbox, or one of an earlier release: run 'leasectl outbox install'";
     private static final String KEYS = "ARRAY(SELECT json_array_elements_text(?::text::json))";
     private static final String REFERENCE_ALL =
             "SELECT lease_outbox.reference(?, k) FROM unnest(" + KEYS + ") WITH ORDINALITY t (k, n) ORDER BY n";
@@ -133,7 +134,7 @@ public class OutboxTable {
     /** Passes on the key of each of the kind's rows. */
     public void keys(Connection connection, String kind, Consumer<String> each) throws SQLException {
         if (!isInstalled(connection)) {
-            throw new LeaseException(NO_OUTBOX);
+            throw new LeaseException(Say.NO_OUTBOX.of());
         }
         String source = Dialect.of(connection) == Dialect.POSTGRESQL ? "name FROM lease_outbox.item"
                 : "CONVERT(name USING utf8mb4) FROM leasehold_outbox";
@@ -201,8 +202,7 @@ public class OutboxTable {
             case POSTGRESQL -> "SELECT lease_outbox." + routine + "(?, " + (isList ? KEYS : "?")
                     + MORE.getOrDefault(routine, "") + ")";
             case MYSQL -> "CALL leasehold_" + routine + "(?, ?" + ", ?".repeat(more.length) + ")";
-            case OTHER -> throw new IllegalStateException(
-                    "the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit");
+            case OTHER -> throw new IllegalStateException(Say.OUTBOX_UNSUPPORTED.of());
         };
         return firsts(connection, sql,
                 Stream.concat(Stream.of(kind, isList ? json(keys) : keys), Arrays.stream(more)).toArray());
@@ -216,7 +216,7 @@ public class OutboxTable {
         } catch (SQLException error) {
             if (Arrays.asList("3F000", "42883", "42P01").contains(error.getSQLState())
                     || error.getErrorCode() == MYSQL_NO_SUCH_ROUTINE) {
-                throw new LeaseException(NO_OUTBOX, error);
+                throw new LeaseException(Say.NO_OUTBOX.of(), error);
             }
             throw error;
         }

@@ -10,6 +10,7 @@ import leasehold.NotCommittedException;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /**
  * A step of Spring Batch in one attempt. Each of its transactions commits together with the step's position or, if its
@@ -164,9 +165,9 @@ public final class BatchStep {
                 if (beginning != null && hasOtherWrites && own != null && !own.hasAdded()) {
                     connection.rollback(beginning);
                     hasOtherWrites = false;
-                    period.batch().doubt("the step '" + name + "' read the items of an earlier attempt again, and "
-                            + "what a processor or listener wrote in those chunks was rolled back. That can lose such "
-                            + "writes only if the chunk size has changed");
+                    period.batch().doubt(Say.REPLAY_DIFFERS.of("the step '" + name + "' read the items of an earlier "
+                            + "attempt again, and what a processor or listener wrote in those chunks was rolled back. "
+                            + "That can lose such writes only if the chunk size has changed"));
                 }
             }
         }
@@ -221,8 +222,7 @@ public final class BatchStep {
 
         /** The next attempt gets past a passing error. An item that it skips again would stop the job for good. */
         private void judgeFailedWriter() {
-            String reason = "the writer of the step '" + name + "' failed after it had written, and Batch went on in "
-                    + "the same transaction, so items may be written twice";
+            String reason = Say.WRITER_REPEATS.of(name);
             boolean isAgain = acceptsFailedWriter || held.run().attempt() > 1 && !hasAdvanced;
             if (period.isStrict() || !isAgain || writtenItems >= mostItems) {
                 throw new NotCommittedException(held.run() + ": " + reason, null);

@@ -16,9 +16,12 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import leasehold.NotCommittedException;
+import leasehold.internal.text.Say;
 
 /** The Spring Batch jobs of one attempt: how they ended, and what they wrote beside their chunks. Thread-safe. */
 public final class BatchWork {
+    private record Failed(String reason, Throwable cause) {}
+
     private static final int CAUSES = 20; // a chain of causes can be a circle
 
     private final Period period;
@@ -33,7 +36,7 @@ public final class BatchWork {
     private volatile boolean isTorn;
     private final Map<String, Long> skipped = new ConcurrentSkipListMap<>();
     /** By the name of the Batch job, so that a later launch can make up for it. */
-    private final Map<String, NotCommittedException> failures = new ConcurrentSkipListMap<>();
+    private final Map<String, Failed> failures = new ConcurrentSkipListMap<>();
     /** The steps that have committed a write outside their chunks. */
     private final Set<String> writers = ConcurrentHashMap.newKeySet();
     private volatile Supplier<String> currentStep = () -> null;
@@ -90,8 +93,7 @@ public final class BatchWork {
         refused.keySet().removeAll(failure == null ? mayFail : Set.of());
         if (failure == null && !hasFailedPartition && !period.isStrict() && held.record().hasOutput()
                 && refused.keySet().stream().noneMatch(this::hasWritten)) {
-            refused.forEach((step, error) -> doubt("the step '" + step + "' failed: " + rootOf(error) + ". If the "
-                    + "period is right without that step, name it in allowFailedSteps"));
+            refused.forEach((step, error) -> doubt(Say.STEP_FAILED.of(step, rootOf(error))));
             refused.clear();
         }
         String step = refused.keySet().stream().findFirst().orElse(null);
@@ -100,10 +102,9 @@ public final class BatchWork {
             return;
         }
         Throwable cause = step != null ? refused.get(step) : failure;
-        failures.put(job, new NotCommittedException(held.run() + " has not finished: "
-                + (step != null ? "the step '" + step + "' failed" : "the Batch job " + job + " did not complete")
-                + ": " + rootOf(cause) + (failure != null ? "" : ". If the period is right without that step, name it "
-                + "in allowFailedSteps"), cause));
+        failures.put(job, new Failed(failure == null ? Say.STEP_FAILED.of(step, rootOf(cause))
+                : (step != null ? "the step '" + step + "' failed" : "the Batch job " + job + " did not complete")
+                        + ": " + rootOf(cause), cause));
     }
 
     boolean allowsFailures() {
@@ -156,16 +157,23 @@ public final class BatchWork {
 
     /** Null if no Batch job has failed. */
     NotCommittedException findFailure() {
-        return failures.values().stream().findFirst().orElse(null);
+        return failures.values().stream().findFirst()
+                .map(one -> new NotCommittedException(held.run() + " has not finished: " + one.reason, one.cause))
+                .orElse(null);
+    }
+
+    /** The same without the run's name. */
+    String describeFailure() {
+        return failures.values().stream().findFirst().map(Failed::reason).orElse(null);
     }
 
     /** What operators must check once the period has finished. */
     List<String> describeDoubts() {
         List<String> all = new ArrayList<>(doubts);
         if (!skipped.isEmpty()) {
-            all.add(0, "Spring Batch skipped items: " + skipped.entrySet().stream()
+            all.add(0, Say.ITEMS_SKIPPED.of(skipped.entrySet().stream()
                     .map(one -> one.getValue() + " in the step '" + one.getKey() + "'")
-                    .collect(Collectors.joining(", ")));
+                    .collect(Collectors.joining(", "))));
         }
         return all;
     }
@@ -217,7 +225,7 @@ public final class BatchWork {
                 : hasWritesAroundSteps && (mayHaveUndone || period.canDiscard())
                 ? "it wrote outside its steps, which may undo or miss the items of an earlier attempt" : null;
         if (fault != null && period.mustGoOn() && !mayHaveDeletedOutput()) {
-            doubt(fault);
+            doubt(Say.REPLAY_DIFFERS.of(fault));
         } else if (fault != null) {
             period.misfit(fault);
         }

@@ -15,6 +15,7 @@ import java.util.stream.Stream;
 import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.text.Say;
 
 /**
  * Finds a watched query that compares an instant with a column that has no zone. The driver then chooses a zone, and
@@ -55,9 +56,9 @@ public final class Bounds {
                 found.addAll(!agrees && dependsOnZone(query, open.connection()) ? List.of(query) : List.of());
             });
         }
-        return found.isEmpty() ? null : "a watched query compares the period's bounds with a column that has no zone, "
-                + "so it may cover other hours than the job pays. Name the zone of that column's values in the "
-                + "calendar's columnZone: " + found.get(0);
+        return found.isEmpty() ? null : Say.ZONE_MISMATCH.of("a watched query compares the period's bounds with a "
+                + "column that has no zone, so it may cover other hours than the job pays. Name the zone of that "
+                + "column's values in the calendar's columnZone: " + found.get(0));
     }
 
     /**
@@ -80,10 +81,11 @@ public final class Bounds {
                         open -> received[0] = receive(time, open.connection()));
             }
             if (!isBound(received[0], declared)) {
-                return "the job's code passed the bound " + time.stamp().toLocalDateTime() + ", but Hibernate or the "
-                        + "driver converted it to " + received[0] + ", so the job covered other hours than its "
-                        + "period's. columnZone must be the zone that they convert to. Give JPA each bound as "
-                        + "withZoneSameInstant(ZoneId.systemDefault()).toLocalDateTime(), and redo the period";
+                return Say.ZONE_MISMATCH.of("the job's code passed the bound " + time.stamp().toLocalDateTime()
+                        + ", but Hibernate or the driver converted it to " + received[0] + ", so the job covered other "
+                        + "hours than its period's. columnZone must be the zone that they convert to. Give JPA each "
+                        + "bound as withZoneSameInstant(ZoneId.systemDefault()).toLocalDateTime(), and redo the "
+                        + "period");
             }
         }
         return null;

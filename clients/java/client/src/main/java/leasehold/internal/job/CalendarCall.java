@@ -16,6 +16,7 @@ import leasehold.LeaseException;
 import leasehold.internal.basis.Digests;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** A call of a job that has a calendar: it settles the periods that are owed, oldest first. Not thread-safe. */
 public final class CalendarCall implements Reporter {
@@ -138,7 +139,7 @@ public final class CalendarCall implements Reporter {
         history.transact(null, open -> names.addAll(history.table().findLeftovers(open.connection(), prefix())));
         for (String name : names) {
             if (Objects.requireNonNullElse(calendar.numberOf(name), -1L) >= 0) {
-                throw refusal(name, History.LEFT_OVER);
+                throw refusal(name, Say.RECORD_LEFT_OVER.of());
             }
         }
     }
@@ -147,13 +148,11 @@ public final class CalendarCall implements Reporter {
     private String checkBounds(Span period) {
         var seams = new Seams(history, period);
         if (recorded.containsKey(period.name()) && seams.hasMoved()) {
-            throw refusal(period.name(), "it is half paid, and its bounds have changed. Set the zone back until it has "
-                    + "finished");
+            throw refusal(period.name(), Say.BOUNDS_MOVED.of());
         }
         String misfit = seams.findMisfit(recorded.keySet());
         if (misfit != null && !period.name().equals(calendar.first)) {
-            throw refusal(period.name(), misfit + ", because the calendar's zone has changed. Set the zone back. Or "
-                    + "set first to " + period.name() + ", and correct those hours in a later period");
+            throw refusal(period.name(), Say.ZONE_CHANGED.of(misfit, period.name()));
         }
         return misfit;
     }
@@ -168,9 +167,7 @@ public final class CalendarCall implements Reporter {
             days = inEarlier == null ? days : new Calendar.Days(days.first(), earlier.unit);
             if (days != null && (wasOther || calendar.numberOf(name) == null)
                     && !days.last().isBefore(calendar.firstDay)) {
-                throw refusal(nameOldestOwed(), "the job has a record of the period " + name + ", whose days its "
-                        + "calendar would settle again. Spell first (" + calendar.first + ") that way, or set it after "
-                        + "that period");
+                throw refusal(nameOldestOwed(), Say.PERIOD_RESPELLED.of(name, calendar.first));
             }
         }
     }
@@ -185,10 +182,8 @@ public final class CalendarCall implements Reporter {
         int limit = terms.catchUp != null ? terms.catchUp : odd != null ? 0 : calendar.unit.recent;
         int owed = findOwed().size();
         if (owed > limit) {
-            throw refusal(nameOldestOwed(), "its first call would settle " + owed + " periods from first = "
-                    + calendar.first + ", and catchUp allows " + limit + (odd == null || terms.catchUp != null ? ""
-                    : ", because the days of the recorded period " + odd + " are unknown") + ". Correct first or, if "
-                    + "none of these periods has been paid, set catchUp to " + owed);
+            throw refusal(nameOldestOwed(), Say.TOO_MANY_PERIODS.of(owed, calendar.first, "catchUp", limit,
+                    odd == null || terms.catchUp != null ? "" : Say.DAYS_UNKNOWN.of(odd)));
         }
         jobRow.change(row -> putTerms(row.put("every", calendar.unit.toString()).put("first", calendar.first)));
     }

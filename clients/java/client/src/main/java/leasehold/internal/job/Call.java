@@ -19,6 +19,7 @@ import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** A call of a job for one period: it finds out whether there is anything to do, and starts the period's run. */
 public record Call(History history, Declared declared, Reporter reporter, Stopping stopping, Supplier<String> holder,
@@ -142,8 +143,7 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
     private JobOutcome awaitEnd(OffsetDateTime coordinatorsTime) {
         Duration early = Duration.between(coordinatorsTime, declared.period().end().plus(declared.delay()));
         if (early.compareTo(SKEW) > 0) {
-            String reason = "a host's clock is ahead: by the coordinator's, it is due only in " + early.toSeconds()
-                    + " seconds";
+            String reason = Say.CLOCK_AHEAD.of(early.toSeconds());
             Link.LOG.warn("{} does not begin, because {}", history.run(), reason);
             return reportWaiting(reason);
         }
@@ -158,8 +158,8 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
 
     private void refuseLeftover() {
         if (history.isLeftOver()) {
-            reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, History.LEFT_OVER);
-            throw new LeaseException(history.run() + " did not begin: " + History.LEFT_OVER);
+            reporter.tryToReport(declared.period().name(), Reporter.Code.BLOCKED, Say.RECORD_LEFT_OVER.of());
+            throw new LeaseException(history.run() + " did not begin: " + Say.RECORD_LEFT_OVER.of());
         }
     }
 
@@ -174,14 +174,14 @@ public record Call(History history, Declared declared, Reporter reporter, Stoppi
             return JobOutcome.STOPPED;
         }
         if (!state.equals("finished")) {
-            throw new LeaseException(history.run() + " has failed and needs an operator: see leasectl stuck", refusal);
+            throw new LeaseException(Say.NEEDS_OPERATOR.of(history.run()), refusal);
         }
         if (history.markFinished()) {
             return JobOutcome.ALREADY_FINISHED;
         }
         String other = refusal.result().path("place").asText(place);
         throw place == null || place.equals(other) ? start(true, place).disown("has finished")
-                : leaveAlone(Place.explain(place, other));
+                : leaveAlone(Say.FINISHED_IN_COPY.of(other, place));
     }
 
     /** The lease stays finished. The record remembers, because the coordinator forgets it after 30 days. */

@@ -9,6 +9,7 @@ import leasehold.LeaseException;
 import leasehold.NotCommittedException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** The loop of one part: each call of the user's function commits together with the position that it returns. */
 public final class Chunks<P> {
@@ -130,8 +131,7 @@ public final class Chunks<P> {
                 transact(history, lease, (open, scope) -> next[0] = chunk(open, scope, counts, lastState));
             } catch (RuntimeException | Error error) {
                 if (isTorn) {
-                    Link.LOG.warn("{}: a chunk wrote only in other transactions and then failed, so it must start over",
-                            lease);
+                    Link.LOG.warn(Say.CHUNK_TORN.of(lease));
                     recordTear(error);
                 }
                 throw error;
@@ -176,7 +176,7 @@ public final class Chunks<P> {
         boolean wasLoose = row.is(State.Part.WROTE_APART);
         boolean isLoose = !hasWritten && (scope.otherCommits > 0 || !open.seesOthers() || wasLoose);
         if (isLoose && !wasLoose && result != null) {
-            Link.LOG.warn("{}: a chunk wrote only in other transactions, so a crash will make it start over", lease);
+            Link.LOG.warn(Say.CHUNK_WROTE_APART.of(lease));
         }
         probe.noteWrites(open.hasWrites());
         probe.noteTables(result == null);
@@ -184,7 +184,7 @@ public final class Chunks<P> {
             probe.noteWritesApart();
         }
         if (!history.table().delete(open.connection(), history.run(), mark())) {
-            throw new NotCommittedException(lease + ": a chunk went on after its transaction had rolled back", null);
+            throw new NotCommittedException(Say.CHUNK_AFTER_ROLLBACK.of(lease), null);
         }
         scope.mustCompare = result == null;
         State state = result == null ? lastState : isLoose ? State.Part.WROTE_APART : State.Part.WORKING;
@@ -201,14 +201,10 @@ public final class Chunks<P> {
         }
         positions.add(before);
         if (positions.contains(after)) {
-            String fact = "its part '" + part + "' returned to the position " + Wire.reason(after, 100);
             if (owner.isStrict()) {
-                throw owner.refuteCycle(fact + ", so it has written rows twice; sort by the position, which must be "
-                        + "unique");
+                throw owner.refuteCycle(Say.POSITION_CYCLE.of(part, Wire.reason(after, 100)));
             }
-            probe.noteRepeat(fact + ", so rows may be paid twice. Cancel the period if it goes round in circles. If "
-                    + "the loop only reads several tables with the same ids, dismiss this report, and give each table "
-                    + "its own step to end such reports");
+            probe.noteRepeat(Say.POSITION_REPEATS.of(part, Wire.reason(after, 100)));
         }
     }
 

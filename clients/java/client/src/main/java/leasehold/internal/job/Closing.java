@@ -2,6 +2,7 @@ package leasehold.internal.job;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -14,6 +15,7 @@ import leasehold.internal.job.Decision.Action;
 import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** The transaction that makes a period complete, if its output is there and its checks pass. Its rows are frozen. */
 final class Closing {
@@ -53,6 +55,18 @@ final class Closing {
         return checks.isEmpty() && totals.isEmpty();
     }
 
+    /** The codes of what {@code leasectl doctor} reports of the job. */
+    private List<String> findLacks() {
+        List<String> codes = new ArrayList<>();
+        if (!declared.output().isDeclared() && !findings.canDiscard() && declared.after() == null) {
+            codes.add(Say.NO_OUTPUT.code());
+        }
+        if (declared.sealing() != null && checks.isEmpty()) {
+            codes.add(Say.NO_CHECK.code());
+        }
+        return codes;
+    }
+
     /** The period has the state {@code passed} if this returns FINISH. */
     Decision decide(Map<String, Long> latest, State.Whole passed, List<String> doubts) {
         Row[] complete = {null};
@@ -69,7 +83,7 @@ final class Closing {
                 }
                 Map<String, String> sums = totals.compute();
                 open.flush();
-                Plan plan = sealed.with("rows", counts).with("totals", sums)
+                Plan plan = sealed.with("rows", counts).with("totals", sums).withAny("lacks", findLacks())
                         .with("watched", basis.toCompareLater(record.period.basis()));
                 plan = plan.withAny("doubts", listDoubts(plan, doubts));
                 if (declared.release() != null) {
@@ -93,7 +107,7 @@ final class Closing {
         var sealed = new Sealed(connection, history.run(), declared.sealing(), declared.output());
         String fault = SealFaults.find(sealed);
         if (fault != null) {
-            Link.LOG.error("{} cannot be released, because it {}{}", lease, fault, SealFaults.REMEDY);
+            Link.LOG.error(Say.UNSENDABLE.of(lease + " cannot be released, because it", fault));
         }
         return record.plan().with("seal", sealed.digest(sealed.amounts())).with("seal_checked", true)
                 .withAny("unsendable", fault);
@@ -101,7 +115,7 @@ final class Closing {
 
     private static List<String> listDoubts(Plan plan, List<String> found) {
         return Stream.of(plan.texts("doubts"), plan.texts("input"), found,
-                plan.isBlind() ? List.of(Doubts.BLIND) : List.<String>of()).flatMap(List::stream)
+                plan.isBlind() ? List.of(Say.BLIND_START_OVER.of()) : List.<String>of()).flatMap(List::stream)
                 .map(doubt -> Wire.reason(doubt, Wire.REASON_CHARACTERS)).distinct().toList();
     }
 
@@ -121,7 +135,7 @@ final class Closing {
         if (declared.after() != null) {
             Row earlier = history.table().read(connection, declared.afterRun()).get(History.PERIOD);
             if (!basis.afterDigest.equals(Readiness.of(declared.after(), earlier).afterDigest())) {
-                findings.note(Fact.UNREADY, "the job " + declared.after() + " has started this period over");
+                findings.note(Fact.UNREADY, Say.EARLIER_STARTED_OVER.of(declared.after()));
             }
         }
         return counts;

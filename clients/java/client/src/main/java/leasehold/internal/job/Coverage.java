@@ -14,6 +14,7 @@ import javax.sql.DataSource;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Targets;
+import leasehold.internal.text.Say;
 
 /**
  * Compares the tables that a period's chunks have used with those that its job protects and discards.
@@ -63,9 +64,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
         if (!left.isEmpty()) {
             history.transact(null, open -> removeSeeminglyRead(left, open.connection(), touched.writes()));
         }
-        return left.isEmpty() ? null : "its chunks read " + String.join(", ", left) + ", which is neither guarded nor "
-                + "watched, so an edit could mix two states of it in one period. Guard or watch it, or list it in the "
-                + "job's exempt";
+        return left.isEmpty() ? null : Say.UNPROTECTED_READ.of(String.join(", ", left));
     }
 
     /**
@@ -75,9 +74,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
     String findUpdatedApart(Set<String> tables, Declared declared, Touched touched) {
         Set<String> left = undeclared(tables, declared);
         left.removeAll(touched.writes());
-        return left.isEmpty() || !touched.hasAllWrites() ? null : "its chunks update " + String.join(", ", left)
-                + " in another transaction, so a crash can repeat or lose that change. Check those rows, and update "
-                + "them in the chunk's transaction, or list the table in the job's exempt";
+        return left.isEmpty() || !touched.hasAllWrites() ? null : Say.UPDATED_APART.of(String.join(", ", left));
     }
 
     /** In the discard's transaction, once that has run: describes what only the chunks have written, or null. */
@@ -88,9 +85,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
             return null;
         }
         left.removeAll(discarded.writes());
-        return left.isEmpty() ? null : "its chunks have written " + String.join(", ", left) + ", which its discard "
-                + "leaves as it is, so starting over writes it twice. Undo that in onStartOver, or list it in the "
-                + "job's exempt";
+        return left.isEmpty() ? null : Say.UNDISCARDED_WRITE.of(String.join(", ", left), "onStartOver");
     }
 
     /**
@@ -113,8 +108,7 @@ public record Coverage(List<String> exempt, DataSource database, DataSource repl
     String findOwnChange(Touched touched) {
         Set<String> both = new TreeSet<>(touched.writes());
         both.retainAll(watchedWords());
-        return both.isEmpty() ? "" : ". The job writes " + String.join(", ", both) + " too. If its own chunks change "
-                + "what that query selects or filters on, every attempt fails so: leave those columns out of the query";
+        return both.isEmpty() ? "" : Say.OWN_CHANGE.of(String.join(", ", both));
     }
 
     /** In lower case. */

@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  */
 public record Declared(String kind, Span period, boolean hasColumnZone, Duration delay, Output output,
         boolean allowsEmpty, int version, String after, BooleanSupplier ready, Supplier<List<String>> watchKeys,
-        Coverage coverage, JsonNode sealing, Release release) {
+        Coverage coverage, JsonNode sealing, Releasing release) {
     boolean hasCalendar() {
         return period.start() != null;
     }

@@ -11,6 +11,7 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /** Finds protected tables that a job's code reads in another database than theirs, such as a replica. Thread-safe. */
 final class Detours {
@@ -71,9 +72,8 @@ final class Detours {
                     .forEach(tables::add));
         });
         coverage.exempt().stream().map(Touched::bare).forEach(tables::remove);
-        return tables.isEmpty() ? null : "its code reads " + String.join(", ", tables) + " in another database than "
-                + "the one that is guarded or watched. A replica may lag, and then has old values. Read in a chunk, or "
-                + "in a transaction that is not routed there. Or watch those rows, and name the job's replica";
+        return tables.isEmpty() ? null : Say.READ_IN_REPLICA.of(String.join(", ", tables), "Read in a chunk, or in a "
+                + "transaction that is not routed there. Or watch those rows, and name the job's replica");
     }
 
     private static Site siteOf(History history) {

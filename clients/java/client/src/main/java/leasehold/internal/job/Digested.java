@@ -14,7 +14,7 @@ import leasehold.internal.attempt.Checks.Source;
  * An attempt's basis, in the form of the period's row: a digest of the guarded rows, one of each watched query, and one
  * of the earlier job. The version follows as a word, so that a client without plans never continues the period.
  */
-final class Digested {
+public final class Digested {
     /** In the plan's {@code watched}, the key of the earlier job's digest. */
     static final String AFTER = "after";
 
@@ -70,7 +70,7 @@ final class Digested {
         return digests;
     }
 
-    static List<String> digestsIn(String stored) {
+    public static List<String> digestsIn(String stored) {
         return Stream.of(Objects.toString(stored, "").split(" ")).filter(word -> !word.startsWith("v")).toList();
     }
 }

@@ -41,7 +41,7 @@ final class Discarding {
             unmark(before, error);
             throw error;
         }
-        warnings.add(Warnings.Kind.UNDISCARDED, undiscarded);
+        warnings.add(undiscarded);
         return reset;
     }
 

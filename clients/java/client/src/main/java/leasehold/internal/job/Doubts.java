@@ -5,18 +5,10 @@ import java.util.Map;
 import java.util.Set;
 import leasehold.LeaseException;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /** Why a finished period's amounts may be wrong, beside what {@link Warnings} and Spring Batch find. */
 final class Doubts {
-    static final String UNCOMPARED = "its guarded rows changed before it had finished, and it could not compare all "
-            + "of them after its last chunk. Its amounts are right unless that change fired no trigger, as by "
-            + "replication, and came while chunks ran";
-    static final String BLIND = "it started over, and could not see which tables its chunks had written. Whatever its "
-            + "discard has left, such as a balance, was written twice: check that. Its log says how to let the job "
-            + "see that on this server";
-    static final String UNCHECKED = "it could not tell whether the tables that it reads are protected; its log says "
-            + "why";
-
     private Doubts() {}
 
     /**
@@ -36,8 +28,7 @@ final class Doubts {
                         output.count(open.connection())));
             }
         } catch (LeaseException error) {
-            Link.LOG.warn("{} cannot count the output of the job {}: {}", history.run(), declared.after(),
-                    error.getMessage());
+            Link.LOG.warn(Say.INPUT_UNCOUNTED.of(history.run(), declared.after(), error.getMessage()));
         }
         return change[0];
     }
@@ -45,7 +36,7 @@ final class Doubts {
     private static String describe(Declared declared, Map<String, Long> recorded, Map<String, Long> counts) {
         return counts.keySet().stream().filter(entry -> recorded.containsKey(entry)
                 && !recorded.get(entry).equals(counts.get(entry))).findFirst()
-                .map(entry -> "the job " + declared.after() + " finished with " + recorded.get(entry) + " rows in "
-                        + entry.replace("\"", "") + ", and this job found " + counts.get(entry)).orElse(null);
+                .map(entry -> Say.INPUT_CHANGED.of(declared.after(), recorded.get(entry), entry.replace("\"", ""),
+                        counts.get(entry))).orElse(null);
     }
 }

@@ -9,6 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import leasehold.internal.jdbc.ColumnTime;
+import leasehold.internal.text.Say;
 
 /**
  * The rows that an entry of a job's declared output stands for, as tests/clients/rules/outputs.txt decides.
@@ -56,8 +57,7 @@ public record Entry(String table, String column, String condition, List<String> 
         List<String> key = namesIn(parts.group(3), quote);
         Entry parents = rowsIn(earlier, tableOf(key));
         if (parents.values.isEmpty()) {
-            throw new IllegalArgumentException("invalid output \"" + entry + "\": it must refer to table.column of an "
-                    + "earlier entry's table");
+            throw new IllegalArgumentException(Say.OUTPUT_WITHOUT_PARENT.of('"' + entry + '"'));
         }
         return new Entry(tableOf(names), null, column + " IN (SELECT " + String.join(".", key) + " FROM "
                 + parents.table + " WHERE " + parents.condition + ")", parents.values);
@@ -69,8 +69,7 @@ public record Entry(String table, String column, String condition, List<String> 
         Entry rows = !parts.matches() || parts.group(3) != null ? null
                 : rowsIn(parse(entries, quote), String.join(".", namesIn(parts.group(1), quote)));
         if (rows == null || rows.values.isEmpty()) {
-            throw new IllegalArgumentException("invalid keep \"" + kept + "\": name a table of the output, as in "
-                    + "payout WHERE status = 'PAID'");
+            throw new IllegalArgumentException(Say.KEEP_INVALID.of('"' + kept + '"'));
         }
         String isKept = parts.group(2) == null ? "1" : "CASE WHEN (" + parts.group(2) + "\n) THEN 1 END";
         return new Entry(rows.table, isKept, rows.condition, rows.values);
@@ -90,7 +89,7 @@ public record Entry(String table, String column, String condition, List<String> 
     }
 
     /** Whether it is a column's name, and no other SQL. */
-    static boolean isColumn(String text) {
+    public static boolean isColumn(String text) {
         return text.matches(PATH);
     }
 
@@ -161,9 +160,6 @@ public record Entry(String table, String column, String condition, List<String> 
     }
 
     private static IllegalArgumentException invalid(String entry) {
-        return new IllegalArgumentException("invalid output \"" + entry + "\": name a table and its period column, "
-                + "such as payout.period, optionally followed by WHERE and a condition; or a table, WHERE and a "
-                + "condition with any of :" + String.join(", :", VALUES) + "; or a foreign key, as in line.payout_id "
-                + "REFERENCES payout.id");
+        return new IllegalArgumentException(Say.OUTPUT_INVALID.of('"' + entry + '"', String.join(", :", VALUES)));
     }
 }

@@ -8,6 +8,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import leasehold.internal.job.Decision.Cause;
 import leasehold.internal.job.Decision.Fact;
+import leasehold.internal.text.Say;
 
 /** The facts that an attempt has found for {@link Decision}, and the words for them. Not thread-safe. */
 final class Findings {
@@ -25,7 +26,7 @@ final class Findings {
         facts.addAll(record.facts(version));
         if (facts.contains(Fact.OUTDATED)) {
             details.put(Fact.MIXED, record.isWithdrawn() ? "an operator has started it over"
-                    : "what it reads changed while its chunks ran");
+                    : Say.CHANGED_WHILE_RUNNING.of());
         }
         if (declared.output().isDeclared() && declared.after() == null) {
             facts.add(Fact.BUILT_IN);
@@ -42,13 +43,13 @@ final class Findings {
 
     /** Compares the output's present counts with the sum of the parts' notes, and with the counts to expect. */
     void noteCounts(Note noted, Map<String, Long> expected, Map<String, Long> counts) {
-        note(Fact.ROWS, describeRows(counts, entry -> counts.get(entry) > reversed.get().getOrDefault(entry, 0L)));
+        counts.keySet().stream().filter(entry -> counts.get(entry) > reversed.get().getOrDefault(entry, 0L)).findFirst()
+                .ifPresent(entry -> note(Fact.ROWS, Say.FOREIGN_ROWS.of(entry, counts.get(entry) + " rows")));
         note(Fact.GONE, Counts.findLoss(expected, counts));
         facts.remove(Fact.UNSEEN);
         if (!counts.isEmpty() && noted.wrote() && !noted.hasRows()
                 && counts.values().stream().allMatch(one -> one == 0)) {
-            note(Fact.UNSEEN, "its chunks have changed rows, but its output " + String.join(", ", counts.keySet())
-                    + " has none of this period; the declared output may be wrong");
+            note(Fact.UNSEEN, Say.OUTPUT_UNSEEN.of(String.join(", ", counts.keySet())));
         }
     }
 
@@ -87,12 +88,12 @@ final class Findings {
             case UNREADY -> details.get(Fact.UNREADY);
             case SUPERSEDED -> "version " + storedVersion + " has begun it, and this host has version " + version;
             case EMPTY -> details.get(Fact.EMPTY);
-            case FOREIGN -> details.get(Fact.ROWS) + ", which the job did not write";
+            case FOREIGN -> details.get(Fact.ROWS);
             case MIXED -> details.getOrDefault(Fact.MIXED,
-                    "an operator or an earlier attempt has marked its output to be discarded");
+                    Say.MARKED_TO_DISCARD.of());
             case UNTRUSTED -> "it has writes without a position, as those of a Batch step are";
             case GONE -> details.get(Fact.GONE);
-            case VERSION -> "its version changed from " + storedVersion + " to " + version;
+            case VERSION -> Say.VERSION_CHANGED.of(storedVersion, version);
             case STEPS -> details.get(Fact.STEPS);
             case BASIS -> details.get(facts.contains(Fact.UNREADY) ? Fact.UNREADY : Fact.CHANGED);
             case UNSEEN -> details.get(Fact.UNSEEN);

@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import leasehold.LeaseException;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** The kind and the calendar that a release takes from the job that it follows. */
 public record Following(String kind, CalendarCall.Terms terms) {
@@ -43,16 +44,13 @@ public record Following(String kind, CalendarCall.Terms terms) {
                 .filter(run -> run.endsWith("/" + after) && rows.get(run).has("terms")).map(run -> run.split("/")[0])
                 .filter(one -> kind == null || kind.equals(one)).toList();
         if (kinds.size() != 1) {
-            throw new LeaseException("the release " + job + (kinds.isEmpty() ? " cannot take its calendar from the job "
-                    + after + ", because this database has no calendar of a sealed job with that name. Call that job "
-                    + "first, and check its name and its database"
-                    : " needs a kind, because " + String.join(" and ", kinds) + " have a job " + after));
+            throw new LeaseException(kinds.isEmpty() ? Say.NO_CALENDAR.of(job, after)
+                    : Say.KIND_AMBIGUOUS.of(job, String.join(" and ", kinds), after));
         }
         JsonNode terms = declared != null ? describe(declared) : rows.get(kinds.get(0) + "/" + after).get("terms");
         String begin = firstOf(first, rows.get(kinds.get(0) + "/" + job), terms.path("first").asText());
         if (begin == null) {
-            throw new LeaseException("the release " + job + " has run with a calendar of its own, whose first period "
-                    + "is not recorded. Pass that period as first, so that no earlier one is paid again");
+            throw new LeaseException(Say.FIRST_UNKNOWN.of(job));
         }
         var calendar = new Calendar(Calendar.Unit.valueOf(terms.path("every").asText().toUpperCase(Locale.ROOT)), begin,
                 terms.path("zone").asText(), Duration.ofMillis(terms.path("delay_ms").asLong()));

@@ -4,6 +4,8 @@ import leasehold.BasisChangedException;
 import leasehold.CheckFailedException;
 import leasehold.LeaseException;
 import leasehold.NotCommittedException;
+import leasehold.internal.text.Message;
+import leasehold.internal.text.Say;
 
 /**
  * Why an attempt cannot go on. It outlasts the exception, which the user's code or Spring Batch may swallow.
@@ -32,18 +34,16 @@ record Halt(Kind kind, String reason, boolean spoils) {
     }
 
     LeaseException toException(Object run, String progress, boolean isFollower) {
-        String failure = run + " has not finished: " + reason + ", after " + progress + ". ";
+        String cause = Message.withoutCode(reason) + ", after " + progress;
+        String unfinished = run + " has not finished: ";
         return switch (kind) {
             case REPEAT -> new NotCommittedException(run + " starts over, so its code will be called again", null);
             case STOP -> new NotCommittedException(run + " stops, because the application is shutting down", null);
-            case LOSS -> new BasisChangedException(failure + "The next call starts over", null);
-            case BLOCK -> new BasisChangedException(failure + (isFollower
-                    ? "It may have sent money, so keep its rows, and see leasectl stuck"
-                    : "The next call starts over if the job can then discard all that it wrote. Otherwise undo all of "
-                            + "that yourself, and use leasectl start-over"), null);
-            case KEEP -> new BasisChangedException(run + " has not finished: " + reason, null);
-            case REFUTE -> new CheckFailedException(failure + "Correct the code or the data, and then use leasectl "
-                    + "retry, or leasectl start-over to redo the period");
+            case LOSS -> new BasisChangedException(unfinished + cause + ". The next call starts over", null);
+            case BLOCK -> new BasisChangedException(unfinished
+                    + (isFollower ? Say.BASIS_CHANGED_AFTER_SENDING.of(cause) : Say.BASIS_CHANGED.of(cause)), null);
+            case KEEP -> new BasisChangedException(unfinished + reason, null);
+            case REFUTE -> new CheckFailedException(Say.CHECK_FAILED.of(run, cause));
         };
     }
 }

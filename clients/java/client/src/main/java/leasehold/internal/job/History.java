@@ -14,6 +14,7 @@ import leasehold.PeriodResult;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /**
  * What a period has committed, as the database of its output records it. Each write names the fence that it expects, so
@@ -24,9 +25,6 @@ import leasehold.internal.link.Link;
 public record History(JobHooks backend, Table table, Transactions transactions, String run) {
     /** The part whose row stands for the whole period. */
     static final String PERIOD = "";
-    static final String LEFT_OVER = "every table but " + Table.NAME + " was replaced after its last attempt. If an "
-            + "older dump was restored, use leasectl start-over. If the output is intact, set newest_table to NULL in "
-            + Table.NAME + ", and dismiss the report";
 
     /** That of another run in the same database. */
     public History of(String other) {
@@ -44,7 +42,7 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     }
 
     /** One transaction, which the lease checks unless it is null. A checked exception is wrapped. */
-    void transact(Lease lease, Transactions.Work work) {
+    public void transact(Lease lease, Transactions.Work work) {
         var scope = lease == null ? null : new LeaseScope(lease);
         boolean hasCommitted = false;
         try (scope) {
@@ -75,12 +73,12 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     }
 
     /** Null if there is none. */
-    Row readPeriod() {
+    public Row readPeriod() {
         return read().get(PERIOD);
     }
 
     /** Null if the table did not exist. */
-    Map<String, Row> readOrCreate() {
+    public Map<String, Row> readOrCreate() {
         try {
             return read();
         } catch (LeaseException error) {
@@ -94,7 +92,7 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     }
 
     /** Unless it exists. */
-    void createTable(String name, String columns) {
+    public void createTable(String name, String columns) {
         Runnable probe = () -> transact(null,
                 open -> Dialect.query(open.connection(), "SELECT 1 FROM " + name + " LIMIT 0"));
         try {
@@ -144,7 +142,7 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     }
 
     /** Writes the period's row unless another host has changed it from {@code last}, which is null for no row. */
-    void writeUnleased(Row last, Row next) {
+    public void writeUnleased(Row last, Row next) {
         try {
             transact(null, open -> {
                 if (last == null) {
@@ -217,7 +215,6 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     }
 
     LeaseLostException lost(long fence) {
-        return new LeaseLostException(run + " (fence " + fence + ") cannot commit: another has changed its row in "
-                + Table.NAME, null);
+        return new LeaseLostException(Say.RECORD_TAKEN_OVER.of(run, fence, Table.NAME), null);
     }
 }

@@ -20,10 +20,6 @@ public interface JobHooks {
         return new OutboxTable();
     }
 
-    default TransferTables transferTables() {
-        return new TransferTables();
-    }
-
     /** The time that decides which periods are due. */
     default Instant now(Clock clients) {
         return clients.instant();
@@ -37,8 +33,8 @@ public interface JobHooks {
     /** The job's run has no chunk, because it begins or has discarded its output. */
     default void beforeFirstChunk(String run, Transactions database, Outline outline) {}
 
-    /** A job's code is about to run this query. */
-    default void beforeRead(String sql) {}
+    /** A job's code is about to run this query. A check's transaction also counts as a chunk. */
+    default void beforeRead(String sql, boolean isInChunk) {}
 
     default void beforeCommit(ChunkEnd chunk) {}
 

@@ -14,6 +14,7 @@ import leasehold.internal.basis.Digests;
 import leasehold.internal.basis.Query;
 import leasehold.internal.basis.Watch;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /**
  * Compares what a calendar job's latest finished periods have read with what is there now, and reports a difference.
@@ -71,17 +72,22 @@ public record LateChanges(History history, String after, Watches watches, Report
             String stored = digests.path(keyOf(query)).textValue();
             if (stored != null && replace(digests, keyOf(query), watch.digestNow())
                     && !watch.hasWrappedDigest(stored)) {
-                changed.add("the result of " + watch);
+                changed.add(watch.toString());
             }
+        }
+        List<String> reasons = new ArrayList<>();
+        if (!changed.isEmpty()) {
+            reasons.add(Say.LATE_ROWS.of(String.join(" and ", changed)));
         }
         String redone = after == null ? null : Readiness.of(after, earlierJob).afterDigest();
         if (redone != null && digests.has(Digested.AFTER) && replace(digests, Digested.AFTER, redone)) {
-            changed.add("the period of the job " + after);
+            reasons.add(Say.EARLIER_REDONE.of(after));
         }
-        if (!changed.isEmpty()) {
-            String reason = String.join(" and ", changed) + " changed after the period had finished";
-            Link.LOG.warn("{}: {}", runOf(period), reason);
+        for (String reason : reasons) {
+            Link.LOG.warn("{} has finished, but {}", runOf(period), reason);
             reporter.report(period.name(), Reporter.Code.CHANGED, reason);
+        }
+        if (!reasons.isEmpty()) {
             // Each change is reported once, so that an operator's dismissal lasts.
             history.of(runOf(period)).writeUnleased(row,
                     row.next(State.Whole.FINISHED, plan.with("watched", digests).text()));

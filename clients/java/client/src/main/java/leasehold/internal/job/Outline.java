@@ -32,6 +32,16 @@ public final class Outline {
         return declared.coverage().exempt().stream().map(Touched::bare).collect(Collectors.toSet());
     }
 
+    /** Whether it reads the output of a job that comes before it. */
+    public boolean hasEarlierJob() {
+        return declared.after() != null;
+    }
+
+    /** Whether it is no table of Leasehold's or of a framework's. */
+    public static boolean isUsers(String table) {
+        return Touched.isUsers(table);
+    }
+
     public List<String> output() {
         return declared.output().tables();
     }

@@ -10,6 +10,7 @@ import java.util.Map;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.UntypedText;
+import leasehold.internal.text.Say;
 
 /**
  * The statements on the tables that a job declares as its output, for the rows of one period.
@@ -59,9 +60,7 @@ public record Output(List<String> entries, List<String> kept, Span period) {
                     + (locks && dialect != Dialect.OTHER ? " FOR UPDATE" : "") + ") marked";
             long count = execute(connection, query, Entry.ofKept(entries, text, quoteOf(dialect)), text);
             if (count > 0) {
-                return "it must start over, but " + count + " of its rows must be kept: " + text + ". Do not delete "
-                        + "them. Undo the change, or accept it with leasectl retry --accept-change. Or use leasectl "
-                        + "close --paid-elsewhere, and settle the difference in a later period";
+                return Say.MUST_KEEP.of(count, text);
             }
         }
         return null;

@@ -162,7 +162,7 @@ public final class Period implements Chunks.Owner {
     public void committed(String part, Row row) {
         record.parts.put(part, row);
         progress.noteCommit(part);
-        warnings.add(Warnings.Kind.REPEAT, Note.of(row).repeat());
+        warnings.add(Note.of(row).repeat());
         afterChunk();
     }
 
@@ -412,9 +412,10 @@ public final class Period implements Chunks.Owner {
     }
 
     private void noteRead(Connection connection, String sql) {
-        history.backend().beforeRead(sql);
         Chunks.Scope scope = Chunks.scope();
-        if (connection != (scope != null ? scope.connection : batch.openConnection())) {
+        boolean isInChunk = connection == (scope != null ? scope.connection : batch.openConnection());
+        history.backend().beforeRead(sql, isInChunk);
+        if (!isInChunk) {
             warnings.detours.note(connection, sql);
         }
     }

@@ -24,18 +24,11 @@ import leasehold.internal.job.Decision.Cause;
 import leasehold.internal.job.Decision.Fact;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Message;
+import leasehold.internal.text.Say;
 
 /** One grant of a period's run: what precedes the user's code, and how the run ends. Used on the caller's thread. */
 final class PeriodAttempt {
-    private static final String NO_CHUNK = "it committed writes but no chunk, so a later call could repeat them. Write "
-            + "the output in inChunks or step, and write nothing before an early return. Then see leasectl stuck";
-
-    private static final String SENT_BEFORE = "earlier code of this job has begun to send it, and a release would pay "
-            + "those payees again. Finish the period with that code. Or wait until the bank's statement covers the "
-            + "job's last attempt, pay by other means those who are not on it, and use leasectl close "
-            + "--paid-elsewhere. An earlier statement or your own tables may lack the last payments, and those payees "
-            + "would be paid twice";
-
     private final Call call;
     private final Run run;
     private final RunAttempt attempt;
@@ -83,7 +76,7 @@ final class PeriodAttempt {
         } catch (Throwable error) {
             if (attempt.hasReached(Attempt.Phase.CLOSING) || !endAfter(error)) {
                 if (error instanceof BasisChangedException && !findOwnChange().isEmpty()) {
-                    throw new BasisChangedException(error.getMessage() + findOwnChange(), null);
+                    throw new BasisChangedException(Message.extend(error.getMessage(), findOwnChange()), null);
                 }
                 throw error;
             }
@@ -97,9 +90,7 @@ final class PeriodAttempt {
 
     /** Only an operator can tell whether the output was lost with the record. Returns the error to throw. */
     LeaseException disown(String fact) {
-        String cause = "it " + fact + ", but " + Table.NAME + " in this database does not show that. Was the database "
-                + "restored, or does another one use the same job name? If the output is incomplete, delete it and use "
-                + "leasectl start-over";
+        String cause = Say.RECORD_LOST.of(fact);
         failForGood(cause, "record_lost");
         return new LeaseException(run + " did not begin: " + cause);
     }
@@ -114,8 +105,9 @@ final class PeriodAttempt {
         if (call.declared().release() != null && !record.plan().isRelease()
                 && !(record.plan().json().isEmpty() && record.parts.isEmpty())) {
             run.release();
-            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.BLOCKED, SENT_BEFORE);
-            throw new LeaseException(run + " did not begin: " + SENT_BEFORE);
+            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.BLOCKED,
+                    Say.SENT_BY_EARLIER_CODE.of());
+            throw new LeaseException(run + " did not begin: " + Say.SENT_BY_EARLIER_CODE.of());
         }
         Readiness earlierJob = Readiness.ofEarlierJob(history, call.declared());
         inspect(earlierJob);
@@ -136,16 +128,13 @@ final class PeriodAttempt {
         if (decision.cause() == Cause.FOREIGN) {
             run.release();
             call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.FOREIGN, reason);
-            throw new LeaseException(run + " did not begin: " + reason + ". If the period has been paid, use leasectl "
-                    + "close --paid-elsewhere, or move the calendar's first period past it. If it was paid in part, "
-                    + "first pay the rest in the same way. Delete the rows only if none was paid, because the job then "
-                    + "pays everybody");
+            throw new LeaseException(Say.FOREIGN_ROWS_REFUSAL.of(run, reason));
         }
         if (decision.is(Action.BEGIN)) {
             period.reset();
             // From here on, leasectl start-over of the earlier job finds this period's plan.
             if (!earlierJob.equals(Readiness.ofEarlierJob(history, call.declared()))) {
-                return leaveWaiting("the job " + call.declared().after() + " has started this period over");
+                return leaveWaiting(Say.EARLIER_STARTED_OVER.of(call.declared().after()));
             }
         } else if (decision.is(Action.CONTINUE) && !findings.facts.contains(Fact.CHANGED)) {
             Link.LOG.info("{} continues after {}", run, record.describe());
@@ -205,7 +194,7 @@ final class PeriodAttempt {
         boolean mustConfirm = attempt.checks.compareAtClose();
         List<String> doubts = new ArrayList<>(period.batch().describeDoubts());
         if (mustConfirm && !basis.hasSameRows(record.period.basis())) {
-            doubts.add(Doubts.UNCOMPARED);
+            doubts.add(Say.ROWS_UNCOMPARED.of());
         }
         Decision decision = period.close(mustConfirm ? State.Whole.WORKING : State.Whole.COMPLETE,
                 Stream.concat(warnings.toDoubts().stream(), doubts.stream()).toList());
@@ -231,10 +220,10 @@ final class PeriodAttempt {
                 () -> attempt.checks.conclude(Set.of(Moment.Fact.ENCLOSED)));
         if ("changed".equals(verdict)) {
             record.outdate();
-            throw halts.add(Halt.Kind.LOSS, "its guarded rows changed without a trigger, as by replication", true);
+            throw halts.add(Halt.Kind.LOSS, Say.CHANGED_WITHOUT_TRIGGER.of(), true);
         }
         if (verdict == null) {
-            throw new NotCommittedException(run + " has not finished: its guarded rows could not be compared", null);
+            throw new NotCommittedException(Say.ROWS_NOT_COMPARED.of(run), null);
         }
         if (hasPassed) {
             record.update(record.period.next(State.Whole.COMPLETE));
@@ -252,14 +241,13 @@ final class PeriodAttempt {
         attempt.finishChecked(record.plan().result());
         history.markFinished();
         if (record.plan().isBlind()) {
-            doubts.add(Doubts.BLIND);
+            doubts.add(Say.BLIND_START_OVER.of());
         }
         doubts.addAll(record.plan().texts("input"));
         // Like a late sale, they are listed until someone has made up for them. A sealed result lists them itself.
-        if (!doubts.isEmpty() && record.plan().seal() == null) {
-            String reason = String.join(". Also, ", doubts);
-            Link.LOG.warn("{} has finished, but {}", run, reason);
-            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, reason);
+        for (String doubt : record.plan().seal() == null ? doubts : List.<String>of()) {
+            Link.LOG.warn("{} has finished, but {}", run, doubt);
+            call.reporter().tryToReport(call.declared().period().name(), Reporter.Code.CHANGED, doubt);
         }
         return JobOutcome.FINISHED;
     }
@@ -359,9 +347,10 @@ final class PeriodAttempt {
 
     private String describeOutside() {
         String step = period.batch().findUnfollowedStep();
-        return step == null ? NO_CHUNK : "it committed writes but no chunk, so a later call could repeat them. Give "
-                + "the step '" + step + "' the transaction manager of the job's output, or name the step's manager as "
-                + "the job's transactionManager. Then see leasectl stuck";
+        return Say.OUTSIDE_CHUNKS.of(step == null
+                ? "Write the output in inChunks or step, and write nothing before an early return"
+                : "Give the step '" + step + "' the transaction manager of the job's output, or name the step's "
+                        + "manager as the job's transactionManager");
     }
 
     /** Empty unless the job may have changed a watched query itself. */
@@ -372,9 +361,8 @@ final class PeriodAttempt {
 
     /** Code that has seen its Batch job fail may throw an error of its own, which says less. */
     private String describe(Throwable error) {
-        Throwable ofBatch = period == null ? null : period.batch().findFailure();
-        return error instanceof UnsendableException ? error.getMessage() : ofBatch == null ? error.toString()
-                : ofBatch.getMessage().replace(run + " has not finished: ", "");
+        String ofBatch = period == null ? null : period.batch().describeFailure();
+        return error instanceof UnsendableException ? error.getMessage() : ofBatch == null ? error.toString() : ofBatch;
     }
 
     /** The last chunks may not have counted. A lower count is not stored: the next attempt must see the loss. */

@@ -6,6 +6,7 @@ import java.util.Map;
 import leasehold.LeaseException;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /** Which database a job is in. A dump that is restored over it has the same place, and a copy has another. */
 final class Place {
@@ -25,7 +26,7 @@ final class Place {
         try {
             history.transact(null, open -> place[0] = history.table().findPlace(open.connection()));
         } catch (LeaseException error) {
-            Link.LOG.warn("a job cannot tell its database from a copy of it: {}", error.getMessage());
+            Link.LOG.warn(Say.PLACE_UNKNOWN.of(error.getMessage()));
         }
         return place[0];
     }
@@ -33,12 +34,5 @@ final class Place {
     static String of(Connection connection) throws SQLException {
         String query = QUERIES.get(Dialect.of(connection));
         return query == null ? null : Dialect.value(connection, query);
-    }
-
-    /** The view lease.periods knows a copy's report by its first words. */
-    static String explain(String own, String other) {
-        return "it has finished in the database " + other + ", but the job also runs in " + own + ", which does not "
-                + "show that. If one is a copy, stop its job or give it its own Leasehold. Only if the second is the "
-                + "real one, as after a restore, use leasectl start-over with it";
     }
 }

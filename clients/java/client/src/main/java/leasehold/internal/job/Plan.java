@@ -16,13 +16,14 @@ import java.util.List;
 import java.util.Map;
 import leasehold.PeriodResult;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** The JSON object in a period's row that says how the period is being settled. It keeps keys that it does not know. */
-record Plan(ObjectNode json) {
+public record Plan(ObjectNode json) {
     private static final DateTimeFormatter TIME = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ssxxx");
 
     /** Empty if the row is null, or if a client without plans has started the period over since it was written. */
-    static Plan of(Row period) {
+    public static Plan of(Row period) {
         ObjectNode stored = Note.parse(period == null ? null : period.position());
         boolean isCurrent = period != null && period.fences() != null
                 && stored.path("since").asText().equals(period.fences().split(",")[0]);
@@ -81,7 +82,7 @@ record Plan(ObjectNode json) {
         return result;
     }
 
-    PeriodResult toResult(String period) {
+    public PeriodResult toResult(String period) {
         Map<String, BigDecimal> totals = new LinkedHashMap<>();
         json.path("totals").fieldNames()
                 .forEachRemaining(name -> totals.put(name, new BigDecimal(json.get("totals").get(name).asText())));
@@ -91,32 +92,32 @@ record Plan(ObjectNode json) {
                         one.path("change").asText())));
         List<String> doubts = texts("doubts");
         if (sealFault() != null) {
-            doubts.add("it cannot be released, because it " + sealFault());
+            doubts.add(Say.CANNOT_RELEASE.of(sealFault()));
         }
         return new PeriodResult(period, seal(), version(), Note.countsIn(result().path("rows")), totals, doubts,
                 accepted);
     }
 
     /** Null if it has none. */
-    String seal() {
+    public String seal() {
         return json.path("seal").textValue();
     }
 
     /** Whether the seal was checked against its rows when it was made. Release 0.6.0 did not do that. */
-    boolean isSealChecked() {
+    public boolean isSealChecked() {
         return json.path("seal_checked").asBoolean();
     }
 
     /** What that check has found, or null. */
-    String sealFault() {
+    public String sealFault() {
         return json.path("unsendable").textValue();
     }
 
-    Sealed sealed(Connection connection, String run, String period) throws SQLException {
+    public Sealed sealed(Connection connection, String run, String period) throws SQLException {
         return new Sealed(connection, run, json.path("sealing"), output(period));
     }
 
-    boolean isRelease() {
+    public boolean isRelease() {
         return json.path("release").asBoolean();
     }
 

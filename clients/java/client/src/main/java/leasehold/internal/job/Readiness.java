@@ -1,6 +1,7 @@
 package leasehold.internal.job;
 
 import leasehold.internal.basis.Digests;
+import leasehold.internal.text.Say;
 
 /**
  * Whether a period has what it needs from outside.
@@ -8,7 +9,7 @@ import leasehold.internal.basis.Digests;
  * @param obstacle why it must wait, or null
  * @param afterDigest stands for the finished period of the job that it follows; null if there is none
  */
-record Readiness(String obstacle, String afterDigest) {
+public record Readiness(String obstacle, String afterDigest) {
     static final Readiness READY = new Readiness(null, null);
 
     /** Calls the user's function, outside any transaction of the job. */
@@ -26,12 +27,12 @@ record Readiness(String obstacle, String afterDigest) {
     }
 
     /** The row is that of the other job's period, or null. */
-    static Readiness of(String job, Row row) {
+    public static Readiness of(String job, Row row) {
         if (row != null && row.is(State.Whole.FINISHED)) {
             return new Readiness(null, Digests.hash("after " + row.fence()));
         }
         return new Readiness(row != null && row.is(State.Whole.CLOSED)
-                ? "an operator has closed this period of the job " + job + ", so close this one too"
-                : "the job " + job + " has not finished this period", null);
+                ? Say.EARLIER_CLOSED.of(job)
+                : Say.EARLIER_UNFINISHED.of(job), null);
     }
 }

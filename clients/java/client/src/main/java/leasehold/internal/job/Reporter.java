@@ -6,6 +6,7 @@ import java.util.Locale;
 import leasehold.LeaseException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** Tells the coordinator why a period that no lease holds is not being settled, so that operators see it. */
 public interface Reporter {
@@ -26,8 +27,7 @@ public interface Reporter {
         try {
             return report(period, code, reason);
         } catch (LeaseException error) {
-            Link.LOG.warn("cannot report on the period {}, so leasectl stuck may miss it: {}", period,
-                    error.getMessage());
+            Link.LOG.warn(Say.REPORT_LOST.of("the period " + period, error.getMessage()));
             return Wire.object();
         }
     }

@@ -24,7 +24,7 @@ public record Row(long fence, long commits, String state, String position, Strin
         return new Row(fence, commits + 1, newState.stored(), newPosition, basis, fences);
     }
 
-    Row next(State newState) {
+    public Row next(State newState) {
         return next(newState, position);
     }
 

@@ -9,6 +9,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** Why a sealed list cannot be sent, from its rows, as tests/clients/rules/seals.txt decides. */
 public final class SealFaults {
@@ -21,7 +22,6 @@ public final class SealFaults {
             SDG SEK SGD SHP SRD SSP STN SYP SZL THB TJS TMT TND TTD TWD TZS UAH UGX USD UYU UZS VES VND VUV WST XAF
             XCD XCG XOF XPF YER ZAR ZMW ZWG""";
     public static final String WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY";
-    static final String REMEDY = ". Correct the job or its input, and redo the period";
     private static final int PAYEE_BYTES = 200;
     private static final String CURRENCY_COLUMN = "(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?";
     private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]{1,18})?");
@@ -42,30 +42,28 @@ public final class SealFaults {
     }
 
     /** Null if there is none. The text follows the name of the run. */
-    static String find(Sealed sealed) throws SQLException {
+    public static String find(Sealed sealed) throws SQLException {
         return new SealFaults(sealed).find();
     }
 
     /** Of a payee who is in the list {@code count} times. Null if there is none. */
-    static String describe(String payee, long count, String amount) {
+    public static String describe(String payee, long count, String amount) {
         if (payee == null || payee.isEmpty()) {
-            return "has a row without a payee, or with one that is no text; its amount is " + amount;
+            return Say.PAYEE_MISSING.of(amount);
         }
         if (!PAYEE.matcher(payee).matches() || Wire.utf8(payee).length > PAYEE_BYTES) {
-            return "has the unusable payee " + quote(payee) + ": a payee has at most " + PAYEE_BYTES
-                    + " bytes, no control character, and no space at either end";
+            return Say.PAYEE_UNUSABLE.of(quote(payee), PAYEE_BYTES);
         }
         if (count == 0) {
-            return "has rows for the payee '" + payee + "', whom its sealed list lacks";
+            return Say.PAYEE_UNLISTED.of(payee);
         }
         if (count > 1) {
-            return "has " + count + " rows for the payee '" + payee + "': seal SUM(amount), or a column that is unique";
+            return Say.PAYEE_REPEATED.of(count, payee);
         }
         if (amount == null) {
-            return "has no amount for the payee '" + payee + "'";
+            return Say.AMOUNT_MISSING.of(payee);
         }
-        return AMOUNT.matcher(amount).matches() ? null : "has the amount " + quote(amount) + " for the payee '" + payee
-                + "', which is no plain decimal number";
+        return AMOUNT.matcher(amount).matches() ? null : Say.AMOUNT_INVALID.of(quote(amount), payee);
     }
 
     private String find() throws SQLException {
@@ -75,8 +73,7 @@ public final class SealFaults {
         Map<String, String> columns = new TreeMap<>();
         sealed.readColumnNames().forEach(name -> columns.put(name.toLowerCase(Locale.ROOT), name));
         if (formula.takesOnlyOthers(sealed.table, columns.keySet(), new Formula(sealed.payee))) {
-            return "has an amount that adds up the rows of other payees: seal SUM(amount), without a window or a "
-                    + "subquery";
+            return Say.AMOUNT_OF_OTHERS.of();
         }
         String fault = findInList();
         if (fault != null || !sealed.isAggregate()) {
@@ -110,8 +107,7 @@ public final class SealFaults {
                 .collect(Collectors.joining(required.isEmpty() ? " AND " : " OR "));
         String query = "SELECT " + sealed.text(sealed.payee) + Sealed.ROWS + " AND (" + lacks + ") LIMIT 1";
         for (List<String> row : lacks.isEmpty() ? List.<List<String>>of() : sealed.ask(query)) {
-            return "has no amount in a row of the payee '" + row.get(0) + "'; if that means 0, put "
-                    + "COALESCE(amount, 0) inside the sum";
+            return Say.TERM_MISSING.of(row.get(0));
         }
         return null;
     }
@@ -127,8 +123,7 @@ public final class SealFaults {
     private String findBare() throws SQLException {
         for (String name : formula.bareNames().stream().filter(read::containsKey).toList()) {
             for (List<String> row : findDifference(sealed.text(read.get(name)), false)) {
-                return "has " + quote(row.get(1)) + " and " + quote(row.get(2)) + " in " + name + " for the payee '"
-                        + row.get(0) + "', and its amount takes only one of them: move that column into the sum";
+                return Say.COLUMN_BARE.of(quote(row.get(1)), quote(row.get(2)), name, row.get(0));
             }
         }
         return null;
@@ -144,9 +139,7 @@ public final class SealFaults {
             boolean isNamed = names.stream().anyMatch(name -> name.matches(CURRENCY_COLUMN));
             String value = "upper(trim(" + sealed.text(sealed.expressionOf(column)) + "))";
             for (List<String> row : findDifference(value, !isNamed)) {
-                return "adds up the currencies " + quote(row.get(1)) + " and " + quote(row.get(2)) + " for the payee '"
-                        + row.get(0) + "': convert the amounts in the job, or settle each currency in a job of its "
-                        + "own. If they are converted already, take " + column + " out of the seal";
+                return Say.CURRENCIES_MIXED.of(quote(row.get(1)), quote(row.get(2)), row.get(0), column);
             }
         }
         return null;

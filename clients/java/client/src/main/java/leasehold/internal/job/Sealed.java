@@ -15,6 +15,7 @@ import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /**
  * The sealed columns of one period, as its plan describes them, in a connection's open transaction.
@@ -27,9 +28,9 @@ public final class Sealed {
     private static final List<String> UNGROUPED = List.of("42803", "90016");
     private static final int UNGROUPED_MYSQL = 1140;
 
-    final String table;
+    public final String table;
     final String payee;
-    final String amount;
+    public final String amount;
     final List<String> also = new ArrayList<>();
     private final Connection connection;
     private final Dialect dialect;
@@ -54,10 +55,10 @@ public final class Sealed {
     /** As a plan stores it. The columns are the payee, the amount, and any others. */
     public static ObjectNode describe(List<String> output, List<String> columns) {
         if (output.isEmpty()) {
-            throw new IllegalArgumentException("a seal covers a job's declared output, so the job needs output");
+            throw new IllegalArgumentException(Say.SEAL_WITHOUT_OUTPUT.of());
         }
         if (columns.stream().anyMatch(String::isBlank) || columns.get(0).equals(columns.get(1))) {
-            throw new IllegalArgumentException("a seal needs a payee and an amount, which are different columns");
+            throw new IllegalArgumentException(Say.SEAL_INVALID.of());
         }
         ObjectNode sealing = Wire.object().put("table", Entry.tableIn(output, columns.get(0) + " " + columns.get(1)))
                 .put("payee", columns.get(0)).put("amount", columns.get(1));
@@ -91,7 +92,7 @@ public final class Sealed {
     }
 
     /** The server decides: only an aggregate makes a row of no rows. */
-    boolean isAggregate() throws SQLException {
+    public boolean isAggregate() throws SQLException {
         isAggregate = isAggregate != null ? isAggregate : !Entry.isColumn(amount) && makesRowOfNone();
         return isAggregate;
     }
@@ -131,12 +132,12 @@ public final class Sealed {
                         + "AND attnum > 0 AND NOT attisdropped", name)).stream().map(row -> row.get(0)).toList();
     }
 
-    Query amounts() throws SQLException {
+    public Query amounts() throws SQLException {
         return queryOf(listing());
     }
 
     /** {@code amounts} may read a copy of the payees and amounts. */
-    String digest(Query amounts) throws SQLException {
+    public String digest(Query amounts) throws SQLException {
         List<String> lines = new ArrayList<>(List.of(run, amounts.read(connection)));
         if (!also.isEmpty()) {
             String columns = also.stream().map(this::expressionOf).collect(Collectors.joining(", "));

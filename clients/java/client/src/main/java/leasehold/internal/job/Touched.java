@@ -15,6 +15,7 @@ import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.jdbc.Interceptor;
 import leasehold.internal.jdbc.Targets;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Say;
 
 /**
  * The tables that transactions have read and written, without a schema and in lower case. The server's locks show them,
@@ -112,14 +113,14 @@ record Touched(Set<String> reads, Set<String> writes) {
     }
 
     private static void tellOnce(String job, String remedy) {
-        String message = job + " cannot see which tables its chunks use, so it will not report one that is unprotected";
+        String message = Say.TABLES_UNSEEN.of(job, remedy == null ? "" : ": " + remedy);
         if (!TOLD.add(job)) {
             return;
         }
         if (remedy == null) {
             Link.LOG.info("{}", message);
         } else {
-            Link.LOG.warn("{}: {}", message, remedy);
+            Link.LOG.warn("{}", message);
         }
     }
 

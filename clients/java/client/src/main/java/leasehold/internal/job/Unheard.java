@@ -6,6 +6,7 @@ import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** Tells the coordinator of the two failures of a job's call that leave no trace there. */
 public final class Unheard {
@@ -36,8 +37,7 @@ public final class Unheard {
                         .put("highest_fence", history.table().readHighestFence(open.connection()))));
             }
         } catch (RuntimeException other) {
-            Link.LOG.warn("cannot report that on {}, so leasectl stuck may miss it: {}", history.run(),
-                    other.getMessage());
+            Link.LOG.warn(Say.REPORT_LOST.of(history.run(), other.getMessage()));
         }
     }
 }

@@ -10,15 +10,15 @@ import java.util.stream.Stream;
 import leasehold.LeaseException;
 import leasehold.internal.attempt.TimeParameter;
 import leasehold.internal.link.Link;
+import leasehold.internal.text.Message;
+import leasehold.internal.text.Say;
 
 /** Tells operators why the total of an attempt that goes on may be wrong. Thread-safe. */
 final class Warnings {
-    enum Kind { UNDISCARDED, REPEAT, APART, READ, DETOUR, ZONE, INPUT }
-
     private final HeldPeriod held;
     private final Reporter reporter;
-    /** Each report replaces the last one, so it has them all. */
-    private final Map<Kind, String> reported = new LinkedHashMap<>();
+    /** By their codes. */
+    private final Map<String, String> reported = new LinkedHashMap<>();
     private final Set<String> updatedApart = ConcurrentHashMap.newKeySet();
     final Detours detours = new Detours();
     /** Whether the code has passed the time that a bound of the period has in UTC, without a zone. */
@@ -32,31 +32,30 @@ final class Warnings {
         this.reporter = reporter;
     }
 
-    /** Reports the first reason of each kind. The reason may be null. */
-    void add(Kind kind, String reason) {
+    /** Reports the first reason with each code. The reason may be null. */
+    void add(String reason) {
         if (reason == null) {
             return;
         }
         synchronized (reported) {
-            if (reported.putIfAbsent(kind, reason) == null) {
+            if (reported.putIfAbsent(Message.codeOf(reason), reason) == null) {
                 Link.LOG.warn("{}: {}", held.run(), reason);
-                reporter.tryToReport(held.declared().period().name(), Reporter.Code.UNPROTECTED,
-                        String.join(". Also, ", reported.values()));
+                reporter.tryToReport(held.declared().period().name(), Reporter.Code.UNPROTECTED, reason);
             }
         }
     }
 
     List<String> toDoubts() {
         synchronized (reported) {
-            return Stream.concat(reported.values().stream(), isUnchecked ? Stream.of(Doubts.UNCHECKED) : Stream.empty())
-                    .toList();
+            return Stream.concat(reported.values().stream(),
+                    isUnchecked ? Stream.of(Say.PROTECTION_UNCHECKED.of()) : Stream.empty()).toList();
         }
     }
 
     /** Returns what it has found, if anything. */
     List<String> addChangedInput(Set<String> ownWrites) {
         String change = Doubts.findChangedInput(held.history(), held.declared(), ownWrites);
-        add(Kind.INPUT, change);
+        add(change);
         return Stream.ofNullable(change).toList();
     }
 
@@ -78,7 +77,7 @@ final class Warnings {
 
     /** What an earlier attempt or another process has left in the parts' rows. */
     void addRecorded() {
-        add(Kind.REPEAT, held.record().sumNotes().repeat());
+        add(held.record().sumNotes().repeat());
     }
 
     /** Once all steps have ended, because a later one may write what an earlier one reads. A failure only warns. */
@@ -86,15 +85,14 @@ final class Warnings {
         Declared declared = held.declared();
         Touched touched = held.record().sumNotes().touched().merge(ofBatch);
         try {
-            add(Kind.APART, declared.coverage().findUpdatedApart(updatedApart, declared, touched));
-            add(Kind.READ, declared.coverage().findUnprotected(held.history(), declared, touched));
-            add(Kind.DETOUR, detours.describe(held.history(), declared.coverage()));
-            add(Kind.ZONE, Bounds.findMoved(held.history(), declared, convertible));
-            add(Kind.ZONE, Bounds.findAmbiguous(held.history(), declared, hasBoundInUtc));
+            add(declared.coverage().findUpdatedApart(updatedApart, declared, touched));
+            add(declared.coverage().findUnprotected(held.history(), declared, touched));
+            add(detours.describe(held.history(), declared.coverage()));
+            add(Bounds.findMoved(held.history(), declared, convertible));
+            add(Bounds.findAmbiguous(held.history(), declared, hasBoundInUtc));
         } catch (LeaseException error) {
             isUnchecked = true;
-            Link.LOG.warn("{} cannot tell whether the tables that it reads are protected: {}", held.run(),
-                    error.getMessage());
+            Link.LOG.warn(Say.TABLES_UNCHECKED.of(held.run(), error.getMessage()));
         }
     }
 }

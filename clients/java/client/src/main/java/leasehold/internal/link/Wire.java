@@ -19,6 +19,8 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.regex.Pattern;
+import leasehold.internal.text.Message;
+import leasehold.internal.text.Say;
 
 /** Encoding and limits of commands. A message beyond them would become a dead letter and never get a result. */
 public final class Wire {
@@ -93,8 +95,7 @@ public final class Wire {
 
     public static String checkName(String name, int limit) {
         if (name.isEmpty() || utf8(name).length > limit || NOT_IN_NAMES.matcher(name).find()) {
-            throw new IllegalArgumentException("invalid name " + new TextNode(name) + ": use 1 to " + limit
-                    + " bytes of UTF-8 without control characters");
+            throw new IllegalArgumentException(Say.NAME_INVALID.of(new TextNode(name), limit));
         }
         return name;
     }
@@ -137,8 +138,11 @@ public final class Wire {
     }
 
     public static String reason(String text, int length) {
-        int end = text.offsetByCodePoints(0, Math.min(length, text.codePointCount(0, text.length())));
-        String line = NOT_IN_NAMES.matcher(text.substring(0, end)).replaceAll(" ").strip();
+        String body = Message.withoutCode(text);
+        String code = text.substring(body.length());
+        int most = Math.min(Math.max(0, length - code.length()), body.codePointCount(0, body.length()));
+        String line = NOT_IN_NAMES.matcher(body.substring(0, body.offsetByCodePoints(0, most)) + code).replaceAll(" ")
+                .strip();
         return line.isEmpty() ? "no reason given" : line;
     }
 

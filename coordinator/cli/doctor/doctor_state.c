@@ -1,5 +1,5 @@
 /* What 'leasectl doctor' sees of lease.state; see doctor.h. It reads the topic, so it needs no running coordinator. */
-#include "coordinator/cli/setup/doctor.h"
+#include "coordinator/cli/doctor/doctor.h"
 #include "coordinator/startup/state_topic.h"
 
 enum { REQUEST_MS = 5000 };

@@ -1,4 +1,4 @@
-package leasehold.internal.job;
+package leasehold.internal.money;
 
 import java.sql.Connection;
 import java.sql.PreparedStatement;

@@ -1,5 +1,5 @@
 /* What 'leasectl doctor' sees of PostgreSQL; see doctor.h. Most of it is said by queries, a row for each line. */
-#include "coordinator/cli/setup/doctor.h"
+#include "coordinator/cli/doctor/doctor.h"
 #include "coordinator/startup/migration.h"
 #include "coordinator/report/embedded.h"
 #include "coordinator/report/report.h"

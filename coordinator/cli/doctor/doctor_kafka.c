@@ -1,7 +1,7 @@
 /* What 'leasectl doctor' sees of Kafka, and of the database by what the topics know; see doctor.h. */
 #include "common/event.h"
 #include "coordinator/startup/admission.h"
-#include "coordinator/cli/setup/doctor.h"
+#include "coordinator/cli/doctor/doctor.h"
 #include "coordinator/cli/setup/topic_list.h"
 #include "coordinator/monitor/leaders.h"
 #include "coordinator/startup/witness.h"

@@ -1,4 +1,4 @@
-package leasehold.internal.job;
+package leasehold.internal.money;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigDecimal;
@@ -19,8 +19,23 @@ import leasehold.Outbox;
 import leasehold.PeriodResult;
 import leasehold.UnsendableException;
 import leasehold.internal.basis.Query;
-import leasehold.internal.job.TransferTables.Due;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.jdbc.OutboxTable;
+import leasehold.internal.job.Digested;
+import leasehold.internal.job.Entry;
+import leasehold.internal.job.History;
+import leasehold.internal.job.Plan;
+import leasehold.internal.job.Readiness;
+import leasehold.internal.job.Releasing;
+import leasehold.internal.job.Reporter;
+import leasehold.internal.job.Row;
+import leasehold.internal.job.SealFaults;
+import leasehold.internal.job.Sealed;
+import leasehold.internal.job.State;
+import leasehold.internal.job.Unheard;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferTables.Due;
+import leasehold.internal.text.Say;
 
 /**
  * The job that copies another's sealed amounts, and enqueues one transfer for each payee.
@@ -31,17 +46,7 @@ import leasehold.internal.link.Wire;
  * @param aboutEarlier reports on the sealed job's periods
  */
 public record Release(History own, History earlier, String to, Outbox outbox, Predicate<PeriodResult> approved,
-        Reporter aboutEarlier) {
-    private static final String UNSEALED = "finished without a seal: declare one in that job, for later periods. Send "
-            + "this one with the code that sent the periods before it. If there is none, see leasectl stuck";
-    private static final String OR_WRONG = ", or release 0.6.0 has sealed them wrongly, which could pay one payee the "
-            + "amounts of others. If you have changed no row, redo the period";
-    private static final String HELD = "releases nothing, because this outbox is held as a copy or a restore. Stop the "
-            + "job in a copy. After a restore, run 'leasectl outbox restored %1$s'. If the database has only moved, "
-            + "run 'leasectl outbox allow %1$s --move'";
-    private static final String DENIED = "may not use the outbox. Run 'leasectl apply' with its login and [transfers] "
-            + "in the set-up file, and then let the application reconnect";
-
+        Reporter aboutEarlier, TransferTables tables) implements Releasing {
     private interface Pages {
         void take(List<Due> page) throws SQLException;
     }
@@ -51,14 +56,14 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         try {
             own.transact(null, open -> own.backend().outboxTable().lockSent(open.connection(), to, List.of()));
         } catch (LeaseException error) {
-            if (error.getMessage().contains("command denied") || error.getMessage().contains("permission denied")) {
-                throw new LeaseException(own.run() + " " + DENIED + ": " + error.getMessage(), error);
+            if (Dialect.isDenied(error.getCause())) {
+                throw new LeaseException(Say.OUTBOX_DENIED.of(own.run(), error.getMessage()), error);
             }
-            if (!error.getMessage().contains("this outbox is held")) {
+            if (!(error.getCause() instanceof SQLException cause && OutboxTable.HELD.equals(cause.getSQLState()))) {
                 throw error;
             }
             unheard.hear();
-            throw new LeaseException(own.run() + " " + HELD.formatted(to), error);
+            throw new LeaseException(Say.OUTBOX_HELD.of(own.run(), to), error);
         }
         createTables();
         if (own.readOrCreate() != null) {
@@ -73,23 +78,22 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         job.inChunks("enqueue", "", after -> enqueue(job.connection(), job.period(), after, compared));
     }
 
-    /** Why the period must wait, or null. One without a usable seal is ready to fail, and needs no approval. */
-    String findObstacle(String period) {
+    /** A period without a usable seal is ready to fail, and needs no approval. */
+    @Override
+    public String findObstacle(String period) {
         Plan plan = Plan.of(earlier.of(runOf(period)).readPeriod());
         if (plan.seal() == null || plan.sealFault() != null) {
             return null;
         }
         PeriodResult result = plan.toResult(period);
         if (!result.doubts().isEmpty() && !aboutEarlier.report(period, null, null).has("doubts_dismissed_by")) {
-            return runOf(period) + " has doubts: redo it if its amounts are wrong, or else confirm them with leasectl "
-                    + "dismiss --doubts";
+            return Say.RELEASE_IN_DOUBT.of(runOf(period));
         }
-        return approved.test(result) ? null
-                : "the result of " + runOf(period) + " is not approved; its seal is " + plan.seal();
+        return approved.test(result) ? null : Say.AWAITING_APPROVAL.of(runOf(period), plan.seal());
     }
 
-    /** The members of the period's plan that its result publishes. */
-    ObjectNode conclude(Connection connection, String period) throws SQLException {
+    @Override
+    public ObjectNode conclude(Connection connection, String period) throws SQLException {
         ObjectNode transfers = Wire.object().put("kind", to).put("prefix", runOf(period) + "/");
         long[] count = {0};
         BigDecimal[] total = {BigDecimal.ZERO};
@@ -160,8 +164,8 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         refuseIf(run, SealFaults.find(sealed));
         Query amounts = copies ? tables().copy(connection, run, plan.seal(), sealed.amounts()) : sealed.amounts();
         if (!sealed.digest(amounts).equals(plan.seal())) {
-            throw new UnsendableException("the rows of " + run + " in " + sealed.table + " have changed since they "
-                    + "were sealed" + (!plan.isSealChecked() && sealed.isAggregate() ? OR_WRONG : ""));
+            throw new UnsendableException(!plan.isSealChecked() && sealed.isAggregate()
+                    ? Say.SEAL_BROKEN_OR_WRONG.of(run, sealed.table) : Say.SEAL_BROKEN.of(run, sealed.table));
         }
     }
 
@@ -226,11 +230,11 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         String ownRun = own.run() + "/" + period;
         Map<String, Row> rows = own.table().readPeriods(connection, List.of(ownRun, runOf(period)));
         if (!follows(rows.get(ownRun), rows.get(runOf(period)))) {
-            throw new NotCommittedException(runOf(period) + " was started over during its release", null);
+            throw new NotCommittedException(Say.REDONE_IN_RELEASE.of(runOf(period)), null);
         }
         Plan plan = Plan.of(rows.get(runOf(period)));
         if (plan.seal() == null) {
-            throw new UnsendableException(runOf(period) + " " + UNSEALED);
+            throw new UnsendableException(Say.UNSEALED.of(runOf(period)));
         }
         refuseIf(runOf(period), plan.sealFault());
         return plan;
@@ -243,15 +247,11 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
 
     private static void refuseIf(String run, String fault) {
         if (fault != null) {
-            throw new UnsendableException(run + " " + fault + SealFaults.REMEDY);
+            throw new UnsendableException(Say.UNSENDABLE.of(run, fault));
         }
     }
 
     private String runOf(String period) {
         return earlier.run() + "/" + period;
-    }
-
-    private TransferTables tables() {
-        return own.backend().transferTables();
     }
 }

@@ -10,6 +10,7 @@
 #include "coordinator/startup/needs.h"
 
 enum doctor_state { DOCTOR_OK, DOCTOR_WARNING, DOCTOR_PROBLEM, DOCTOR_STATES };
+extern const char *const doctor_state_names[DOCTOR_STATES];
 
 /* What there is to build on. */
 enum {

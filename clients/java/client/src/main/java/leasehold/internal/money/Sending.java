@@ -1,4 +1,4 @@
-package leasehold.internal.job;
+package leasehold.internal.money;
 
 import java.math.BigDecimal;
 import java.sql.Connection;
@@ -14,7 +14,13 @@ import leasehold.Sender;
 import leasehold.Transfer;
 import leasehold.TransferRefusedException;
 import leasehold.internal.basis.Digests;
+import leasehold.internal.job.History;
+import leasehold.internal.job.JobHooks;
+import leasehold.internal.job.Plan;
+import leasehold.internal.job.Row;
+import leasehold.internal.job.State;
 import leasehold.internal.link.Wire;
+import leasehold.internal.text.Say;
 
 /** One attempt at a transfer, as tests/clients/rules/transfers.txt decides. */
 public final class Sending {
@@ -22,14 +28,11 @@ public final class Sending {
     private static final int SENDS_MAX = 25;
     private static final long DELAY_MAX_S = 300;
     private static final long WAIT_S = 10;
-    private static final Map<String, String> REASONS = Map.of("refused", "refused, and nothing was paid",
-            "undecided", "the bank may or may not have made it",
-            "differs", "it was paid with another amount than is due now",
-            "withheld", "not sent, because its period is being redone or was closed");
+    private static final Map<String, String> REASONS = Map.of("refused", Say.TRANSFER_REFUSED.of(),
+            "undecided", Say.TRANSFER_UNDECIDED.of(),
+            "differs", Say.TRANSFER_DIFFERS.of(),
+            "withheld", Say.TRANSFER_WITHHELD.of());
     private static final String NEGATIVE = "its amount is negative";
-    private static final String UNKNOWN = "not sent: the outbox in the worker's database has not sent this transfer. "
-            + "It was withdrawn, or it comes from a copy of the database, from another application or from before a "
-            + "restore";
 
     /** With a delay, the item is put off. Otherwise it is dead if there is a reason, and finished if there is none. */
     public record End(String code, String reason, long delayS) {}
@@ -38,6 +41,7 @@ public final class Sending {
     /** That of the sealed period. */
     private final History history;
     private final JobHooks backend;
+    private final TransferTables tables;
     private final Sender.BankCall send;
     /** Null if the bank has no lookup. */
     private final Sender.BankCall find;
@@ -53,7 +57,9 @@ public final class Sending {
     private boolean wasOpen;
     private End end;
 
-    public Sending(Item item, History history, Sender.BankCall send, Sender.BankCall find, Sender.Recorder recorder) {
+    public Sending(Item item, History history, TransferTables tables, Sender.BankCall send, Sender.BankCall find,
+            Sender.Recorder recorder) {
+        this.tables = tables;
         this.item = item;
         this.history = history;
         backend = history.backend();
@@ -93,12 +99,12 @@ public final class Sending {
         boolean isInOutbox = !backend.outboxTable().lockSent(connection, item.kind(), name).isEmpty();
         Row sealed = history.table().readPeriods(connection, List.of(history.run())).get(history.run());
         String seal = sealed != null && sealed.is(State.Whole.FINISHED) ? Plan.of(sealed).seal() : null;
-        String amount = seal == null ? null : backend.transferTables().due(connection, history.run(), seal, payee);
+        String amount = seal == null ? null : tables.due(connection, history.run(), seal, payee);
         due = amount == null ? null : new BigDecimal(amount);
-        stored = backend.transferTables().read(connection, history.run(), payee);
+        stored = tables.read(connection, history.run(), payee);
         row = Objects.requireNonNullElse(stored, new TransferTables.Row("unsent", "0", 0, 0, 0, 0, null, null, 0));
         if (!isInOutbox && !row.is("confirmed")) { // which needs no bank
-            end = new End(null, UNKNOWN, 0);
+            end = new End(null, Say.TRANSFER_NOT_FROM_OUTBOX.of(), 0);
             return;
         }
         if (row.fence() > item.fence()) {
@@ -206,7 +212,7 @@ public final class Sending {
     }
 
     private void write(Connection connection, TransferTables.Row next) throws SQLException {
-        if (!backend.transferTables().write(connection, history.run(), payee, stored, next)) {
+        if (!tables.write(connection, history.run(), payee, stored, next)) {
             throw new LeaseException("another has changed the record of " + item.name());
         }
         stored = next;

@@ -1,7 +1,8 @@
 /* leasectl doctor: could a coordinator start here, and would it keep its promises? The table of what is looked at, and the settings. */
 #include "common/token.h"
+#include "coordinator/cli/doctor/checks.h"
 #include "coordinator/cli/commands.h"
-#include "coordinator/cli/setup/doctor.h"
+#include "coordinator/cli/doctor/doctor.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 /* A random key in hexadecimal has 14 or more different characters; a phrase that somebody thought up, or a placeholder, has fewer. */
 enum { KEY_CHARACTERS_LEAST = 10 };
 
-static const char *const state_names[DOCTOR_STATES] = {"ok", "warning", "problem"};
+const char *const doctor_state_names[DOCTOR_STATES] = {"ok", "warning", "problem"};
 
 static const struct output_column columns[] = {
     {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
@@ -28,7 +29,7 @@ void doctor_say(struct doctor *doctor, enum doctor_state state, const char *chec
     vsnprintf(seen, sizeof seen, format, arguments);
     va_end(arguments);
     doctor->counts[state]++;
-    output_row(&doctor->output, (const char *const[]){state_names[state], check, seen, state == DOCTOR_OK ? NULL : advice});
+    output_row(&doctor->output, (const char *const[]){doctor_state_names[state], check, seen, state == DOCTOR_OK ? NULL : advice});
 }
 
 void doctor_say_error(struct doctor *doctor, const char *check, const struct error *error) {
@@ -122,7 +123,17 @@ static void release(struct doctor *doctor) {
         options_release(&doctor->coordinator);
 }
 
+/* LEASE_APP_DATABASE alone does not, because a script that checks a coordinator may have that in its environment. */
+static bool names_application(const struct cli *cli) {
+    for (char *const *flag = cli->flags + 1; *flag != NULL; flag++)
+        if (strncmp(*flag, "--app-", strlen("--app-")) == 0)
+            return true;
+    return cli->arguments.word_count > 0;
+}
+
 static enum cli_exit run(struct cli *cli) {
+    if (names_application(cli))
+        return checks_run(cli);
     struct doctor doctor = {.cli = cli};
     struct buf left_out = BUF_INIT;
     output_begin(&doctor.output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof columns[0]);
@@ -132,6 +143,8 @@ static enum cli_exit run(struct cli *cli) {
         cli_note(cli, "skipped because an earlier check failed: %s", buf_text(&left_out));
     cli_note(cli, "a coordinator could %s here; problems: %zu, warnings: %zu", doctor.counts[DOCTOR_PROBLEM] > 0 ? "not work" : "start",
              doctor.counts[DOCTOR_PROBLEM], doctor.counts[DOCTOR_WARNING]);
+    if (cli->options.app_database != NULL)
+        cli_note(cli, "to check the application, name its set-up file, or give --app-database");
     buf_release(&left_out);
     release(&doctor);
     return doctor.counts[DOCTOR_PROBLEM] > 0 ? CLI_NO : CLI_YES;
@@ -139,8 +152,8 @@ static enum cli_exit run(struct cli *cli) {
 
 const struct cli_command command_doctor = {
     .name = "doctor",
-    .usage = "",
-    .summary = "check whether a coordinator can run with these settings",
+    .usage = "[FILE] [--app-database URL]",
+    .summary = "check a coordinator's settings, or a whole application",
     .help = "Checks settings and secret files, PostgreSQL (version, clock, connections, durability, encoding,\n"
             "standby, old transactions), the schema (migrations, altered functions, privileges, guarded tables)\n"
             "and the topics (settings, replicas, ACLs). It also checks whether the database has lost published\n"
@@ -149,11 +162,19 @@ const struct cli_command command_doctor = {
             "Each line gives ok, warning or problem, the finding and the remedy. It changes nothing.\n"
             "\n"
             "Run it with the coordinator's environment, file and login. The exit code is 1 if there is a problem;\n"
-            "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n",
+            "warnings do not affect it. Checks skipped because a server is unavailable are listed at the end.\n"
+            "\n"
+            "With a set-up file or --app-database, it checks that application instead: its set-up and privileges,\n"
+            "its guards, its server's settings, what its jobs and deleters have declared, and whether its forwarder\n"
+            "and workers are at work. Connect as for 'leasectl apply'. 'leasectl explain CHECK' explains a line, and\n"
+            "the file's section [silenced] accepts one.\n",
     .examples = "$ leasectl doctor\n"
                 "  run it before the first start, after an upgrade, and when troubleshooting\n"
                 "$ leasectl doctor --config /etc/leasehold/coordinator.conf -o json\n"
-                "  prints a JSON array of state, check, seen and advice\n",
+                "  prints a JSON array of state, check, seen and advice\n"
+                "$ leasectl doctor leasehold.ini --app-database mysql://owner@db/shop\n"
+                "  checks an application, before it goes live and after each deployment\n",
+    .words_most = 1,
     .judges_settings = true,
     .run = run,
 };

@@ -1,0 +1,8 @@
+package leasehold.internal.money;
+
+/** What the test kit replaces for releases and Senders. */
+public interface MoneyHooks {
+    default TransferTables transferTables() {
+        return new TransferTables();
+    }
+}

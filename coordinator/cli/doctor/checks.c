@@ -1,0 +1,173 @@
+/* Runs the checks of an application, and reports what apply, guard check and stuck find; see checks.h. */
+#include "coordinator/cli/doctor/checks.h"
+
+#include "coordinator/cli/apply/scripts.h"
+#include "coordinator/cli/commands.h"
+#include "coordinator/compose/document.h"
+#include "coordinator/report/problems.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+static const struct output_column columns[] = {
+    {"state", "STATE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},       {"check", "CHECK", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"subject", "SUBJECT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},   {"seen", "SEEN", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"advice", "WHAT TO DO", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+};
+
+void checks_say(struct checks *checks, enum doctor_state state, const char *code, const char *subject,
+                const char *advice, const char *format, ...) {
+    char seen[2048];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(seen, sizeof seen, format, arguments);
+    va_end(arguments);
+    const struct finding_type *type = state != DOCTOR_OK ? finding_type_find(code) : NULL;
+    const char *reason = type != NULL && type->is_check ? setup_file_silence(&checks->plan.file, code, subject) : NULL;
+    checks->lines++;
+    checks->counts[reason != NULL ? DOCTOR_OK : state]++;
+    if (advice == NULL && type != NULL)
+        advice = type->explanation;
+    output_row(&checks->output, (const char *const[]){reason != NULL ? "silenced" : doctor_state_names[state], code,
+                                                      subject, seen, reason != NULL ? reason : advice});
+}
+
+void checks_say_unseen(struct checks *checks, const char *subject, const char *cause) {
+    checks_say(checks, DOCTOR_WARNING, "not_visible", subject,
+               "connect as the tables' owner, and to Leasehold's database with the role lease_reader", "%s", cause);
+}
+
+static void look_at_steps(struct checks *checks, struct buf *fine) {
+    struct plan *plan = &checks->plan;
+    plan_list_steps(plan);
+    for (struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
+        (void)step->type->look(plan, step);
+        const char *detail = buf_text(&step->detail), *name = step->type->name;
+        if (step->state == STEP_UNSEEN || (step->state == STEP_FAILED && step->code == CLI_PERMISSION))
+            checks_say(checks, DOCTOR_WARNING, "not_visible", step->subject, "run this with an administrator's login",
+                       "%s: %s", name, detail);
+        else if (step->state != STEP_IN_PLACE && step->type != &step_fences) /* stuck lists that as not_adopted */
+            checks_say(checks, DOCTOR_PROBLEM, "not_applied", step->subject,
+                       step_needs_work(step) ? NULL : "'leasectl apply --plan' has the details", "%s: %s", name,
+                       detail[0] != '\0' ? detail : "missing");
+    }
+    buf_appendf(fine, "all %zu steps are in place%s", plan->count,
+                setup_file_get(&plan->file, "login") != NULL ? "" : "; the file names no login, so none was checked");
+}
+
+/* Passes each row that another command prints. */
+static void ask_command(struct checks *checks, const struct cli_command *command,
+                        void (*on_row)(struct checks *, const struct document *)) {
+    struct call call = {.command = command, .is_quiet = true};
+    struct step step = {0};
+    if (call_begin(&call, &checks->plan, &step, NULL)) {
+        call.cli.format = OUTPUT_JSONL;
+        (void)command->run(&call.cli); /* its status is also 1 if it has findings */
+        fflush(call.cli.out);
+    }
+    if (call.failure.size > 0)
+        checks_say_unseen(checks, command->name, buf_text(&call.failure));
+    for (const char *line = call.output; line != NULL && *line != '\0'; line += *line == '\n') {
+        struct document *row = NULL;
+        struct error error;
+        size_t size = strcspn(line, "\n");
+        if (document_parse(line, size, &row, &error))
+            on_row(checks, row);
+        else
+            checks_say_unseen(checks, command->name, error.message);
+        document_free(row);
+        line += size;
+    }
+    buf_release(&step.detail);
+    call_release(&call);
+}
+
+static void say_guard_finding(struct checks *checks, const struct document *row) {
+    const char *table = document_text(row, "table"), *finding = document_text(row, "finding");
+    if (strcmp(document_text(row, "code"), "related_not_guarded") == 0)
+        checks_say(checks, DOCTOR_WARNING, "related_table_open", table, NULL, "%s", finding);
+    else
+        checks_say(checks, document_is_true(row, "stops_starts") ? DOCTOR_PROBLEM : DOCTOR_WARNING, "guard", table,
+                   document_text(row, "remedy"), "%s", finding);
+}
+
+static void look_at_guards(struct checks *checks, struct buf *fine) {
+    const struct plan *plan = &checks->plan;
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
+        if ((step->type == &step_guard || step->type == &step_fenced) && step->state != STEP_MISSING)
+            buf_appendf(fine, "%s%s", fine->size > 0 ? ", " : "intact: ", step->subject);
+    if (fine->size > 0)
+        ask_command(checks, &command_guard_check, say_guard_finding);
+}
+
+static void say_stuck(struct checks *checks, const struct document *row) {
+    bool is_critical = strcmp(document_text(row, "severity"), problem_severity_name(PROBLEM_CRITICAL)) == 0;
+    checks_say(checks, is_critical ? DOCTOR_PROBLEM : DOCTOR_WARNING, document_text(row, "code"),
+               document_text(row, "subject"), document_text(row, "command"), "%s", document_text(row, "detail"));
+}
+
+static void look_at_work(struct checks *checks, struct buf *fine) {
+    ask_command(checks, &command_stuck, say_stuck);
+    buf_append_text(fine, setup_file_has_outbox(&checks->plan.file)
+                              ? "a forwarder reports, no item waits for a worker, and nothing is stuck"
+                              : "nothing is stuck");
+}
+
+static const struct {
+    const char *name;
+    void (*look)(struct checks *checks, struct buf *fine);
+} parts[] = {
+    {"set-up", look_at_steps},     {"guards", look_at_guards},      {"server", checks_look_at_server},
+    {"jobs", checks_look_at_jobs}, {"kinds", checks_look_at_kinds}, {"work", look_at_work},
+};
+
+static enum cli_exit look(struct checks *checks) {
+    struct cli *cli = checks->plan.cli;
+    output_begin(&checks->output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        struct buf fine = BUF_INIT;
+        size_t before = checks->lines;
+        parts[i].look(checks, &fine);
+        if (checks->lines == before && fine.size > 0)
+            checks_say(checks, DOCTOR_OK, parts[i].name, NULL, NULL, "%s", buf_text(&fine));
+        buf_release(&fine);
+    }
+    output_end(&checks->output);
+    cli_note(cli, "problems: %zu, warnings: %zu%s", checks->counts[DOCTOR_PROBLEM], checks->counts[DOCTOR_WARNING],
+             checks->counts[DOCTOR_WARNING] > 0
+                 ? ". To accept a check, add 'CODE SUBJECT = REASON' under [silenced] in the set-up file"
+                 : "");
+    return checks->counts[DOCTOR_PROBLEM] > 0 ? CLI_NO : CLI_YES;
+}
+
+/* Without a file, what is installed stands in for one. */
+static bool read_file(struct plan *plan, const char *path, struct error *error) {
+    if (path != NULL)
+        return setup_file_read(path, &plan->file, error);
+    struct buf text = BUF_INIT;
+    bool is_ok = installed_append_file(plan, &text, error) &&
+                 setup_file_parse("the installed set-up", buf_text(&text), &plan->file, error);
+    buf_release(&text);
+    return is_ok;
+}
+
+enum cli_exit checks_run(struct cli *cli) {
+    const char *url = cli->options.app_database;
+    if (cli->settings_error.kind != ERROR_NONE)
+        return cli_fail_with(cli, &cli->settings_error);
+    if (url == NULL)
+        return cli_fail(cli, CLI_CONFIGURATION, "set --app-database or LEASE_APP_DATABASE", "no database is named");
+    struct cli of_apply = *cli; /* the steps ask for that command's options */
+    struct checks checks = {.plan = {.cli = &of_apply, .dialect = app_db_dialect_of(url)}};
+    struct plan *plan = &checks.plan;
+    struct error error;
+    if (!arguments_parse(&of_apply.arguments, 0, NULL, command_apply.options, cli_common_options, &error))
+        return cli_fail_usage(cli, &error);
+    enum cli_exit code =
+        !app_db_open(url, CLI_UNBOUNDED, &plan->db, &error) ? app_db_fail(cli, &error)
+        : cli_connect(cli, 0, CLI_QUERY_MS, &plan->coordinator, &error) && read_file(plan, setup_file_path(cli), &error)
+            ? look(&checks)
+            : cli_fail_with(cli, &error);
+    plan_release(plan);
+    return code;
+}

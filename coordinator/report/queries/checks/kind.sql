@@ -1,0 +1,8 @@
+-- The checks of the kind $1, as a code and what was seen. $2: it has transfers, and nobody has chosen its keep. $3: it has files.
+SELECT 'short_keep', format('it keeps a sent transfer for %s', k.keep_final) FROM lease.kinds k
+ WHERE k.kind = $1::text AND $2::boolean AND k.keep_final <= interval '30 days'
+UNION ALL
+SELECT 'no_budget', 'any number of files can be deleted in an hour' FROM lease.kinds k
+ WHERE k.kind = $1::text AND k.budget IS NULL AND ($3::boolean OR k.kind IN (SELECT d.kind FROM lease.deleters d))
+UNION ALL
+SELECT d.code, d.cause FROM lease.deleters d WHERE d.kind = $1::text AND d.code IS NOT NULL

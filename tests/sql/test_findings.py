@@ -1,0 +1,100 @@
+# ctest: LABEL sql TIMEOUT 300 TAKES 3
+"""Each finding of a period is listed with its own code and choices."""
+
+import pytest
+
+from rules import command
+from test_calendars import LAST, MIDDLE, OLD, act, period, report
+
+BLIND, LATE = "it started over [blind_start_over]", "the sales have changed since [late_rows]"
+APPROVAL = {"code": "waiting", "why": "the result is not approved [awaiting_approval]"}
+
+
+def listed(lane):
+    rows = lane.query("SELECT lease, problem, code, remedy FROM lease.run_problems WHERE lease IN (%s, 'pay')", (OLD,))
+    return {code: (problem, remedy) for _, problem, code, remedy in rows}
+
+
+def states(lane):
+    return dict(lane.query("SELECT lease, state FROM lease.periods"))
+
+
+@pytest.mark.parametrize("reasons", [(BLIND, LATE), (LATE, BLIND, LATE)])
+def test_blind_start_over__is_never_offered_a_redo(lane, reasons):
+    lane.decide(lane.grant_of(period()).says("finish"))
+    for reason in reasons:
+        lane.decide(report(code="changed", why=reason))
+    assert listed(lane) == {
+        "blind_start_over": ("late_change", ["writes_corrected"]),
+        "late_rows": ("late_change", ["settled_later"]),
+    }
+    assert "start-over" not in str(
+        lane.query("SELECT advice, command FROM lease.run_problems WHERE lease = %s", (OLD,))
+    )
+    assert lane.value("SELECT count(*) FROM lease.watched_state WHERE first_label = %s", (f"settlement/{OLD}",)) == 1
+    lane.decide(act("dismiss"))
+    lane.decide(report(code="changed", why=LATE))
+    assert listed(lane) == {"late_rows": ("late_change", ["settled_later", "redo"])}
+
+
+@pytest.mark.parametrize(
+    ("doubts", "remedy"),
+    [('"a [items_skipped]"', ["amounts_right", "redo"]), (f'"a [items_skipped]", "{BLIND}"', ["writes_confirmed"])],
+)
+def test_doubts__are_listed_one_by_one(lane, doubts, remedy):
+    lane.decide(lane.grant_of(period()).says("finish", payload=f'{{"seal": "{"a" * 64}", "doubts": [{doubts}]}}'))
+    found = listed(lane)
+    assert len(found) == doubts.count("[") and found["items_skipped"] == ("doubted", remedy)
+
+
+@pytest.mark.parametrize("reason", ["it has changed", "an error [not_a_code]"])
+def test_reason_without_a_code__keeps_its_text_and_its_problem(lane, reason):
+    lane.decide(lane.grant_of(period()).says("finish"))
+    lane.decide(report(code="changed", why=reason))
+    assert listed(lane) == {"late_change": ("late_change", ["settled_later", "redo"])}
+    assert lane.value("SELECT cause FROM lease.run_problems WHERE lease = %s", (OLD,)).endswith(reason)
+
+
+def test_jobs_findings__add_up_until_its_next_attempt(lane):
+    grant = lane.grant_of(period())
+    for reason in ("it reads rate [unprotected_read]", "it updates balance [updated_apart]"):
+        lane.decide(report(code="unprotected", why=reason))
+    assert listed(lane).keys() >= {"unprotected_read", "updated_apart"}
+    lane.decide(grant.says("release"))
+    lane.grant_of(period())
+    assert "updated_apart" not in listed(lane)
+
+
+@pytest.mark.parametrize(("limit", "days"), [({}, 7), ({"approve_ms": 2 * 86400_000}, 2)])
+def test_approval__is_late_only_after_its_limit(lane, limit, days):
+    def wait(interval):
+        lane.query("UPDATE lease.period_report SET since = since - %s::interval", (interval,))
+        lane.decide(report(**APPROVAL, calendar=limit))
+
+    lane.decide(report(code="waiting", why="the job has not finished this period"))
+    wait("30 days")
+    wait(f"{days} days - 1 minute")
+    assert lane.query("SELECT lease FROM lease.run_problems") == []
+    assert states(lane) == {OLD: "awaiting_approval", MIDDLE: "due", LAST: "due"}
+    wait("2 minutes")
+    assert listed(lane) == {"awaiting_approval": ("owed", ["approved", "paid_elsewhere"])}
+    assert set(states(lane).values()) == {"owed"}
+
+
+def test_approval_query_that_fails__is_late_within_an_hour(lane):
+    lane.decide(report(**APPROVAL))
+    lane.decide(command("settlement", "report", OLD, holder="h1", code="unprepared", why="no such table"))
+    assert listed(lane) == {}
+    lane.query("UPDATE lease.period_report SET late_at = late_at - interval '61 minutes'")
+    assert "no such table" in lane.value("SELECT cause FROM lease.run_problems WHERE lease = %s", (OLD,))
+
+
+def test_deleter__is_noted_only_for_a_pool(lane):
+    def declare(kind, **fields):
+        return lane.outcomes(command(kind, "report", "deleter", holder="w1", **fields))
+
+    assert declare("cleanup", code="deleter", why="none [no_quarantine]") == "reported"
+    assert lane.query("SELECT kind, code FROM lease.deleters") == [("cleanup", "no_quarantine")]
+    assert declare("cleanup", code="deleter") == "reported"
+    assert lane.query("SELECT code FROM lease.deleters") == [(None,)]
+    assert declare("settlement", code="deleter") == declare("cleanup", code="blocked") == "malformed"
