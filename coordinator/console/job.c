@@ -181,13 +181,13 @@ static void append_open_transfers(const struct console *console, const struct re
         buf_append_text(page, "</td><td data-name=\"SINCE\">");
         if (values[TRANSFER_SINCE] != NULL)
             rows_append_cell(page, &columns[TRANSFER_SINCE], values[TRANSFER_SINCE]);
-        buf_append_text(page, "</td><td class=\"number\">");
+        buf_append_text(page, "</td><td class=\"number\" data-name=\"AMOUNT\">");
         if (console->options.token != NULL)
             controls_append_amount(values[TRANSFER_ID], page);
         buf_append_text(page, "</td></tr>");
     }
     buf_appendf(page,
-                "</tbody></table><p class=\"quiet\"><code>leasectl transfer ls</code> with <code>--app-database</code> "
+                "</tbody></table><p class=\"quiet\"><code>leasectl transfer ls RUN --app-database URL</code> "
                 "lists %seach amount and receipt.</p>",
                 left->is_cut ? "the others, and " : "");
 }

@@ -1,6 +1,7 @@
 """The invariants of jobs in RELIABILITY.md. JobsTest.java has the same for Java."""
 
 import datetime
+import json
 
 import pytest
 from payroll import JUNE, KIND, Crash
@@ -111,6 +112,19 @@ def test_check_that_fails__keeps_the_period_from_finishing(payroll):
     with pytest.raises(leasehold.CheckFailed):
         payroll.settle(check=lambda _: False)
     assert (payroll.kit.state(KIND, RUN), payroll.client.result_of("pay", JUNE)) == ("failed", None)
+
+
+def test_plan__has_what_doctor_reports_of_the_job(payroll):
+    def lacks(name, **options):
+        payroll.query("DELETE FROM payout")
+        payroll.settle(name=name, **options)
+        run = payroll.stored(f"{KIND}/{name}/{JUNE}")
+        ((plan,),) = payroll.query("SELECT last_position FROM leasehold_test_job WHERE part = '' AND run = %s", run)
+        return json.loads(plan).get("lacks")
+
+    seal = leasehold.Seal(payee="payee", amount="amount")
+    assert [lacks("a"), lacks("b", output=None, discard=print), lacks("c", seal=seal, check=bool)] == [None] * 3
+    assert [lacks("d", output=None), lacks("e", seal=seal)] == [["no_output"], ["no_check"]]
 
 
 def test_period_without_output__does_not_finish(payroll):

@@ -100,7 +100,11 @@ static void look_at_guards(struct checks *checks, struct buf *fine) {
         ask_command(checks, &command_guard_check, say_guard_finding);
 }
 
+/* Only the coordinator's rows have a count. What this login cannot see of that server is no finding of an application.
+ */
 static void say_stuck(struct checks *checks, const struct document *row) {
+    if (strcmp(document_text(row, "code"), "not_visible") == 0 && document_has(row, "count"))
+        return;
     bool is_critical = strcmp(document_text(row, "severity"), problem_severity_name(PROBLEM_CRITICAL)) == 0;
     checks_say(checks, is_critical ? DOCTOR_PROBLEM : DOCTOR_WARNING, document_text(row, "code"),
                document_text(row, "subject"), document_text(row, "command"), "%s", document_text(row, "detail"));

@@ -27,7 +27,8 @@ from processes import Child, run
 from waiting import eventually
 
 CONTRACTS = 300
-NOISE = ("not_visible", "outbox_setting", "tables_unseen")  # of the tests' own servers
+OF_THE_SERVER = ("outbox_setting", "tables_unseen")  # that the tests start
+NOISE = ("not_visible", *OF_THE_SERVER)
 MONTH = f"{datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(1):%Y-%m}"
 PRINCIPALS = {"application": "shop", "forwarder": "forwarder", "coordinator": "coordinator", "operator": "kim"}
 BANK = """
@@ -231,7 +232,7 @@ def test_manual__sends_and_quarantines_and_a_second_apply_changes_nothing(reques
         assert not list(folder.glob("media/documents/*"))
         eventually(lambda: [row for row in ctl("stuck", "-o", "json").json if row["problem"] not in NOISE] == [], 60)
         found = ctl("doctor", folder / "leasehold.ini", "-o", "json").json
-        assert [row for row in found if row["state"] != "ok" and row["check"] not in NOISE] == []
+        assert [row for row in found if row["state"] != "ok" and row["check"] not in OF_THE_SERVER] == []
         assert {"set-up", "guards", "jobs", "kinds"} <= {row["check"] for row in found}
         for words in (
             ["pause", "transfers"],

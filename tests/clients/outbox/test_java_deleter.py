@@ -33,6 +33,11 @@ def test_file_kind_on_h2_without_the_kit(tmp_path):
     assert junit(4, "WithoutAnOutbox", {"STORE": str(tmp_path)}, "FileKindTest") == 1
 
 
+@pytest.mark.parametrize("silence", [{}, {"LEASEHOLD_SILENCED_NOQUARANTINE": "the bucket has versions"}])
+def test_start_names_a_missing_quarantine(tmp_path, silence):
+    assert junit(4, "WithoutAQuarantine", {"STORE": str(tmp_path)} | silence, "FileKindTest") == 1
+
+
 def on_a_server(request, small_place, server, boot, level, source):
     small_place.coordinator().start()
     for kind in "files", "race":

@@ -73,6 +73,17 @@ def test_a_file__is_quarantined_and_then_purged_or_brought_back(place, site):
     assert place.database.query(own_leases, (site.kind,)) == []
 
 
+def test_doctor__knows_whether_the_last_worker_has_a_quarantine(place, site):
+    def reports():
+        rows = place.ctl_json("doctor", "--app-database", site.app.url, ok=(0, 1))
+        return any((row["check"], row.get("subject")) == ("no_quarantine", site.kind) for row in rows)
+
+    with working(place, site, site.deleter(quarantine=None)):
+        eventually(reports, 60)
+    with working(place, site, site.deleter()):
+        eventually(lambda: not reports(), 60)
+
+
 def test_restore__brings_back_what_is_named_or_in_use(place, site):
     keys = ["in a column", "in the code", "named", "unused"]
     site.put(*keys), site.call("enqueue_all", keys)

@@ -8,7 +8,7 @@ import pytest
 from leasectl import DATA, NO, YES, Leasectl
 
 SEAL = {"table": "bill", "payee": "contract_id", "amount": "amount", "also": []}
-OF_THE_TESTS_SERVERS = ("outbox_setting", "tables_unseen", "not_visible")
+OF_THE_TESTS_SERVERS = ("outbox_setting", "tables_unseen")
 
 
 def doctor(place, shop, status, *words):

@@ -75,7 +75,7 @@ def release_april(lane):
     prefix = "fees/2026-04/"
     grant = lane.grant_of(rules.start("send/2026-04", job="send"))
     transfers = {"kind": "delivery", "prefix": prefix, "count": 4, "last": "3"}
-    lane.decide(grant.says("finish", payload=json.dumps({"transfers": transfers})))
+    lane.decide(grant.says("finish", payload=json.dumps({"transfers": transfers, "totals": {"amount": "30616"}})))
     for payee, code in (("1", None), ("2", "refused"), (HOSTILE, "undecided")):
         lane.decide(rules.request(prefix + payee, kind="delivery", payload='{"amount": "7654", "seal": "s"}'))
         grant = lane.claim_one(prefix + payee, kind="delivery")
@@ -217,7 +217,16 @@ def test_page_of_a_release__counts_its_transfers_and_names_the_unpaid(browser, c
     shown = [(name.lower(), text) for name, text in browser.run(cells)]
     assert {name for name, text in shown if text == "1"} == {"waiting", "sent", "refused", "undecided"}
     assert {text.rpartition("/")[2] for name, text in shown if name == "transfer"} == {"2", HOSTILE}
+    headings = [one.text for one in browser.all("#transfers h3")]
+    assert headings == ["2026-04: Undecided, and perhaps paid", "2026-04: Refused, and not paid"]
+    assert ("total amount", "30616") in shown
     assert "7654" not in browser.text("main") and not browser.open(console.url(JOB)).all("#transfers")
+
+
+def test_overview__counts_a_release_whose_transfers_have_stopped_as_in_trouble(browser, console):
+    browser.look()
+    browser.open(console.url("/"))
+    assert "settlement/send" in browser.text("main") and "3 are late or in trouble" in browser.text("main")
 
 
 def test_every_kind_of_link__leads_to_a_page(browser, console):

@@ -139,7 +139,10 @@ def test_a_group__opens_to_its_choices_and_leads_to_the_rest(browser, console, s
         browser.press_enter_on(summary)
     browser.shoot("opened")
     (changed,) = stage.place.ctl_json("stuck", "--problem", "late_change")
-    assert [one.text for one in browser.all("#late_change code")] == [one["command"] for one in changed["choices"]]
+    assert [one.text for one in browser.all("#late_change code:not(.finding code)")] == [
+        one["command"] for one in changed["choices"]
+    ]
+    assert browser.text("#late_change .finding summary") == "About late_change"
     assert changed["cause"] in browser.text("#late_change") and not browser.all("main img")
     assert browser.text("#late_change .destroys").startswith("this destroys the period's output")
     assert (len(browser.all("#failed .entries > li")), browser.text("#failed .rest")) == (5, "Show the others")

@@ -129,7 +129,7 @@ def test_a_stopped_forwarder_and_its_backlog__are_listed_until_one_runs(place, a
     app.query(f"UPDATE {app.heartbeats} SET seen_at = '2020-01-01'")
     assert set(stuck(place, app)) == {"no_forwarder", "outbox_backlog"}
     only = place.ctl_json("stuck", "--problem", "no_forwarder", app_database=app.url)
-    assert [row["problem"] for row in only] == ["no_forwarder"]
+    assert [row["problem"] for row in only if "count" not in row] == ["no_forwarder"]
     forwarder = app.forwarder(place)
     eventually(lambda: forwarder.metric(f'lease_outbox_rows_in_progress{{kind="{kind}"}}') == 1)
     assert stuck(place, app) == {}

@@ -36,9 +36,13 @@ import leasehold.spring.FileKind;
 import leasehold.spring.StoredFile;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.test.context.SpringBootTest;
+import org.springframework.boot.test.system.CapturedOutput;
+import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.NestedExceptionUtils;
 import org.springframework.jdbc.core.JdbcTemplate;
@@ -65,8 +69,8 @@ abstract class FileKindTest {
     @SpringBootApplication
     static class Application {
         @Bean
-        FileKind files() {
-            return new FileKind("files").store(Store.of(FOLDER)).quarantine(Duration.ofDays(30))
+        FileKind files(@Value("${bare:false}") boolean isBare) {
+            return new FileKind("files").store(Store.of(FOLDER)).quarantine(isBare ? null : Duration.ofDays(30))
                     .key(FileKindTest::keyOf).containing("post.body").keep("defaults/*").after(DELETED::add);
         }
     }
@@ -114,6 +118,16 @@ abstract class FileKindTest {
             edit(1, entities::remove);
             kind.enqueue("a");
             assertEquals(0, jdbc.queryForObject("SELECT count(*) FROM post", Integer.class));
+        }
+    }
+
+    @ExtendWith(OutputCaptureExtension.class)
+    @TestPropertySource(properties = {"leasehold.workers-enabled=false", "bare=true"})
+    static class WithoutAQuarantine extends FileKindTest {
+        @Test
+        void theStartWarnsUnlessThatIsSilenced(CapturedOutput output) {
+            assertEquals(System.getenv("LEASEHOLD_SILENCED_NOQUARANTINE") == null,
+                    output.getOut().contains("[no_quarantine]"));
         }
     }
 

@@ -111,7 +111,7 @@ final class Play {
             reads.addAll(uncommittedReads);
         }
         fullChunks.merge(part, chunk.endsLoop() ? 0 : 1, Integer::sum);
-        hasLoop |= !isInside(JobPeriod.class.getName(), "step") && !backend.transactions.isOutsideLoop();
+        hasLoop |= !isInside(JobPeriod.class.getName(), "step") && !backend.transactions.isOfTasklet();
         if (hasCrashed || place == null || !part.equals(place.part) || number != place.chunk) {
             return;
         }

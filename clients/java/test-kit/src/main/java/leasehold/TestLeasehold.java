@@ -35,7 +35,7 @@ public final class TestLeasehold implements AutoCloseable {
         default void atCommit(Runnable action) {}
 
         /** Whether it is that of a Spring Batch step that reads no items, or has read them all in several chunks. */
-        default boolean isOutsideLoop() {
+        default boolean isOfTasklet() {
             return false;
         }
 

@@ -183,6 +183,20 @@ class JobsTest {
     }
 
     @Test
+    void thePlanHasWhatDoctorReportsOfTheJob() {
+        payroll.job().seal("payee", "amount").execute(payroll::pay);
+        payroll.client.job("bare", "2026-07").reads("contract/*").execute(payroll::pay);
+        payroll.client.job("checked", "2026-08").reads("contract/*").output("payout.period").seal("payee", "amount")
+                .execute(job -> {
+                    payroll.pay(job);
+                    job.check(() -> true);
+                });
+        assertEquals(List.of("no_output", "", "no_check"),
+                payroll.query("SELECT last_position FROM leasehold_job WHERE part = '' ORDER BY run").stream()
+                        .map(plan -> plan.replaceAll(".*\"lacks\":\\[\"(\\w+)\"].*|.*", "$1")).toList());
+    }
+
+    @Test
     void aPeriodWithoutOutputDoesNotFinish() {
         assertEquals(JobOutcome.NOT_READY, payroll.job().execute(job -> job.inChunks(0, position -> null)));
         assertEquals(JobOutcome.FINISHED, payroll.job().allowEmpty().execute(job -> job.inChunks(0, position -> null)));

@@ -105,7 +105,7 @@ final class KitListener extends AbstractTestExecutionListener implements TestLea
     }
 
     @Override
-    public boolean isOutsideLoop() {
+    public boolean isOfTasklet() {
         return SpringTransactions.HAS_BATCH && (Execution.isInStepWithoutItems() || Execution.isAfterChunks());
     }
 
