@@ -64,3 +64,21 @@ void problems_append_query(struct buf *sql) {
     }
     buf_append_text(sql, at + strlen(mark));
 }
+
+void finding_print_explanation(const struct finding_type *type, FILE *out) {
+    enum { LINE_COLUMNS = 100 };
+    const char *text = type->explanation;
+    fprintf(out, "%s: %s\n\n", type->code, type->title);
+    for (size_t column = 0; *text != '\0'; text += *text != '\0') {
+        size_t size = strcspn(text, " \n");
+        if (column > 0)
+            fputc(column + 1 + size > LINE_COLUMNS ? '\n' : ' ', out);
+        column = (column == 0 || column + 1 + size > LINE_COLUMNS ? 0 : column + 1) + size;
+        fwrite(text, 1, size, out);
+        text += size;
+        if (*text != ' ') {
+            fputc('\n', out);
+            column = 0;
+        }
+    }
+}

@@ -20,6 +20,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
 enum { PROBLEMS_COUNTED_MAX = 1000 }; /* of one type, which bounds the cost */
 
@@ -57,6 +58,8 @@ struct finding_type {
 extern const struct finding_type finding_types[]; /* ends with a code of NULL */
 
 const struct finding_type *finding_type_find(const char *code); /* NULL: unknown */
+/* With its code and title, wrapped for a terminal. */
+void finding_print_explanation(const struct finding_type *type, FILE *out);
 const char *problem_severity_name(enum problem_severity severity);
 
 /* The statement of report_stuck. */

@@ -14,9 +14,10 @@ CREATE OR REPLACE VIEW lease.periods AS
               WHEN (h.result ? 'transfers') IS TRUE AND lease.transfers_left(h.kind, h.lease) IS NOT NULL THEN 'sending'
               WHEN h.state = 'cancelled' AND h.code IN ('paid_elsewhere', 'abandoned') THEN 'closed'
               WHEN h.state = 'cancelled' AND h.code = 'starting_over' THEN 'unfinished'
-              WHEN h.state IN ('finished', 'failed', 'cancelled') THEN h.state
+              WHEN h.state IN ('finished', 'cancelled') THEN h.state
+              WHEN p.problem IS NULL AND r.code = 'waiting' AND r.late_at IS NOT NULL THEN 'awaiting_approval'
+              WHEN h.state = 'failed' THEN h.state
               WHEN p.problem IS NOT NULL THEN p.problem
-              WHEN r.code = 'waiting' AND r.late_at IS NOT NULL THEN 'awaiting_approval'
               WHEN k.is_late THEN 'owed'
               WHEN NOT k.is_late THEN 'due'
               ELSE 'open' END AS state,

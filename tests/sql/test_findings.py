@@ -81,6 +81,12 @@ def test_approval__is_late_only_after_its_limit(lane, limit, days):
     assert set(states(lane).values()) == {"owed"}
 
 
+def test_release_that_failed_before__awaits_its_approval(lane):
+    lane.decide(lane.grant_of(period(OLD)).says("fail", why="it adds up two currencies", code="unsendable"))
+    lane.decide(report(**APPROVAL), at=60)
+    assert states(lane)[OLD] == "awaiting_approval"
+
+
 def test_approval_query_that_fails__is_late_within_an_hour(lane):
     lane.decide(report(**APPROVAL))
     lane.decide(command("settlement", "report", OLD, holder="h1", code="unprepared", why="no such table"))

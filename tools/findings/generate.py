@@ -130,7 +130,7 @@ RESET ROLE;
 
 def explanation_of(entry: Entry) -> str:
     meaning = unwrap(entry.get("meaning", ""))
-    return f"It stands for {meaning}.\n\n" * bool(meaning) + str(entry["explanation"])
+    return f"What `leasectl stuck` has found: {meaning}.\n\n" * bool(meaning) + str(entry["explanation"])
 
 
 def describe_choice(name: str) -> str:

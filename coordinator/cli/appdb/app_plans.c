@@ -20,7 +20,8 @@ static void keep_if_first(void *context, const struct app_row *row) {
     if (period == NULL || !document_parse(row->values[1], row->sizes[1], &declared, &unread))
         return;
     plans->all = memory_resize(plans->all, ++plans->count, sizeof *plans->all);
-    plans->all[plans->count - 1] = (struct app_plan){memory_copy_bytes(run, size), declared};
+    plans->all[plans->count - 1] =
+        (struct app_plan){memory_copy_bytes(run, size), memory_copy_text(period + 1), declared};
 }
 
 bool app_plans_read(struct app_db *db, struct app_plans *ret_plans, struct error *error) {
@@ -34,6 +35,7 @@ bool app_plans_read(struct app_db *db, struct app_plans *ret_plans, struct error
 void app_plans_release(struct app_plans *plans) {
     for (size_t i = 0; i < plans->count; i++) {
         free(plans->all[i].job);
+        free(plans->all[i].period);
         document_free(plans->all[i].declared);
     }
     free(plans->all);

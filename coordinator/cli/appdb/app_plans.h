@@ -6,7 +6,8 @@
 #include "coordinator/compose/document.h"
 
 struct app_plan {
-    char *job;                 /* KIND/JOB */
+    char *job; /* KIND/JOB */
+    char *period;
     struct document *declared; /* the plan of the period that the job worked on last */
 };
 

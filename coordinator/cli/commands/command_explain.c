@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { LINE_COLUMNS = 100 };
-
 static const struct output_column columns[] = {
     {"code", "CODE", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
     {"severity", "SEVERITY", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
@@ -26,24 +24,8 @@ static void list(struct cli *cli, const struct finding_type *only) {
     output_end(&output);
 }
 
-static void print_wrapped(const char *text, FILE *out) {
-    for (size_t column = 0; *text != '\0'; text += *text != '\0') {
-        size_t size = strcspn(text, " \n");
-        if (column > 0)
-            fputc(column + 1 + size > LINE_COLUMNS ? '\n' : ' ', out);
-        column = (column == 0 || column + 1 + size > LINE_COLUMNS ? 0 : column + 1) + size;
-        fwrite(text, 1, size, out);
-        text += size;
-        if (*text != ' ') {
-            fputc('\n', out);
-            column = 0;
-        }
-    }
-}
-
 static void print(const struct finding_type *type, FILE *out) {
-    fprintf(out, "%s: %s\n\n", type->code, type->title);
-    print_wrapped(type->explanation, out);
+    finding_print_explanation(type, out);
     if (type->choices != NULL)
         fprintf(out, "\n%s\n", type->choices);
     fputc('\n', out);

@@ -26,8 +26,12 @@ void checks_say(struct checks *checks, enum doctor_state state, const char *code
     const char *reason = type != NULL && type->is_check ? setup_file_silence(&checks->plan.file, code, subject) : NULL;
     checks->lines++;
     checks->counts[reason != NULL ? DOCTOR_OK : state]++;
-    if (advice == NULL && type != NULL)
+    if (advice == NULL && type != NULL && reason == NULL && output_is_table(checks->output.format)) {
+        buf_appendf(&checks->explained, ",%s,", code);
+        advice = "see below";
+    } else if (advice == NULL && type != NULL) {
         advice = type->explanation;
+    }
     output_row(&checks->output, (const char *const[]){reason != NULL ? "silenced" : doctor_state_names[state], code,
                                                       subject, seen, reason != NULL ? reason : advice});
 }
@@ -125,6 +129,21 @@ static const struct {
     {"jobs", checks_look_at_jobs}, {"kinds", checks_look_at_kinds}, {"work", look_at_work},
 };
 
+static void explain(struct checks *checks) {
+    struct buf code = BUF_INIT;
+    for (const struct finding_type *type = finding_types; type->code != NULL; type++) {
+        buf_reset(&code);
+        buf_appendf(&code, ",%s,", type->code);
+        if (strstr(buf_text(&checks->explained), buf_text(&code)) != NULL) {
+            fputc('\n', checks->plan.cli->out);
+            finding_print_explanation(type, checks->plan.cli->out);
+        }
+    }
+    fflush(checks->plan.cli->out);
+    buf_release(&code);
+    buf_release(&checks->explained);
+}
+
 static enum cli_exit look(struct checks *checks) {
     struct cli *cli = checks->plan.cli;
     output_begin(&checks->output, cli->out, cli->format, cli->colored, columns, sizeof columns / sizeof *columns);
@@ -137,6 +156,7 @@ static enum cli_exit look(struct checks *checks) {
         buf_release(&fine);
     }
     output_end(&checks->output);
+    explain(checks);
     cli_note(cli, "problems: %zu, warnings: %zu%s", checks->counts[DOCTOR_PROBLEM], checks->counts[DOCTOR_WARNING],
              checks->counts[DOCTOR_WARNING] > 0
                  ? ". To accept a check, add 'CODE SUBJECT = REASON' under [silenced] in the set-up file"

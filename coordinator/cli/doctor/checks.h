@@ -10,7 +10,8 @@ struct checks {
     struct plan plan; /* the set-up file, and the connections */
     struct output output;
     size_t counts[DOCTOR_STATES];
-    size_t lines; /* with the silenced ones */
+    struct buf explained; /* the codes whose advice follows the table, as ",a,,b," */
+    size_t lines;         /* with the silenced ones */
 };
 
 enum cli_exit checks_run(struct cli *cli);

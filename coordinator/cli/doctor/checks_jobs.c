@@ -75,11 +75,14 @@ static void look_at_seal(struct checks *checks, const struct app_plan *plan, con
     app_plans_append_bare(written != NULL ? written : "", &name);
     const char *payee = buf_text(&name), *currency = buf_text(&table->currency);
     if (table->own_id.size > 0 && strcmp(payee, buf_text(&table->own_id)) == 0)
-        checks_say(checks, DOCTOR_WARNING, "payee_is_row_id", plan->job, NULL, "its payee is %s", written);
+        checks_say(checks, DOCTOR_WARNING, "payee_is_row_id", plan->job, NULL, "its payee in %s is %s", plan->period,
+                   written);
     if (seems_an_account(payee))
-        checks_say(checks, DOCTOR_WARNING, "payee_is_account", plan->job, NULL, "its payee is %s", written);
+        checks_say(checks, DOCTOR_WARNING, "payee_is_account", plan->job, NULL, "its payee in %s is %s", plan->period,
+                   written);
     if (currency[0] != '\0' && !seals_currency(plan->declared, currency))
-        checks_say(checks, DOCTOR_WARNING, "currency_not_sealed", plan->job, NULL, "its seal lacks %s", currency);
+        checks_say(checks, DOCTOR_WARNING, "currency_not_sealed", plan->job, NULL, "its seal of %s lacks %s",
+                   plan->period, currency);
     buf_release(&name);
 }
 
@@ -118,7 +121,8 @@ void checks_look_at_jobs(struct checks *checks, struct buf *fine) {
         const char *code = NULL;
         for (size_t i = 0; (code = document_text_at(plan->declared, "lacks", i)) != NULL; i++)
             if (finding_type_find(code) != NULL)
-                checks_say(checks, DOCTOR_WARNING, code, plan->job, NULL, "%s", finding_type_find(code)->title);
+                checks_say(checks, DOCTOR_WARNING, code, plan->job, NULL, "as it was when it finished %s",
+                           plan->period);
         look_at_output(checks, plan);
         buf_appendf(fine, "%s%s", fine->size > 0 ? ", " : "", plan->job);
     }

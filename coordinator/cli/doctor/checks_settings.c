@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-/* A row is a finding: its code, its subject, what was seen, and the advice or NULL. */
+/* A row is a finding: its code, its subject, and what was seen. */
 static void say_row(void *context, const struct app_row *row) {
-    checks_say(context, DOCTOR_WARNING, row->values[0], row->values[1], row->values[3], "%s", row->values[2]);
+    checks_say(context, DOCTOR_WARNING, row->values[0], row->values[1], NULL, "%s", row->values[2]);
 }
 
 /* Ordinary logins cannot read all settings, and that is no finding. */

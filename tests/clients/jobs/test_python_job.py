@@ -230,7 +230,7 @@ def test_dropped_table__does_not_pay_again(job):
 
 
 def test_no_guard_or_database__fails_before_any_work(place, job):
-    with pytest.raises(leasehold.LeaseError, match="leasectl guard add TABLE --type track"):
+    with pytest.raises(leasehold.LeaseError, match=r"add \[guard track\] to the set-up file"):
         job(reads=["contract/*", "track/*"])
     with pytest.raises(ValueError, match="database="):
         job(database=None)
@@ -394,7 +394,7 @@ def test_login_without_privileges__is_told_what_to_grant(job, stack):
 
     job.shop.query(f"CREATE ROLE {login}")
     try:
-        with pytest.raises(leasehold.LeaseError, match="leasectl guard grant.*CREATE TABLE IF NOT EXISTS") as refusal:
+        with pytest.raises(leasehold.LeaseError, match="leasectl apply.*CREATE TABLE IF NOT EXISTS") as refusal:
             job(database=connect)
         job.shop.query(str(refusal.value).partition("on it: ")[2] + f"; GRANT ALL ON leasehold_job TO {login}")
         with pytest.raises(leasehold.LeaseError, match="GRANT USAGE ON SCHEMA lease_guard"):

@@ -315,7 +315,7 @@ def test_parts_elsewhere__know_the_output_and_the_bounds(job):
 
 
 def test_position_that_cycles__fails_the_period(job):
-    with pytest.raises(leasehold.CheckFailed, match="earlier position 10"):
+    with pytest.raises(leasehold.CheckFailed, match="returned to the position 10"):
         job(lambda chunk: job.pay(chunk) % 30 or 10)
     with pytest.raises(leasehold.LeaseError, match="needs an operator"):
         job()
@@ -374,7 +374,7 @@ def test_position_that_recurs__stays_reported_after_a_crash(job, is_elsewhere):
     "declared", [{"version": 1}, {"check": bool}, {"ready": bool}, {"exempt": "audit"}, {"period": since(1)}], ids=min
 )
 def test_position_that_recurs__is_refused_with_any_declaration(job, declared):
-    with pytest.raises(leasehold.CheckFailed, match="earlier position 1"):
+    with pytest.raises(leasehold.CheckFailed, match="returned to the position 1,"):
         job(pay_two_tables(job), **{"period": JUNE, "output": None} | declared)
     assert job.paid()[0] == 3
 

@@ -235,3 +235,13 @@ def test_transfers_that_wait_for_six_hours__are_listed(month):
     month.follow(*month.problems("unsent"), "ls")
     month.payer.work(month.kind, "no")
     eventually(lambda: month.problems("unsent") == [], 60, every=0.2)
+
+
+def test_release_that_has_enqueued_nothing__does_not_hold_up_a_redo(month):
+    seal = sealed(month, {"a": 1, "b": 2})
+    month.app.query("UPDATE royalty SET amount = '9'")
+    assert month.release(seal).startswith("Unsendable")
+    month.ctl("start-over", month.run, "--discard", *WHO).check(0)
+    month.compute_again()
+    assert month.release() == "finished"
+    assert "may have sent money" in month.ctl("start-over", month.run, "--discard", *WHO).check(1).err

@@ -272,6 +272,6 @@ def test_an_earlier_outbox__names_the_remedy(request, place):
             place.ctl("outbox", "install", app_database=shop.url)
             for routine in ["reference", "reference_all"][: 1 + (shop.dialect == "mysql")]:
                 shop.query(f"DROP {drop}{routine}")
-            with pytest.raises(leasehold.LeaseError, match="earlier release: run 'leasectl outbox install'"):
+            with pytest.raises(leasehold.LeaseError, match="earlier release: run .*'leasectl outbox install'"):
                 with stack.transaction():
                     leasehold.Outbox("files").reference(stack.connection, "a")

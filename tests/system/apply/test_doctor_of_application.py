@@ -56,6 +56,8 @@ def test_everything_is_reported_at_once(place, shop):
         ("payee_is_account", "settlement/by-account"),
     }
     assert "pays them again" in found["payee_is_row_id", "settlement/by-row"]["advice"]
+    table = Leasectl.of(place, app_database=shop.owner.url)("doctor", shop.file).out
+    assert table.count("output_not_unique: A job's output has no unique key") == 1
 
     shop.owner.query("CREATE UNIQUE INDEX one_bill ON bill (period, contract_id)")
     for job in "by-row", "by-account":

@@ -1,4 +1,3 @@
 -- A row for checks_settings.c.
-SELECT 'tables_unseen', 'server', 'performance_schema does not record metadata locks',
-       'start the server with performance_schema_instrument=wait/lock/metadata/sql/mdl=ON'
+SELECT 'tables_unseen', 'server', 'performance_schema does not record metadata locks'
   FROM performance_schema.setup_instruments WHERE name = 'wait/lock/metadata/sql/mdl' AND enabled = 'NO'

@@ -17,7 +17,6 @@ import leasehold.JobPeriod;
 import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.NotCommittedException;
-import leasehold.spring.CurrentRun;
 import leasehold.spring.LeasedJobListener;
 import leasehold.spring.LeasedWriter;
 import org.junit.jupiter.api.Test;
@@ -41,6 +40,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.core.task.SyncTaskExecutor;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
@@ -184,7 +184,8 @@ class BatchTest extends Books {
         JobExecution[] refused = {null};
         hooks.put(25, () -> operate("revoke"));
         assertThrows(LeaseException.class, () -> settle(job -> {
-            Lease lease = CurrentRun.get();
+            Lease lease = ReflectionTestUtils.<List<Lease>>invokeMethod(
+                    Class.forName("leasehold.spring.SpringTransactions"), "leases").get(0);
             hooks.put(26, () -> {
                 for (int i = 0; i < 1200 && lease.isHeld(); i++) {
                     Thread.sleep(50);

@@ -238,7 +238,7 @@ class JobTest extends Books {
 
     @Test
     void aTypeWithoutAGuardFailsBeforeAnyWork() {
-        assertSays("leasectl guard add TABLE --type track", assertThrows(LeaseException.class,
+        assertSays("add [guard track] to the set-up file", assertThrows(LeaseException.class,
                 () -> client.job(name, "2026-06").reads("contract/*", "track/*").execute(this::payAll)));
         assertSays("reads or watch",
                 assertThrows(IllegalStateException.class, () -> client.job(name, "2026-06").execute(this::payAll)));

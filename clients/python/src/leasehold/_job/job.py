@@ -1,13 +1,14 @@
 """What the user has declared about a job."""
 
 import dataclasses
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from .. import _say as say
 from .._db.database import Source
-from .._message import split
+from .._link.kafka import log
 from .._wire import Json, check_name, fields
+from . import tables
 from .calendar import Calendar, Period
 from .chunks import Chunk, Part, Work
 from .entries import parse_kept
@@ -80,15 +81,17 @@ class Job:
         planned = self.calendar or self.output or self.version or self.after or self.ready
         return bool(planned or self.checks or self.totals or self.exempt or self.allow_empty)
 
-    def find_lacks(self) -> Iterator[str]:
-        """What `leasectl doctor` reports of it."""
-        job = f"{self.kind}/{self.name}"
-        if not (self.output or self.discard or self.after):
-            yield say.NO_OUTPUT(job)
-        if self.sealing and not self.checks:
-            yield say.NO_CHECK(job)
-        if self.is_unapproved:
-            yield say.NO_APPROVAL(job)
+    def find_lacks(self) -> list[str | None]:
+        """The codes of what `leasectl doctor` reports of it."""
+        checks = {
+            say.NO_OUTPUT: not (self.output or self.discard or self.after),
+            say.NO_CHECK: self.sealing and not self.checks,
+            say.NO_APPROVAL: self.is_unapproved,
+            say.TABLES_UNSEEN: self.name in tables.unseen and not self.is_release,
+        }
+        for check in filter(checks.get, (say.NO_OUTPUT, say.NO_CHECK)):  # the others are logged when they are found
+            log.info(check(f"{self.kind}/{self.name}"))
+        return [check.code for check, applies in checks.items() if applies]
 
     def run_of(self, period: str, job: str | None = None) -> str:
         return f"{self.kind}/{job or self.name}/{period}"
@@ -100,7 +103,6 @@ class Job:
             version=self.version, steps=steps, sealed=True, output=list(self.output) or None, after=self.after
         )
         plan |= fields(strict=self.is_strict or None, sealing=self.sealing, release=self.is_release or None)
-        plan |= fields(lacks=[split(one)[1] for one in self.find_lacks()] or None)
         if self.calendar:
             zone = self.calendar.column_zone or self.calendar.zone
             plan |= {"start": period.start.isoformat(), "end": period.end.isoformat(), "zone": zone}

@@ -303,7 +303,7 @@ class Settlement(chunks.Progress):
                 watched = late_changes.choose(self._job, self._period, self._attempt.basis.watch_keys(), period.basis)
                 totals = totals_of(chunks.ask(self._job.totals, chunk())) if self._job.totals else None
                 self._plan = period.plan | fields(rows=counts or None, totals=totals, watched=watched or None)
-                self._plan |= seal | fields(input=changed_input)
+                self._plan |= seal | fields(input=changed_input, lacks=self._job.find_lacks() or None)
                 self._plan |= self._job.conclude(chunk()) if self._job.conclude else {}
                 self._plan |= fields(doubts=self._list_doubts(self._plan) or None)
                 is_confirmed = not self._attempt.basis.compares_at_close

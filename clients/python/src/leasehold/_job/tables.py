@@ -56,6 +56,8 @@ _REMEDIES = {
     "performance_schema.metadata_locks and performance_schema.threads",
 }
 _warned: set[str] = set()
+unseen: set[str] = set()
+"""The jobs whose last look has failed, although their server could tell."""
 
 
 class Touched(NamedTuple):
@@ -96,6 +98,7 @@ def find_touched(driver: Any, job: str) -> Touched | None:
         if sql.number_of(error) is None or sql.has_rolled_back(error):  # others leave the transaction as it was
             raise
         found = []
+    (unseen.add if not found and statement in _REMEDIES else unseen.discard)(job)
     if not found:
         if job not in _warned:
             _warned.add(job)

@@ -59,10 +59,15 @@ final class Closing {
     private List<String> findLacks() {
         List<String> codes = new ArrayList<>();
         if (!declared.output().isDeclared() && !findings.canDiscard() && declared.after() == null) {
+            Link.LOG.info(Say.NO_OUTPUT.of(history.job()));
             codes.add(Say.NO_OUTPUT.code());
         }
         if (declared.sealing() != null && checks.isEmpty()) {
+            Link.LOG.info(Say.NO_CHECK.of(history.job()));
             codes.add(Say.NO_CHECK.code());
+        }
+        if (declared.release() == null && Touched.isUnseen(history.job())) {
+            codes.add(Say.TABLES_UNSEEN.code());
         }
         return codes;
     }

@@ -52,6 +52,7 @@ record Touched(Set<String> reads, Set<String> writes) {
                     + "sql/mdl=ON, and grant its login SELECT on performance_schema.metadata_locks and "
                     + "performance_schema.threads");
     private static final Set<String> TOLD = ConcurrentHashMap.newKeySet();
+    private static final Map<String, Boolean> IS_UNSEEN = new ConcurrentHashMap<>();
 
     /** Those of the open transaction. Null if the server cannot tell, which is logged once for each job. */
     static Touched find(Connection connection, String job) throws SQLException {
@@ -61,6 +62,7 @@ record Touched(Set<String> reads, Set<String> writes) {
             case OTHER -> null;
         };
         List<List<String>> locks = query == null ? null : readLocks(connection, query);
+        IS_UNSEEN.put(job, locks == null && query != null && REMEDIES.containsKey(query));
         if (locks == null) {
             tellOnce(job, query == null ? null : REMEDIES.get(query));
             return null;
@@ -73,6 +75,11 @@ record Touched(Set<String> reads, Set<String> writes) {
             }
         }
         return touched;
+    }
+
+    /** Whether the job's last look has failed, although its server could tell. */
+    static boolean isUnseen(String job) {
+        return IS_UNSEEN.getOrDefault(job, false);
     }
 
     /** For a server that cannot tell: the writes that the statements on the connection have shown. */

@@ -104,7 +104,7 @@ public interface Say {
     Message PAYEE_MISSING = new Message(null, "has a row without a payee, or with one that is no text; its amount is {0}");
     Message PAYEE_UNUSABLE = new Message(null, "has the unusable payee {0}: a payee has at most {1} bytes, no control character, and no space at either end");
     Message PAYEE_UNLISTED = new Message(null, "has rows for the payee '{0}', whom its sealed list lacks");
-    Message PAYEE_REPEATED = new Message(null, "has {0} rows for the payee '{1}': seal SUM(amount), or a column that is unique");
+    Message PAYEE_REPEATED = new Message(null, "has {0} rows for the payee '{1}': seal SUM(amount) if they have one currency. Otherwise convert the amounts, or settle each currency in a job of its own");
     Message AMOUNT_MISSING = new Message(null, "has no amount for the payee '{0}'");
     Message AMOUNT_INVALID = new Message(null, "has the amount {0} for the payee '{1}', which is no plain decimal number");
     Message TERM_MISSING = new Message(null, "has no amount in a row of the payee '{0}'; if that means 0, put COALESCE(amount, 0) inside the sum");
