@@ -21,6 +21,7 @@ root_doc = "README"
 source_suffix = {".md": "markdown"}
 include_patterns = [
     "*.md",
+    "findings/README.md",
     *(f"{top}/**.md" for top in ("audit", "clients", "docs", "examples", "sql", "tests", "worker")),
 ]
 # Sphinx follows links into every folder that is not excluded, and the tests leave one to / under build.
