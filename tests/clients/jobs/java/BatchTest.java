@@ -40,6 +40,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.core.task.SyncTaskExecutor;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.support.JdbcTransactionManager;
+import org.springframework.orm.jpa.SharedEntityManagerCreator;
 import org.springframework.test.util.ReflectionTestUtils;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -182,11 +183,11 @@ class BatchTest extends Books {
     void aRefusedCommitOfAFaultTolerantStepNamesItsCause() {
         skips = true;
         JobExecution[] refused = {null};
-        hooks.put(25, () -> operate("revoke"));
         assertThrows(LeaseException.class, () -> settle(job -> {
             Lease lease = ReflectionTestUtils.<List<Lease>>invokeMethod(
                     Class.forName("leasehold.spring.SpringTransactions"), "leases").get(0);
-            hooks.put(26, () -> {
+            hooks.put(25, () -> {
+                operate("release", "--fence", Long.toString(job.fence()));
                 for (int i = 0; i < 1200 && lease.isHeld(); i++) {
                     Thread.sleep(50);
                 }
@@ -195,6 +196,21 @@ class BatchTest extends Books {
         }));
         List<Throwable> failures = refused[0].getAllFailureExceptions();
         assertTrue(failures.stream().anyMatch(LeaseException.class::isInstance), failures.toString());
+    }
+
+    @Test
+    void aWriteThatFailsAtTheCommitOfAFaultTolerantStepIsNamed() {
+        skips = true;
+        hooks.put(25, () -> SharedEntityManagerCreator.createSharedEntityManager(
+                beans.getBean(EntityManagerFactory.class)).persist(duplicateOfAContract()));
+        String said = assertThrows(NotCommittedException.class, () -> settle(this::pay)).getMessage();
+        assertTrue(said.toLowerCase().contains("duplicate"), said);
+    }
+
+    private static Contract duplicateOfAContract() {
+        var contract = new Contract();
+        contract.id = 1;
+        return contract;
     }
 
     @Test

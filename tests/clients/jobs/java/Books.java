@@ -106,7 +106,7 @@ abstract class Books {
     void operate(String command, String... more) throws Exception {
         var words = new ArrayList<>(List.of(command, run, "--actor", "ann", "--reason", "a test"));
         words.addAll(List.of(more));
-        if (!command.equals("retry") && !command.equals("revoke")) {
+        if (!command.equals("retry") && !command.equals("release")) {
             words.addAll(List.of("--app-database", System.getenv("APP_DATABASE")));
         }
         leasectl(words);

@@ -66,7 +66,7 @@ final class Participant implements TransactionSynchronization {
             if (status.isRollbackOnly()) {
                 return; // JPA's commit reports that itself
             }
-            status.flush(); // JPA would write after the check, and may wait for locks
+            StepOutput.flush(status); // JPA would write after the check, and may wait for locks
         } else {
             transaction.assumeLateWrites();
         }

@@ -33,6 +33,8 @@ final class StepOutput implements TransactionSynchronization {
     private final String step = Execution.stepName();
     private final Execution.Counts before = Execution.countsOfStep();
     private final BatchStep.Chunk chunk;
+    /** Why its buffered writes could not be sent, or null. */
+    private RuntimeException unflushed;
 
     private StepOutput(Period period, TransactionExecution execution, Connection connection) {
         this.period = period;
@@ -127,14 +129,36 @@ final class StepOutput implements TransactionSynchronization {
         chunk.end(status == STATUS_COMMITTED);
     }
 
-    /** Batch counts the chunk as done, and would go on. Another error than this one is its own to report. */
+    /** Batch counts the chunk as done, and would go on. A fault-tolerant step swallows the commit's error. */
     private void refuseDrop() {
-        if (execution instanceof AbstractTransactionStatus status && status.isLocalRollbackOnly()) {
-            Execution.addFailure(new NotCommittedException("a chunk was marked for rollback, so its items were not "
+        try {
+            period.run().check();
+        } catch (LeaseException loss) {
+            Execution.stopStep(loss);
+            return;
+        }
+        if (unflushed != null) {
+            Execution.stopStep(unflushed);
+        } else if (execution instanceof AbstractTransactionStatus status && status.isLocalRollbackOnly()) {
+            Execution.stopStep(new NotCommittedException("a chunk was marked for rollback, so its items were not "
                     + "written. Look for an exception that was caught after it had left a @Transactional method or "
                     + "JPA", null));
+        } else {
+            Execution.stopStep();
         }
-        Execution.stopStep();
+    }
+
+    /** Sends a transaction's buffered writes, and keeps the error for the step whose chunk it is. */
+    static void flush(TransactionStatus status) {
+        try {
+            status.flush();
+        } catch (RuntimeException error) {
+            StepOutput output = OPEN.get();
+            if (output != null && output.execution == status) {
+                output.unflushed = error;
+            }
+            throw error;
+        }
     }
 
     /** Batch's own rows are no output. */
@@ -147,7 +171,7 @@ final class StepOutput implements TransactionSynchronization {
 
     private void flushEntities() {
         if (execution instanceof TransactionStatus status && !status.isRollbackOnly()) {
-            status.flush();
+            flush(status);
         }
     }
 
