@@ -78,6 +78,7 @@ def test_doctor__knows_whether_the_last_worker_has_a_quarantine(place, site):
         rows = place.ctl_json("doctor", "--app-database", site.app.url, ok=(0, 1))
         return any((row["check"], row.get("subject")) == ("no_quarantine", site.kind) for row in rows)
 
+    site.put("a"), site.call("enqueue", "a")  # without a file, doctor checks the kinds that the outbox has had
     with working(place, site, site.deleter(quarantine=None)):
         eventually(reports, 60)
     with working(place, site, site.deleter()):
