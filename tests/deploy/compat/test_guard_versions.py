@@ -13,10 +13,12 @@ import release
 
 SCRIPT = "coordinator/cli/guard/mysql/mysql_script.c"
 POSTGRESQL_VERSION = r"\.version\(\) RETURNS int LANGUAGE sql IMMUTABLE AS 'SELECT (\d+)'"
+# It only writes the triggers. test_released_triggers.py checks that they are those of the latest release.
+WRITER = r"(?s)CREATE OR REPLACE FUNCTION lease\.text_of_trigger\(.*?\n\$\$;"
 
 
 def statements(path):
-    lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
+    lines = re.sub(WRITER, "", path.read_text(encoding="utf-8")).splitlines() if path.exists() else []
     return "\n".join(line for line in lines if line.strip() and not line.lstrip().startswith("--"))
 
 

@@ -3,6 +3,7 @@
 
 import collections
 import os
+import pathlib
 import random
 
 import pytest
@@ -54,6 +55,14 @@ def fixture_guarded(server):
 
 def released_guard():
     return release.build(release.FIFTH) / "sql/guard.sql"
+
+
+def test_triggers__have_the_latest_releases_text_unless_the_version_is_higher(guarded, build):
+    old, new = (guarded(pathlib.Path(tree, "sql/guard.sql")) for tree in (release.build(release.LATEST), build))
+    texts = "SELECT lease.text_of_trigger(m) FROM lease.guard_member m ORDER BY m.no"
+    version = "SELECT lease_guard.version()"
+    assert len(old.query(texts)) == 6
+    assert old.query(texts) == new.query(texts) or old.query(version) < new.query(version)
 
 
 def statement(draw):

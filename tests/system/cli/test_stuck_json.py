@@ -185,7 +185,8 @@ def test_stuck__prints_each_choice_under_its_problem(reader):
     assert [line.strip() for line in lines[2:]] == [
         "once you have settled the difference in a later period:",
         "leasectl dismiss settlement/fees/4" + WHO,
-        "to redo it; this DESTROYS the period's output, at the job's next call:",
+        "to redo it, if the job's discard undoes all that it wrote; this DESTROYS the period's output, "
+        "at the job's next call:",
         "leasectl start-over settlement/fees/4 --discard --app-database URL" + WHO,
     ]
 

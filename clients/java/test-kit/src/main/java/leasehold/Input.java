@@ -17,8 +17,8 @@ record Input(String table, Column column, List<Change> changes) {
     private static final Pattern NO_AMOUNT = Pattern.compile("(?:.*_)?(?:id|no|seq|idx|key|at|time|ms|version|fence"
             + "|code|cd|type|kind|status|state|year|month|day|date|period|order)");
     /** Such a column is no flag, even if the test's data has only 0 and 1. */
-    private static final Pattern AMOUNT = Pattern.compile("(?!is_|has_|use_)(?:.*_)?(?:rate|ratio|pct|percent|percentage|bps"
-            + "|fee|amount|amt|price|cost|share|commission|quantity|qty|points|factor)");
+    private static final Pattern AMOUNT = Pattern.compile("(?!is_|has_|use_)(?:.*_)?(?:rate|ratio|pct|percent"
+            + "|percentage|bps|fee|amount|amt|price|cost|share|commission|quantity|qty|points|factor)");
     private static final Set<Integer> FLOATS = Set.of(Types.REAL, Types.FLOAT, Types.DOUBLE);
     private static final Set<Integer> DECIMALS = Set.of(Types.NUMERIC, Types.DECIMAL);
     /** A step is this part of the greatest value, so that rounding does not hide it. */

@@ -4,7 +4,7 @@ import leasehold.internal.link.Link;
 import leasehold.internal.text.Message;
 import org.springframework.core.env.Environment;
 
-/** Logs the checks that an application can make of itself. The property leasehold.silenced.CODE gives a reason not to. */
+/** Logs what an application can check of itself, unless the property leasehold.silenced.CODE has a reason not to. */
 final class StartUpChecks {
     private StartUpChecks() {}
 
