@@ -15,6 +15,19 @@ static const char *value_at(const struct report_rows *rows, size_t row, size_t c
     return values[column];
 }
 
+/* What the catalogue has between backticks is code. */
+static void append_explanation(struct buf *page, const char *text) {
+    for (bool is_code = false; *text != '\0'; is_code = !is_code) {
+        size_t size = strcspn(text, "`");
+        char *piece = memory_copy_bytes(text, size);
+        buf_append_text(page, is_code ? "<code>" : "");
+        html_append_unbroken(page, piece);
+        buf_append_text(page, is_code ? "</code>" : "");
+        free(piece);
+        text += size + (text[size] == '`');
+    }
+}
+
 static void append_entry(const struct report_rows *rows, size_t row, struct buf *page) {
     const struct output_column *columns = rows->report->columns;
     const char *values[STUCK_COLUMNS];
@@ -34,7 +47,7 @@ static void append_entry(const struct report_rows *rows, size_t row, struct buf 
     const struct finding_type *finding = finding_type_find(values[STUCK_CODE]);
     if (finding != NULL) {
         buf_appendf(page, "<details class=\"finding\"><summary>About <code>%s</code></summary><p>", finding->code);
-        html_append(page, finding->explanation);
+        append_explanation(page, finding->explanation);
         buf_append_text(page, "</p></details>");
     }
     rows_append_folded_choices(page, values[STUCK_CHOICES]);

@@ -240,6 +240,8 @@ def act(browser, action, expected, token=TOKEN):
     browser.press_enter_on(f"[data-action={action}]")
     confirm_action(browser, action, expected, token)
     browser.press_enter_on("#action-close")
+    # The dialog's close event comes later, and takes the focus from whatever has it by then.
+    eventually(lambda: browser.run("return document.activeElement.matches('main, body')"), 60)
 
 
 def confirm_action(browser, action, expected, token=TOKEN):

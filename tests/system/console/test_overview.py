@@ -135,7 +135,11 @@ def test_overview__does_not_call_well_what_it_cannot_read(console, stage):
 def test_a_group__opens_to_its_choices_and_leads_to_the_rest(browser, console, stage):
     browser.look()
     browser.open(console.url("/"))
-    for summary in ("#late_change > summary", "#late_change .entries summary", "#failed > summary"):
+    for summary in (
+        "#late_change > summary",
+        "#late_change .entries details:not(.finding) summary",
+        "#failed > summary",
+    ):
         browser.press_enter_on(summary)
     browser.shoot("opened")
     (changed,) = stage.place.ctl_json("stuck", "--problem", "late_change")
