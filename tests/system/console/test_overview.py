@@ -74,6 +74,8 @@ def stage(request, postgres, kafka, build):
     stage.when_empty = Console(stage.coordinator).ask("/").text
     with contextlib.closing(rules.Lane(place.database.conninfo)) as lane:
         fail_jobs(lane)
+    assert stage.coordinator.stop()  # it keeps the empty counts for a multiple of the time that they took
+    stage.coordinator.start()
     place.wait_idle()
     return stage
 
