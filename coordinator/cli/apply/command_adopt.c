@@ -5,6 +5,7 @@
 #include "coordinator/cli/apply/adoption.h"
 #include "coordinator/cli/commands.h"
 #include "coordinator/cli/messages/word.h"
+#include "coordinator/report/embedded.h"
 
 #include <string.h>
 
@@ -17,10 +18,8 @@ struct adopt {
     struct error error;
 };
 
-/* A Sender takes an item of the record's own generation for an operator's retry, and new items begin with 1 again. */
 static bool keep_refusals(struct adopt *adopt) {
-    return app_job_query(adopt->db, "UPDATE leasehold_transfer SET generation = 0 WHERE state = 'refused'", NULL, 0,
-                         NULL, &adopt->error) ||
+    return app_job_query(adopt->db, embedded_query("transfer_keep_refusals"), NULL, 0, NULL, &adopt->error) ||
            strcmp(adopt->error.code, "42P01") == 0;
 }
 
