@@ -117,6 +117,7 @@ struct command_item {
     int64_t delay_ms; /* fail, release */
     const char *why;  /* fail, release: its reason */
     const char *code; /* fail */
+    int64_t payment;  /* fail; 0 if absent */
     int retry;        /* fail: 0 or 1, its default filled in; -1 for other commands */
     const char *payload; /* finish: result; request: payload */
     int64_t serial;      /* request; 0 if absent */
@@ -166,7 +167,7 @@ struct command {
     struct claim_id claim_id;
     bool token_fits; /* false until command_check_token */
     int64_t ttl_ms;
-    int64_t count;        /* begin */
+    int64_t count;        /* begin; fail: its payment */
     int64_t credit_total; /* claim */
     int64_t delay_ms;     /* request, fail, release */
     int64_t refresh;
@@ -174,7 +175,7 @@ struct command {
     int64_t park_ms;        /* edit */
     const char *step;       /* advance */
     const char *why;        /* the sender's own reason */
-    const char *resolution; /* resolve: its verdict */
+    const char *resolution; /* resolve, retry: its verdict */
     const char *edit_id;    /* edit, cancel: the message id of the parked edit that it refers to */
     const char *old;        /* edit: what its author saw, JSON text; part of the payload then */
     int more;               /* start: 0 or 1, its default filled in; -1 for other commands */

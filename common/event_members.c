@@ -167,6 +167,14 @@ static bool read_acceptance(struct reading *reading, const struct member *member
     return read_checked(reading, member, value, check_acceptance, "change");
 }
 
+static enum event_reason check_payment_verdict(struct slice text) {
+    return check_choice(text, (const char *const[]){"paid_elsewhere", NULL});
+}
+
+static bool read_payment_verdict(struct reading *reading, const struct member *member, const json_t *value) {
+    return read_checked(reading, member, value, check_payment_verdict, "paid_elsewhere");
+}
+
 static enum event_reason check_dismissal(struct slice text) {
     return check_choice(text, (const char *const[]){"doubts", NULL});
 }
@@ -399,6 +407,7 @@ static bool read_items(struct reading *reading, const struct member *member, con
 #define AGAIN {"again", read_boolean, false, AT(again), 0, 0}
 #define ROLLED_BACK {"rolled_back", read_boolean, false, AT(rolled_back), 0, 0}
 #define PROGRESS {"progress", read_progress, false, AT(progress), 0, 0}
+#define PAYMENT_MAX 9999
 #define OBJECT(name) {name, read_object, false, AT(payload), 0, 0}
 
 static const struct member start_members[] = {
@@ -440,7 +449,7 @@ static const struct member advance_members[] = {GRANT, {"step", read_step, true,
 static const struct member finish_members[] = {GRANT, OBJECT("result"), {"basis", read_basis, false, AT(basis), 0, 0}};
 static const struct member fail_members[] = {
     GRANT, {"reason", read_failure, false, AT(why), 0, 0}, {"retry", read_boolean, false, AT(retry), 0, 0}, DELAY,
-    ROLLED_BACK, PROGRESS, {"code", read_failure, false, AT(code), 0, 0},
+    ROLLED_BACK, PROGRESS, {"code", read_failure, false, AT(code), 0, 0}, {"payment", read_integer, false, AT(count), 1, PAYMENT_MAX},
 };
 static const struct member release_members[] = {GRANT, ROLLED_BACK, DELAY, {"reason", read_failure, false, AT(why), 0, 0}};
 /* Who and why are only looked at: they travel with the rest in the payload. */
@@ -464,7 +473,9 @@ static const struct member leave_members[] = {HOLDER};
 #define ACTION {"actor", read_id, false, AT(holder), 0, 0}, {"reason", read_reason, false, AT(why), 0, 0}
 static const struct member action_members[] = {ACTION};
 #define RESTART ACTION, {"start_over", read_boolean, false, AT(start_over), 0, 0}, {"fence", read_integer, false, AT(fence), 1, LEASE_FENCE_MAX}
-static const struct member retry_members[] = {RESTART, {"accept", read_acceptance, false, AT(code), 0, 0}};
+static const struct member retry_members[] = {
+    RESTART, {"accept", read_acceptance, false, AT(code), 0, 0}, {"verdict", read_payment_verdict, false, AT(resolution), 0, 0},
+};
 static const struct member dismiss_members[] = {ACTION, {"what", read_dismissal, false, AT(code), 0, 0}};
 static const struct member close_members[] = {RESTART, {"close", read_closing, false, AT(code), 0, 0}};
 static const struct member report_members[] = {
@@ -708,6 +719,7 @@ static const struct member fail_item[] = {
     {"reason", read_failure, false, ITEM_AT(why), 0, 0},
     {"retry", read_boolean, false, ITEM_AT(retry), 0, 0},
     {"code", read_failure, false, ITEM_AT(code), 0, 0},
+    {"payment", read_integer, false, ITEM_AT(payment), 1, PAYMENT_MAX},
     {"delay_ms", read_integer, false, ITEM_AT(delay_ms), 0, LEASE_DELAY_MS_MAX},
 };
 

@@ -168,6 +168,7 @@ static void put_item(struct buf *json, const struct command_item *item) {
     put_boolean(json, "retry", item->retry);
     json_text_put_string(json, "why", item->why);
     json_text_put_string(json, "code", item->code);
+    put_number(json, "count", item->payment > 0 ? item->payment : COMMAND_ABSENT);
 }
 
 void input_append(struct buf *array, const struct command *command) {

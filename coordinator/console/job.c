@@ -5,6 +5,7 @@
 #include "coordinator/console/grid.h"
 #include "coordinator/console/html.h"
 #include "coordinator/console/rows.h"
+#include "coordinator/report/transfer_states.h"
 #include "coordinator/report/text.h"
 
 #include <math.h>
@@ -148,21 +149,6 @@ static void append_open(const struct report_rows *periods, struct buf *page) {
     buf_append_text(page, "</section>");
 }
 
-/* What each state says about the money. A waiting transfer may be paid, and wait only for the application's record. */
-static const char *heading_of(const char *state) {
-    static const struct {
-        const char *state, *heading;
-    } headings[] = {{"refused", "Refused, and not paid"},
-                    {"withheld", "Withheld, and not paid"},
-                    {"differs", "Paid, but another amount is due now"},
-                    {"waiting", "Being sent or recorded"},
-                    {"failed", "Failed, and perhaps paid"}};
-    for (size_t i = 0; i < sizeof headings / sizeof *headings; i++)
-        if (strcmp(state, headings[i].state) == 0)
-            return headings[i].heading;
-    return "Undecided, and perhaps paid";
-}
-
 /* The rows are in the order of their states. Amounts are the application's data, so they need the token. */
 static void append_open_transfers(const struct console *console, const struct report_rows *left, const char *period,
                                   struct buf *page) {
@@ -170,10 +156,10 @@ static void append_open_transfers(const struct console *console, const struct re
     const struct output_column *columns = left->report->columns;
     for (size_t row = 0; row < left->count; row++) {
         report_read(left, row, values);
-        if (heading != heading_of(values[TRANSFER_STATE])) {
+        if (heading != transfer_state_find(values[TRANSFER_STATE])->heading) {
             buf_append_text(page, heading != NULL ? "</tbody></table><h3>" : "<h3>");
             html_append(page, period);
-            heading = heading_of(values[TRANSFER_STATE]);
+            heading = transfer_state_find(values[TRANSFER_STATE])->heading;
             buf_appendf(page, ": %s</h3><table><tbody>", heading);
         }
         buf_append_text(page, "<tr><td data-name=\"TRANSFER\">");
@@ -195,7 +181,7 @@ static void append_open_transfers(const struct console *console, const struct re
 /* For a release: the counts of its last periods, and the open transfers of the oldest that are still being sent. */
 static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
                              const char *job, struct buf *page) {
-    static const char *const count_names[] = {"period",  "amount",   "waiting", "sent",    "refused", "undecided",
+    static const char *const count_names[] = {"period",  "amount",   "waiting", "sent",    "held", "refused", "returned", "undecided",
                                               "differs", "withheld", "failed",  "dropped", "purged",  NULL};
     const char *values[OUTPUT_COLUMNS_MAX];
     size_t rows[RELEASED_PERIODS];

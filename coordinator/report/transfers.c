@@ -1,7 +1,10 @@
 /* The reports on a release's transfers; see report.h. */
 #include "coordinator/report/report.h"
+#include "coordinator/report/transfer_states.h"
 
 #include <string.h>
+
+#include "coordinator/report/transfer_states.inc"
 
 static const struct output_column transfer_columns[TRANSFER_COLUMNS] = {
     {"id", "TRANSFER", OUTPUT_TEXT, OUTPUT_EVERYWHERE},   {"payee", "PAYEE", OUTPUT_TEXT, OUTPUT_ONLY_JSON},
@@ -10,15 +13,32 @@ static const struct output_column transfer_columns[TRANSFER_COLUMNS] = {
     {"detail", "DETAIL", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
 };
 
-static bool check_state(const char *const *parameters, struct error *error) {
-    static const char *const states[] = {"unpaid",  "waiting",  "sent",   "refused", "undecided",
-                                         "differs", "withheld", "failed", "dropped", NULL};
-    for (const char *const *state = states; *state != NULL; state++)
-        if (parameters[2] == NULL || strcmp(parameters[2], *state) == 0)
+const struct transfer_state *transfer_state_find(const char *name) {
+    const struct transfer_state *state = transfer_states;
+    while (state->name != NULL && strcmp(state->name, name) != 0)
+        state++;
+    return state;
+}
+
+bool transfer_verdict_takes(const struct transfer_verdict *verdict, const char *state) {
+    for (const char *at = verdict->from; *at != '\0'; at += *at == ',') {
+        size_t size = strcspn(at, ",");
+        if (size == strlen(state) && strncmp(at, state, size) == 0)
             return true;
-    return error_set(
-        error, ERROR_REJECT, "state",
-        "the state must be unpaid, waiting, sent, refused, undecided, differs, withheld, failed or dropped");
+        at += size;
+    }
+    return false;
+}
+
+static bool check_state(const char *const *parameters, struct error *error) {
+    if (parameters[2] == NULL || strcmp(parameters[2], "unpaid") == 0 || transfer_state_find(parameters[2])->heading)
+        return true;
+    struct buf names = BUF_INIT;
+    for (const struct transfer_state *state = transfer_states; state->heading != NULL; state++)
+        buf_appendf(&names, "%s%s", state[1].heading != NULL ? ", " : " or ", state->name);
+    (void)error_set(error, ERROR_REJECT, "state", "the state must be unpaid%s", buf_text(&names));
+    buf_release(&names);
+    return false;
 }
 
 const struct report report_transfers = {
@@ -44,6 +64,8 @@ static const struct output_column count_columns[] = {
     {"dropped", "DROPPED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"purged", "PURGED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
     {"amount", "TOTAL AMOUNT", OUTPUT_TEXT, OUTPUT_EVERYWHERE},
+    {"returned", "RETURNED", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
+    {"held", "HELD", OUTPUT_NUMBER, OUTPUT_EVERYWHERE},
 };
 
 const struct report report_transfer_counts = {

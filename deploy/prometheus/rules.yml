@@ -231,6 +231,13 @@ groups:
           summary: '{{ $value }} transfers of {{ $labels.kind }} were refused'
           description: The bank has refused transfers, and their payees are not paid.
           runbook: '"leasectl stuck" lists them. Correct each account, and retry its transfer.'
+      - alert: LeaseholdTransferReturned
+        expr: (max by (kind) (lease_transfers_stopped{problem="transfer_returned"}) or vector(0)) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} transfers of {{ $labels.kind }} were returned'
+          description: The bank has returned transfers that it had accepted, so their payees are not paid.
+          runbook: '"leasectl stuck" lists them. Correct each account, and retry its transfer.'
       - alert: LeaseholdTransferUndecided
         expr: (max by (kind) (lease_transfers_stopped{problem="transfer_undecided"}) or vector(0)) > 0
         labels: {severity: warning}

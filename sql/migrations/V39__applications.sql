@@ -35,6 +35,15 @@ UPDATE lease.command SET modes = '{run,pool}' WHERE command = 'report';
 CREATE TABLE lease.deleter (kind text COLLATE "C" PRIMARY KEY, cause text, started_at timestamptz NOT NULL);
 COMMENT ON TABLE lease.deleter IS 'The worker that has last started to delete the files of each kind, and what a check has found in it.';
 
+CREATE TABLE lease.transfer_payment (
+  kind              text COLLATE "C",
+  lease             text COLLATE "C",
+  payment           int NOT NULL,   -- one more than its returns
+  is_paid_elsewhere boolean NOT NULL,
+  PRIMARY KEY (lease, kind)
+);
+COMMENT ON TABLE lease.transfer_payment IS 'The transfers that were returned or paid by other means, for a restore of the application''s database.';
+
 UPDATE lease.setting SET schema_version = 39;
 
 RESET ROLE;

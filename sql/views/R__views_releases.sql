@@ -2,15 +2,17 @@ SET LOCAL ROLE lease_owner;
 
 -- A release is a period whose result has `transfers`. Each transfer is an item of the kind `sends`, and its name is the
 -- prefix and the payee. No view here shows a payee's amount, which is application data.
+-- A held transfer has an item for each time that its application is asked. That is `held` too, unless it is put off.
 
 CREATE OR REPLACE VIEW lease.transfers AS
   SELECT l.kind, l.lease,
          CASE WHEN l.state = 'finished' THEN 'sent'
-              WHEN l.state = 'dead' AND (l.health).code = 'withheld' THEN 'withheld'
+              WHEN l.state = 'dead' AND (l.health).code IN ('withheld', 'held') THEN (l.health).code
               WHEN l.state = 'cancelled' OR l.dismissed_at IS NOT NULL THEN 'dropped'
               WHEN l.state = 'dead' THEN coalesce((l.health).code, 'failed')
+              WHEN l.payload ->> 'held' = 'true' AND (l.since IS NULL OR l.state = 'held') THEN 'held'
               ELSE 'waiting' END COLLATE "C" AS state,
-         coalesce(l.ended_at, l.since) AS since, l.payload ->> 'amount' <> '0' AS is_owed
+         coalesce(l.ended_at, l.since) AS since, l.payload ->> 'amount' <> '0' AS is_owed, l.payload ->> 'currency' AS currency
     FROM lease.lease l WHERE l.payload ->> 'seal' IS NOT NULL AND l.payload ->> 'amount' IS NOT NULL;
 COMMENT ON VIEW lease.transfers IS 'The items that releases have enqueued. Select them by kind and by a range of names.';
 
@@ -21,21 +23,24 @@ CREATE OR REPLACE VIEW lease.releases AS
          (a.transfers ->> 'count')::bigint AS released, a.transfers ->> 'last' COLLATE "C" AS last, a.began_at, a.ended_at,
          (a.ended_at < statement_timestamp() - k.keep_final) IS TRUE AS may_be_purged, a.amount
     FROM lease.period_history h
-   CROSS JOIN LATERAL (SELECT x.result -> 'transfers' AS transfers, x.result #>> '{totals,amount}' AS amount, x.began_at, x.ended_at
+   CROSS JOIN LATERAL (SELECT x.result -> 'transfers' AS transfers, x.began_at, x.ended_at,
+                              coalesce(x.result #>> '{totals,amount}', (SELECT string_agg(t.value || ' ' || t.key, ', ' ORDER BY t.key)
+                                                                          FROM jsonb_each_text(x.result -> 'totals') t)) AS amount
                          FROM lease.period_attempt x
                         WHERE x.lease = h.lease AND x.kind = h.kind AND x.result IS NOT NULL ORDER BY x.number DESC LIMIT 1) a
     LEFT JOIN lease.kind k ON k.kind = a.transfers ->> 'kind'
    WHERE a.transfers IS NOT NULL;
 COMMENT ON VIEW lease.releases IS 'The periods that have released transfers, and where their items are.';
 
--- 'waiting' while a transfer is in the outbox, in progress or withheld; 'dead' if only some for an operator are left; or NULL.
--- The outbox is forwarded in order, so none is left there once the last has arrived. It reads a few index entries.
+-- 'waiting' while a transfer is in the outbox, in progress or withheld; 'dead' if some for an operator are left; 'held'; or NULL.
+-- The outbox is forwarded in order, so none is left there once the last has arrived. It reads a few index entries, and the held ones.
 CREATE OR REPLACE FUNCTION lease.transfers_left(p_kind text, p_lease text) RETURNS text
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET enable_seqscan = off SET jit = off AS $$
 DECLARE
   r lease.releases;
   v_state text;
   v_code text;
+  is_held boolean := false;
   is_closed boolean;
 BEGIN
   SELECT * INTO r FROM lease.releases x WHERE x.lease = p_lease AND x.kind = p_kind;
@@ -47,14 +52,20 @@ BEGIN
   is_closed := EXISTS (SELECT FROM lease.period_history h WHERE h.lease = substr(left(r.prefix, -1), length(p_kind) + 2)
                                                             AND h.kind = p_kind AND h.code IN ('paid_elsewhere', 'abandoned'));
   FOREACH v_state IN ARRAY '{ready,held,dead}'::text[] LOOP
-    SELECT (l.health).code INTO v_code FROM lease.lease l WHERE l.state = v_state AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end
-                                 AND (l.dismissed_at IS NULL OR (l.health).code = 'withheld' AND NOT is_closed)
-     ORDER BY l.state, l.kind, l.lease LIMIT 1;
-    IF FOUND THEN
-      RETURN CASE WHEN v_state = 'dead' AND v_code IS DISTINCT FROM 'withheld' THEN 'dead' ELSE 'waiting' END;
-    END IF;
+    FOR v_code IN
+      SELECT CASE WHEN v_state = 'dead' THEN (l.health).code
+                  WHEN l.payload ->> 'held' = 'true' AND (l.since IS NULL OR l.state = 'held') THEN 'held' END
+        FROM lease.lease l WHERE l.state = v_state AND l.kind = r.sends AND l.lease >= r.prefix AND l.lease < r.prefix_end
+                             AND (l.dismissed_at IS NULL OR (l.health).code IN ('withheld', 'held') AND NOT is_closed)
+       ORDER BY l.state, l.kind, l.lease
+    LOOP
+      IF v_code IS DISTINCT FROM 'held' THEN
+        RETURN CASE WHEN v_state = 'dead' AND v_code IS DISTINCT FROM 'withheld' THEN 'dead' ELSE 'waiting' END;
+      END IF;
+      is_held := true;
+    END LOOP;
   END LOOP;
-  RETURN NULL;
+  RETURN CASE WHEN is_held THEN 'held' END;
 END
 $$;
 
@@ -62,21 +73,22 @@ $$;
 CREATE OR REPLACE VIEW lease.transfer_counts AS
   SELECT r.kind, r.lease, r.job, r.released, n.waiting + CASE WHEN r.may_be_purged THEN 0 ELSE n.absent END AS waiting, n.sent,
          n.refused, n.undecided, n.differs, n.failed, n.dropped, CASE WHEN r.may_be_purged THEN n.absent ELSE 0 END AS purged,
-         n.withheld
+         n.withheld, n.returned, n.held
     FROM lease.releases r CROSS JOIN LATERAL (
       SELECT greatest(r.released - count(*) FILTER (WHERE t.is_owed), 0) AS absent,
              count(*) FILTER (WHERE t.state = 'waiting' AND t.is_owed) AS waiting,
              count(*) FILTER (WHERE t.state = 'sent' AND t.is_owed) AS sent, count(*) FILTER (WHERE t.state = 'refused') AS refused,
              count(*) FILTER (WHERE t.state = 'undecided') AS undecided, count(*) FILTER (WHERE t.state = 'differs') AS differs,
              count(*) FILTER (WHERE t.state = 'failed') AS failed, count(*) FILTER (WHERE t.state = 'dropped') AS dropped,
-             count(*) FILTER (WHERE t.state = 'withheld' AND t.is_owed) AS withheld
+             count(*) FILTER (WHERE t.state = 'withheld' AND t.is_owed) AS withheld,
+             count(*) FILTER (WHERE t.state = 'returned') AS returned, count(*) FILTER (WHERE t.state = 'held') AS held
         FROM lease.transfers t WHERE t.kind = r.sends AND t.lease >= r.prefix AND t.lease < r.prefix_end) n;
 COMMENT ON VIEW lease.transfer_counts IS 'How the transfers of each released period stand. Select one period: it reads all of its items.';
 
 CREATE OR REPLACE VIEW lease.dead_transfers AS
   SELECT l.kind, l.lease, (l.health).code, l.ended_at AS since FROM lease.lease l
    WHERE l.state = 'dead' AND l.dismissed_at IS NULL AND (l.health).code IS NOT NULL;
-COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, undecided, or sent with an amount that differs.';
+COMMENT ON VIEW lease.dead_transfers IS 'The transfers that wait for an operator: refused, returned, undecided, or sent with an amount that differs.';
 
 CREATE OR REPLACE VIEW lease.unsent_periods AS
   SELECT h.kind, h.lease, h.result #>> '{transfers,kind}' AS sends, h.changed_at AS since FROM lease.period_history h
@@ -97,18 +109,28 @@ CREATE OR REPLACE VIEW lease.release_problems AS
            WHEN EXISTS (SELECT FROM lease.stalls s WHERE s.problem = 'no_worker' AND s.subject = r.sends) THEN 'no_worker'
            ELSE coalesce((SELECT min(o.problem) FROM lease.outbox_problems o WHERE o.subject = r.sends),
                          CASE WHEN r.ended_at < statement_timestamp() - interval '6 hours' THEN 'unsent' END) END) k (problem)
-   WHERE l.what IS NOT NULL AND coalesce(d.code, k.problem) IS NOT NULL;
+   WHERE l.what <> 'held' AND coalesce(d.code, k.problem) IS NOT NULL;
 COMMENT ON VIEW lease.release_problems IS 'The released periods whose transfers do not get through, each with one cause.';
 
 -- For `leasectl outbox restored`: those of the items, a JSON array, that are transfers. It shows amounts, so lease_reader may
--- not call it. `leasectl transfer resolve --paid-elsewhere` begins the reason of its retry with those words.
-CREATE OR REPLACE FUNCTION lease.transfer_amounts(p_kind text, p_keys json) RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean)
+-- not call it. `state` is what the record must say. Release 0.6.0 marked a payment by hand only in the reason of its retry.
+DROP FUNCTION IF EXISTS lease.transfer_amounts(text, json);
+CREATE FUNCTION lease.transfer_amounts(p_kind text, p_keys json)
+RETURNS TABLE (lease text, amount text, is_paid_elsewhere boolean, state text, currency text, payment int, seal text)
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-  SELECT k.key, p.payload ->> 'amount',
-         EXISTS (SELECT FROM lease.journal j WHERE j.subject = k.key AND j.kind = p_kind
-                    AND CASE WHEN j.event = 'retried' THEN starts_with(j.payload::json ->> 'reason', 'transfer resolve --paid-elsewhere: ') END)
-    FROM json_array_elements_text(p_keys) k (key), lease.read_payload(p_kind, k.key) p
-   WHERE p.payload ->> 'seal' IS NOT NULL AND p.payload ->> 'amount' <> '0'
+  SELECT k.key, p.payload ->> 'amount', e.is_paid,
+         CASE WHEN e.is_paid THEN 'confirmed'
+              ELSE coalesce((SELECT CASE WHEN l.since IS NULL AND l.payload ->> 'held' = 'true' THEN 'held'
+                                         WHEN l.state = 'dead' AND (l.health).code IN ('returned', 'held') THEN (l.health).code
+                                         WHEN l.state = 'dead' AND (l.health).code = 'dropped' THEN 'unsent' END
+                               FROM lease.lease l WHERE l.lease = k.key AND l.kind = p_kind), 'begun') END,
+         p.payload ->> 'currency', coalesce(t.payment, 1), p.payload ->> 'seal'
+    FROM json_array_elements_text(p_keys) k (key) CROSS JOIN lease.read_payload(p_kind, k.key) p
+    LEFT JOIN lease.transfer_payment t ON t.lease = k.key AND t.kind = p_kind
+   CROSS JOIN LATERAL (SELECT coalesce(t.is_paid_elsewhere, EXISTS (
+           SELECT FROM lease.journal j WHERE j.subject = k.key AND j.kind = p_kind
+              AND CASE WHEN j.event = 'retried' THEN starts_with(j.payload::json ->> 'reason', 'transfer resolve --paid-elsewhere: ') END))) e (is_paid)
+   WHERE p.payload ->> 'seal' IS NOT NULL AND (p.payload ->> 'amount' <> '0' OR t.payment > 1)
 $$;
 
 GRANT EXECUTE ON FUNCTION lease.transfers_left TO lease_coordinator, lease_reader;

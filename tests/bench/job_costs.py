@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import fence_costs
 from applications import python
-from java_client import JAVA
+from java_client import JAVA, ROOT
 from mysql import MYSQL, MysqlServer
 from rounds import cpu_s, in_turn, postmaster_of, ratio_of
 from shops import mysql_shop, postgresql_shop, run_on
@@ -66,18 +66,18 @@ def fill(shop, place, contracts, is_partitioned=False, more_tables=0):
     return shop
 
 
-def spring(shop, program="Settlement"):
-    needed = starter() + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
+def spring(shop, program="Settlement", tree=ROOT):
+    needed = starter(tree / "clients/java") + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
     classes = compile_java(f"bench-{program}", [PROGRAMS / f"{program}.java"], needed)
     return [*JAVA, "-Xmx256m", "-cp", join([classes, *needed]), f"shop.{program}"], {
         "SPRING_DATASOURCE_URL": shop.jdbc_url
     }
 
 
-def django(shop, program="settlement.py"):
+def django(shop, program="settlement.py", tree=ROOT):
     settings = {key.upper(): value for key, value in shop.login.items()} | {"NAME": shop.login["database"]}
     settings["ENGINE"] = f"django.db.backends.{shop.dialect}"
-    return [*python(), PROGRAMS / program], {"DATABASE": json.dumps(settings)}
+    return [*python(tree), PROGRAMS / program], {"DATABASE": json.dumps(settings)}
 
 
 class Pass(NamedTuple):

@@ -6,20 +6,21 @@ import os
 import subprocess
 import uuid
 
+import release
 from job_costs import Pass, compare, django, fill, servers, spring, worst
 from outboxes import forwarding
 from rounds import cpu_s, in_turn
 
 CLIENTS = {
-    "Django": lambda shop: django(shop, "transfers.py"),
-    "Java": lambda shop: spring(shop, "Transfers"),
+    "Django": lambda shop, tree: django(shop, "transfers.py", tree),
+    "Java": lambda shop, tree: spring(shop, "Transfers", tree),
 }
 
 
 @contextlib.contextmanager
-def payer(place, shop, client):
+def payer(place, shop, client, tree=release.ROOT):
     """A function that runs a verb of the client's program, with a new kind."""
-    (command, environment), kind = CLIENTS[client](shop), f"k{uuid.uuid4().hex[:8]}"
+    (command, environment), kind = CLIENTS[client](shop, tree), f"k{uuid.uuid4().hex[:8]}"
     place.ctl("kind", "add", kind, "--mode", "pool", "--brake-after", "10", "--keep", "400d")
     place.ctl("outbox", "install", "--app-database", shop.url)
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
@@ -42,21 +43,38 @@ def payer(place, shop, client):
 
 def transfers(bench):
     """From the release's call to the last transfer's record. The plain loop writes nothing."""
-    cases = {}
+    cases = {"find": {}, "-": {}}
     with servers(bench) as (place, shops):
         for (server, create), client in itertools.product(shops.items(), CLIENTS):
-            shop = fill(create(), place, bench.sizes.few)
+            shop = fill(create(), place, min(bench.sizes.few, bench.sizes.contracts))
             with payer(place, shop, client) as ask, forwarding(place, shop.url):
-                for lookup in ("find", "-"):
+                for lookup, own in cases.items():
                     passes = {"send": [], "loop": []}
                     for number in range(bench.sizes.rounds):
                         ask("compute", period := f"{lookup}{number}")
                         for verb in in_turn(passes, number):
                             passes[verb].append(ask(verb, period, lookup))
-                    label = f"{client} on {server}, {'with' if lookup == 'find' else 'without'} find"
-                    cases[label] = compare(*passes.values())
-                    bench.tell(f"  {label}: {cases[label][1]}")
-    yield worst("transfers_vs_none", cases)
+                    own[label := f"{client} on {server}"] = compare(*passes.values())
+                    bench.tell(f"  {label}, {'with' if lookup == 'find' else 'without'} find: {own[label][1]}")
+    yield worst("transfers_vs_none", cases["find"])
+    yield worst("transfers_without_find_vs_none", cases["-"])
+
+
+def releases_against_the_last(bench):
+    """The released client and this one take turns in one database. Each amount differs, and no forwarder runs."""
+    cases, released = {}, release.source(bench.sizes.release)
+    with servers(bench) as (place, shops):
+        for (server, create), client in itertools.product(shops.items(), CLIENTS):
+            shop = fill(create(), place, bench.sizes.contracts)
+            with payer(place, shop, client) as new, payer(place, shop, client, released) as old:
+                passes = {new: [], old: []}
+                for number in range(bench.sizes.rounds):
+                    for ask in in_turn(passes, number):
+                        ask("compute", number)
+                        passes[ask].append(ask("release", number))
+            cases[label := f"{client} on {server}"] = compare(*passes.values())
+            bench.tell(f"  {label}: {cases[label][1]}")
+    yield worst("release_vs_released", cases)
 
 
 def releases(bench):
@@ -82,4 +100,4 @@ def releases(bench):
     yield worst("release_rss_10x_vs_1x", memories)
 
 
-PARTS = {"transfers": transfers, "release": releases}
+PARTS = {"transfers": transfers, "release": releases, "release-against": releases_against_the_last}

@@ -4,6 +4,7 @@
 import json
 import pathlib
 import re
+import runpy
 import tomllib
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -173,6 +174,7 @@ OUTPUTS = {
     "coordinator/report/catalogue.inc": write_c,
     "sql/views/R__catalogue.sql": write_sql,
     "docs/reference/findings.md": write_page,
+    **runpy.run_path(str(ROOT / "tools/findings/transfer_states.py"))["OUTPUTS"],
 }
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 """A job that copies `earning` to `payout`, its release, and a bank, in the kit. Payroll.java is the same in Java."""
 
 import contextlib
-from decimal import Decimal
 
 import leasehold
 import leasehold.testing
@@ -66,9 +65,10 @@ class Payroll:
     def paid(self, period=JUNE):
         return sorted(amount for (amount,) in self.query("SELECT amount FROM payout WHERE period = %s", period))
 
-    def seal(self, rows, amount="amount", also=(), **options):
+    def seal(self, rows, amount="amount", also=(), currency=None, **options):
         self.earn(rows)
-        assert self.settle(seal=leasehold.Seal(payee="payee", amount=amount, also=also), **options) == "FINISHED"
+        seal = leasehold.Seal(payee="payee", amount=amount, currency=currency, also=also)
+        assert self.settle(seal=seal, **options) == "FINISHED"
         return self.client.result_of("pay", JUNE).seal
 
     def start_over(self):
@@ -93,7 +93,12 @@ class Payroll:
     def send(self, send=None, **options):
         """Gives each transfer one attempt, and returns all that the bank has got, as in seals.txt."""
         self.kit.work("transfers", leasehold.Sender(send or self.bank.append, database=self.connect, **options))
-        return " ".join(sorted(f"{one.payee}={Decimal(one.amount).normalize():f}" for one in self.bank))
+        return " ".join(sorted(f"{one.payee}={one.amount.normalize():f}{one.currency or ''}" for one in self.bank))
+
+    def notice(self, *words):
+        with contextlib.closing(self.connect()) as connection:
+            leasehold.Outbox("transfers").record_return(connection, *words)
+            connection.commit()
 
 
 @contextlib.contextmanager

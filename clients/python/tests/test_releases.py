@@ -135,13 +135,13 @@ def forget_the_check(payroll):
 
 
 def test_unchecked_seal__is_checked_although_its_copy_exists(payroll, monkeypatch):
-    def crash(*_):
+    def crash(*_, **__):
         raise Crash
 
     payroll.seal("ann 130000; ann 100 currency=USD", "SUM(amount)", "currency")
     forget_the_check(payroll)
     with monkeypatch.context() as as_before, pytest.raises(Crash):
-        as_before.setattr("leasehold._job.release.find_fault", lambda _: None)
+        as_before.setattr("leasehold._money.release.find_fault", lambda _: None)
         as_before.setattr(leasehold.Outbox, "enqueue_all", crash)
         payroll.release()
     assert "adds up the currencies" in payroll.release() and payroll.send() == ""

@@ -1,7 +1,11 @@
 """Every row of seals.txt. tests/clients/money/test_seals_on_servers.py runs them on the servers."""
 
-import pytest
+from decimal import Decimal
 
+import pytest
+from payroll import JUNE
+
+import leasehold
 from leasehold._job import seal_faults
 from rule_tables import rows
 
@@ -9,7 +13,8 @@ SEALS = rows("seals", 4)
 
 
 def check(payroll, amount, also, earnings, result):
-    payroll.seal(earnings, amount, also.strip("-").split())
+    currency = also.removeprefix("per ") if also.startswith("per ") else None
+    payroll.seal(earnings, amount, () if currency else also.strip("-").split(), currency)
     outcome, result = payroll.release(), result.removeprefix("lenient ").removeprefix("filter ")
     if result.startswith("refused "):
         assert result.removeprefix("refused ") in outcome and payroll.send() == ""
@@ -25,3 +30,37 @@ def test_seal(payroll, row):
 @pytest.mark.parametrize(("kind", "codes"), [("code", seal_faults.CURRENCIES), ("word", seal_faults.WORDS)], ids=len)
 def test_currencies__are_those_of_the_table(kind, codes):
     assert codes == " ".join(text for one, text in rows("seals", 2) if one == kind).split()
+
+
+@pytest.mark.parametrize("row", rows("seals", 5), ids=lambda row: " | ".join(row[1:3]))
+def test_redo(payroll, row):
+    _, first, second, received, differing = row
+    payroll.seal(first.removeprefix("plain "), currency=None if first.startswith("plain ") else "currency")
+    payroll.release()
+    payroll.send()
+    payroll.start_over()
+    payroll.seal(second, currency="currency")
+    assert (payroll.release(), payroll.send()) == ("FINISHED", received)
+    codes = [one._code for one in payroll.kit._coordinator.records.values()]
+    assert codes.count("differs") == int(differing)
+
+
+def test_sealed_list__has_totals_for_each_currency_and_is_checked(payroll):
+    assert payroll.client.sealed_list("pay", JUNE) is None
+    seal = payroll.seal("ann 5; ann 7; ann 3 currency=USD; bo 20; cy 0; di 1", "SUM(amount)", currency="currency")
+    listed = payroll.client.sealed_list("pay", JUNE)
+    assert (listed.seal, listed.payees, listed.totals) == (seal, 3, {"KRW": 33, "USD": 3})
+    assert [one[1:] for one in listed.largest(2)] == [("bo", 20, "KRW"), ("ann", 12, "KRW"), ("ann", 3, "USD")]
+    payroll.release()
+    payroll.send()
+    assert sorted(one.reference for one in payroll.bank) == [one.reference for one in listed.payments]
+    assert payroll.client.result_of("send", JUNE).totals == listed.totals
+    payroll.query("UPDATE payout SET currency = 'EUR' WHERE payee = 'bo'")
+    with pytest.raises(leasehold.Unsendable, match="have changed since they were sealed"):
+        payroll.client.sealed_list("pay", JUNE)
+
+
+@pytest.mark.parametrize(("payee", "cell"), [row[1:] for row in rows("seals", 3)])
+def test_file__keeps_a_payee_as_text(payee, cell):
+    text = leasehold.SealedList(JUNE, "", (leasehold.Payment("r", payee, Decimal("-1.50"), None),)).to_csv().decode()
+    assert text == f"\ufeffreference,payee,amount,currency\r\nr,{cell},-1.50,\r\n"

@@ -1,58 +1,58 @@
 """Every row of transfers.txt, and what a Sender has committed when it calls the bank."""
 
-import hashlib
-import uuid
-from decimal import Decimal
-
 import pytest
 from payroll import JUNE, KIND
 
 import leasehold
+import transfer_rules
 from leasehold._db import sql
 from rule_tables import rows
 
 RUN = f"{KIND}/pay/{JUNE}"
 REFERENCE = f"{RUN}/ann"
 ERRORS = {"refused": leasehold.TransferRefused, "unavailable": leasehold.BankUnavailable, "error": OSError}
-
-
-def key_of(number):
-    return str(uuid.UUID(bytes=hashlib.sha256(f"{number} {REFERENCE}".encode()).digest()[:16], version=4))
+HOLD_ERRORS = {"cancelled": leasehold.TransferCancelled, "unsure": OSError}
 
 
 def store_record(payroll, record, fence=0):
-    amount = "60" if "other" in record else "-5" if "negative" in record else "70"
-    payroll.query(
-        "INSERT INTO leasehold_test_transfer (run, payee, state, amount, sends, generation, fence, key_number, "
-        "failures) VALUES (%s, 'ann', %s, %s, %s, %s, %s, 0, 0)",
-        *(payroll.stored(RUN), record.split()[0], amount, 25 * ("spent" in record), int("earlier" not in record)),
-        fence,
-    )
+    transfer_rules.store_record(payroll.query, "leasehold_test_", payroll.stored(RUN), "ann", record, fence)
 
 
 def record_of(payroll):
     return payroll.query("SELECT state, amount FROM leasehold_test_transfer")
 
 
-@pytest.mark.parametrize("row", rows("transfers", 7), ids=lambda row: " | ".join(row[:4]))
-def test_transfer(payroll, row):
-    (record, due, found, answer), calls = row[:4], []
-
+def options_of(found, answer, calls):
     def find(_):
         calls.append("find")
         if found == "error":
             raise OSError
-        return "receipt" if found == "found" else None
+        return {"found": "r-found", "returned": "r-returned"}.get(found)
 
     def send(transfer):
-        calls.append({key_of(0): "send", key_of(1): "send+"}[transfer.key])
+        calls.append(transfer_rules.sends_of(REFERENCE)[transfer.key])
         if answer in ERRORS:
             raise ERRORS[answer]
 
-    def write(connection, *_):
-        sql.change(connection, "INSERT INTO statement VALUES ('booked', 1)")
-        assert answer != "broken"
+    def hold(*_):
+        if answer in HOLD_ERRORS:
+            raise HOLD_ERRORS[answer]
+        return "unverified" if answer == "held" else None
 
+    def writing(what):
+        def write(connection, *_):
+            sql.change(connection, "INSERT INTO statement VALUES (%s, 1)", what)
+            assert answer != "broken"
+
+        return write
+
+    lookup = {"keys": {"keys_last": transfer_rules.KEYS_LAST_S}, "-": {}}.get(found, {"find": find})
+    return {"send": send, "hold": hold, "record": writing("write"), "returned": writing("return")} | lookup
+
+
+@pytest.mark.parametrize("row", rows("transfers", 7), ids=lambda row: " | ".join(row[:4]))
+def test_transfer(payroll, row):
+    (record, due, found, answer), calls = row[:4], []
     amount = due if due[-1].isdigit() else "70"
     payroll.seal(f"ann {amount}")
     payroll.release()
@@ -63,13 +63,13 @@ def test_transfer(payroll, row):
         payroll.kit._outboxes._sent.clear()
     if record != "-":
         store_record(payroll, record)
-    payroll.send(send, find=None if found == "-" else find, record=write)
+    payroll.send(**options_of(found, answer, calls))
 
-    calls += ["write"] * len(payroll.query("SELECT * FROM statement"))
-    after = [state + " other" * (Decimal(sent) != Decimal(amount)) for state, sent in record_of(payroll)]
+    calls += [what for (what,) in payroll.query("SELECT period FROM statement ORDER BY 1 DESC")]
+    after = transfer_rules.describe(payroll.query("SELECT state, amount, payment FROM leasehold_test_transfer"), amount)
     lease = payroll.kit.lease("transfers", REFERENCE)
     ending = " ".join(filter(None, [lease.state.replace("ready", "later"), lease._code]))
-    assert [" ".join(calls) or "-", *(after or "-"), ending] == row[4:]
+    assert [" ".join(calls) or "-", after, ending] == row[4:]
 
 
 def test_sender_that_dies_in_the_call__has_committed_that_it_began(payroll):
@@ -94,3 +94,109 @@ def test_sender_with_a_successor__does_not_send(payroll):
     payroll.release()
     store_record(payroll, "unsent", fence=2**40)
     assert payroll.send() == ""
+
+
+def test_lost_answer__is_repeated_under_its_key_if_the_bank_remembers_keys(payroll):
+    def send(transfer):
+        payroll.bank.append(transfer)
+        if len(payroll.bank) == 1:
+            raise TimeoutError
+
+    payroll.seal("ann 70")
+    payroll.release()
+    for _ in range(3):
+        payroll.send(send, keys_last=3600)
+    assert (payroll.bank, record_of(payroll)) == ([payroll.bank[0]] * 2, [["sent", "70"]])
+
+
+def test_held_payee__is_paid_once_the_hold_is_cleared(payroll):
+    payroll.seal("ann 70; bo 5")
+    payroll.release()
+    for _ in range(3):
+        assert payroll.send(hold=lambda _, one: "unverified" if one.payee == "ann" else None) == "bo=5"
+    assert payroll.send() == "ann=70 bo=5"
+
+
+def test_worker_that_dies_before_it_lists_a_return__does_not_count_as_an_operator(payroll):
+    payroll.seal("ann 70")
+    payroll.release()
+    store_record(payroll, "returned second")
+    payroll.kit.forward("transfers")
+    payroll.kit.work("transfers", lambda _: payroll.kit.expire("transfers", REFERENCE))
+    assert (payroll.send(), record_of(payroll)) == ("", [["returned", "70"]])
+
+
+def test_notice_that_is_repeated__does_not_reopen_the_second_payment(payroll):
+    def send(transfer):
+        payroll.bank.append(transfer)
+        return f"r-{len(payroll.bank)}"
+
+    def attempt():
+        payroll.send(send, returned=lambda _, one, reason: booked.append((one.reference, reason)))
+        return payroll.kit.state("transfers", REFERENCE)
+
+    booked = []
+    payroll.seal("ann 70")
+    payroll.release()
+    attempt()
+    payroll.notice(REFERENCE, "r-1", "closed")
+    assert attempt() == "dead"
+    payroll.kit.retry("transfers", REFERENCE)
+    attempt()
+    for receipt in ("r-1", "its-payout"):
+        payroll.notice(REFERENCE, receipt)
+        assert attempt() == "finished"
+    assert [one.reference for one in payroll.bank] == [REFERENCE, f"{REFERENCE}/payment-2"]
+    payroll.notice(REFERENCE, "r-2")  # whose reference the application has made from the period and the payee
+    assert (attempt(), booked) == ("dead", [(REFERENCE, "closed"), (f"{REFERENCE}/payment-2", "")])
+
+
+@pytest.mark.parametrize("reference", ["po_1", f"{RUN}/nobody", f"{RUN}/bo"])
+def test_notice_for_a_payment_that_was_never_begun__is_refused(payroll, reference):
+    payroll.seal("ann 70; bo 1")
+    payroll.release()
+    with pytest.raises(ValueError, match="no transfer in this database has the reference"):
+        payroll.notice(reference, "r-1")
+
+
+def test_period_that_was_sealed_with_another_payee__reaches_no_function(payroll):
+    payroll.seal("ann 70")
+    payroll.release()
+    assert payroll.send(payee="note") == ""
+    assert "with the payee payee, and the Sender expects note" in payroll.kit.lease("transfers", REFERENCE).reason
+    payroll.kit.retry("transfers", REFERENCE)
+    assert payroll.send(payee='"payout"."Payee"') == "ann=70"
+
+
+def test_redo_with_another_payee__does_not_pay_everybody_again(payroll):
+    payroll.seal("ann 70 note=s1")
+    payroll.release()
+    payroll.send()
+    payroll.start_over()
+    payroll.settle(seal=leasehold.Seal(payee="note", amount="amount"))
+    assert (payroll.release(), payroll.send(payee="note")) == ("FINISHED", "ann=70")
+
+
+class Payout:
+    def __init__(self, **members):
+        vars(self).update(members)
+
+
+@pytest.mark.parametrize(
+    ("answer", "receipt"),
+    [
+        (Payout(id="po_1", status="pending"), "po_1"),
+        ({"id": 17}, "17"),
+        (Payout(id="po_1", status="failed"), None),
+        ({"id": "req_1", "error": {"code": 500}}, None),
+        (Payout(status_code=500), None),
+        (False, None),
+    ],
+)
+def test_object_of_an_sdk__is_a_receipt_only_if_it_has_an_id_and_no_failure(payroll, answer, receipt):
+    payroll.seal("ann 70")
+    payroll.release()
+    payroll.send(lambda _: answer)
+    ((state, stored, detail),) = payroll.query("SELECT state, receipt, detail FROM leasehold_test_transfer")
+    assert (state, stored) == ("sent" if receipt else "begun", receipt)
+    assert receipt or detail.endswith("[receipt_unusable]")

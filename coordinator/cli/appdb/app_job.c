@@ -106,6 +106,7 @@ struct search {
     size_t kind_size;         /* with its slash */
     app_job_fn *on_job;
     void *context;
+    bool has_transfers; /* which an earlier seal may have begun */
 };
 
 static void keep_follower(void *context, const struct app_row *row) {
@@ -113,7 +114,7 @@ static void keep_follower(void *context, const struct app_row *row) {
     const char *job = row->values[0] + search->kind_size, *period = strchr(job, '/');
     struct document *plan = NULL;
     struct error unread; /* a plan that is no JSON names no job */
-    if (period == NULL || strcmp(period, search->period) != 0 ||
+    if (period == NULL || strcmp(period, search->period) != 0 || (*row->values[2] == '1' && !search->has_transfers) ||
         !document_parse(row->values[1], row->sizes[1], &plan, &unread))
         return;
     const char *after = document_text(plan, "after");
@@ -135,9 +136,13 @@ static void append_literally(struct buf *pattern, const char *text, size_t size)
 bool app_job_find_followers(struct app_db *db, const char *run, app_job_fn *on_job, void *context,
                             struct error *error) {
     const char *job = strchr(run, '/') + 1;
-    struct search search = {job, strchr(job, '/'), (size_t)(job - run), on_job, context};
+    struct search search = {job, strchr(job, '/'), (size_t)(job - run), on_job, context, false};
     if (search.period == NULL)
         return true;
+    /* A login that may not read the transfers cannot rule them out. */
+    if (!app_job_query(db, "SELECT 1 FROM leasehold_transfer WHERE run = $1 LIMIT 1", &run, 1,
+                       &(struct app_reader){app_db_note_row, &search.has_transfers}, error))
+        search.has_transfers = !is_missing_table(error);
     struct buf pattern = BUF_INIT;
     append_literally(&pattern, run, search.kind_size);
     buf_append_byte(&pattern, '%');

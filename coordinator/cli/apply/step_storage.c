@@ -63,7 +63,36 @@ const struct step_type step_outbox = {"outbox", look_at_outbox, make_outbox, pri
 
 static const struct {
     const char *name, *query;
-} tables[] = {{"leasehold_job", NULL}, {"leasehold_due", "due_table"}, {"leasehold_transfer", "transfer_table"}};
+} tables[] = {{"leasehold_job", NULL},
+              {"leasehold_due", "due_table"},
+              {"leasehold_transfer", "transfer_table"},
+              {"leasehold_return", "return_table"}};
+
+#define ADD_COLUMNS \
+    "ALTER TABLE leasehold_transfer ADD currency varchar(12), ADD payment int NOT NULL DEFAULT 1,\n" \
+    "  ADD keyed_at bigint, ADD verdict varchar(14), ADD noticed int NOT NULL DEFAULT 0"
+
+static const char *columns_query(const struct plan *plan) {
+    return embedded_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
+}
+
+/* Only if they are missing, so that a second run takes no lock. The wait is bounded, because Senders queue behind it. */
+static void write_columns(const struct plan *plan, struct buf *script) {
+    static const char run[] = "\0PREPARE leasehold_statement FROM @leasehold_sql\0EXECUTE leasehold_statement\0"
+                              "DEALLOCATE PREPARE leasehold_statement";
+    const char *exists = strstr(columns_query(plan), "SELECT");
+    if (plan->dialect == APP_MYSQL) {
+        buf_appendf(script, "SET @leasehold_sql = IF(EXISTS (%s), 'DO 0', '" ADD_COLUMNS "')", exists);
+        buf_append(script, run, sizeof run);
+        return;
+    }
+    buf_appendf(script,
+                "DO $$ DECLARE v_timeout constant text := current_setting('lock_timeout'); BEGIN\n"
+                "IF NOT EXISTS (%s) THEN\n  PERFORM set_config('lock_timeout', '3s', true);\n  " ADD_COLUMNS ";\n"
+                "  PERFORM set_config('lock_timeout', v_timeout, true);\nEND IF; END $$",
+                exists);
+    buf_append_byte(script, '\0');
+}
 
 static size_t count_tables(const struct plan *plan) {
     return setup_file_find(&plan->file, SETUP_TRANSFERS) != NULL ? sizeof tables / sizeof *tables : 1;
@@ -79,6 +108,11 @@ static bool look_at_tables(struct plan *plan, struct step *step) {
         if (!exists)
             buf_appendf(&step->detail, "%s%s", step->detail.size > 0 ? ", " : "", tables[i].name);
     }
+    bool has_columns = count_tables(plan) == 1 || step->detail.size > 0;
+    if (!has_columns &&
+        !step_query(plan, step, columns_query(plan), NULL, &(struct app_reader){app_db_note_row, &has_columns}))
+        return false;
+    buf_append_text(&step->detail, has_columns ? "" : "the newer columns of leasehold_transfer");
     step->state = step->detail.size > 0 ? STEP_MISSING : STEP_IN_PLACE;
     return true;
 }
@@ -93,6 +127,8 @@ static void write_tables(const struct plan *plan, struct buf *script) {
         buf_append_text(script, is_mysql && tables[i].query != NULL ? " ENGINE = InnoDB COLLATE = utf8mb4_bin" : "");
         buf_append_byte(script, '\0');
     }
+    if (count_tables(plan) > 1)
+        write_columns(plan, script);
 }
 
 static bool make_tables(struct plan *plan, struct step *step) {

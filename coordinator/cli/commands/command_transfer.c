@@ -129,12 +129,14 @@ const struct cli_command command_transfer_count = {
     .help = "JOB is the release. A payee whose amount is 0 is not counted.\n"
             "\n"
             "  waiting     in the outbox, or in progress\n"
+            "  held        the application holds it back; it goes by itself once the hold is cleared\n"
             "  refused     nothing was paid\n"
+            "  returned    the bank had accepted it, and has returned the money\n"
             "  undecided   the bank may or may not have paid\n"
             "  differs     paid before the period was redone, and another amount is due now\n"
             "  withheld    not sent, because the period is being redone or was closed; its next release sends it\n"
             "  failed      its item died of something else, such as workers that crashed; retry it\n"
-            "  dropped     an operator has dismissed or cancelled it\n"
+            "  dropped     an operator has dismissed or cancelled it, or the application has cancelled it\n"
             "  purged      it ended longer ago than its kind's --keep; the table leasehold_transfer still has it\n",
     .examples = "$ leasectl transfer count settlement/transfers/2026-06\n  shows whether June is paid\n",
     .options = (const struct argument_option[]){{"limit", 'n', "N", "maximum number of periods (100)"}, {0}},

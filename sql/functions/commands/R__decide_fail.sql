@@ -7,6 +7,27 @@ LANGUAGE sql IMMUTABLE AS $$
               WHEN c.why LIKE '%discard that output, then start it afresh' THEN 'basis_changed' END
 $$;
 
+-- A dead item keeps a code that is a transfer's state. One that needs no operator is dismissed, and is enqueued again if need be.
+CREATE OR REPLACE FUNCTION lease.end_transfer(l lease.lease, c lease.input, p_at timestamptz) RETURNS lease.lease
+LANGUAGE plpgsql AS $$
+DECLARE
+  is_dismissed boolean;
+BEGIN
+  SELECT s.is_dismissed INTO is_dismissed FROM lease.transfer_states s WHERE s.state = c.code AND (s.is_listed OR s.is_dismissed);
+  IF NOT FOUND THEN
+    RETURN l;
+  END IF;
+  l.health.code := c.code;
+  l.dismissed_at := CASE WHEN is_dismissed THEN p_at END;
+  IF c.count > 1 THEN
+    INSERT INTO lease.transfer_payment AS p VALUES (l.kind, l.lease, c.count, false)
+    ON CONFLICT ON CONSTRAINT transfer_payment_pkey DO UPDATE SET payment = EXCLUDED.payment, is_paid_elsewhere = false
+     WHERE p.payment < EXCLUDED.payment;
+  END IF;
+  RETURN l;
+END
+$$;
+
 -- Ends the grant with a failure. An item is retried after a delay until its attempts are spent; a run is free again.
 -- With retry false the lease is final.
 CREATE OR REPLACE FUNCTION lease.decide_fail(l lease.lease, c lease.input, k lease.kind, p_at timestamptz)
@@ -28,11 +49,8 @@ BEGIN
     l := lease.in_state(l, 'cancelled', p_at);
   ELSIF c.retry IS FALSE OR l.attempt >= k.attempts_max THEN
     l := lease.in_state(l, 'dead', p_at);
-    IF c.code IN ('refused', 'undecided', 'differs') THEN   -- of a transfer
-      l.health.code := c.code;
-    ELSIF c.code = 'withheld' THEN   -- it needs no operator, and the period's next release enqueues it again
-      l.health.code := c.code;
-      l.dismissed_at := p_at;
+    IF c.code IS NOT NULL THEN
+      l := lease.end_transfer(l, c, p_at);
     END IF;
   ELSE
     l := lease.in_state(l, 'ready', p_at, p_at + coalesce(c.delay_ms, lease.backoff_ms(k, l.attempt)) * interval '1 ms');

@@ -8,12 +8,12 @@ import pytest
 from pages import ROOT
 
 CLIENTS = [
-    "clients/python/src/leasehold/_db/transfers.py",
+    "clients/python/src/leasehold/_money/tables.py",
     "clients/java/client/src/main/java/leasehold/internal/money/TransferTables.java",
 ]
 
 
-@pytest.mark.parametrize("table", ["transfer", "due"])
+@pytest.mark.parametrize("table", ["transfer", "due", "return"])
 def test_columns__are_the_same_everywhere(table):
     def text_of(source):
         return re.sub(r'["+\s]+', " ", (ROOT / source).read_text(encoding="utf-8"))

@@ -45,7 +45,7 @@ class Month:
         self.job, self.release_job, self.kind = f"정산-{self.tag}", f"send-{self.tag}", f"transfers-{self.tag}"
         self.ctl = Leasectl.of(place, app_database=app.url)
         self.ctl("kind", "add", self.kind, "--mode", "pool", "--backoff", "100ms").check(YES)
-        for table in ("royalty", "booked", "statement"):
+        for table in ("royalty", "booked", "unbooked", "on_hold", "statement"):
             app.query(f"DELETE FROM {table}")
 
     @property
@@ -73,10 +73,10 @@ class Month:
     def result(self):
         return self.payer.result(self.job, self.period)
 
-    def redo(self, rows):
+    def redo(self, rows, **options):
         self.ctl("start-over", self.run, "--discard", "--despite", self.release_job, *WHO).check(YES)
         self.earn(rows)
-        self.compute_again()
+        self.compute_again(**options)
 
     @property
     def is_blind(self):

@@ -14,11 +14,14 @@ from kafka import JVM_QUICK
 from outboxes import app_on
 from shops import mysql_shop, postgresql_shop
 from spring_builds import CLIENTS, compile_java, join, kit, libraries, starter
+from transfer_rules import KEYS_LAST_S
 
 KIND = "settlement"
 PAGE = 2
 TABLES = [
     "CREATE TABLE earning (id int PRIMARY KEY, payee varchar(300){0}, amount varchar(30))",
+    "CREATE TABLE unbooked (reference varchar(300){0}, reason varchar(100))",
+    "CREATE TABLE on_hold (payee varchar(300){0})",
     "CREATE TABLE royalty (period varchar(20), payee varchar(300){0}, amount varchar(30), cents int, status char(9))",
     "CREATE TABLE booked (reference varchar(300){0}, amount varchar(30), receipt varchar(100))",
     "CREATE TABLE statement (period varchar(20), id int)",
@@ -46,6 +49,7 @@ def execute(connection, statement, *values):
 def call_bank(url, transfer, method):
     fields = {"reference": transfer.reference}
     fields |= {"key": transfer.key, "amount": transfer.amount} if method == "POST" else {}
+    fields |= {"currency": transfer.currency} if method == "POST" and transfer.currency else {}
     request = urllib.request.Request(f"{url}?{urllib.parse.urlencode(fields)}", method=method)
     try:
         with _OPENER.open(request, timeout=30) as answer:
@@ -95,7 +99,7 @@ class Python:
             "version": options.get("version", 0),
         } | more
         if columns := options.get("seal"):
-            more["seal"] = leasehold.Seal(payee=columns[0], amount=columns[1], also=columns[2:])
+            more["seal"] = leasehold.Seal(payee=columns[0], amount=columns[1], also=columns[2:], currency=options.get("currency"))
             more["totals"] = lambda chunk: {"payees": execute(chunk.connection, "SELECT count(*) FROM royalty")[0][0]}
         if statement := options.get("discard"):
             more["discard"] = lambda chunk: execute(chunk.connection, statement)
@@ -122,22 +126,41 @@ class Python:
             if transfer.payee.endswith("broken"):
                 raise ZeroDivisionError
 
-        def sender(find):
-            return leasehold.Sender(
-                lambda one: call_bank(self.bank, one, "POST"), find=find, record=record, database=self.database
-            )
+        def returned(connection, transfer, reason):
+            execute(connection, "INSERT INTO unbooked VALUES (%s, %s)", transfer.reference, reason)
+            if transfer.payee.endswith("broken"):
+                raise ZeroDivisionError
+
+        def hold(connection, transfer):
+            if transfer.payee.endswith((".cancelled", ".unsure")):
+                raise leasehold.TransferCancelled if transfer.payee.endswith("cancelled") else ZeroDivisionError
+            is_held = execute(connection, "SELECT 1 FROM on_hold WHERE payee = %s", transfer.payee)
+            return "unverified" if is_held or transfer.payee.endswith(".held") else None
+
+        def sender(find, keys_last):
+            own = {"hold": hold, "record": record, "returned": returned, "database": self.database}
+            return leasehold.Sender(lambda one: call_bank(self.bank, one, "POST"), find=find, keys_last=keys_last, **own)
 
         def handle(item):
             if once and item.name in self.tried:
                 item.later(3600)
             self.tried.add(item.name)
             asks = lookup == "yes" or (lookup == "payee" and "asks" in item.name)
-            return sender((lambda one: call_bank(self.bank, one, "GET")) if asks else None)(item)
+            find = (lambda one: call_bank(self.bank, one, "GET")) if asks else None
+            return sender(find, KEYS_LAST_S if ".keys." in item.name else None)(item)
 
         if self.kit:
             self.kit.work(kind, handle)
         else:
             self.workers.append(self.client.worker(kind, handle, concurrency=4))
+
+    def notice(self, kind, reference, receipt):
+        """As a webhook does."""
+        with contextlib.closing(leasehold._job.transactions.Transactions(self.database)) as own, own.begin() as opened:
+            try:
+                return leasehold.Outbox(kind).record_return(opened.connection, reference, receipt, "closed")
+            except leasehold.LeaseError as error:
+                return str(error)
 
     def stop(self):
         while self.workers:

@@ -245,3 +245,14 @@ def test_release_that_has_enqueued_nothing__does_not_hold_up_a_redo(month):
     month.compute_again()
     assert month.release() == "finished"
     assert "may have sent money" in month.ctl("start-over", month.run, "--discard", *WHO).check(1).err
+
+
+def test_release_that_has_sent_an_earlier_seal__holds_up_a_redo(month):
+    sealed(month, {"a": 1})
+    month.release()
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1)
+    month.redo({"a": 2})
+    month.app.query("UPDATE royalty SET amount = '9'")
+    assert month.release().startswith("Unsendable")
+    assert "may have sent money" in month.ctl("start-over", month.run, "--discard", *WHO).check(1).err

@@ -6,6 +6,8 @@ import pytest
 from outboxes import SERVERS, app_on
 from payers import application, payer_of
 from shops import mysql_shop, postgresql_shop
+from test_release import sealed
+from test_returns_and_holds import give_back, ledger, pay
 from waiting import eventually
 
 WHO = ("--actor", "ann", "--reason", "a test")
@@ -28,6 +30,14 @@ def follow_restore_advice(month):
     """`stuck` reads both databases in turn, so it lists the outbox twice if a forwarder reports it in between."""
     (problem,) = eventually(lambda: len(found := month.problems("outbox_held")) == 1 and found, 45, every=0.5)
     month.follow(problem, "restored")
+
+
+def restore(month, dump):
+    month.payer.stop()
+    month.app.forwarding.kill()
+    month.app.load(dump)
+    month.app.forwarding = month.app.forwarder(month.place)
+    follow_restore_advice(month)
 
 
 @pytest.mark.parametrize(("moment", "lookup"), [("sealed", "no"), ("released", "no"), ("released", "yes")])
@@ -69,16 +79,53 @@ def test_restore__keeps_a_payment_by_hand_that_the_bank_cannot_find(month):
     month.follow(*month.problems("transfer_refused"), "--paid-elsewhere")
     month.await_counts(sent=3)
     eventually(lambda: not month.app.keys(f"kind = '{month.kind}'"), 60)
-    month.payer.stop()
 
     month.bank.fate = lambda _: "ok"
-    month.app.forwarding.kill()
-    month.app.load(dump)
-    month.app.forwarding = month.app.forwarder(month.place)
-    follow_restore_advice(month)
+    restore(month, dump)
     month.payer.work(month.kind, "yes")
     eventually(lambda: len(month.app.query("SELECT * FROM booked")) == 3, 60, every=0.2)
     assert month.received() == {"ann": [1], "cy": [3]}
+
+
+@pytest.mark.parametrize("lookup", ["no", "yes"])
+def test_restore_from_before_a_return__does_not_let_its_notice_reopen_the_second_payment(month, lookup):
+    month.bank.forgets = True
+    pay(month, {"again": 1, "listed": 2, "by-hand": 3}, lookup)
+    dump = month.app.dump()
+    for payee in ("again", "listed", "by-hand"):
+        give_back(month, payee)
+    month.await_counts(returned=3)
+    month.follow(*month.problems("transfer_returned", "/again"), "retry")
+    month.follow(*month.problems("transfer_returned", "/by-hand"), "--paid-elsewhere")
+    month.await_counts(sent=2, returned=1)
+    eventually(lambda: len(month.app.keys(f"kind = '{month.kind}'")) == 1, 60, every=0.2)
+
+    restore(month, dump)
+    give_back(month, "again")
+    month.payer.work(month.kind, lookup)
+    if lookup == "no":
+        month.follow(*eventually(lambda: month.problems("transfer_undecided"), 60, every=0.2), "--sent")
+    eventually(lambda: len(ledger(month)[0]) == 5, 60, every=0.2)
+    month.await_counts(sent=2, returned=1)
+    assert len(ledger(month)[1]) == 3
+    month.follow(*month.problems("transfer_returned"), "retry")
+    month.await_counts(sent=3)
+    assert month.received() == {"again": [1], "again/payment-2": [1], "listed": [2], "listed/payment-2": [2], "by-hand": [3]}
+    assert [len(one) for one in ledger(month)] == [6, 3]
+
+
+def test_restore__leaves_held_payees_held(month):
+    month.app.query("INSERT INTO on_hold VALUES ('ann')")
+    sealed(month, {"ann": 1})
+    month.release()
+    dump = month.app.dump()
+    month.payer.work(month.kind, "no")
+    asked = "SELECT 1 FROM leasehold_transfer WHERE state = 'held' AND failures > 1"
+    eventually(lambda: month.app.query(asked), 60, "the forwarder has worked since the dump", every=0.2)
+    restore(month, dump)
+    month.app.query("DELETE FROM on_hold")
+    month.payer.work(month.kind, "no")
+    month.await_counts(sent=1)
 
 
 def test_copy__releases_nothing_and_sends_nothing(month, request, tmp_path):

@@ -1,10 +1,7 @@
 # ctest: LABEL clients TIMEOUT 900 TAKES 60
 """rules/transfers.txt through both Senders, with the real coordinator and outbox, on each server."""
 
-import decimal
-import hashlib
-import uuid
-
+import transfer_rules
 from bank import ACCOUNT
 from rule_tables import rows
 from waiting import eventually
@@ -17,11 +14,7 @@ ENDINGS = """SELECT DISTINCT ON (j.subject) j.subject,
 
 
 def payee_of(number, rule):
-    return f"{number:02}.{'blind' if rule[2] == '-' else 'asks'}.{rule[3]}"
-
-
-def key_of(number, reference):
-    return str(uuid.UUID(bytes=hashlib.sha256(f"{number} {reference}".encode()).digest()[:16], version=4))
+    return f"{number:03}.{ {'-': 'blind', 'keys': 'keys'}.get(rule[2], 'asks') }.{rule[3]}"
 
 
 def prepare(month):
@@ -41,19 +34,7 @@ def prepare(month):
                 (events := month.place.events()).send(month.kind, "request", references[payee], {})
                 events.flush()
             if record != "-":
-                values = (
-                    month.run,
-                    payee,
-                    record.split()[0],
-                    "60" if "other" in record else "-5" if "negative" in record else "70",
-                    25 * ("spent" in record),
-                    int("earlier" not in record),
-                )
-                month.app.query(
-                    "INSERT INTO leasehold_transfer (run, payee, state, amount, sends, generation, fence, key_number, "
-                    "failures) VALUES (%s, %s, %s, %s, %s, %s, 0, 0, 0)",
-                    *values,
-                )
+                transfer_rules.store_record(month.app.query, "leasehold_", month.run, payee, record)
     month.app.query(
         "UPDATE leasehold_job SET state = 'mixed' WHERE run = %s AND part = ''", month.run.replace("2026-06", "redone")
     )
@@ -61,25 +42,29 @@ def prepare(month):
 
 
 def observe(month, reference, due):
-    keys = {"find": "find", key_of(0, reference): "send", key_of(1, reference): "send+"}
-    calls = [keys[call] for call in month.bank.calls[reference]]
-    calls += ["write"] * len(month.app.query("SELECT 1 FROM booked WHERE reference = %s", reference))
+    names, own = {"find": "find"} | transfer_rules.sends_of(reference), (reference, f"{reference}/payment-2")
+    calls = [names[call] for one in own for call in month.bank.calls[one]]
+    for table, call in (("booked", "write"), ("unbooked", "return")):
+        calls += [call] * len(month.app.query(f"SELECT 1 FROM {table} WHERE reference IN (%s, %s)", *own))
     found = month.app.query(
-        "SELECT state, amount FROM leasehold_transfer WHERE run = %s AND payee = %s", *reference.rsplit("/", 1)
+        "SELECT state, amount, payment FROM leasehold_transfer WHERE run = %s AND payee = %s", *reference.rsplit("/", 1)
     )
-    after = [state + " other" * (decimal.Decimal(amount) != decimal.Decimal(due)) for state, amount in found]
-    return [" ".join(calls) or "-", *(after or "-")]
+    return [" ".join(calls) or "-", transfer_rules.describe(found, due)]
 
 
 def test_each_rule(month):
     references = prepare(month)
     by_reference = dict(zip(references, RULES, strict=True))
-    month.bank.fate = lambda reference: by_reference[reference][3].replace("broken", "ok")
-    month.bank.lookup = lambda reference: by_reference[reference][2]
-    month.payer.work(month.kind, "payee", True)
+    month.bank.fate = lambda reference: by_reference[reference.removesuffix("/payment-2")][3]
+    month.bank.lookup = lambda reference: by_reference[reference.removesuffix("/payment-2")][2]
     query = month.place.database.query
+    arrived = "SELECT count(*) FROM lease.lease WHERE kind = %s"
+    eventually(lambda: query(arrived, [month.kind]) == [(len(RULES),)], 60, "each has arrived", every=0.2)
+    month.app.forwarding.kill()  # or a held one would be requested again
+    month.payer.work(month.kind, "payee", True)
     eventually(lambda: len(query(ENDINGS, [month.kind])) == len(RULES), 90, "each has had an attempt", every=0.2)
     endings = dict(query(ENDINGS, [month.kind]))
+    month.app.forwarding = month.app.forwarder(month.place)
     assert [
         [*rule[:4], *observe(month, reference, rule[1] if rule[1][-1].isdigit() else "70"), endings[reference]]
         for reference, rule in by_reference.items()

@@ -12,6 +12,7 @@ import java.net.Proxy;
 import java.net.URI;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -32,6 +33,7 @@ import leasehold.Leasehold;
 import leasehold.Sender;
 import leasehold.TestLeasehold;
 import leasehold.Transfer;
+import leasehold.TransferCancelledException;
 import leasehold.TransferRefusedException;
 import leasehold.Worker;
 import leasehold.internal.jdbc.Dialect;
@@ -42,6 +44,7 @@ public final class PayerProbe {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final String bank;
+    private final DataSource source;
     /** Null with the real coordinator. */
     private final TestLeasehold kit;
     private final Leasehold client;
@@ -50,6 +53,7 @@ public final class PayerProbe {
 
     private PayerProbe(boolean isKit, DataSource source, String bank) {
         this.bank = bank;
+        this.source = source;
         kit = isKit ? new TestLeasehold(Leasehold.builder().database(source)) : null;
         client = isKit ? kit.client()
                 : Leasehold.builder().database(source).answerTimeout(Duration.ofSeconds(90)).build();
@@ -85,6 +89,15 @@ public final class PayerProbe {
             case "work":
                 work(name, second, words.path(3).asBoolean());
                 return null;
+            case "notice":
+                try (Connection connection = source.getConnection()) {
+                    connection.setAutoCommit(false);
+                    client.outbox(name).recordReturn(connection, second, words.get(3).asText(), "closed");
+                    connection.commit();
+                    return null;
+                } catch (LeaseException error) {
+                    return error.getMessage();
+                }
             case "operate":
                 return operate(name, second, words.get(3).asText());
             default:
@@ -114,7 +127,8 @@ public final class PayerProbe {
         List<String> seal = new ArrayList<>();
         options.path("seal").forEach(column -> seal.add(column.asText()));
         if (!seal.isEmpty()) {
-            call.seal(seal.get(0), seal.get(1), seal.stream().skip(2).toArray(String[]::new));
+            call.seal(seal.get(0), seal.get(1), seal.stream().skip(2).toArray(String[]::new))
+                    .currency(options.path("currency").textValue());
         }
         return call.execute(job -> {
             if (options.has("discard")) {
@@ -155,20 +169,36 @@ public final class PayerProbe {
             if (transfer.payee().endsWith("broken")) {
                 throw new ArithmeticException();
             }
-        });
+        }).returned((connection, transfer, reason) -> {
+            Dialect.query(connection, "INSERT INTO unbooked VALUES (?, ?)", transfer.reference(), reason);
+            if (transfer.payee().endsWith("broken")) {
+                throw new ArithmeticException();
+            }
+        }).hold(PayerProbe::hold);
+        Sender keyed = blind.keysLast(Duration.ofDays(1));
         Sender asking = blind.find(transfer -> callBank(transfer, "GET"));
         workers.add(client.worker(kind).concurrency(4).start(item -> {
             if (!tried.add(item.name()) && once) {
                 item.later(Duration.ofHours(1));
             }
             boolean asks = lookup.equals("yes") || lookup.equals("payee") && item.name().contains("asks");
-            (asks ? asking : blind).handle(item);
+            (asks ? asking : item.name().contains(".keys.") ? keyed : blind).handle(item);
         }));
+    }
+
+    private static String hold(Connection connection, Transfer transfer) throws SQLException {
+        String payee = transfer.payee();
+        if (payee.endsWith(".cancelled") || payee.endsWith(".unsure")) {
+            throw payee.endsWith(".unsure") ? new ArithmeticException() : new TransferCancelledException("void");
+        }
+        boolean isHeld = Dialect.value(connection, "SELECT 1 FROM on_hold WHERE payee = ?", payee) != null;
+        return isHeld || payee.endsWith(".held") ? "unverified" : null;
     }
 
     private String callBank(Transfer transfer, String method) throws IOException {
         String query = "?reference=" + URLEncoder.encode(transfer.reference(), StandardCharsets.UTF_8)
-                + (method.equals("POST") ? "&key=" + transfer.key() + "&amount=" + transfer.amount() : "");
+                + (method.equals("POST") ? "&key=" + transfer.key() + "&amount=" + transfer.amount() : "")
+                + (method.equals("POST") && transfer.currency() != null ? "&currency=" + transfer.currency() : "");
         var request = (HttpURLConnection) URI.create(bank + query).toURL().openConnection(Proxy.NO_PROXY);
         request.setRequestMethod(method);
         if (method.equals("POST")) { // otherwise the JDK repeats a request that got no answer

@@ -58,8 +58,8 @@ def python_environment():
     return cached(name, install)
 
 
-def python():
-    return ["env", f"PYTHONPATH={ROOT}/clients/python/src", python_environment() / "bin/python", "-B"]
+def python(tree=ROOT):
+    return ["env", f"PYTHONPATH={tree}/clients/python/src", python_environment() / "bin/python", "-B"]
 
 
 def parse(script):

@@ -46,6 +46,7 @@ class Bank(http.server.ThreadingHTTPServer):
         self.url, self.lock = f"http://127.0.0.1:{self.server_port}/transfers", threading.RLock()
         self.paid = collections.defaultdict(list)
         """The amounts that have left, by reference."""
+        self.receipts, self.currencies, self.returned = {}, {}, set()
         self.calls, self.answers = collections.defaultdict(list), {}
         self.is_down, self.forgets, self.connections = False, False, set()
         self.fate = lambda reference: "ok"
@@ -73,7 +74,7 @@ class Bank(http.server.ThreadingHTTPServer):
         earlier = set(self.connections)
         eventually(lambda: not earlier & self.connections)
 
-    def transfer(self, reference, key, amount):
+    def transfer(self, reference, key, amount, currency=None):
         fate = "unavailable" if self.is_down else self.fate(reference)
         with self.lock:
             self.calls[reference].append(key)
@@ -83,13 +84,21 @@ class Bank(http.server.ThreadingHTTPServer):
                 self.answers[key] = {"refused": (402, None), "error": (500, None)}.get(fate, (200, f"r-{key}"))
                 if self.answers[key][0] == 200:
                     self.paid[reference].append(decimal.Decimal(amount))
+                    self.receipts[reference], self.currencies[reference] = f"r-{key}", currency
             return (None, None) if fate == "unanswered" else self.answers[key]
 
     def look_up(self, reference):
         with self.lock:
             self.calls[reference].append("find")
             found = "error" if self.is_down else self.lookup(reference)
-            return {"found": (200, "r-found"), "none": (404, None), "error": (503, None)}[found]
+            answers = {"none": (404, None), "error": (503, None), "returned": (200, "r-returned")}
+            return answers.get(found, (200, self.receipts.get(reference, "r-found")))
+
+    def give_back(self, reference):
+        """Returns the receipt. A lookup still finds the payment."""
+        with self.lock:
+            self.returned.add(reference)
+            return self.receipts[reference]
 
     def received(self, prefix):
         """By payee."""

@@ -78,6 +78,7 @@ ALERTS = {
     "LeaseholdZoneUnknown": (problem("unknown_zone"), problem("owed")),
     "LeaseholdItemsDie": ({'lease_items_dead{kind="cleanup"}': steady(1), 'lease_items_died{kind="cleanup"}': steady(0)},
                           {'lease_items_dead{kind="cleanup"}': steady(0), 'lease_leases{kind="cleanup",condition="dead"}': growing(1)} | stopped("undecided")),
+    "LeaseholdTransferReturned": (stopped("returned"), stopped("refused")),
     "LeaseholdTransferRefused": (stopped("refused"), stopped("undecided")),
     "LeaseholdTransferUndecided": (stopped("undecided"), stopped("refused")),
     "LeaseholdTransferDiffers": (stopped("differs"), stopped("refused")),

@@ -28,12 +28,14 @@ from ._job.chunks import DONE, Chunk, Part
 from ._job.result import PeriodResult
 from ._job.seal import Seal
 from ._lease import Lease
+from ._money.sealed_list import Payment, SealedList
+from ._money.transfer import BankUnavailable, Transfer, TransferCancelled, TransferRefused, never_connected
 from ._outbox import Outbox
 from ._permit import Permit
 from ._results import Position, Result, Results
 from ._row_leased import RowLeased
 from ._run import Run
-from ._sender import BankUnavailable, Sender, Transfer, TransferRefused
+from ._sender import Sender
 from ._worker import Worker
 
 __all__ = [
@@ -61,6 +63,7 @@ __all__ = [
     "Outbox",
     "Outcome",
     "Part",
+    "Payment",
     "Period",
     "PeriodResult",
     "Permit",
@@ -71,10 +74,12 @@ __all__ = [
     "RowLeased",
     "Run",
     "Seal",
+    "SealedList",
     "Sender",
     "Store",
     "TooLate",
     "Transfer",
+    "TransferCancelled",
     "TransferRefused",
     "Unanswered",
     "Unsendable",
@@ -82,4 +87,5 @@ __all__ = [
     "Worker",
     "aenqueue",
     "enqueue",
+    "never_connected",
 ]

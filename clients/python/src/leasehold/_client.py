@@ -28,7 +28,6 @@ from ._job.catch_up import CatchUp
 from ._job.chunks import Part, Work, position_text
 from ._job.entries import entries_of
 from ._job.job import NAME_BYTES, Job, checks_of, for_period, steps_of
-from ._job.release import Release
 from ._job.result import PeriodResult, read_result
 from ._job.seal import Seal
 from ._job.stopping import Calls
@@ -36,6 +35,8 @@ from ._job.transactions import Transactions
 from ._job.unheard import Unheard
 from ._link.kafka import Kafka, log
 from ._link.link import Link
+from ._money.release import Release
+from ._money.sealed_list import SealedList, read_list
 from ._results import Results
 from ._run import Run, Runs
 from ._start import start as start_run
@@ -288,6 +289,15 @@ class Client:
     ) -> PeriodResult | None:
         """What the job has recorded of that period, for an approval. None unless it has finished. Needs no Kafka."""
         return read_result(self._database_of_job(database), f"{kind}/{name}", period)
+
+    def sealed_list(
+        self, name: str, period: str, *, database: DatabaseSource = None, kind: str = "settlement"
+    ) -> SealedList | None:
+        """Whom that period pays, and how much. None unless it has finished. Needs no Kafka.
+
+        Raises Unsendable if the period has no seal, or if its rows differ from the seal.
+        """
+        return read_list(self._database_of_job(database), f"{kind}/{name}", period)
 
     def _database_of_job(self, database: Source) -> Source:
         if not (source := database or self._database or _frameworks.default_database()):

@@ -1,11 +1,13 @@
 """The outbox in the application's own database."""
 
+import functools
 import re
 from collections.abc import Iterable
 
 from . import _say as say
 from ._db import bridge, outbox, sql
 from ._errors import TooLate
+from ._money import returns
 from ._wire import Json, check_name, check_payload, encode
 
 DELAY_MAX_S = 365000 * 86400
@@ -61,6 +63,20 @@ class Outbox:
         if verdict == "too_late":
             raise TooLate(say.TOO_LATE(self.kind, key))
         return verdict != "none"
+
+    def record_return(self, connection: sql.Connection, reference: str, receipt: str, reason: str = "") -> None:
+        """Notes that the bank has returned a payment of this kind of transfers.
+
+        `reference` is the one that `send` gave the bank, and `receipt` is the bank's id of the payment. A notice may
+        be repeated, and may come at any time. A worker then calls the Sender's `returned` once, and lists the
+        transfer. Raises ValueError if no transfer in this database has the reference.
+        """
+        _check(connection, [])
+        enqueue = functools.partial(self.enqueue, connection)
+        returns.record(sql.driver_of(connection), enqueue, reference, receipt, reason)
+
+    async def arecord_return(self, connection: sql.Connection, reference: str, receipt: str, reason: str = "") -> None:
+        await bridge.call(connection, lambda one: self.record_return(one, reference, receipt, reason))
 
     async def aenqueue(
         self, connection: sql.Connection, key: str, payload: Json | None = None, *, delay: float = 0

@@ -1,5 +1,5 @@
 SELECT kind || '/' || lease AS subject, since,
-       'the payee was paid before the period was redone, and is now due another amount; ''leasectl transfer ls'' with --app-database gives both'
+       'the payee was paid before the period was redone, and is now due another amount or currency; ''leasectl transfer ls'' with --app-database gives both'
          AS cause,
        'leasectl show ' || item AS command,
        lease.choice('once you have booked the difference for a later period', format('leasectl dismiss %s --actor NAME --reason TEXT', item)) AS choices

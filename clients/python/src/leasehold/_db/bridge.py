@@ -28,12 +28,18 @@ class Bridge:
     def autocommit(self, is_on: bool) -> None:
         _async.on_loop(self._loop, lambda: self.connection.set_autocommit(is_on))
 
-    def rows(self, query: str, parameters: Any) -> Sequence[Any]:
+    def rows(self, query: str, parameters: Any, names: list[str] | None = None) -> Sequence[Any]:
         async def fetch() -> Any:
             if self.is_asyncpg:
-                return await self.connection.fetch(query, *parameters or ())
-            cursor = await self.connection.execute(query, parameters)
-            return await cursor.fetchall() if cursor.description else []
+                found = await self.connection.fetch(query, *parameters or ())
+                columns = [name for row in found[:1] for name in row.keys()]  # noqa: SIM118, because it is no dict
+            else:
+                cursor = await self.connection.execute(query, parameters)
+                found = await cursor.fetchall() if cursor.description else []
+                columns = [column[0] for column in cursor.description or ()]
+            if names is not None:
+                names.extend(columns)
+            return found
 
         return list(_async.on_loop(self._loop, fetch))
 

@@ -34,6 +34,12 @@ _REMEMBERS = {
     "AND routine_name = 'leasehold_remember'",
 }
 _REFERENCE_ALL = "SELECT lease_outbox.reference(%s, k) FROM unnest(%s::text[]) WITH ORDINALITY t (k, n) ORDER BY n"
+_ENQUEUE_EACH = "SELECT count(lease_outbox.enqueue(%s, k, p::jsonb)) FROM unnest(%s::text[], %s::text[]) t (k, p)"
+# As leasehold_enqueue, which costs a call for each row. The release has checked the keys and the payloads.
+_ENQUEUE_EACH_MYSQL = """INSERT INTO leasehold_outbox (kind, name, payload, due_at) VALUES {}
+    ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)), due_at = IF(is_sent, due_at, VALUES(due_at)),
+    next_payload = IF(is_sent, VALUES(payload), NULL), next_due_at = IF(is_sent, VALUES(due_at), NULL)"""
+_BEGIN_ONE_MYSQL = "UPDATE leasehold_outbox SET has_begun = true WHERE kind = %s AND name = UNHEX(%s) AND serial > 0"
 _HAS_ROW = {
     sql.POSTGRESQL: "SELECT 1 FROM lease_outbox.item WHERE kind = %s AND name = %s",
     sql.MYSQL: "SELECT 1 FROM leasehold_outbox WHERE kind = %s AND name = UNHEX(%s)",
@@ -113,6 +119,17 @@ class _Tables:
             for part in _parts(keys):
                 _call(connection, "enqueue_all", kind, part, text, delay)
 
+    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str]) -> None:
+        """One statement for a page of keys, each with its own payload."""
+        keys = sorted(payloads)
+        with _dialect_of(connection) as dialect:
+            if dialect == sql.POSTGRESQL:
+                sql.rows(connection, _ENQUEUE_EACH, [kind, keys, [payloads[key] for key in keys]])
+                return
+            marks = ", ".join(["(%s, UNHEX(%s), %s, UTC_TIMESTAMP(6))"] * len(keys))
+            values = [value for key in keys for value in (kind, key.encode().hex(), payloads[key])]
+            sql.rows(connection, _ENQUEUE_EACH_MYSQL.format(marks), values)
+
     def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
         return _call(connection, "withdraw", kind, key)[0]
 
@@ -161,3 +178,20 @@ class _Tables:
 
     def begin_work(self, connection: sql.Connection, kind: str, keys: list[str]) -> list[str]:
         return _call(connection, "begin_work", kind, keys)
+
+    def lock_one(self, connection: sql.Connection, kind: str, key: str) -> bool:
+        """`lock_sent` for one key. On MySQL, a call that fails leaves the transaction as it was."""
+        if sql.dialect(sql.driver_of(connection)) == sql.MYSQL:
+            try:
+                return bool(sql.rows(connection, "CALL leasehold_lock_one(%s, %s)", [kind, key]))
+            except Exception as error:  # an outbox of release 0.6.0 lacks it
+                if not (sql.is_missing_routine(error) or sql.is_denied(error)):
+                    raise
+        return bool(self.lock_sent(connection, kind, [key]))
+
+    def begin_one(self, connection: sql.Connection, kind: str, key: str) -> None:
+        """`begin_work` for one key. On MySQL, that procedure takes many times as long as its update."""
+        if sql.dialect(sql.driver_of(connection)) == sql.MYSQL:
+            sql.rows(connection, _BEGIN_ONE_MYSQL, [kind, key.encode().hex()])
+        else:
+            self.begin_work(connection, kind, [key])

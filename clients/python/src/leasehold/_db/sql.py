@@ -88,18 +88,22 @@ def driver_of(connection: Connection) -> Any:
         return getattr(cursor, "connection", connection)
 
 
-def rows(connection: Connection, query: str, parameters: Any = None) -> list[tuple[Any, ...]]:
-    """Runs a statement whose placeholders are %s."""
+def rows(
+    connection: Connection, query: str, parameters: Any = None, names: list[str] | None = None
+) -> list[tuple[Any, ...]]:
+    """Runs a statement whose placeholders are %s. `names` gets those of its columns."""
     if is_sqlalchemy(connection):
         connection = driver_of(connection)
     if parameters and (is_from(connection, "asyncpg") or (isinstance(connection, Bridge) and connection.is_asyncpg)):
         numbers = itertools.count(1)
         query = re.sub("%[s%]", lambda found: "%" if found[0] == "%%" else f"${next(numbers)}", query)
     if isinstance(connection, Bridge):
-        return list(map(values_of, connection.rows(query, parameters or None)))
+        return list(map(values_of, connection.rows(query, parameters or None, names)))
     with contextlib.closing(connection.cursor()) as cursor:
         cursor.execute(query, *[parameters] if parameters else [])
         found = list(map(values_of, cursor.fetchall())) if cursor.description else []
+        if names is not None:
+            names += [column[0] for column in cursor.description]
         while query.startswith("CALL") and cursor.nextset():  # an error may follow the procedure's result
             pass
     return found
@@ -112,6 +116,13 @@ def mark_of(driver: Any) -> str:
 def texts(driver: Any, query: str, *values: object) -> list[list[Any]]:
     """Runs a statement on one of Leasehold's tables, also on SQLite."""
     return [list(map(text_of, row)) for row in rows(driver, query.replace("%s", mark_of(driver)), values)]
+
+
+def named(driver: Any, query: str, *values: object) -> dict[str, Any]:
+    """The same for one row, by the names of its columns."""
+    names: list[str] = []
+    (row,) = rows(driver, query.replace("%s", mark_of(driver)), values, names)
+    return dict(zip(names, map(text_of, row), strict=True))
 
 
 def change(driver: Any, statement: str, *values: object) -> int:

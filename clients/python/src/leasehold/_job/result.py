@@ -42,15 +42,21 @@ class PeriodResult:
 
 def read_result(database: Source, job: str, period: str) -> PeriodResult | None:
     """`job` has its kind. In Django, it may be part of the caller's transaction, such as that of an approval."""
+    plan = read_plan(database, f"{job}/{period}")
+    return None if plan is None else PeriodResult._of(period, plan)
+
+
+def read_plan(database: Source, run: str) -> Json | None:
+    """None unless the period has finished."""
     with contextlib.closing(Transactions(database)) as transactions:
         try:
             with transactions.reading() as driver:
-                row = Record(f"{job}/{period}").read_period(driver)
+                row = Record(run).read_period(driver)
         except Exception as error:
             if not is_missing(error):
                 raise
             return None
-    return PeriodResult._of(period, row.plan) if row and row.state is PeriodState.FINISHED else None
+    return row.plan if row and row.state is PeriodState.FINISHED else None
 
 
 def totals_of(found: object) -> dict[str, str]:

@@ -26,25 +26,30 @@ class Seal:
 
     `payee` identifies a row within the period, and must not be an account number, because it appears in Kafka.
     If a payee has several rows, `amount` is an aggregate of them, such as "SUM(amount)" or "ROUND(SUM(amount))".
-    `also` has further columns that must not change.
+    With `currency`, a payee gets one transfer for each currency, and no sum mixes them. `also` has further columns that must not change.
     """
 
     _: KW_ONLY
     payee: OutputColumn
     amount: OutputColumn
+    currency: OutputColumn | None = None
     also: Sequence[OutputColumn] = ()
 
     def _describe(self, output: Sequence[str]) -> Json:
         """As a plan stores it."""
         also = self.also if isinstance(self.also, list | tuple) else [self.also]
-        payee, amount, *more = (
-            one if isinstance(one, str) else column_text(one) for one in (self.payee, self.amount, *also)
-        )
+        payee, amount, *more = map(_text_of, (self.payee, self.amount, *also))
+        currency = {} if self.currency is None else {"currency": _text_of(self.currency)}
         if not output:
             raise ValueError(say.SEAL_WITHOUT_OUTPUT())
-        if not all(one.strip() for one in (payee, amount, *more)) or payee == amount:
+        if not all(one.strip() for one in (payee, amount, *more, *currency.values())) or payee == amount:
             raise ValueError(say.SEAL_INVALID())
-        return {"table": table_in(output, f"{payee} {amount}"), "payee": payee, "amount": amount, "also": more}
+        table = table_in(output, f"{payee} {amount}")
+        return {"table": table, "payee": payee, "amount": amount, "also": more} | currency
+
+
+def _text_of(column: OutputColumn) -> str:
+    return column if isinstance(column, str) else column_text(column)
 
 
 class Sealed:
@@ -54,6 +59,7 @@ class Sealed:
         self._driver, self._dialect, self._run = driver, sql.dialect(driver), run
         self.columns, self._output = plan["sealing"], Output(plan["output"], period)
         self.payee, self.amount = expression_of(self.columns["payee"]), expression_of(self.columns["amount"])
+        self.currency = expression_of(self.columns["currency"]) if "currency" in self.columns else None
         self._table, rows = rows_in(parse(plan["output"]).values(), self.columns["table"])
         self.rows: Condition = ["\nFROM ", self._table, " WHERE (", *rows, ")"]
 
@@ -62,11 +68,21 @@ class Sealed:
         is_mysql = self._dialect == sql.MYSQL
         return ["CAST(", value, "\nAS CHAR CHARACTER SET utf8mb4) COLLATE utf8mb4_bin" if is_mysql else "\nAS VARCHAR)"]
 
-    def exact(self, value: str | Name) -> Condition:
+    def exact(self, text: Condition) -> Condition:
         """For comparisons, because a collation may ignore case, accents or trailing spaces."""
         if self._dialect == sql.MYSQL:
-            return ["CAST(", *self.text(value), " AS BINARY)"]
-        return [*self.text(value), ' COLLATE "C"' if self._dialect else " || ''"]
+            return ["CAST(", *text, " AS BINARY)"]
+        return [*text, ' COLLATE "C"' if self._dialect else " || ''"]
+
+    @property
+    def key(self) -> Condition:
+        """The text that names a row's transfer: the payee, and after a slash the currency."""
+        payee = self.text(self.payee)
+        if self.currency is None:
+            return payee
+        if self._dialect == sql.MYSQL:
+            return ["CONCAT(", *payee, ", '/', ", *self.text(self.currency), ")"]
+        return ["(", *payee, " || '/' || ", *self.text(self.currency), ")"]
 
     def ask(self, query: Condition) -> list[list[Any]]:
         return [list(map(sql.text_of, row)) for row in sql.rows(self._driver, *self._render(query))]
@@ -91,11 +107,11 @@ class Sealed:
     @functools.cached_property
     def listing(self) -> Condition:
         """A query for each payee and amount as text."""
-        payee, amounts = self.text(self.payee), [*self.text(self.amount), " AS sealed_amount", *self.rows]
+        payee, amounts = self.key, [*self.text(self.amount), " AS sealed_amount", *self.rows]
         if not self.is_aggregate:
             return ["SELECT ", *payee, " AS sealed_payee, ", *amounts]
-        exact = self.exact(self.payee)
-        grouping: Condition = [" GROUP BY ", self.payee]
+        exact = self.exact(self.key)
+        grouping: Condition = [" GROUP BY ", self.payee, *(["\n, ", self.currency] if self.currency else [])]
         # Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
         if self.ask(["SELECT 1", *self.rows, *grouping, " HAVING min(", *exact, ") <> max(", *exact, ") LIMIT 1"]):
             grouping += [", ", *exact]

@@ -3,9 +3,10 @@
 import re
 
 from .. import _say as say
-from .._db import transfers
+from .._money import tables
 from .entries import Condition, Name, expression_of
 from .formula import Formula
+from .result import TOTALS
 from .seal import Sealed
 
 # ISO 4217. Those of WORDS are also words, names or countries, so two of them alone prove nothing.
@@ -16,16 +17,19 @@ CURRENCIES = """AED AFN ANG AOA ARS AUD AWG AZN BAM BBD BDT BGN BHD BIF BMD BND 
     THB TJS TMT TND TTD TWD TZS UAH UGX USD UYU UZS VES VND VUV WST XAF XCD XCG XOF XPF YER ZAR ZMW ZWG""".split()
 WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY".split()
 _CURRENCY_COLUMN = re.compile(r"(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?")
+_CURRENCY = re.compile(r"[A-Za-z0-9_]{1,12}")
 _AMOUNT = re.compile(r"-?[0-9]{1,30}(\.[0-9]{1,18})?")
 _PAYEE = re.compile(r"[^\x00-\x20\x7f-\x9f]([^\x00-\x1f\x7f-\x9f]*[^\x00-\x20\x7f-\x9f])?")
 _IS_FAULTY = f""" HAVING min(sealed_payee) IS NULL OR sum(listed) <> 1 OR count(sealed_amount) = 0
-    OR length(min(sealed_payee)) NOT BETWEEN 1 AND {transfers.PAYEE_BYTES}
+    OR length(min(sealed_payee)) NOT BETWEEN 1 AND {tables.PAYEE_BYTES}
     OR length(min(sealed_payee)) <> length(rtrim(min(sealed_payee)))
-    OR length(min(sealed_amount)) > {transfers.AMOUNT_CHARACTERS} LIMIT 1"""
+    OR length(min(sealed_amount)) > {tables.AMOUNT_CHARACTERS} LIMIT 1"""
 
 
 def find_fault(sealed: Sealed) -> str | None:
     """The text follows the name of the run."""
+    if fault := _find_in_currencies(sealed):
+        return fault
     if isinstance(sealed.amount, Name):
         return _find_in_list(sealed)
     formula, columns = Formula(sealed.amount), {name.lower(): name for name in sealed.read_column_names()}
@@ -41,8 +45,8 @@ def describe_fault(payee: str | None, count: int, amount: str | None) -> str | N
     """Of a payee who is in the list `count` times."""
     if not payee:
         return say.PAYEE_MISSING(amount)
-    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > transfers.PAYEE_BYTES:
-        return say.PAYEE_UNUSABLE(repr(payee[:60]), transfers.PAYEE_BYTES)
+    if not _PAYEE.fullmatch(payee) or len(payee.encode()) > tables.PAYEE_BYTES:
+        return say.PAYEE_UNUSABLE(repr(payee[:60]), tables.PAYEE_BYTES)
     if count == 0:
         return say.PAYEE_UNLISTED(payee)
     if count > 1:
@@ -54,14 +58,28 @@ def describe_fault(payee: str | None, count: int, amount: str | None) -> str | N
     return None
 
 
+def _find_in_currencies(sealed: Sealed) -> str | None:
+    if sealed.currency is None:
+        return None
+    payee, currency = sealed.text(sealed.payee), sealed.text(sealed.currency)
+    query: Condition = ["SELECT min(", *currency, "), min(", *payee, ")", *sealed.rows, " GROUP BY "]
+    found = sealed.ask([*query, *sealed.exact(currency), f" LIMIT {TOTALS + 1}"])
+    for code, first in found:
+        if not _CURRENCY.fullmatch(code or ""):
+            return say.CURRENCY_UNUSABLE(repr((code or "")[:60]), first)
+        if first is not None and not _PAYEE.fullmatch(first):
+            return describe_fault(first, 1, None)
+    return say.CURRENCIES_MANY(TOTALS) if len(found) > TOTALS else None
+
+
 def _find_in_list(sealed: Sealed) -> str | None:
     """Each payee of the rows must be in the list once. A list of two plain columns is those rows."""
     both: Condition = ["SELECT sealed.*, 1 AS listed FROM (", *sealed.listing, ") sealed"]
     if not (isinstance(sealed.payee, Name) and isinstance(sealed.amount, Name)):
-        both += [" UNION ALL SELECT min(", *sealed.text(sealed.payee), "), NULL, 0", *sealed.rows]
-        both += [" GROUP BY ", *sealed.exact(sealed.payee)]
+        both += [" UNION ALL SELECT min(", *sealed.key, "), NULL, 0", *sealed.rows]
+        both += [" GROUP BY ", *sealed.exact(sealed.key)]
     query: Condition = ["SELECT min(sealed_payee), sum(listed), min(sealed_amount) FROM (", *both, ") payees GROUP BY "]
-    found = sealed.ask([*query, *sealed.exact("sealed_payee"), _IS_FAULTY])
+    found = sealed.ask([*query, *sealed.exact(sealed.text("sealed_payee")), _IS_FAULTY])
     return next((describe_fault(payee, int(count), amount) for payee, count, amount in found), None)
 
 
@@ -106,8 +124,8 @@ def _find_difference(sealed: Sealed, value: Condition, only_currencies: bool = F
     among = f" WHERE sealed_value IN ({_list(CURRENCIES + WORDS)})" * only_currencies
     is_sure = f" AND count(CASE WHEN sealed_value NOT IN ({_list(WORDS)}) THEN 1 END) > 0" * only_currencies
     query: Condition = ["SELECT min(sealed_payee), min(sealed_value), max(sealed_value) FROM (SELECT "]
-    query += [*sealed.text(sealed.payee), " AS sealed_payee, COALESCE(", *value, ", 'NULL') AS sealed_value"]
-    query += [*sealed.rows, f") sealed{among} GROUP BY ", *sealed.exact("sealed_payee")]
+    query += [*sealed.key, " AS sealed_payee, COALESCE(", *value, ", 'NULL') AS sealed_value"]
+    query += [*sealed.rows, f") sealed{among} GROUP BY ", *sealed.exact(sealed.text("sealed_payee"))]
     return sealed.ask([*query, f" HAVING min(sealed_value) <> max(sealed_value){is_sure} LIMIT 1"])
 
 

@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from .._db import gate, sql
 from .._item import Item
 from .._link.link import clock
+from .._money.states import State
 from .._wire import Json, fields
 from ._coordinator import Coordinator
 
 Key = tuple[str, str]
+_DISMISSED = (State.HELD.value, State.WITHHELD.value, State.DROPPED.value)
 
 
 @dataclass
@@ -42,6 +44,10 @@ class Outboxes:
     def store(self, connection: sql.Connection, kind: str, keys: list[str], text: str | None, delay: float) -> None:
         row = Row(json.loads(text) if text else None, clock() + delay)
         self._change(connection, Change({(kind, key) for key in keys}, row))
+
+    def store_each(self, connection: sql.Connection, kind: str, payloads: dict[str, str]) -> None:
+        for key, text in payloads.items():
+            self.store(connection, kind, [key], text, 0)
 
     def remove(self, connection: sql.Connection, kind: str, key: str) -> str:
         if (state := self._states(connection, kind, [key])[0]) in ("sent", "too_late"):
@@ -91,6 +97,12 @@ class Outboxes:
         self._change(connection, Change({(kind, key) for key in keys}, begins=True))
         return keys
 
+    def lock_one(self, connection: sql.Connection, kind: str, key: str) -> bool:
+        return bool(self.lock_sent(connection, kind, [key]))
+
+    def begin_one(self, connection: sql.Connection, kind: str, key: str) -> None:
+        self.begin_work(connection, kind, [key])
+
     def tick(self, due_kind: str | None = None) -> None:
         """The rows of `due_kind` are sent whatever their delay. The caller holds the coordinator's lock."""
         for carrier, change in list(self._changes.items()):
@@ -132,7 +144,7 @@ class Outboxes:
 
     def _is_open(self, key: Key) -> bool:
         record = self._coordinator.records.get(key)
-        return record is not None and record.state in ("ready", "held", "dead")
+        return record is not None and record.state in ("ready", "held", "dead") and record._code not in _DISMISSED
 
     def _change(self, connection: sql.Connection, change: Change) -> None:
         carrier = self._carry(connection)

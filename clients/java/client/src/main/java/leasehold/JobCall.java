@@ -40,6 +40,7 @@ import leasehold.internal.job.Span;
 import leasehold.internal.job.Unheard;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.Release;
+import leasehold.internal.money.SealedLists;
 
 /** The options of a job's call, for one period or a calendar's. Any number of hosts may make it any number of times. */
 public final class JobCall {
@@ -70,6 +71,7 @@ public final class JobCall {
     private Predicate<CalendarPeriod> ready;
     /** The payee, the amount and any others. Null without a seal. */
     private List<String> sealed;
+    private String currency;
 
     JobCall(Leasehold client, String job, String period, JobCalendar calendar) {
         this.client = client;
@@ -141,6 +143,12 @@ public final class JobCall {
      */
     public JobCall seal(String payee, String amount, String... also) {
         sealed = Stream.concat(Stream.of(payee, amount), Stream.of(also)).toList();
+        return this;
+    }
+
+    /** Names the currency's column for the {@link #seal}. A payee then gets one transfer for each currency. */
+    public JobCall currency(String column) {
+        currency = column;
         return this;
     }
 
@@ -284,10 +292,23 @@ public final class JobCall {
 
     /** What the job has recorded of this period, for an approval. Empty unless it has finished. Needs no Kafka. */
     public Optional<PeriodResult> result() {
+        return Optional.ofNullable(historyOfFinished().readFinishedPlan(period)).map(plan -> plan.toResult(period));
+    }
+
+    /**
+     * Whom this period pays, and how much. Empty unless it has finished. Needs no Kafka.
+     *
+     * @throws UnsendableException if the period has no seal, or if its rows differ from the seal
+     */
+    public Optional<SealedList> sealedList() {
+        return Optional.ofNullable(SealedLists.read(historyOfFinished(), period));
+    }
+
+    private History historyOfFinished() {
         if (period == null) {
             throw new IllegalStateException("a result is that of one period: name it in place of the calendar");
         }
-        return Optional.ofNullable(historyOf(client, new Application() { }, source(), kind, job).readResult(period));
+        return historyOf(client, new Application() { }, source(), kind, job);
     }
 
     /** The same call with the calendar, the kind and the database of the job that it follows. */
@@ -329,6 +350,9 @@ public final class JobCall {
 
     private <E extends Exception> JobOutcome execute(Handler<JobPeriod, E> code, Release release) throws E {
         refuseTransaction();
+        if (currency != null && sealed == null) {
+            throw new IllegalStateException("the job " + job + " names a currency, but no seal");
+        }
         Entry.check(output, kept, calendar != null, columnZone() != null);
         client.requireOpen();
         History history = historyOf(client, application, database, kind, job);
@@ -374,7 +398,7 @@ public final class JobCall {
                 version, after, ready == null ? null : () -> ready.test(periodOf(span)),
                 () -> watches().keysOf(span, calendar.periods.following(span)),
                 new Coverage(exempt, source(), replica, () -> typesOf(span), () -> queriesOf(span)),
-                sealed == null ? null : Sealed.describe(output, sealed), release);
+                sealed == null ? null : Sealed.describe(output, sealed, currency), release);
         var call = new Call(ofJob.of(ofJob.run() + "/" + span.name()), declared, reporter, client.stopping,
                 client::holder, (again, payload, givesUp) -> start(span, again, payload, givesUp, unheard),
                 run -> (RunAttempt) run.attempt);

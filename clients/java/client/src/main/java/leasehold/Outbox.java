@@ -9,6 +9,7 @@ import java.util.List;
 import leasehold.annotation.Nullable;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.Returns;
 import leasehold.internal.text.Say;
 
 /**
@@ -108,6 +109,26 @@ public final class Outbox {
 
     public boolean withdrawIfPresent(String key) {
         return inTransaction(connection -> withdrawIfPresent(connection, key));
+    }
+
+    /**
+     * Notes that the bank has returned a payment of this kind of transfers. {@code reference} is the one that
+     * {@code send} gave the bank, and {@code receipt} is the bank's id of the payment. A notice may be repeated, and
+     * may come at any time. A worker then calls {@link Sender#returned} once, and lists the transfer.
+     *
+     * @throws IllegalArgumentException if no transfer in this database has the reference
+     */
+    public void recordReturn(Connection connection, String reference, String receipt, @Nullable String reason)
+            throws SQLException {
+        check(connection, List.of());
+        new Returns(this, client.backend.transferTables()).record(connection, reference, receipt, reason);
+    }
+
+    public void recordReturn(String reference, String receipt, @Nullable String reason) {
+        inTransaction(connection -> {
+            recordReturn(connection, reference, receipt, reason);
+            return null;
+        });
     }
 
     /** For framework integrations. */

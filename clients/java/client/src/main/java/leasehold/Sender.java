@@ -4,16 +4,20 @@ import java.sql.Connection;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Consumer;
 import javax.sql.DataSource;
 import leasehold.annotation.Nullable;
 import leasehold.internal.job.Application;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
 import leasehold.internal.money.Sending;
+import leasehold.internal.money.TransferState;
 import leasehold.internal.text.Say;
 
 /** A handler of items that sends each transfer of {@link JobCall#release} once. Immutable. */
 public final class Sender implements Handler<Item, Exception> {
+    private static final long KEYS_LAST_MIN_S = 600;
+
     /** It runs outside any transaction. */
     @FunctionalInterface
     public interface BankCall {
@@ -27,49 +31,109 @@ public final class Sender implements Handler<Item, Exception> {
         void record(Connection connection, Transfer transfer, @Nullable String receipt) throws Exception;
     }
 
-    private final BankCall send;
-    private final BankCall find;
-    private final Recorder recorder;
-    private final DataSource database;
-    private final boolean followsJob;
+    /** As a {@link Recorder}. The reason is the notice's, and may be empty. */
+    @FunctionalInterface
+    public interface ReturnRecorder {
+        void record(Connection connection, Transfer transfer, String reason) throws Exception;
+    }
+
+    /** It runs in a transaction of the Sender's, as a {@link Recorder} does. */
+    @FunctionalInterface
+    public interface Hold {
+        /** Returns why the payee must not be paid yet, or null. */
+        @Nullable String reason(Connection connection, Transfer transfer) throws Exception;
+    }
+
+    /** A copy is changed before it is published. */
+    private static final class Settings implements Cloneable {
+        BankCall send;
+        BankCall find;
+        Hold hold = (connection, transfer) -> null;
+        Recorder recorder = (connection, transfer, receipt) -> { };
+        ReturnRecorder returned = (connection, transfer, reason) -> { };
+        long keysLastS;
+        String payee;
+        DataSource database;
+        boolean followsJob;
+
+        Settings with(Consumer<Settings> change) {
+            try {
+                Settings copy = (Settings) super.clone();
+                change.accept(copy);
+                return copy;
+            } catch (CloneNotSupportedException impossible) {
+                throw new AssertionError(impossible);
+            }
+        }
+    }
+
+    private final Settings own;
 
     /**
      * {@code send} calls the bank. Any exception but {@link TransferRefusedException} and
      * {@link BankUnavailableException} means that the bank may have paid.
      */
     public Sender(BankCall send) {
-        this(Objects.requireNonNull(send), null, (connection, transfer, receipt) -> { }, null, false);
+        this(new Settings(), next -> next.send = Objects.requireNonNull(send));
     }
 
-    private Sender(BankCall send, BankCall find, Recorder recorder, DataSource database, boolean followsJob) {
-        this.send = send;
-        this.find = find;
-        this.recorder = recorder;
-        this.database = database;
-        this.followsJob = followsJob;
+    private Sender(Settings last, Consumer<Settings> change) {
+        own = last.with(change);
     }
 
     /**
-     * Returns the receipt of a transfer with that reference, or null if the bank has none. Without it, a person decides
-     * each transfer whose result is unknown.
+     * Returns the receipt of a transfer with that reference, or null if the bank has none. Without it or
+     * {@link #keysLast}, a person decides each transfer whose result is unknown.
      */
     public Sender find(BankCall lookup) {
-        return new Sender(send, Objects.requireNonNull(lookup), recorder, database, followsJob);
+        return new Sender(own, next -> next.find = Objects.requireNonNull(lookup));
     }
 
-    /** Writes in the transaction that records the transfer as sent. */
+    /**
+     * For how long the bank remembers an idempotency key. Without {@link #find}, a transfer whose answer was lost is
+     * repeated under the same key for half of that time.
+     */
+    public Sender keysLast(Duration time) {
+        if (time.toSeconds() < KEYS_LAST_MIN_S) {
+            throw new IllegalArgumentException(Say.KEYS_LAST_SHORT.of(KEYS_LAST_MIN_S, time.toSeconds()));
+        }
+        return new Sender(own, next -> next.keysLastS = time.toSeconds());
+    }
+
+    /**
+     * Is asked before each payment, and for a held one again after a delay that grows to 15 minutes. It throws
+     * {@link TransferCancelledException} if the payout is not to be made at all.
+     */
+    public Sender hold(Hold question) {
+        return new Sender(own, next -> next.hold = Objects.requireNonNull(question));
+    }
+
+    /** Writes in the transaction that records a payment as sent. */
     public Sender record(Recorder write) {
-        return new Sender(send, find, Objects.requireNonNull(write), database, followsJob);
+        return new Sender(own, next -> next.recorder = Objects.requireNonNull(write));
+    }
+
+    /** Writes in the transaction that records a payment as returned, always after {@link #record}. */
+    public Sender returned(ReturnRecorder write) {
+        return new Sender(own, next -> next.returned = Objects.requireNonNull(write));
+    }
+
+    /** The seal's column that {@code send} expects. A period that was sealed with another one is then not sent. */
+    public Sender payee(String column) {
+        return new Sender(own, next -> next.payee = Objects.requireNonNull(column));
     }
 
     /** That of the job. The default is the client's. */
     public Sender database(DataSource source) {
-        return new Sender(send, find, recorder, source, false);
+        return new Sender(own, next -> {
+            next.database = source;
+            next.followsJob = false;
+        });
     }
 
     /** For framework integrations: unless it has a database, it takes the one that the job declares. */
     public Sender followingJob() {
-        return new Sender(send, find, recorder, database, database == null);
+        return new Sender(own, next -> next.followsJob = next.database == null);
     }
 
     @Override
@@ -80,20 +144,31 @@ public final class Sender implements Handler<Item, Exception> {
             return;
         }
         Leasehold client = item.client;
-        Application.Job job = followsJob ? client.application.findJob(names[0], names[1]) : null;
-        DataSource source = database != null ? database
+        Application.Job job = own.followsJob ? client.application.findJob(names[0], names[1]) : null;
+        DataSource source = own.database != null ? own.database
                 : job != null && job.database() != null ? job.database() : client.database;
         var history = JobCall.historyOf(client, job != null ? job.application() : client.application, source, names[0],
                 names[1] + "/" + names[2]);
-        Sending.End end = new Sending(item, history, client.backend.transferTables(), send, find, recorder).run();
-        if (end.delayS() > 0) { // which uses no attempt, so no transfer dies of an outage, and counts for the brake
+        var options = new Sending.Options(own.send, own.find, own.hold, own.recorder, own.returned, own.keysLastS,
+                own.payee);
+        end(item, new Sending(item, history, client.backend.transferTables(), options).run());
+    }
+
+    private static void end(Item item, Sending.End end) {
+        if (end.state() == TransferState.WAITING) { // it uses no attempt, so no transfer dies of an outage
             Link.LOG.warn("{} is put off: {}", item, end.reason());
             item.later(Duration.ofSeconds(end.delayS()), end.reason());
-        } else if (end.reason() != null) {
-            Link.LOG.warn("{} has ended: {}", item, end.reason());
-            item.verdict = new Item.Verdict("fail", Wire.failure(end.reason(), false).put("code", end.code()));
-        } else if (end.code() != null) {
-            item.finish(Map.of(end.code(), true));
+        } else if (end.state() != TransferState.SENT) {
+            if (end.state() != TransferState.HELD) {
+                Link.LOG.warn("{} has ended: {}", item, end.reason());
+            }
+            var failure = Wire.failure(end.reason(), false);
+            if (end.state() != TransferState.FAILED) {
+                failure.put("code", end.state().text());
+            }
+            item.verdict = new Item.Verdict("fail", end.payment() > 1 ? failure.put("payment", end.payment()) : failure);
+        } else if (!end.isDue()) {
+            item.finish(Map.of("nothing_due", true));
         }
     }
 }

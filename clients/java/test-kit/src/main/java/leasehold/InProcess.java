@@ -50,7 +50,7 @@ final class InProcess implements Backend {
     volatile Play play;
     final MemoryOutbox outbox = new MemoryOutbox(this);
     final MemoryTable jobs = new MemoryTable();
-    final MemoryTransfers transfers = new MemoryTransfers(jobs);
+    final MemoryTransfers transfers = new MemoryTransfers(this, jobs);
     /** For each run, how often a test has edited its rows, and after how many more chunks it crashes. */
     final Map<String, Integer> edits = new ConcurrentHashMap<>();
     final Map<String, AtomicInteger> crashes = new ConcurrentHashMap<>();

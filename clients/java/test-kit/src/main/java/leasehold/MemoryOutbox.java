@@ -16,9 +16,13 @@ import java.util.stream.Stream;
 import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.link.Link;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferState;
 
 /** Takes the place of the outboxes and their forwarder. It uses the backend's monitor. */
 final class MemoryOutbox extends OutboxTable {
+    private static final Set<String> DISMISSED =
+            Set.of(TransferState.HELD.text(), TransferState.WITHHELD.text(), TransferState.DROPPED.text());
+
     /** A withdrawal is never due. */
     private record Row(String kind, String key, JsonNode payload, long due, Thread writer) {
         boolean isWithdrawal() {
@@ -45,6 +49,12 @@ final class MemoryOutbox extends OutboxTable {
     public void store(Connection connection, String kind, List<String> keys, JsonNode payload, Duration delay) {
         long due = Link.now() + delay.toMillis();
         change(keys.stream().map(key -> new Row(kind, key, payload, due, Thread.currentThread())).toList());
+    }
+
+    @Override
+    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads) {
+        change(ordered(payloads.keySet()).stream()
+                .map(key -> new Row(kind, key, payloads.get(key), Link.now(), Thread.currentThread())).toList());
     }
 
     @Override
@@ -129,6 +139,16 @@ final class MemoryOutbox extends OutboxTable {
         return keys;
     }
 
+    @Override
+    public boolean lockOne(Connection connection, String kind, String key) {
+        return !lockSent(connection, kind, List.of(key)).isEmpty();
+    }
+
+    @Override
+    public void beginOne(Connection connection, String kind, String key) {
+        beginWork(connection, kind, List.of(key));
+    }
+
     /** Sends the rows that are due, and those of {@code dueKind} whatever their delay. */
     void forward(String dueKind) {
         sent.removeIf(label -> !isOpen(label));
@@ -155,7 +175,7 @@ final class MemoryOutbox extends OutboxTable {
 
     private boolean isOpen(String label) {
         LeaseRow item = backend.decisions.rows.get(label);
-        return item != null && (!item.isFinal() || item.is("dead"));
+        return item != null && (!item.isFinal() || item.is("dead") && !DISMISSED.contains(String.valueOf(item.code)));
     }
 
     private void change(List<Row> rows) {

@@ -8,24 +8,33 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import leasehold.internal.basis.Query;
 import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.money.Notice;
+import leasehold.internal.money.TransferRow;
+import leasehold.internal.money.TransferState;
 import leasehold.internal.money.TransferTables;
 
-/** Takes the place of leasehold_due and leasehold_transfer. Its rows roll back with those of the jobs' table. */
+/** Takes the place of the tables of transfers. Its rows roll back with those of the jobs' table. */
 final class MemoryTransfers extends TransferTables {
+    private final InProcess backend;
     private final MemoryTable jobs;
     /** By run, seal and payee. */
     private final Map<String, Map<String, NavigableMap<String, String>>> copies = new HashMap<>();
-    private final Map<String, NavigableMap<String, Row>> records = new HashMap<>();
+    private final Map<String, NavigableMap<String, TransferRow>> records = new HashMap<>();
+    /** By the transfer's name. */
+    private final Map<String, List<Notice>> notices = new HashMap<>();
 
-    MemoryTransfers(MemoryTable jobs) {
+    MemoryTransfers(InProcess backend, MemoryTable jobs) {
+        this.backend = backend;
         this.jobs = jobs;
     }
 
     synchronized void clear() {
         copies.clear();
         records.clear();
+        notices.clear();
     }
 
     @Override
@@ -55,7 +64,7 @@ final class MemoryTransfers extends TransferTables {
     @Override
     public synchronized List<Due> sent(Connection connection, String run, String first, String last) {
         return recordsOf(run).subMap(first, true, last, true).entrySet().stream()
-                .filter(one -> one.getValue().is("sent") && one.getValue().detail() == null)
+                .filter(one -> one.getValue().state() == TransferState.SENT && one.getValue().detail() == null)
                 .map(one -> new Due(one.getKey(), one.getValue().amount())).toList();
     }
 
@@ -76,22 +85,42 @@ final class MemoryTransfers extends TransferTables {
     }
 
     @Override
-    public synchronized String due(Connection connection, String run, String seal, String payee) {
-        return copiesOf(run).getOrDefault(seal, new TreeMap<>()).get(payee);
+    public synchronized String readSeal(Connection connection, String run) {
+        return copiesOf(run).keySet().stream().findAny().orElse(null);
     }
 
     @Override
-    public synchronized Row read(Connection connection, String run, String payee) {
-        return recordsOf(run).get(payee);
+    public synchronized boolean mayHavePaid(Connection connection, String run) {
+        return recordsOf(run).values().stream().anyMatch(row -> row.state().bank != TransferState.Bank.NO);
     }
 
     @Override
-    public synchronized boolean write(Connection connection, String run, String payee, Row last, Row row) {
-        boolean isCurrent = Objects.equals(last, read(connection, run, payee));
+    public synchronized Found read(Connection connection, String run, String seal, String payee) {
+        return new Found(copiesOf(run).getOrDefault(seal, new TreeMap<>()).get(payee), recordsOf(run).get(payee),
+                notices.containsKey(run + "/" + payee), false);
+    }
+
+    @Override
+    public synchronized boolean write(Connection connection, String run, String payee, TransferRow last,
+            TransferRow row, boolean isOutdated) {
+        boolean isCurrent = Objects.equals(last, recordsOf(run).get(payee));
         if (isCurrent) {
             put(recordsOf(run), payee, row);
         }
         return isCurrent;
+    }
+
+    @Override
+    public synchronized List<Notice> readNotices(Connection connection, String run, String payee) {
+        return notices.getOrDefault(run + "/" + payee, List.of());
+    }
+
+    /** The transaction is the application's, and not a job's. */
+    @Override
+    public synchronized void addNotice(Connection connection, String run, String payee, Notice notice) {
+        List<Notice> own = notices.computeIfAbsent(run + "/" + payee, any -> new CopyOnWriteArrayList<>());
+        own.add(notice);
+        backend.transactions.afterCompletion(hasCommitted -> own.removeIf(one -> one == notice && !hasCommitted));
     }
 
     /** A null value removes the key. */
@@ -109,7 +138,7 @@ final class MemoryTransfers extends TransferTables {
         return copies.computeIfAbsent(run, key -> new HashMap<>());
     }
 
-    private NavigableMap<String, Row> recordsOf(String run) {
+    private NavigableMap<String, TransferRow> recordsOf(String run) {
         return records.computeIfAbsent(run, key -> new TreeMap<>());
     }
 }

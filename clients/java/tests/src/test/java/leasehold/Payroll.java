@@ -58,7 +58,8 @@ final class Payroll implements AutoCloseable {
 
     Payroll() {
         String payee = Objects.toString(System.getenv("PAYROLL_PAYEE"), "varchar_ignorecase(40)");
-        Stream.concat(TABLES.keySet().stream(), Stream.of("leasehold_job", "leasehold_due", "leasehold_transfer"))
+        Stream.concat(TABLES.keySet().stream(),
+                Stream.of("leasehold_job", "leasehold_due", "leasehold_transfer", "leasehold_return"))
                 .forEach(table -> query("DROP TABLE IF EXISTS " + table));
         TABLES.forEach((table, columns) -> query("CREATE TABLE " + table + " (" + columns.formatted(payee) + ")"));
         query("INSERT INTO advance VALUES ('ann', 2), ('bo', 3)");
@@ -123,7 +124,9 @@ final class Payroll implements AutoCloseable {
 
     String seal(String rows, String amount, String... also) {
         earn(rows);
-        job().seal("payee", amount, also).execute(this::pay);
+        boolean hasCurrency = also.length == 2 && also[0].equals("per");
+        (hasCurrency ? job().seal("payee", amount).currency(also[1]) : job().seal("payee", amount, also))
+                .execute(this::pay);
         return job().result().orElseThrow().seal();
     }
 
@@ -172,8 +175,18 @@ final class Payroll implements AutoCloseable {
             backend.follow(item.grant, () -> item.attempt.lose(Attempt.Hold.OVER));
             kit.handle(item, sender);
         }
-        return bank.stream().map(one -> one.payee() + "=" + one.amount().stripTrailingZeros().toPlainString()).sorted()
-                .collect(Collectors.joining(" "));
+        return bank.stream().map(one -> one.payee() + "=" + one.amount().stripTrailingZeros().toPlainString()
+                + Objects.toString(one.currency(), "")).sorted().collect(Collectors.joining(" "));
+    }
+
+    void notice(String reference, String receipt, String reason) {
+        try (Connection connection = DATABASE.getConnection()) {
+            connection.setAutoCommit(false);
+            client.outbox("transfers").recordReturn(connection, reference, receipt, reason);
+            connection.commit();
+        } catch (SQLException error) {
+            throw new AssertionError(error);
+        }
     }
 
     String send() {

@@ -4,8 +4,11 @@ import static leasehold.RuleTables.each;
 import static leasehold.RuleTables.rows;
 import static leasehold.RuleTables.words;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Stream;
@@ -18,6 +21,7 @@ import org.junit.jupiter.api.TestFactory;
 class SealsTest {
     /** The marks of the rows that are not for this server. */
     private static final List<String> LACKS = words(Objects.toString(System.getenv("PAYROLL_LACKS"), "lenient"));
+    private static final String[] PER_CURRENCY = {"per", "currency"};
 
     @TestFactory
     Stream<DynamicTest> seals() {
@@ -31,6 +35,54 @@ class SealsTest {
                 assertEquals(isRefused ? "" : result, payroll.send());
             }
         });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> redos() {
+        return each("seals", 5, row -> {
+            try (var payroll = new Payroll()) {
+                boolean isPlain = row.get(1).startsWith("plain ");
+                payroll.seal(row.get(1).replace("plain ", ""), "amount", isPlain ? new String[0] : PER_CURRENCY);
+                payroll.release();
+                payroll.send();
+                payroll.startOver();
+                payroll.seal(row.get(2), "amount", PER_CURRENCY);
+                assertEquals(List.of("FINISHED", row.get(3)), List.of(payroll.release(), payroll.send()));
+                assertEquals(Long.parseLong(row.get(4)),
+                        payroll.backend.decisions.rows.values().stream().filter(one -> "differs".equals(one.code))
+                                .count());
+            }
+        });
+    }
+
+    @TestFactory
+    Stream<DynamicTest> cells() {
+        return each("seals", 3, row -> {
+            var payment = new SealedList.Payment("r", row.get(1), new BigDecimal("-1.50"), null);
+            assertEquals("\uFEFFreference,payee,amount,currency\r\nr," + row.get(2) + ",-1.50,\r\n",
+                    new String(new SealedList("", "", List.of(payment)).toCsv(), StandardCharsets.UTF_8));
+        });
+    }
+
+    @Test
+    void aSealedListHasTotalsForEachCurrencyAndIsChecked() {
+        try (var payroll = new Payroll()) {
+            assertTrue(payroll.job().sealedList().isEmpty());
+            String seal = payroll.seal("ann 5; ann 7; ann 3 currency=USD; bo 20; cy 0; di 1", "SUM(amount)",
+                    PER_CURRENCY);
+            SealedList list = payroll.job().sealedList().orElseThrow();
+            assertEquals(List.of(seal, 3L, "{KRW=33.00, USD=3.00}"),
+                    List.of(list.seal(), list.payees(), list.totals().toString()));
+            assertEquals(List.of("bo KRW", "ann KRW", "ann USD"),
+                    list.largest(2).stream().map(one -> one.payee() + " " + one.currency()).toList());
+            payroll.release();
+            payroll.send();
+            assertEquals(payroll.bank.stream().map(Transfer::reference).sorted().toList(),
+                    list.payments().stream().map(SealedList.Payment::reference).toList());
+            assertEquals(list.totals(), payroll.client.job("send", Payroll.JUNE).result().orElseThrow().totals());
+            payroll.query("UPDATE payout SET currency = 'EUR' WHERE payee = 'bo'");
+            assertThrows(UnsendableException.class, () -> payroll.job().sealedList());
+        }
     }
 
     @Test

@@ -1,12 +1,21 @@
 package leasehold;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
 import java.math.BigDecimal;
+import java.net.ConnectException;
+import java.net.SocketTimeoutException;
+import java.sql.Connection;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 import leasehold.internal.basis.Digests;
@@ -18,6 +27,7 @@ import org.junit.jupiter.api.TestFactory;
 /** Every row of transfers.txt, and what a Sender has committed when it calls the bank. */
 class TransfersTest {
     private static final String REFERENCE = Payroll.RUN + "/ann";
+    private static final Duration KEYS_LAST = Duration.ofDays(1);
     private static final Map<String, Exception> ERRORS = Map.of("refused", new TransferRefusedException("closed"),
             "unavailable", new BankUnavailableException("down"), "error", new IOException());
 
@@ -59,6 +69,90 @@ class TransfersTest {
         });
     }
 
+    @Test
+    void aLostAnswerIsRepeatedUnderItsKeyIfTheBankRemembersKeys() {
+        afterRelease(payroll -> {
+            Sender sender = new Sender(transfer -> {
+                payroll.accept(transfer);
+                return answerWith(payroll.bank.size() == 1 ? "error" : "ok", null);
+            }).keysLast(KEYS_LAST);
+            Stream.of(sender, sender, sender).forEach(payroll::send);
+            assertEquals(List.of(payroll.bank.get(0), payroll.bank.get(0)), payroll.bank);
+            assertEquals(List.of("sent"), payroll.query("SELECT state FROM leasehold_transfer"));
+        });
+    }
+
+    @Test
+    void aHeldPayeeIsPaidOnceTheHoldIsCleared() {
+        afterRelease(payroll -> {
+            Sender holding = new Sender(payroll::accept).hold((connection, transfer) -> "unverified");
+            assertEquals("", payroll.send(holding) + payroll.send(holding));
+            assertEquals("ann=70", payroll.send());
+        });
+    }
+
+    @Test
+    void aWorkerThatDiesBeforeItListsAReturnDoesNotCountAsAnOperator() {
+        afterRelease(payroll -> {
+            storeRecord(payroll, "returned second", 0);
+            payroll.kit.forward("transfers");
+            payroll.backend.decisions.rows.get("transfers/" + REFERENCE).attempt = 1;
+            assertEquals("", payroll.send());
+        });
+    }
+
+    @Test
+    void aNoticeThatIsRepeatedDoesNotReopenTheSecondPayment() {
+        afterRelease(payroll -> {
+            List<String> booked = new ArrayList<>();
+            Sender sender = new Sender(transfer -> "r-" + (payroll.bank.add(transfer) ? payroll.bank.size() : 0))
+                    .returned((connection, transfer, reason) -> booked.add(transfer.reference() + " " + reason));
+            BiFunction<String, String, String> notice = (receipt, reason) -> {
+                payroll.notice(REFERENCE, receipt, reason);
+                payroll.send(sender);
+                return payroll.kit.state("transfers", REFERENCE);
+            };
+            assertThrows(IllegalArgumentException.class, () -> payroll.notice(REFERENCE, "r-1", null));
+            assertThrows(IllegalArgumentException.class, () -> payroll.notice("po_1", "r-1", null));
+            payroll.send(sender);
+            assertEquals("dead", notice.apply("r-1", "closed"));
+            payroll.kit.retry("transfers", REFERENCE);
+            payroll.send(sender);
+            assertEquals("finished finished", notice.apply("r-1", null) + " " + notice.apply("its-payout", null));
+            assertEquals(List.of(REFERENCE, REFERENCE + "/payment-2"),
+                    payroll.bank.stream().map(Transfer::reference).toList());
+            assertEquals("dead", notice.apply("r-2", null));
+            assertEquals(List.of(REFERENCE + " closed", REFERENCE + "/payment-2 "), booked);
+        });
+    }
+
+    @Test
+    void aPeriodThatWasSealedWithAnotherPayeeReachesNoFunction() {
+        afterRelease(payroll -> {
+            assertEquals("", payroll.send(new Sender(payroll::accept).payee("note")));
+            assertTrue(payroll.item.verdict.data().path("reason").asText().endsWith("[payee_changed]"));
+            payroll.kit.retry("transfers", REFERENCE);
+            assertEquals("ann=70", payroll.send(new Sender(payroll::accept).payee("payout.\"Payee\"")));
+        });
+    }
+
+    @Test
+    void aRedoWithAnotherPayeeDoesNotPayEverybodyAgain() {
+        afterRelease(payroll -> {
+            payroll.send();
+            payroll.startOver();
+            payroll.job().seal("currency", "amount").execute(payroll::pay);
+            assertEquals("FINISHED", payroll.release());
+            assertEquals("ann=70", payroll.send(new Sender(payroll::accept).payee("currency")));
+        });
+    }
+
+    @Test
+    void onlyARequestWithoutAConnectionCertainlyHasNotLeft() {
+        assertTrue(BankUnavailableException.neverConnected(new RuntimeException(new ConnectException())));
+        assertFalse(BankUnavailableException.neverConnected(new RuntimeException(new SocketTimeoutException())));
+    }
+
     private static void afterRelease(Consumer<Payroll> test) {
         try (var payroll = new Payroll()) {
             payroll.seal("ann 70", "amount");
@@ -85,27 +179,37 @@ class TransfersTest {
         List<String> calls = new ArrayList<>();
         payroll.send(senderOf(found, answer, calls));
 
-        payroll.query("SELECT * FROM statement").forEach(booked -> calls.add("write"));
-        List<String> after = payroll.query("SELECT state, amount FROM leasehold_transfer").stream()
+        calls.addAll(payroll.query("SELECT period FROM statement ORDER BY 1 DESC"));
+        List<String> after = payroll.query("SELECT state, amount, payment FROM leasehold_transfer").stream()
                 .map(row -> row.split(" ")).map(row -> row[0]
-                        + (new BigDecimal(row[1]).compareTo(new BigDecimal(amount)) == 0 ? "" : " other")).toList();
+                        + (new BigDecimal(row[1]).compareTo(new BigDecimal(amount)) == 0 ? "" : " other")
+                        + Map.of("1", "", "2", " second", "3", " third").get(row[2])).toList();
         String code = payroll.item.verdict.data().path("code").asText("");
         return List.of(RuleTables.cellOf(calls), RuleTables.cellOf(after),
                 (payroll.kit.state("transfers", REFERENCE).replace("ready", "later") + " " + code).strip());
     }
 
     private static Sender senderOf(String found, String answer, List<String> calls) {
+        var names = Map.of(keyOf(0, ""), "send", keyOf(1, ""), "send+", keyOf(0, "/payment-2"), "send2");
         Sender sender = new Sender(transfer -> {
-            calls.add(Map.of(keyOf(0), "send", keyOf(1), "send+").get(transfer.key().substring(0, 8)));
+            calls.add(names.get(transfer.key().substring(0, 8)));
             return answerWith(answer, null);
-        }).record((connection, transfer, receipt) -> {
-            Dialect.query(connection, "INSERT INTO statement VALUES ('booked', 1)");
-            answerWith(answer.equals("broken") ? "error" : "ok", null);
-        });
-        return found.equals("-") ? sender : sender.find(transfer -> {
+        }).hold((connection, transfer) -> switch (answer) {
+            case "held" -> "unverified";
+            case "cancelled" -> throw new TransferCancelledException("void");
+            case "unsure" -> throw new IOException();
+            default -> null;
+        }).record((connection, transfer, receipt) -> write(connection, "write", answer))
+                .returned((connection, transfer, reason) -> write(connection, "return", answer));
+        return found.equals("-") ? sender : found.equals("keys") ? sender.keysLast(KEYS_LAST) : sender.find(any -> {
             calls.add("find");
-            return answerWith(found, found.equals("found") ? "receipt" : null);
+            return answerWith(found, found.equals("none") ? null : "r-" + found);
         });
+    }
+
+    private static void write(Connection connection, String what, String answer) throws Exception {
+        Dialect.query(connection, "INSERT INTO statement VALUES (?, 1)", what);
+        answerWith(answer.equals("broken") ? "error" : "ok", null);
     }
 
     private static String answerWith(String answer, String receipt) throws Exception {
@@ -115,14 +219,35 @@ class TransfersTest {
         return receipt;
     }
 
-    private static String keyOf(int number) {
-        return Digests.hash(number + " " + REFERENCE).substring(0, 8);
+    private static String keyOf(int number, String ending) {
+        return Digests.hash(number + " " + REFERENCE + ending).substring(0, 8);
     }
 
+    /** As tests/clients/support/transfer_rules.py. */
     private static void storeRecord(Payroll payroll, String record, long fence) {
+        List<String> words = RuleTables.words(record);
+        BiFunction<Map<String, Object>, Object, Object> choose = (values, otherwise) -> words.stream().skip(1)
+                .filter(values::containsKey).findFirst().map(values::get).orElse(otherwise);
+        long now = Instant.now().getEpochSecond();
+        boolean isNoticed = words.contains("noticed") || words.contains("certain") || words.contains("resent");
+        int payment = words.contains("second") ? 2 : 1;
         payroll.query("INSERT INTO leasehold_transfer (run, payee, state, amount, sends, generation, fence, "
-                + "key_number, failures) VALUES (?, 'ann', ?, ?, ?, ?, ?, 0, 0)", Payroll.RUN, record.split(" ")[0],
-                record.contains("other") ? "60" : record.contains("negative") ? "-5" : "70",
-                record.contains("spent") ? 25 : 0, record.contains("earlier") ? 0 : 1, fence);
+                + "key_number, failures, receipt, payment, keyed_at, verdict, noticed) "
+                + "VALUES (?, 'ann', ?, ?, ?, ?, ?, ?, 0, ?, ?, ?, ?, ?)", Payroll.RUN, words.get(0),
+                choose.apply(Map.of("other", "60", "negative", "-5"), "70"), choose.apply(Map.of("spent", 25), 0),
+                choose.apply(Map.of("earlier", 0), 1), fence, choose.apply(Map.of("rekeyed", 1), 0),
+                choose.apply(Map.of("same", "r-notice", "own", "r-own"), null), payment,
+                choose.apply(Map.of("young", now - 60, "old", now - KEYS_LAST.toSeconds() / 2 - 60,
+                        "future", now + 3600), null),
+                choose.apply(Map.of("elsewhere", "paid_elsewhere"), null), isNoticed || payment == 2 ? 1 : 0);
+        String notice = "INSERT INTO leasehold_return VALUES (?, 'ann', ?, ?, 'closed', ?, ?)";
+        if (payment == 2) {
+            payroll.query(notice, Payroll.RUN, 1, "r-returned", null, null);
+        }
+        if (isNoticed) {
+            payroll.query(notice, Payroll.RUN, payment, "r-notice",
+                    choose.apply(Map.of("certain", "ann", "resent", "ann"), null),
+                    choose.apply(Map.of("resent", "begun"), null));
+        }
     }
 }

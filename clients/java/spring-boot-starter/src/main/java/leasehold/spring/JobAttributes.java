@@ -56,7 +56,7 @@ final class JobAttributes {
             Entry.check(resolve(job.output()), resolve(job.keep()), hasCalendar(),
                     !beans.resolveEmbeddedValue(job.columnZone()).isEmpty());
             Wire.checkRange("the number of seals", job.seal().length, 0, 1);
-            Stream.of(job.seal()).forEach(seal -> Sealed.describe(resolve(job.output()), columnsOf(seal)));
+            Stream.of(job.seal()).forEach(seal -> Sealed.describe(resolve(job.output()), columnsOf(seal), null));
             Wire.checkRange("version", job.version(), 0, Integer.MAX_VALUE);
             if (!job.ready().isEmpty() && !isExpression(job.ready())) {
                 toBoolean(beans.resolveEmbeddedValue(job.ready()));
@@ -83,6 +83,8 @@ final class JobAttributes {
         resolve(job.output()).forEach(options::output);
         Stream.of(job.seal()).map(this::columnsOf).forEach(columns -> options.seal(columns.get(0), columns.get(1),
                 columns.stream().skip(2).toArray(String[]::new)));
+        Stream.of(job.seal()).map(Seal::currency).filter(column -> !column.isEmpty())
+                .forEach(column -> options.currency(beans.resolveEmbeddedValue(column)));
         resolve(job.keep()).forEach(options::keep);
         resolve(job.exempt()).forEach(options::exempt);
         if (job.allowEmpty()) {

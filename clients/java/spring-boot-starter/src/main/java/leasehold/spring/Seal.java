@@ -14,6 +14,9 @@ public @interface Seal {
 
     String amount();
 
+    /** With the currency's column, a payee gets one transfer for each currency, and no sum mixes them. */
+    String currency() default "";
+
     /** Further columns that must not change. */
     String[] also() default {};
 }

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -36,6 +37,12 @@ public class OutboxTable {
             + "AND current_setting('transaction_isolation') = 'read committed' "
             + "AND NOT EXISTS (SELECT FROM lease_outbox.item WHERE kind = ? AND name = ANY (" + KEYS + "))";
 
+    /** As leasehold_enqueue, which costs a call for each row. The release has checked the keys and the payloads. */
+    private static final String ENQUEUE_EACH_MYSQL = "INSERT INTO leasehold_outbox (kind, name, payload, due_at) "
+            + "VALUES %s ON DUPLICATE KEY UPDATE payload = IF(is_sent, payload, VALUES(payload)), "
+            + "due_at = IF(is_sent, due_at, VALUES(due_at)), next_payload = IF(is_sent, VALUES(payload), NULL), "
+            + "next_due_at = IF(is_sent, VALUES(due_at), NULL)";
+
     public static boolean isKey(String key) {
         try {
             return !Wire.checkName(key, Wire.NAME_BYTES).startsWith("~bundle/");
@@ -63,6 +70,20 @@ public class OutboxTable {
         for (List<String> part : parts(keys)) {
             call(connection, "enqueue_all", kind, part, text, seconds);
         }
+    }
+
+    /** One statement for a page of keys, each with its own payload. */
+    public void storeEach(Connection connection, String kind, Map<String, JsonNode> payloads) throws SQLException {
+        List<String> keys = ordered(payloads.keySet());
+        if (Dialect.of(connection) == Dialect.POSTGRESQL) {
+            firsts(connection, "SELECT count(lease_outbox.enqueue(?, e ->> 0, e -> 1)) "
+                    + "FROM jsonb_array_elements(?::text::jsonb) e", kind,
+                    json(keys.stream().map(key -> List.of(key, payloads.get(key))).toList()));
+            return;
+        }
+        String marks = String.join(", ", Collections.nCopies(keys.size(), "(?, ?, ?, UTC_TIMESTAMP(6))"));
+        firsts(connection, ENQUEUE_EACH_MYSQL.formatted(marks), keys.stream()
+                .flatMap(key -> Stream.of(kind, Wire.utf8(key), payloads.get(key).toString())).toArray());
     }
 
     /** Returns withdrawn, none or too_late. */
@@ -155,6 +176,30 @@ public class OutboxTable {
     /** Returns the keys that may be deleted. */
     public List<String> beginWork(Connection connection, String kind, List<String> keys) throws SQLException {
         return call(connection, "begin_work", kind, keys);
+    }
+
+    /** {@link #lockSent} for one key. On MySQL, a call that fails leaves the transaction as it was. */
+    public boolean lockOne(Connection connection, String kind, String key) throws SQLException {
+        try {
+            if (Dialect.of(connection) == Dialect.MYSQL) {
+                return !Dialect.call(connection, "leasehold_lock_one", kind, key).isEmpty();
+            }
+        } catch (SQLException error) { // an outbox of release 0.6.0 lacks it
+            if (error.getErrorCode() != MYSQL_NO_SUCH_ROUTINE && !Dialect.isDenied(error)) {
+                throw error;
+            }
+        }
+        return !lockSent(connection, kind, List.of(key)).isEmpty();
+    }
+
+    /** {@link #beginWork} for one key. On MySQL, that procedure takes many times as long as its update. */
+    public void beginOne(Connection connection, String kind, String key) throws SQLException {
+        if (Dialect.of(connection) == Dialect.MYSQL) {
+            Dialect.query(connection, "UPDATE leasehold_outbox SET has_begun = true WHERE kind = ? AND name = ? "
+                    + "AND serial > 0", kind, Wire.utf8(key));
+        } else {
+            beginWork(connection, kind, List.of(key));
+        }
     }
 
     private static List<List<String>> parts(List<String> keys) {

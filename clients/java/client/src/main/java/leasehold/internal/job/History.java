@@ -10,7 +10,6 @@ import leasehold.Lease;
 import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.LeaseScope;
-import leasehold.PeriodResult;
 import leasehold.internal.attempt.Attempt;
 import leasehold.internal.jdbc.Dialect;
 import leasehold.internal.link.Link;
@@ -91,13 +90,13 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
         return rows.isEmpty() ? null : rows;
     }
 
-    /** Unless it exists. */
-    public void createTable(String name, String columns) {
+    /** Returns whether it was missing. */
+    public boolean createTable(String name, String columns) {
         Runnable probe = () -> transact(null,
                 open -> Dialect.query(open.connection(), "SELECT 1 FROM " + name + " LIMIT 0"));
         try {
             probe.run();
-            return;
+            return false;
         } catch (LeaseException error) {
             if (!Table.isMissing(error.getCause())) {
                 throw error;
@@ -114,6 +113,7 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
         }
         try {
             probe.run();
+            return true;
         } catch (LeaseException error) {
             throw new LeaseException(run + " cannot use the table " + name + ": "
                     + (refusal != null ? refusal : error.getCause()).getMessage()
@@ -123,10 +123,10 @@ public record History(JobHooks backend, Table table, Transactions transactions, 
     }
 
     /** Null unless the period has finished. */
-    public PeriodResult readResult(String period) {
+    public Plan readFinishedPlan(String period) {
         try {
             Row row = of(run + "/" + period).readPeriod();
-            return row != null && row.is(State.Whole.FINISHED) ? Plan.of(row).toResult(period) : null;
+            return row != null && row.is(State.Whole.FINISHED) ? Plan.of(row) : null;
         } catch (LeaseException error) {
             if (!Table.isMissing(error.getCause())) {
                 throw error;

@@ -24,10 +24,15 @@ public record Plan(ObjectNode json) {
 
     /** Empty if the row is null, or if a client without plans has started the period over since it was written. */
     public static Plan of(Row period) {
-        ObjectNode stored = Note.parse(period == null ? null : period.position());
+        ObjectNode stored = parse(period);
         boolean isCurrent = period != null && period.fences() != null
                 && stored.path("since").asText().equals(period.fences().split(",")[0]);
         return new Plan(isCurrent ? stored : Wire.object());
+    }
+
+    /** The object in a row's position. Empty if the row is null. */
+    public static ObjectNode parse(Row row) {
+        return Note.parse(row == null ? null : row.position());
     }
 
     int version() {
@@ -101,6 +106,10 @@ public record Plan(ObjectNode json) {
     /** Null if it has none. */
     public String seal() {
         return json.path("seal").textValue();
+    }
+
+    public boolean hasCurrency() {
+        return json.path("sealing").has("currency");
     }
 
     /** Whether the seal was checked against its rows when it was made. Release 0.6.0 did not do that. */

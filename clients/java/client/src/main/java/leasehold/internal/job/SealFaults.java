@@ -23,6 +23,7 @@ public final class SealFaults {
             XCD XCG XOF XPF YER ZAR ZMW ZWG""";
     public static final String WORDS = "ALL AMD BOB COP CUP GEL MAD MKD MOP PEN PHP RON RUB SLE SOS SVC TOP TRY";
     private static final int PAYEE_BYTES = 200;
+    private static final int CURRENCIES_MAX = 50;
     private static final String CURRENCY_COLUMN = "(.*_)?(currency|ccy)_?(code|cd|id)?|(.*_)?curr_(code|cd)|통화(코드)?";
     private static final Pattern AMOUNT = Pattern.compile("-?[0-9]{1,30}(\\.[0-9]{1,18})?");
     private static final Pattern PAYEE = Pattern.compile("(?! )[^\\x00-\\x1f\\x7f-\\x9f]+(?<! )");
@@ -43,7 +44,9 @@ public final class SealFaults {
 
     /** Null if there is none. The text follows the name of the run. */
     public static String find(Sealed sealed) throws SQLException {
-        return new SealFaults(sealed).find();
+        var faults = new SealFaults(sealed);
+        String fault = sealed.currency == null ? null : faults.findInCurrencies();
+        return fault != null ? fault : faults.find();
     }
 
     /** Of a payee who is in the list {@code count} times. Null if there is none. */
@@ -86,15 +89,30 @@ public final class SealFaults {
         return fault != null ? fault : findMixed();
     }
 
+    private String findInCurrencies() throws SQLException {
+        String currency = sealed.text(sealed.currency);
+        List<List<String>> found = sealed.ask("SELECT min(" + currency + "), min(" + sealed.text(sealed.payee) + ")"
+                + Sealed.ROWS + " GROUP BY " + sealed.exact(currency) + " LIMIT " + (CURRENCIES_MAX + 1));
+        for (List<String> row : found) {
+            if (row.get(0) == null || !row.get(0).matches("[A-Za-z0-9_]{1,12}")) {
+                return Say.CURRENCY_UNUSABLE.of(quote(row.get(0) == null ? "" : row.get(0)), row.get(1));
+            }
+            if (row.get(1) != null && !PAYEE.matcher(row.get(1)).matches()) {
+                return describe(row.get(1), 1, null);
+            }
+        }
+        return found.size() > CURRENCIES_MAX ? Say.CURRENCIES_MANY.of(CURRENCIES_MAX) : null;
+    }
+
     /** Each payee of the rows must be in the list once. A list of two plain columns is those rows. */
     private String findInList() throws SQLException {
         String both = "SELECT sealed.*, 1 AS listed FROM (" + sealed.listing() + ") sealed";
         if (!(Entry.isColumn(sealed.payee) && Entry.isColumn(sealed.amount))) {
-            both += " UNION ALL SELECT min(" + sealed.text(sealed.payee) + "), NULL, 0" + Sealed.ROWS + " GROUP BY "
-                    + sealed.exact(sealed.payee);
+            both += " UNION ALL SELECT min(" + sealed.key() + "), NULL, 0" + Sealed.ROWS + " GROUP BY "
+                    + sealed.exact(sealed.key());
         }
         for (List<String> row : sealed.ask("SELECT min(sealed_payee), sum(listed), min(sealed_amount) FROM (" + both
-                + ") payees GROUP BY " + sealed.exact("sealed_payee") + IS_FAULTY)) {
+                + ") payees GROUP BY " + sealed.exact(sealed.text("sealed_payee")) + IS_FAULTY)) {
             return describe(row.get(0), Long.parseLong(row.get(1)), row.get(2));
         }
         return null;
@@ -151,8 +169,8 @@ public final class SealFaults {
         String isSure = !onlyCurrencies ? ""
                 : " AND count(CASE WHEN sealed_value NOT IN (" + listOf(WORDS) + ") THEN 1 END) > 0";
         return sealed.ask("SELECT min(sealed_payee), min(sealed_value), max(sealed_value) FROM (SELECT "
-                + sealed.text(sealed.payee) + " AS sealed_payee, COALESCE(" + value + ", 'NULL') AS sealed_value"
-                + Sealed.ROWS + ") sealed" + among + " GROUP BY " + sealed.exact("sealed_payee")
+                + sealed.key() + " AS sealed_payee, COALESCE(" + value + ", 'NULL') AS sealed_value"
+                + Sealed.ROWS + ") sealed" + among + " GROUP BY " + sealed.exact(sealed.text("sealed_payee"))
                 + " HAVING min(sealed_value) <> max(sealed_value)" + isSure + " LIMIT 1");
     }
 

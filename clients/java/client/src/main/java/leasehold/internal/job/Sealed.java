@@ -31,6 +31,8 @@ public final class Sealed {
     public final String table;
     final String payee;
     public final String amount;
+    /** Null if it has none. */
+    final String currency;
     final List<String> also = new ArrayList<>();
     private final Connection connection;
     private final Dialect dialect;
@@ -49,21 +51,23 @@ public final class Sealed {
         table = columns.path("table").asText();
         payee = expressionOf(columns.path("payee").asText());
         amount = expressionOf(columns.path("amount").asText());
+        currency = columns.has("currency") ? expressionOf(columns.get("currency").asText()) : null;
         columns.path("also").forEach(column -> also.add(column.asText()));
     }
 
-    /** As a plan stores it. The columns are the payee, the amount, and any others. */
-    public static ObjectNode describe(List<String> output, List<String> columns) {
+    /** As a plan stores it. The columns are the payee, the amount, and any others. The currency may be null. */
+    public static ObjectNode describe(List<String> output, List<String> columns, String currency) {
         if (output.isEmpty()) {
             throw new IllegalArgumentException(Say.SEAL_WITHOUT_OUTPUT.of());
         }
-        if (columns.stream().anyMatch(String::isBlank) || columns.get(0).equals(columns.get(1))) {
+        if (columns.stream().anyMatch(String::isBlank) || columns.get(0).equals(columns.get(1))
+                || currency != null && currency.isBlank()) {
             throw new IllegalArgumentException(Say.SEAL_INVALID.of());
         }
         ObjectNode sealing = Wire.object().put("table", Entry.tableIn(output, columns.get(0) + " " + columns.get(1)))
                 .put("payee", columns.get(0)).put("amount", columns.get(1));
         columns.stream().skip(2).forEach(sealing.putArray("also")::add);
-        return sealing;
+        return currency == null ? sealing : sealing.put("currency", currency);
     }
 
     /** A column gets the server's own quotes. */
@@ -78,12 +82,18 @@ public final class Sealed {
     }
 
     /** For comparisons, because a collation may ignore case, accents or trailing spaces. */
-    String exact(String value) {
+    String exact(String text) {
         return switch (dialect) {
-            case MYSQL -> "CAST(" + text(value) + " AS BINARY)";
-            case POSTGRESQL -> text(value) + " COLLATE \"C\"";
-            case OTHER -> text(value) + " || ''";
+            case MYSQL -> "CAST(" + text + " AS BINARY)";
+            case POSTGRESQL -> text + " COLLATE \"C\"";
+            case OTHER -> text + " || ''";
         };
+    }
+
+    /** The text that names a row's transfer: the payee, and after a slash the currency. */
+    String key() {
+        return currency == null ? text(payee) : (dialect == Dialect.MYSQL ? "CONCAT(%s, '/', %s)" : "(%s || '/' || %s)")
+                .formatted(text(payee), text(currency));
     }
 
     List<List<String>> ask(String sql) throws SQLException {
@@ -101,13 +111,14 @@ public final class Sealed {
     String listing() throws SQLException {
         String amounts = text(amount) + " AS sealed_amount" + ROWS;
         if (listing == null && !isAggregate()) {
-            listing = "SELECT " + text(payee) + " AS sealed_payee, " + amounts;
+            listing = "SELECT " + key() + " AS sealed_payee, " + amounts;
         } else if (listing == null) {
             // Only where it is needed, because another plan may round a sum otherwise, and so change a stored seal.
-            boolean isMerged = !ask("SELECT 1" + ROWS + " GROUP BY " + payee + " HAVING min(" + exact(payee)
-                    + ") <> max(" + exact(payee) + ") LIMIT 1").isEmpty();
-            listing = "SELECT min(" + text(payee) + ") AS sealed_payee, " + amounts + " GROUP BY " + payee
-                    + (isMerged ? ", " + exact(payee) : "");
+            String grouping = " GROUP BY " + payee + (currency == null ? "" : "\n, " + currency);
+            boolean isMerged = !ask("SELECT 1" + ROWS + grouping + " HAVING min(" + exact(key()) + ") <> max("
+                    + exact(key()) + ") LIMIT 1").isEmpty();
+            listing = "SELECT min(" + key() + ") AS sealed_payee, " + amounts + grouping
+                    + (isMerged ? ", " + exact(key()) : "");
         }
         return listing;
     }

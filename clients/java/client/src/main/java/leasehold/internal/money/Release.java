@@ -1,16 +1,21 @@
 package leasehold.internal.money;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.function.Predicate;
 import leasehold.JobPeriod;
 import leasehold.LeaseException;
@@ -95,29 +100,36 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     @Override
     public ObjectNode conclude(Connection connection, String period) throws SQLException {
         ObjectNode transfers = Wire.object().put("kind", to).put("prefix", runOf(period) + "/");
+        Plan plan = requireEarlier(connection, period);
         long[] count = {0};
-        BigDecimal[] total = {BigDecimal.ZERO};
-        forEachPage(connection, runOf(period), requireEarlier(connection, period).seal(), page -> {
-            List<BigDecimal> amounts = page.stream().map(due -> new BigDecimal(due.amount()))
-                    .filter(amount -> amount.signum() != 0).toList();
-            count[0] += amounts.size();
-            total[0] = amounts.stream().reduce(total[0], BigDecimal::add);
+        Map<String, BigDecimal> totals = new TreeMap<>(plan.hasCurrency() ? Map.of() : Map.of("amount", BigDecimal.ZERO));
+        forEachPage(connection, runOf(period), plan.seal(), page -> {
+            for (Due due : page.stream().filter(one -> !Names.isZero(one.amount())).toList()) {
+                count[0]++;
+                totals.merge(Objects.toString(Names.currencyOf(due.payee(), plan), "amount"),
+                        new BigDecimal(due.amount()), BigDecimal::add);
+            }
             transfers.put("last", page.get(page.size() - 1).payee());
         });
         ObjectNode members = Wire.object().set("transfers", transfers.put("count", count[0]));
-        return members.set("totals", Wire.object().put("amount", total[0].toPlainString()));
+        ObjectNode texts = members.putObject("totals");
+        totals.forEach((name, total) -> texts.put(name, total.toPlainString()));
+        return members;
     }
 
-    /** One error has all statements, so that a DBA is asked once. */
+    /** One error has all statements, so that a DBA is asked once. Only leasectl apply adds to older tables. */
     private void createTables() {
         List<LeaseException> refusals = new ArrayList<>();
-        tables().definitions().forEach((name, columns) -> {
+        boolean isNew = true;
+        for (String name : List.of("leasehold_due", "leasehold_transfer", "leasehold_return")) {
             try {
-                own.createTable(name, columns);
+                if (isNew && tables().definitions().containsKey(name)) {
+                    isNew = own.createTable(name, tables().definitions().get(name)) || name.equals("leasehold_due");
+                }
             } catch (LeaseException refusal) {
                 refusals.add(refusal);
             }
-        });
+        }
         if (!refusals.isEmpty()) {
             throw new LeaseException(String.join("; ", refusals.stream().map(Throwable::getMessage).toList()),
                     refusals.get(0).getCause());
@@ -148,13 +160,39 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         String run = runOf(period);
         Plan plan = requireEarlier(connection, period);
         List<String> seals = tables().seals(connection, run);
+        if (plan.hasCurrency() && tables().read(connection, run, plan.seal(), "").isOutdated()) {
+            throw new LeaseException(Say.RECORD_OUTDATED.of("a seal's currency"));
+        }
         if (!seals.contains(plan.seal())) {
+            Set<String> currencies = new TreeSet<>();
             compare(connection, period, plan, true);
             compared.add(plan.seal());
-            forEachPage(connection, run, plan.seal(),
-                    page -> page.forEach(due -> refuseIf(run, SealFaults.describe(due.payee(), 1, due.amount()))));
+            forEachPage(connection, run, plan.seal(), page -> page.forEach(due -> {
+                refuseIf(run, SealFaults.describe(due.payee(), 1, due.amount()));
+                currencies.add(Objects.toString(Names.currencyOf(due.payee(), plan), ""));
+            }));
+            note(connection, run, plan, currencies, !seals.isEmpty());
         }
         replaceEarlier(connection, run, plan.seal(), seals);
+    }
+
+    /** What outlasts a redo: the payee's column of the first payments, and all currencies. Release 0.6.0 had none. */
+    private void note(Connection connection, String run, Plan plan, Set<String> currencies, boolean isRedone)
+            throws SQLException {
+        String key = Names.releasedOf(run);
+        Row row = own.table().readPeriods(connection, List.of(key)).get(key);
+        JsonNode last = Plan.parse(row);
+        last.path("currencies").forEach(one -> currencies.add(one.asText()));
+        if (row == null && isRedone) {
+            currencies.add("");
+        }
+        JsonNode first = isRedone && tables().mayHavePaid(connection, run) ? last : plan.json().path("sealing");
+        ObjectNode note = Wire.object().put("payee", first.path("payee").textValue()).put("redone", isRedone);
+        currencies.forEach(note.putArray("currencies")::add);
+        if (row != null) {
+            own.table().delete(connection, key, "");
+        }
+        own.table().insert(connection, key, "", new Row(0, 0, "finished", note.toString(), null, null));
     }
 
     /** Throws unless the rows can be sent, and are those of the seal. It can make a copy, and compare that. */
@@ -184,7 +222,7 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
     }
 
     /**
-     * The last payee comes last and alone, so that its arrival shows that the outbox has sent them all. Any other who
+     * The last payee comes last, so that its arrival shows that the outbox has sent them all. Any other who
      * has been paid the same amount is left out, and so is never shown as waiting.
      */
     private String enqueue(Connection connection, String period, String after, Set<String> compared)
@@ -200,22 +238,22 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
             return null;
         }
         Due last = page.get(page.size() - 1);
-        Map<String, List<String>> byAmount = new LinkedHashMap<>();
         Set<Due> sent = Set.copyOf(tables().sent(connection, runOf(period), page.get(0).payee(), last.payee()));
-        page.subList(0, page.size() - 1).stream().filter(due -> !sent.contains(due)).forEach(due -> byAmount
-                .computeIfAbsent(due.amount(), any -> new ArrayList<>()).add(runOf(period) + "/" + due.payee()));
-        for (Map.Entry<String, List<String>> group : byAmount.entrySet()) {
-            outbox.enqueueAll(connection, group.getValue(), payloadOf(group.getKey(), seal), Duration.ZERO);
+        Map<String, JsonNode> payloads = new HashMap<>();
+        page.subList(0, page.size() - 1).stream().filter(due -> !sent.contains(due))
+                .forEach(due -> payloads.put(runOf(period) + "/" + due.payee(), payloadOf(due, plan)));
+        if (!payloads.isEmpty()) {
+            outbox.table().storeEach(connection, to, payloads);
         }
         if (!sent.contains(last) || tables().page(connection, runOf(period), seal, last.payee()).isEmpty()) {
-            outbox.enqueue(connection, runOf(period) + "/" + last.payee(), payloadOf(last.amount(), seal),
-                    Duration.ZERO);
+            outbox.enqueue(connection, runOf(period) + "/" + last.payee(), payloadOf(last, plan), Duration.ZERO);
         }
         return last.payee();
     }
 
-    private static ObjectNode payloadOf(String amount, String seal) {
-        return Wire.object().put("amount", new BigDecimal(amount).signum() == 0 ? "0" : amount).put("seal", seal);
+    private static JsonNode payloadOf(Due due, Plan plan) {
+        String currency = Names.isZero(due.amount()) ? null : Names.currencyOf(due.payee(), plan);
+        return Names.payloadOf(due.amount(), plan.seal(), currency);
     }
 
     private void forEachPage(Connection connection, String run, String seal, Pages pages) throws SQLException {
@@ -245,7 +283,7 @@ public record Release(History own, History earlier, String to, Outbox outbox, Pr
         return release != null && digest != null && Digested.digestsIn(release.basis()).contains(digest);
     }
 
-    private static void refuseIf(String run, String fault) {
+    static void refuseIf(String run, String fault) {
         if (fault != null) {
             throw new UnsendableException(Say.UNSENDABLE.of(run, fault));
         }

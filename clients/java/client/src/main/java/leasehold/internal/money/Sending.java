@@ -1,9 +1,12 @@
 package leasehold.internal.money;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import leasehold.BankUnavailableException;
@@ -12,211 +15,278 @@ import leasehold.LeaseException;
 import leasehold.LeaseLostException;
 import leasehold.Sender;
 import leasehold.Transfer;
+import leasehold.TransferCancelledException;
 import leasehold.TransferRefusedException;
 import leasehold.internal.basis.Digests;
+import leasehold.internal.jdbc.OutboxTable;
 import leasehold.internal.job.History;
-import leasehold.internal.job.JobHooks;
 import leasehold.internal.job.Plan;
 import leasehold.internal.job.Row;
 import leasehold.internal.job.State;
 import leasehold.internal.link.Wire;
+import leasehold.internal.money.Decision.Answer;
+import leasehold.internal.money.Decision.Call;
+import leasehold.internal.money.Decision.Step;
+import leasehold.internal.money.TransferTables.Found;
 import leasehold.internal.text.Say;
 
-/** One attempt at a transfer, as tests/clients/rules/transfers.txt decides. */
+/** One attempt at a transfer: it reads the facts, and carries out the steps that {@link Decision} gives. */
 public final class Sending {
-    /** Under one key, with an unknown result. With the delays, that takes an hour and a half. */
-    private static final int SENDS_MAX = 25;
     private static final long DELAY_MAX_S = 300;
+    private static final long HOLD_FIRST_S = 2;
+    private static final long HOLD_MAX_S = 900;
     private static final long WAIT_S = 10;
-    private static final Map<String, String> REASONS = Map.of("refused", Say.TRANSFER_REFUSED.of(),
-            "undecided", Say.TRANSFER_UNDECIDED.of(),
-            "differs", Say.TRANSFER_DIFFERS.of(),
-            "withheld", Say.TRANSFER_WITHHELD.of());
-    private static final String NEGATIVE = "its amount is negative";
+    private static final Map<TransferState, String> REASONS = Map.of(
+            TransferState.REFUSED, Say.TRANSFER_REFUSED.of(),
+            TransferState.RETURNED, Say.TRANSFER_RETURNED.of(),
+            TransferState.UNDECIDED, Say.TRANSFER_UNDECIDED.of(),
+            TransferState.DIFFERS, Say.TRANSFER_DIFFERS.of(),
+            TransferState.HELD, Say.TRANSFER_HELD.of(),
+            TransferState.WITHHELD, Say.TRANSFER_WITHHELD.of(),
+            TransferState.DROPPED, Say.TRANSFER_CANCELLED.of(),
+            TransferState.FAILED, Say.TRANSFER_NOT_FROM_OUTBOX.of());
 
-    /** With a delay, the item is put off. Otherwise it is dead if there is a reason, and finished if there is none. */
-    public record End(String code, String reason, long delayS) {}
+    /** What the application has declared. {@code find} and {@code payee} may be null, and {@code keysLastS} 0. */
+    public record Options(Sender.BankCall send, Sender.BankCall find, Sender.Hold hold, Sender.Recorder recorder,
+            Sender.ReturnRecorder returned, long keysLastS, String payee) {}
+
+    /** A waiting item is put off by the delay, and a sent one finishes. Any other fails for good. */
+    public record End(TransferState state, String reason, long delayS, int payment, boolean isDue) {}
+
+    private static final class OtherPayee extends RuntimeException {
+        OtherPayee(String message) {
+            super(message);
+        }
+    }
 
     private final Item item;
     /** That of the sealed period. */
     private final History history;
-    private final JobHooks backend;
+    private final OutboxTable outbox;
     private final TransferTables tables;
-    private final Sender.BankCall send;
-    /** Null if the bank has no lookup. */
-    private final Sender.BankCall find;
-    private final Sender.Recorder recorder;
-    private final String period;
-    private final String payee;
+    private final Options options;
+    private final String key;
     /** As the database has it, or null. */
-    private TransferTables.Row stored;
-    private TransferTables.Row row;
-    /** Null if the period is closed, or is being redone and has not been released again. */
-    private BigDecimal due;
-    /** Whether the bank may have had it before this attempt. */
-    private boolean wasOpen;
-    private End end;
+    private TransferRow stored;
+    private boolean isOutdated;
+    private String seal;
+    private Decision decision;
+    private Step step;
+    /** Whether the step's call of {@code hold} has begun, and has not returned. */
+    private boolean isHolding;
+    /** Why the item is put off, without the user's text. */
+    private String failure = Say.HELD_WHILE_OPEN.of();
 
-    public Sending(Item item, History history, TransferTables tables, Sender.BankCall send, Sender.BankCall find,
-            Sender.Recorder recorder) {
-        this.tables = tables;
+    public Sending(Item item, History history, TransferTables tables, Options options) {
         this.item = item;
         this.history = history;
-        backend = history.backend();
-        this.send = send;
-        this.find = find;
-        this.recorder = recorder;
-        period = item.name().split("/", 4)[2];
-        payee = item.name().split("/", 4)[3];
+        this.tables = tables;
+        this.options = options;
+        outbox = history.backend().outboxTable();
+        key = item.name().split("/", 4)[3];
     }
 
     public End run() {
         try {
-            history.transact(item, open -> begin(open.connection()));
-            if (end == null && row.is("begun")) {
-                askBank();
+            begin();
+            while (step.call() != null) {
+                step = step.call() == Call.FIND || step.call() == Call.SEND ? askBank() : askApplication();
+                if (!step.books() && step.row() != null && !step.row().equals(stored)) {
+                    history.transact(item, open -> write(open.connection(), step.row()));
+                }
             }
-            if (end == null && row.is("confirmed")) {
-                record();
-            }
-            if (end == null && row.is("sent") && differs()) {
-                commit(row.in("sent", row.amount() + " was sent, and " + due.toPlainString() + " is due"));
-                return new End("differs", REASONS.get("differs"), 0);
-            }
-            return end != null ? end : row.is("sent") ? new End(null, null, 0)
-                    : new End(row.state(), REASONS.get(row.state()), 0);
+            TransferRow row = Objects.requireNonNullElse(step.row(), TransferRow.NONE);
+            return new End(step.end(), REASONS.getOrDefault(step.end(), failure),
+                    doubled(1, row.failures() - 1, DELAY_MAX_S), row.payment(), step.row() != null);
+        } catch (OtherPayee refusal) {
+            return new End(TransferState.FAILED, refusal.getMessage(), 0, 1, true);
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (RuntimeException error) { // its own statements, which carry nothing of the user's
-            return new End(null, "its record cannot be used: " + error.toString().lines().findFirst().orElse(""),
-                    WAIT_S);
+            String reason = "its record cannot be used: " + error.toString().lines().findFirst().orElse("");
+            return new End(TransferState.WAITING, reason, WAIT_S, 1, true);
         }
     }
 
-    /** Takes the record over, unless there is nothing to send. */
-    private void begin(Connection connection) throws SQLException {
-        List<String> name = List.of(item.name());
-        boolean isInOutbox = !backend.outboxTable().lockSent(connection, item.kind(), name).isEmpty();
-        Row sealed = history.table().readPeriods(connection, List.of(history.run())).get(history.run());
-        String seal = sealed != null && sealed.is(State.Whole.FINISHED) ? Plan.of(sealed).seal() : null;
-        String amount = seal == null ? null : tables.due(connection, history.run(), seal, payee);
-        due = amount == null ? null : new BigDecimal(amount);
-        stored = tables.read(connection, history.run(), payee);
-        row = Objects.requireNonNullElse(stored, new TransferTables.Row("unsent", "0", 0, 0, 0, 0, null, null, 0));
-        if (!isInOutbox && !row.is("confirmed")) { // which needs no bank
-            end = new End(null, Say.TRANSFER_NOT_FROM_OUTBOX.of(), 0);
-            return;
+    /** Takes the record over. {@code hold} is asked in the same transaction, so a held transfer is never begun. */
+    private void begin() {
+        try {
+            history.transact(item, open -> {
+                TransferRow row = read(open.connection());
+                step = decision.begin(row.of(item.fence(), item.generation()));
+                step = step.call() == Call.HOLD ? hold(open.connection()) : step;
+                takeOver(open.connection(), step);
+            });
+        } catch (RuntimeException error) {
+            if (!isHolding || error instanceof LeaseLostException) {
+                throw error;
+            }
+            step = fail(Answer.ERROR, error);
+            history.transact(item, open -> takeOver(open.connection(), step));
         }
+    }
+
+    private TransferRow read(Connection connection) throws SQLException {
+        String run = history.run();
+        boolean isInOutbox = outbox.lockOne(connection, item.kind(), item.name());
+        Map<String, Row> rows = history.table().readPeriods(connection, List.of(run, Names.releasedOf(run)));
+        Plan plan = Plan.of(rows.containsKey(run) && rows.get(run).is(State.Whole.FINISHED) ? rows.get(run) : null);
+        JsonNode released = Plan.parse(rows.get(Names.releasedOf(run)));
+        seal = Objects.toString(plan.seal(), "");
+        Found found = tables.read(connection, run, seal, key);
+        stored = found.row();
+        isOutdated = found.isOutdated();
+        TransferRow row = Objects.requireNonNullElse(stored, TransferRow.NONE);
         if (row.fence() > item.fence()) {
             throw new LeaseLostException(item + " has a successor", null);
         }
-        wasOpen = row.is("begun", "undecided");
-        if (!wasOpen && !row.is("sent", "confirmed") && (due == null || due.signum() == 0)) {
-            end = due != null ? new End("nothing_due", null, 0) : new End("withheld", REASONS.get("withheld"), 0);
-            return;
+        if (isOutdated && options.keysLastS > 0) {
+            throw new LeaseException(Say.RECORD_OUTDATED.of("keysLast"));
         }
-        backend.outboxTable().beginWork(connection, item.kind(), name); // which makes the commit durable
-        write(connection, open(amount).of(item.fence(), item.generation()));
+        if (options.payee != null && (row.state() != TransferState.SENT || found.isNoticed())) {
+            requirePayee(plan.json().path("sealing"));
+            requirePayee(released);
+        }
+        String currency = Names.currencyOf(key, plan);
+        boolean isPayable = found.due() != null && !Names.isZero(found.due())
+                && row.state().bank != TransferState.Bank.YES;
+        decision = new Decision(found.due(), currency, isInOutbox,
+                row.generation() == item.generation() && item.attempt() == 1, options.find != null, options.keysLastS,
+                options.keysLastS > 0 ? (Long) tables.readClock(connection) : null,
+                found.isNoticed() ? tables.readNotices(connection, run, key) : List.of(),
+                isPayable ? findPaidOtherwise(connection, Names.siblings(key, currency, released)) : null);
+        return row;
     }
 
-    private TransferTables.Row open(String amount) {
-        if (wasOpen || row.is("sent", "confirmed")) {
-            return row.in(!wasOpen ? row.state() : find != null ? "begun" : "undecided", row.detail());
+    private void requirePayee(JsonNode declared) {
+        String column = declared.path("payee").textValue();
+        if (column != null && !Names.isSameColumn(column, options.payee)) {
+            throw new OtherPayee(Say.PAYEE_CHANGED.of(history.run(), column, options.payee));
         }
-        TransferTables.Row next = row.with(amount, null);
-        if (due.signum() < 0) {
-            return next.in("refused", NEGATIVE);
-        }
-        if (row.is("refused") && row.generation() != item.generation() && !row.amount().startsWith("-")) {
-            return next; // no operator's retry, and the payee may have been paid by other means
-        }
-        boolean needsKey = row.is("refused", "denied"); // a bank would replay its stored answer
-        return (needsKey ? next.counted(row.keyNumber() + 1, 0, 0) : next).in("begun", row.detail());
     }
 
-    private void askBank() {
-        boolean isSending = false;
+    private String findPaidOtherwise(Connection connection, List<String> keys) throws SQLException {
+        for (String other : keys) {
+            Found found = tables.read(connection, history.run(), seal, other);
+            if (found.row() != null && found.row().state().bank != TransferState.Bank.NO && new BigDecimal(
+                    Objects.toString(found.due(), "0")).compareTo(new BigDecimal(found.row().amount())) != 0) {
+                return found.row().describeAmount();
+            }
+        }
+        return null;
+    }
+
+    private void takeOver(Connection connection, Step next) throws SQLException {
+        if (next.row() != null) {
+            outbox.beginOne(connection, item.kind(), item.name()); // which makes the commit durable
+            write(connection, next.row());
+        }
+        if (next.end() == TransferState.HELD) { // its item ends, so it takes no place among the forwarder's open rows
+            long delayS = next.row() == null ? 0 : doubled(HOLD_FIRST_S, stored.failures(), HOLD_MAX_S);
+            outbox.store(connection, item.kind(), List.of(item.name()),
+                    Names.payloadOf(stored.amount(), seal, stored.currency()).put("held", true),
+                    Duration.ofSeconds(delayS));
+        }
+    }
+
+    private Step hold(Connection connection) throws Exception {
+        Step next;
+        isHolding = true;
         try {
-            String receipt = find == null ? null : receiptOf(find.call(transfer()));
-            if (receipt == null && wasOpen && (due == null || differs() || row.sends() >= SENDS_MAX)) {
-                commit(row.in("undecided", row.detail()));
-                return;
+            String reason = options.hold.reason(connection, transfer());
+            if (reason != null && reason.isEmpty()) {
+                throw new IllegalArgumentException("hold returns a reason that is not empty, or null");
             }
-            // A restore marks each transfer as begun, also one that was refused for this.
-            if (receipt == null && new BigDecimal(row.amount()).signum() <= 0) {
-                commit(row.in("refused", NEGATIVE));
-                return;
-            }
-            if (receipt == null) {
-                item.check();
-                isSending = true;
-                receipt = receiptOf(send.call(transfer()));
-            }
-            row = row.with(row.amount(), receipt).in("confirmed", row.detail());
+            next = decision.after(step, reason == null ? Answer.OK : Answer.HELD, detailOf(reason));
+        } catch (TransferCancelledException cancelled) {
+            next = decision.after(step, Answer.CANCELLED, detailOf(cancelled));
+        }
+        isHolding = false;
+        return next;
+    }
+
+    private Step askBank() {
+        boolean isSending = step.call() == Call.SEND;
+        if (isSending) {
+            item.check();
+        }
+        String receipt;
+        try {
+            receipt = receiptOf((isSending ? options.send : options.find).call(transfer()));
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (Exception error) {
-            boolean isUnknown = isSending && !(error instanceof BankUnavailableException);
-            if (isSending && error instanceof TransferRefusedException) {
-                commit(row.in("refused", detailOf(error)));
-            } else {
-                fail(isUnknown || wasOpen ? "begun" : "unsent", isUnknown ? 1 : 0, isSending ? "send" : "find", error);
-            }
+            return isSending && error instanceof TransferRefusedException
+                    ? decision.after(step, Answer.REFUSED, detailOf(error))
+                    : fail(error instanceof BankUnavailableException ? Answer.UNAVAILABLE : Answer.ERROR, error);
         }
+        return decision.after(step, receipt != null || isSending ? Answer.OK : Answer.NONE, receipt);
     }
 
-    private void record() {
-        TransferTables.Row before = stored;
-        TransferTables.Row confirmed = row;
+    private Step askApplication() {
+        TransferRow last = stored;
+        Step[] next = {null};
         try {
             history.transact(item, open -> {
-                write(open.connection(), confirmed.in("sent", null));
-                recorder.record(open.connection(), transfer(), confirmed.receipt());
-                open.flush();
+                if (step.books()) {
+                    book(open.connection());
+                    open.flush();
+                } else {
+                    next[0] = hold(open.connection());
+                    takeOver(open.connection(), next[0]);
+                }
             });
         } catch (LeaseLostException lost) {
             throw lost;
         } catch (RuntimeException error) {
-            stored = before;
-            row = confirmed;
-            fail("confirmed", 0, "record", error);
+            stored = last;
+            return fail(Answer.ERROR, error);
+        }
+        return step.books() ? decision.after(step, Answer.OK, null) : next[0];
+    }
+
+    private void book(Connection connection) throws Exception {
+        write(connection, decision.booked(step));
+        if (step.call() == Call.RECORD) {
+            options.recorder.record(connection, transfer(), step.row().receipt());
+        } else {
+            options.returned.record(connection, transfer(), decision.noticeOf(step.row()).reason());
         }
     }
 
     /** The error's text may have an account number, so only the application's database gets it. */
-    private void fail(String state, int sends, String function, Exception error) {
-        long delayS = Math.min(1L << Math.min(row.failures(), 30), DELAY_MAX_S);
-        commit(row.counted(row.keyNumber(), row.sends() + sends, row.failures() + 1).in(state, detailOf(error)));
+    private Step fail(Answer answer, Exception error) {
         String place = error.getStackTrace().length == 0 ? "" : " at " + error.getStackTrace()[0];
-        end = new End(null, function + " raised " + error.getClass().getSimpleName() + place + "; its record has the "
-                + "message", delayS);
-        if (error instanceof InterruptedException) {
+        failure = step.call().name().toLowerCase(Locale.ROOT) + " raised " + error.getClass().getSimpleName() + place
+                + "; its record has the message";
+        Step next = decision.after(step, answer, detailOf(error));
+        if (error instanceof InterruptedException) { // whose flag would keep a pool from lending a connection
+            history.transact(item, open -> write(open.connection(), next.row()));
             Thread.currentThread().interrupt();
         }
-    }
-
-    private boolean differs() {
-        return due != null && due.compareTo(new BigDecimal(row.amount())) != 0;
+        return next;
     }
 
     /** The key has the form of a random UUID, which some banks require. */
     private Transfer transfer() {
-        String hex = Digests.hash(row.keyNumber() + " " + item.name());
-        String key = String.join("-", hex.substring(0, 8), hex.substring(8, 12), "4" + hex.substring(13, 16),
+        TransferRow row = step.row();
+        String reference = Names.referenceOf(item.name(), row.payment());
+        String hex = Digests.hash(row.keyNumber() + " " + reference);
+        String uuid = String.join("-", hex.substring(0, 8), hex.substring(8, 12), "4" + hex.substring(13, 16),
                 "89ab".charAt(Character.digit(hex.charAt(16), 16) % 4) + hex.substring(17, 20), hex.substring(20, 32));
-        return new Transfer(item.name(), period, payee, new BigDecimal(row.amount()), key);
+        return new Transfer(reference, item.name().split("/", 4)[2], Names.payeeOf(key, row.currency()),
+                new BigDecimal(row.amount()), uuid);
     }
 
-    private void commit(TransferTables.Row next) {
-        history.transact(item, open -> write(open.connection(), next));
-    }
-
-    private void write(Connection connection, TransferTables.Row next) throws SQLException {
-        if (!tables.write(connection, history.run(), payee, stored, next)) {
+    private void write(Connection connection, TransferRow next) throws SQLException {
+        if (!tables.write(connection, history.run(), key, stored, next, isOutdated)) {
             throw new LeaseException("another has changed the record of " + item.name());
         }
         stored = next;
-        row = next;
+    }
+
+    private static long doubled(long first, int times, long most) {
+        return Math.min(first << Math.max(0, Math.min(times, 30)), most);
     }
 
     /** An empty one may stand for a failure. */
@@ -224,10 +294,14 @@ public final class Sending {
         if (returned != null && returned.isEmpty()) {
             throw new IllegalArgumentException("a receipt is a text that is not empty, or null");
         }
-        return returned == null ? null : Wire.reason(returned, 500);
+        return returned == null ? null : Wire.reason(returned, TransferTables.RECEIPT_CHARACTERS);
     }
 
     private static String detailOf(Exception error) {
-        return Wire.reason(error.getClass().getSimpleName() + ": " + error.getMessage(), 1000);
+        return detailOf(error.getClass().getSimpleName() + ": " + error.getMessage());
+    }
+
+    private static String detailOf(String text) {
+        return text == null ? null : Wire.reason(text, TransferTables.DETAIL_CHARACTERS);
     }
 }

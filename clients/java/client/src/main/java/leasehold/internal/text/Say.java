@@ -5,6 +5,7 @@ public interface Say {
     Message OUTBOX_HELD = new Message("outbox_held", "{0} releases nothing, because this outbox is held as a copy or a restore. Stop the job in a copy. After a restore, run 'leasectl outbox restored {1}'. If the database has only moved, run 'leasectl outbox allow {1} --move'");
     Message TRANSFER_UNDECIDED = new Message("transfer_undecided", "the bank may or may not have made it");
     Message TRANSFER_REFUSED = new Message("transfer_refused", "refused, and nothing was paid");
+    Message TRANSFER_RETURNED = new Message("transfer_returned", "the bank has returned it");
     Message TRANSFER_DIFFERS = new Message("transfer_differs", "it was paid with another amount than is due now");
     Message UNPROTECTED_READ = new Message("unprotected_read", "its chunks read {0}, which is neither guarded nor watched, so an edit could mix two states of it in one period. Guard or watch it, or list it in the job's exempt");
     Message UNPROTECTED_READ_REHEARSED = new Message("unprotected_read", "its chunks read {0}. Unless production guards that table, every period is reported, and a sealed one is not released. If no amount depends on it, add {1}. Otherwise add {2}, or guard it and name it in the rehearsal's guarded");
@@ -53,6 +54,8 @@ public interface Say {
     Message FIRST_UNKNOWN = new Message("no_calendar", "the release {0} has run with a calendar of its own, whose first period is not recorded. Pass that period as first, so that no earlier one is paid again");
     Message NOT_FROM_OUTBOX = new Message("not_from_outbox", "not deleted: the outbox in the worker's database has not sent this key. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
     Message TRANSFER_NOT_FROM_OUTBOX = new Message("not_from_outbox", "not sent: the outbox in the worker's database has not sent this transfer. It was withdrawn, or it comes from a copy of the database, from another application or from before a restore");
+    Message RECORD_OUTDATED = new Message("record_outdated", "{0} needs the newer columns of leasehold_transfer: run 'leasectl apply' as the table's owner");
+    Message PAYEE_CHANGED = new Message("payee_changed", "not sent: {0} was sealed or first sent with the payee {1}, and the Sender expects {2}");
     Message NO_OUTBOX = new Message("no_outbox", "this database has no outbox, or one of an earlier release: run 'leasectl apply' or 'leasectl outbox install', or the migration that installs it");
     Message OUTBOX_TOO_OLD = new Message("no_outbox", "a quarantine needs version 3 of the outbox: run 'leasectl apply' or 'leasectl outbox install'");
     Message OUTBOX_UNSUPPORTED = new Message("no_outbox", "the outbox needs PostgreSQL, MySQL or MariaDB; tests on other databases need the test kit");
@@ -111,6 +114,16 @@ public interface Say {
     Message COLUMN_BARE = new Message(null, "has {0} and {1} in {2} for the payee '{3}', and its amount takes only one of them: move that column into the sum");
     Message CURRENCIES_MIXED = new Message(null, "adds up the currencies {0} and {1} for the payee '{2}': convert the amounts in the job, or settle each currency in a job of its own. If they are converted already, take {3} out of the seal");
     Message REDONE_IN_RELEASE = new Message(null, "{0} was started over during its release");
+    Message CURRENCY_UNUSABLE = new Message(null, "has the unusable currency {0} for the payee '{1}': a currency has 1 to 12 letters or digits");
+    Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
+    Message AMOUNT_NEGATIVE = new Message(null, "its amount is negative");
+    Message OTHER_AMOUNT_DUE = new Message(null, "{0} was sent, and {1} is due");
+    Message TRANSFER_HELD = new Message(null, "not sent yet, because the application holds it; its record has the reason");
+    Message TRANSFER_CANCELLED = new Message(null, "not sent, because the application has cancelled it; its record has the reason");
+    Message HELD_WHILE_OPEN = new Message(null, "the application holds it, so it is not repeated yet; its record has the reason");
+    Message KEYS_LAST_SHORT = new Message(null, "a bank must remember its keys for at least {0} seconds, not {1}");
+    Message RETURN_WITHOUT_RECEIPT = new Message(null, "a return needs the bank's id of the payment");
+    Message RETURN_OF_UNKNOWN = new Message(null, "no transfer in this database has the reference {0}");
     Message TRANSFER_WITHHELD = new Message(null, "not sent, because its period is being redone or was closed");
     Message NO_TRANSFER = new Message(null, "this is no transfer: only a release may enqueue items of this kind");
     Message COLUMN_INVALID = new Message(null, "invalid column {0}: write table.column or schema.table.column");

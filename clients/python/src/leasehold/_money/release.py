@@ -1,26 +1,27 @@
 """A release: the job that copies another's sealed amounts, and enqueues one transfer for each payee."""
 
-from collections import defaultdict
 from collections.abc import Callable
-from decimal import Decimal, localcontext
+from decimal import Decimal
 
 from .. import _say as say
-from .._db import outbox, sql, transfers
-from .._db.transfers import Transfers
+from .._db import outbox, sql
 from .._errors import LeaseError, NotCommitted, Unsendable
+from .._job.calendar import period_in
+from .._job.chunks import DONE, Chunk
+from .._job.entries import Name
+from .._job.findings import Unready, answer_of, digest_of_earlier, digests_in
+from .._job.record import PERIOD, PeriodState, Record, Row, create_table
+from .._job.result import PeriodResult
+from .._job.seal import Sealed
+from .._job.seal_faults import describe_fault, find_fault
+from .._job.transactions import Transactions
+from .._job.unheard import Unheard
 from .._link.kafka import log
 from .._outbox import Outbox
-from .._wire import Json, fields
-from .calendar import period_in
-from .chunks import DONE, Chunk
-from .entries import Name
-from .findings import Unready, answer_of, digest_of_earlier, digests_in
-from .record import PERIOD, PeriodState, Record, Row, create_table
-from .result import PeriodResult
-from .seal import Sealed
-from .seal_faults import describe_fault, find_fault
-from .transactions import Transactions
-from .unheard import Unheard
+from .._wire import Json, encode, fields
+from . import names, tables
+from .sealed_list import add_up
+from .tables import Transfers
 
 
 class Release:
@@ -35,11 +36,11 @@ class Release:
     ) -> None:
         """`report` takes the name of any period's lease."""
         self._kind, self._name, self._after, self._outbox = kind, name, after, Outbox(to)
-        self._approved, self._report = approved, report
+        self._approved, self._report, self._label = approved, report, f"{kind}/{name}"
         self._compared = set[str]()
         """The seals that this call has compared with their rows."""
         if approved is None:
-            log.warning(say.NO_APPROVAL(f"{kind}/{name}"))
+            log.warning(say.NO_APPROVAL(self._label))
         elif not callable(approved):
             raise TypeError(f"approved is a function that gets a period's result, not {approved!r}")
 
@@ -50,21 +51,23 @@ class Release:
                 outbox.current().lock_sent(opened.connection, self._outbox.kind, [])
         except Exception as error:
             if sql.is_denied(error):
-                raise LeaseError(say.OUTBOX_DENIED(f"{self._kind}/{self._name}", sql.message_of(error))) from error
+                raise LeaseError(say.OUTBOX_DENIED(self._label, sql.message_of(error))) from error
             if not outbox.is_held(error):
                 raise
             unheard.is_heard = True
-            raise LeaseError(say.OUTBOX_HELD(f"{self._kind}/{self._name}", self._outbox.kind)) from error
+            raise LeaseError(say.OUTBOX_HELD(self._label, self._outbox.kind)) from error
         self._create_tables(transactions)
-        if Record(f"{self._kind}/{self._name}").read_or_create(transactions) is not None:
+        if Record(self._label).read_or_create(transactions) is not None:
             self._reopen_redone(transactions)
 
     def _create_tables(self, transactions: Transactions) -> None:
-        """One error has all statements, so that a DBA is asked once."""
-        refusals = []
-        for table, columns in transfers.COLUMNS.items():
+        """One error has all statements, so that a DBA is asked once. Only `leasectl apply` adds to older tables."""
+        refusals, is_new = [], True
+        for table, columns in tables.COLUMNS.items():
             try:
-                create_table(transactions, transfers.name_of(table), columns, f"{self._kind}/{self._name}")
+                if table != "return" or is_new:
+                    was_missing = create_table(transactions, tables.name_of(table), columns, self._label)
+                    is_new = was_missing or table != "transfer"
             except LeaseError as refusal:
                 refusals.append(refusal)
         if refusals:
@@ -98,17 +101,24 @@ class Release:
         """The copy is checked, not the output, so no edit can come between the check and a transfer."""
         driver, run, plan = sql.driver_of(chunk.connection), self._run_of(chunk), self._require_earlier(chunk)
         table, seal = Transfers(driver, run), plan["seal"]
-        if not table.has_copy(seal):
+        seals = table.read_seals()
+        earlier = [one for one in seals if one != seal]
+        if "currency" in plan["sealing"] and table.read(seal, "")[3]:
+            raise LeaseError(say.RECORD_OUTDATED("a seal's currency"))
+        if seal not in seals:
             self._compare(Sealed(driver, run, plan, period_in(plan, chunk.period)), run, plan, table)
+            currencies = set()
             for page in table.pages(seal):
-                for payee, amount in page:
-                    if fault := describe_fault(payee, 1, amount):
+                for key, amount in page:
+                    if fault := describe_fault(key, 1, amount):
                         raise Unsendable(say.UNSENDABLE(run, fault))
-        table.replace_earlier(seal)
+                    currencies.add(names.currency_of(key, plan) or "")
+            _note(table, plan, currencies, bool(earlier))
+        table.replace_earlier(seal, earlier)
         return DONE
 
     def enqueue(self, chunk: Chunk) -> object:
-        """The last payee comes last and alone, so that its arrival shows that the outbox has sent them all.
+        """The last payee comes last, so that its arrival shows that the outbox has sent them all.
 
         Any other who has been paid the same amount is left out, and so is never shown as waiting.
         """
@@ -120,27 +130,28 @@ class Release:
                 self._compare(sealed, run, plan, None)
         if not (page := table.page(seal, chunk.position)):
             return DONE
-        by_amount, (last, last_amount), sent = defaultdict(list), page[-1], table.sent(page[0][0], page[-1][0])
-        for payee, amount in page[:-1]:
-            if sent.get(payee) != amount:
-                by_amount[amount].append(payee)
-        needs_last = sent.get(last) != last_amount or not table.page(seal, last)
-        for amount, payees in [*by_amount.items(), *[(last_amount, [last])] * needs_last]:
-            payload = {"amount": amount if Decimal(amount) else "0", "seal": seal}
-            self._outbox.enqueue_all(chunk.connection, [f"{run}/{payee}" for payee in payees], payload)
+        last, sent = page[-1][0], table.sent(page[0][0], page[-1][0])
+        payloads = {
+            f"{run}/{key}": names.payload_of(amount, seal, names.currency_of(key, plan) if Decimal(amount) else None)
+            for key, amount in page
+            if sent.get(key) != amount or (key == last and not table.page(seal, last))
+        }
+        payload = payloads.pop(f"{run}/{last}", None)
+        if texts := {name: encode(one).decode() for name, one in payloads.items()}:
+            outbox.current().store_each(chunk.connection, self._outbox.kind, texts)
+        if payload is not None:
+            self._outbox.enqueue(chunk.connection, f"{run}/{last}", payload)
         return last
 
     def conclude(self, chunk: Chunk) -> Json:
         """The members of the period's plan that its result publishes."""
-        run, seal = self._run_of(chunk), self._require_earlier(chunk)["seal"]
-        count, total, last = 0, Decimal(), None
-        with localcontext() as exact:
-            exact.prec = 2 * transfers.AMOUNT_CHARACTERS
-            for page in Transfers(sql.driver_of(chunk.connection), run).pages(seal):
-                amounts = list(filter(None, (Decimal(amount) for _, amount in page)))
-                count, total, last = count + len(amounts), sum(amounts, total), page[-1][0]
+        run, plan = self._run_of(chunk), self._require_earlier(chunk)
+        count, totals, last = 0, {} if "currency" in plan["sealing"] else {"amount": Decimal()}, None
+        for page in Transfers(sql.driver_of(chunk.connection), run).pages(plan["seal"]):
+            amounts = [(names.currency_of(key, plan), Decimal(amount)) for key, amount in page if Decimal(amount)]
+            count, totals, last = count + len(amounts), add_up([*totals.items(), *amounts]), page[-1][0]
         released = fields(kind=self._outbox.kind, prefix=f"{run}/", count=count, last=last)
-        return {"transfers": released, "totals": {"amount": f"{total:f}"}}
+        return {"transfers": released, "totals": {name: f"{total:f}" for name, total in totals.items()}}
 
     def _compare(self, sealed: Sealed, run: str, plan: Json, table: Transfers | None) -> None:
         """Raises unless the rows can be sent, and are those of the seal. With a table, it compares a new copy."""
@@ -169,3 +180,11 @@ class Release:
         if "unsendable" in plan:
             raise Unsendable(say.UNSENDABLE(self._run_of(chunk), plan["unsendable"]))
         return plan
+
+
+def _note(table: Transfers, plan: Json, currencies: set[str], is_redone: bool) -> None:
+    """What outlasts a redo: the payee's column of the first payments, and all currencies. Release 0.6.0 had none."""
+    _, last = table.read_plans()
+    earlier = last.get("currencies", [""] * is_redone)
+    payee = last.get("payee") if is_redone and table.may_have_paid() else plan["sealing"]["payee"]
+    table.note_released(fields(payee=payee, currencies=sorted({*earlier, *currencies}), redone=is_redone), not last)

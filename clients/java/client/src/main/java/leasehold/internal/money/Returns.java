@@ -1,0 +1,52 @@
+package leasehold.internal.money;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import leasehold.LeaseException;
+import leasehold.Outbox;
+import leasehold.internal.link.Wire;
+import leasehold.internal.money.TransferTables.Found;
+import leasehold.internal.text.Say;
+
+/** Stores a notice that the bank has returned a payment. A Sender decides what it means. */
+public record Returns(Outbox outbox, TransferTables tables) {
+    private static final int RECEIPT_CHARACTERS = 200;
+
+    public void record(Connection connection, String reference, String bankId, String reason) throws SQLException {
+        if (bankId == null || bankId.isBlank()) {
+            throw new IllegalArgumentException(Say.RETURN_WITHOUT_RECEIPT.of());
+        }
+        String receipt = Wire.reason(bankId, RECEIPT_CHARACTERS);
+        String[] names = reference.split("/", 4);
+        String run = String.join("/", List.of(names).subList(0, names.length - 1));
+        String seal = names.length < 4 ? null : tables.readSeal(connection, run);
+        for (var reading : (seal == null ? Map.<String, Integer>of() : Names.readingsOf(names[3])).entrySet()) {
+            String key = reading.getKey();
+            Found found = tables.read(connection, run, seal, key);
+            TransferRow row = found.row();
+            if (found.isOutdated()) {
+                throw new LeaseException(Say.RECORD_OUTDATED.of("a return"));
+            }
+            if (row == null) {
+                continue;
+            }
+            List<Notice> known = tables.readNotices(connection, run, key).stream()
+                    .filter(one -> one.receipt().equals(receipt)).toList();
+            boolean isLatest = known.isEmpty() && row.receipt() != null // even if the caller has made the reference
+                    && receipt.equals(Wire.reason(row.receipt(), RECEIPT_CHARACTERS));
+            int payment = isLatest ? row.payment() : reading.getValue();
+            if (known.stream().noneMatch(one -> one.payment() >= payment)) {
+                String amount = found.due() == null || Names.isZero(found.due()) ? row.amount() : found.due();
+                outbox.enqueue(connection, run + "/" + key, Names.payloadOf(amount, seal, row.currency()),
+                        Duration.ZERO); // first, because a Sender locks in this order
+                tables.addNotice(connection, run, key, new Notice(payment, receipt, reason == null || reason.isEmpty()
+                        ? "" : Wire.reason(reason, TransferTables.DETAIL_CHARACTERS), false, TransferState.RETURNED));
+            }
+            return;
+        }
+        throw new IllegalArgumentException(Say.RETURN_OF_UNKNOWN.of("'" + Wire.reason(reference, 300) + "'"));
+    }
+}

@@ -1,0 +1,50 @@
+package leasehold.internal.money;
+
+import java.math.BigDecimal;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import leasehold.SealedList;
+import leasehold.UnsendableException;
+import leasehold.internal.basis.Query;
+import leasehold.internal.jdbc.Dialect;
+import leasehold.internal.job.History;
+import leasehold.internal.job.Plan;
+import leasehold.internal.job.SealFaults;
+import leasehold.internal.job.Sealed;
+import leasehold.internal.text.Say;
+
+/** Reads whom a sealed period pays. */
+public final class SealedLists {
+    private SealedLists() {}
+
+    /** Null unless the period has finished. The rows are compared twice, because they are in no snapshot. */
+    public static SealedList read(History ofJob, String period) {
+        String run = ofJob.run() + "/" + period;
+        Plan plan = ofJob.readFinishedPlan(period);
+        if (plan == null) {
+            return null;
+        }
+        if (plan.seal() == null) {
+            throw new UnsendableException(Say.UNSEALED.of(run));
+        }
+        List<List<String>> rows = new ArrayList<>();
+        ofJob.transact(null, open -> {
+            Sealed sealed = plan.sealed(open.connection(), run, period);
+            Release.refuseIf(run, SealFaults.find(sealed));
+            Query amounts = sealed.amounts();
+            String before = sealed.digest(amounts);
+            rows.addAll(Dialect.query(open.connection(), amounts.sql(), amounts.parameters()));
+            if (!before.equals(plan.seal()) || !before.equals(sealed.digest(amounts))) {
+                throw new UnsendableException(Say.SEAL_BROKEN.of(run, sealed.table));
+            }
+        });
+        rows.forEach(row -> Release.refuseIf(run, SealFaults.describe(row.get(0), 1, row.get(1))));
+        return new SealedList(period, plan.seal(), rows.stream().filter(row -> !Names.isZero(row.get(1)))
+                .sorted(Comparator.comparing(row -> row.get(0))).map(row -> {
+                    String currency = Names.currencyOf(row.get(0), plan);
+                    return new SealedList.Payment(run + "/" + row.get(0), Names.payeeOf(row.get(0), currency),
+                            new BigDecimal(row.get(1)), currency);
+                }).toList());
+    }
+}

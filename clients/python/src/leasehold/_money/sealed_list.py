@@ -1,0 +1,108 @@
+"""Whom a sealed period pays, for its approver or for a bank that takes a file."""
+
+import contextlib
+import csv
+import heapq
+import io
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from decimal import Decimal, localcontext
+from typing import NamedTuple
+
+from .. import _say as say
+from .._db import sql
+from .._db.database import Source
+from .._errors import Unsendable
+from .._job.calendar import period_in
+from .._job.result import read_plan
+from .._job.seal import Sealed
+from .._job.seal_faults import describe_fault, find_fault
+from .._job.transactions import Transactions
+from . import names, tables
+
+# What a spreadsheet leaves as it is: a short number, or a text that begins with a letter and is no date or truth value.
+_PLAIN = re.compile(
+    r"(?i)[1-9][0-9]{0,10}|(?!(true|false|(jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]*\W*\d.*)$)[^\W\d_].*"
+)
+
+
+class Payment(NamedTuple):
+    reference: str
+    payee: str
+    amount: Decimal
+    currency: str | None
+
+
+@dataclass(frozen=True)
+class SealedList:
+    """The payments of a finished period, which have been compared with its seal. Those of 0 are left out."""
+
+    period: str
+    seal: str
+    """Store it with the approval."""
+    payments: tuple[Payment, ...]
+
+    @property
+    def payees(self) -> int:
+        return len({one.payee for one in self.payments})
+
+    @property
+    def totals(self) -> Mapping[str, Decimal]:
+        """By currency. If the seal names none, the only key is "amount"."""
+        return add_up((one.currency, one.amount) for one in self.payments)
+
+    def largest(self, count: int = 10) -> list[Payment]:
+        """That many of each currency."""
+        by_currency = defaultdict(list)
+        for one in self.payments:
+            by_currency[one.currency or ""].append(one)
+        groups = (group for _, group in sorted(by_currency.items()))
+        return [one for group in groups for one in heapq.nlargest(count, group, key=lambda one: one.amount)]
+
+    def to_csv(self) -> bytes:
+        """UTF-8 with a byte order mark, for Excel. A payee that a spreadsheet would change gets an apostrophe first."""
+        writer = csv.writer(text := io.StringIO())
+        writer.writerow(Payment._fields)
+        for one in self.payments:
+            payee, currency = (_as_text(cell or "") for cell in (one.payee, one.currency))
+            writer.writerow([one.reference, payee, f"{one.amount:f}", currency])
+        return text.getvalue().encode("utf-8-sig")
+
+
+def add_up(amounts: Iterable[tuple[str | None, Decimal]]) -> dict[str, Decimal]:
+    totals = defaultdict[str, Decimal](Decimal)
+    with localcontext() as exact:
+        exact.prec = 2 * tables.AMOUNT_CHARACTERS
+        for currency, amount in amounts:
+            totals[currency or "amount"] += amount
+    return dict(sorted(totals.items()))
+
+
+def read_list(database: Source, job: str, period: str) -> SealedList | None:
+    """`job` has its kind. The rows are compared before and after they are read, because they are in no snapshot."""
+    run = f"{job}/{period}"
+    if (plan := read_plan(database, run)) is None:
+        return None
+    if "seal" not in plan:
+        raise Unsendable(say.UNSEALED(run))
+    with contextlib.closing(Transactions(database)) as transactions, transactions.reading() as driver:
+        sealed = Sealed(driver, run, plan, period_in(plan, period))
+        if fault := find_fault(sealed):
+            raise Unsendable(say.UNSENDABLE(run, fault))
+        before = sealed.digest()
+        rows = sorted([*map(sql.text_of, row)] for row in sql.rows(driver, *sealed.amounts()))
+        if not before == plan["seal"] == sealed.digest():
+            raise Unsendable(say.SEAL_BROKEN(run, plan["sealing"]["table"]))
+    payments = []
+    for key, amount in rows:
+        if fault := describe_fault(key, 1, amount):
+            raise Unsendable(say.UNSENDABLE(run, fault))
+        currency = names.currency_of(key, plan)
+        payments += [Payment(f"{run}/{key}", names.payee_of(key, currency), Decimal(amount), currency)]
+    return SealedList(period, plan["seal"], tuple(one for one in payments if one.amount))
+
+
+def _as_text(cell: str) -> str:
+    return cell if not cell or _PLAIN.fullmatch(cell) else f"'{cell}"

@@ -1,0 +1,18 @@
+-- Written by tools/findings/generate.py from findings/transfers.toml. Do not edit.
+SET LOCAL ROLE lease_owner;
+
+CREATE OR REPLACE VIEW lease.transfer_states (state, place, is_listed, is_dismissed) AS VALUES
+  ('undecided', 1, true, false),
+  ('returned', 2, true, false),
+  ('refused', 3, true, false),
+  ('differs', 4, true, false),
+  ('failed', 5, false, false),
+  ('waiting', 6, false, false),
+  ('held', 7, false, true),
+  ('withheld', 8, false, true),
+  ('dropped', 9, false, true),
+  ('sent', 10, false, false);
+COMMENT ON VIEW lease.transfer_states IS 'The states in which transfers are shown, and how a Sender ends an item with each. Internal.';
+GRANT SELECT ON lease.transfer_states TO lease_coordinator, lease_reader;
+
+RESET ROLE;

@@ -1,0 +1,58 @@
+"""What the words of rules/transfers.txt stand for."""
+
+import decimal
+import hashlib
+import time
+import uuid
+
+KEYS_LAST_S = 86400
+
+
+def sends_of(reference):
+    """The name of a call of `send`, by its key."""
+    references = {"send": (0, reference), "send+": (1, reference), "send2": (0, f"{reference}/payment-2")}
+    digests = {name: hashlib.sha256("{} {}".format(*parts).encode()).digest() for name, parts in references.items()}
+    return {str(uuid.UUID(bytes=digest[:16], version=4)): name for name, digest in digests.items()}
+
+
+def store_record(query, prefix, run, payee, record, fence=0):
+    """`prefix` is that of the tables' names."""
+    state, *words = record.split()
+
+    def choose(otherwise=None, **values):
+        return next((values[word] for word in words if word in values), otherwise)
+
+    def insert(table, **values):
+        columns, marks = ", ".join(values), ", %s" * len(values)
+        query(f"INSERT INTO {prefix}{table} (run, payee, {columns}) VALUES (%s, %s{marks})", run, payee, *values.values())
+
+    payment, now = choose(1, second=2), int(time.time())
+    insert(
+        "transfer",
+        state=state,
+        amount=choose("70", other="60", negative="-5"),
+        sends=choose(0, spent=25),
+        generation=choose(1, earlier=0),
+        fence=fence,
+        key_number=choose(0, rekeyed=1),
+        failures=0,
+        receipt=choose(same="r-notice", own="r-own"),
+        payment=payment,
+        keyed_at=choose(young=now - 60, old=now - KEYS_LAST_S // 2 - 60, future=now + 3600),
+        verdict=choose(elsewhere="paid_elsewhere"),
+        noticed=choose(0, second=1, noticed=1, certain=1, resent=1),
+    )
+    if payment == 2:
+        insert("return", payment=1, receipt="r-returned", reason="")
+    if choose(noticed=True, certain=True, resent=True):
+        noticed_by, sequel = choose(certain="ann", resent="ann"), choose(resent="begun")
+        insert("return", payment=payment, receipt="r-notice", reason="closed", noticed_by=noticed_by, sequel=sequel)
+
+
+def describe(rows, due):
+    """The column `after`, from the record's state, amount and payment."""
+    words = (
+        state + " other" * (decimal.Decimal(amount) != decimal.Decimal(due)) + {1: "", 2: " second", 3: " third"}[payment]
+        for state, amount, payment in rows
+    )
+    return next(words, "-")
