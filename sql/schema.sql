@@ -897,6 +897,15 @@ CREATE TABLE lease.step (
 );
 CREATE UNIQUE INDEX step_allowed_once ON lease.step USING btree (kind, step, COALESCE(after, ''::text));
 
+-- The transfers that were returned or paid by other means, for a restore of the application's database.
+CREATE TABLE lease.transfer_payment (
+  kind text COLLATE "C" NOT NULL,
+  lease text COLLATE "C" NOT NULL,
+  payment integer NOT NULL,
+  is_paid_elsewhere boolean NOT NULL,
+  CONSTRAINT transfer_payment_pkey PRIMARY KEY (lease, kind)
+);
+
 -- What a command does to a lease in a condition. fits: fence, claim id, holder and token are those of the last grant. An expired lease is turned over before it is looked at. Outcomes that hang on more than this row (held or busy resources, counts, steps, attempts, overtaken) may replace the one given here; next_condition is the usual one.
 CREATE TABLE lease.transition (
   mode text COLLATE "C" NOT NULL,

@@ -181,8 +181,9 @@ static void append_open_transfers(const struct console *console, const struct re
 /* For a release: the counts of its last periods, and the open transfers of the oldest that are still being sent. */
 static void append_transfers(struct console *console, const struct report_rows *periods, const char *kind,
                              const char *job, struct buf *page) {
-    static const char *const count_names[] = {"period",  "amount",   "waiting", "sent",    "held", "refused", "returned", "undecided",
-                                              "differs", "withheld", "failed",  "dropped", "purged",  NULL};
+    static const char *const count_names[] = {"period",  "amount",   "waiting",   "sent",    "held",
+                                              "refused", "returned", "undecided", "differs", "withheld",
+                                              "failed",  "dropped",  "purged",    NULL};
     const char *values[OUTPUT_COLUMNS_MAX];
     size_t rows[RELEASED_PERIODS];
     struct report_rows counts = {0};

@@ -6,7 +6,7 @@
 
 struct transfer_state {
     const char *name;
-    const char *heading; /* NULL for one that only the record has */
+    const char *heading;                         /* NULL for one that only the record has */
     enum { BANK_NO, BANK_MAYBE, BANK_YES } bank; /* whether the bank has paid */
 };
 

@@ -71,4 +71,9 @@ $$;
 
 GRANT EXECUTE ON FUNCTION lease.figures_text TO lease_coordinator, lease_reader;
 GRANT SELECT ON lease.periods, lease.period_attempts, lease.known_jobs TO lease_coordinator, lease_reader;
+CREATE OR REPLACE VIEW lease.awaited_approvals AS
+  SELECT r.kind, r.lease, r.late_at FROM lease.period_report r WHERE r.code = 'waiting' AND r.late_at > statement_timestamp();
+COMMENT ON VIEW lease.awaited_approvals IS 'The periods of releases that wait for an approval, and are not late yet.';
+GRANT SELECT ON lease.awaited_approvals TO lease_coordinator, lease_reader;
+
 RESET ROLE;

@@ -67,7 +67,9 @@ def fill(shop, place, contracts, is_partitioned=False, more_tables=0):
 
 
 def spring(shop, program="Settlement", tree=ROOT):
-    needed = starter(tree / "clients/java") + [jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name]
+    needed = starter(tree / "clients/java") + [
+        jar for jar in libraries(4) if not OPTIONAL.search(jar.name) and "batch" not in jar.name
+    ]
     classes = compile_java(f"bench-{program}", [PROGRAMS / f"{program}.java"], needed)
     return [*JAVA, "-Xmx256m", "-cp", join([classes, *needed]), f"shop.{program}"], {
         "SPRING_DATASOURCE_URL": shop.jdbc_url

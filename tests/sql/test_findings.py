@@ -3,6 +3,7 @@
 
 import pytest
 
+from pages import ROOT
 from rules import command
 from test_calendars import LAST, MIDDLE, OLD, act, period, report
 
@@ -85,6 +86,8 @@ def test_release_that_failed_before__awaits_its_approval(lane):
     lane.decide(lane.grant_of(period(OLD)).says("fail", why="it adds up two currencies", code="unsendable"))
     lane.decide(report(**APPROVAL), at=60)
     assert states(lane)[OLD] == "awaiting_approval"
+    jobs = (ROOT / "coordinator/report/queries/jobs.sql").read_text().replace("$1", "NULL").replace("$2", "100")
+    assert "failed" not in [row[3] for row in lane.query(jobs)]
 
 
 def test_approval_query_that_fails__is_late_within_an_hour(lane):

@@ -51,8 +51,8 @@ static bool query_any_age(struct app_db *db, const char *name, const char *const
 
 static void keep_row(void *context, const struct app_row *row) {
     struct transfer_record *record = context;
-    struct buf *const texts[] = {&record->state, &record->amount, &record->due, &record->receipt, &record->detail,
- &record->seal, &record->verdict, &record->payment, &record->currency};
+    struct buf *const texts[] = {&record->state, &record->amount,  &record->due,     &record->receipt, &record->detail,
+                                 &record->seal,  &record->verdict, &record->payment, &record->currency};
     record->is_outdated = row->count < sizeof texts / sizeof *texts;
     for (size_t i = 0; i < row->count; i++)
         buf_append_text(texts[i], row->values[i] != NULL ? row->values[i] : "");
@@ -151,12 +151,13 @@ bool transfer_record_return(struct app_db *db, const struct transfer_notice *not
     bool is_mysql = app_db_dialect(db) == APP_MYSQL, is_ok = split(notice->reference, &run, &payee, error);
     const char *const values[] = {buf_text(&run), payee,       notice->payment, notice->receipt,
                                   notice->reason, notice->who, notice->sequel};
-    is_ok = is_ok &&
-            app_job_query(db, embedded_query(is_mysql ? "transfer_notice_mysql" : "transfer_notice"), values, 7, NULL,
-                          error) &&
-            app_job_query(db, embedded_query("transfer_noticed"), values, 2, NULL, error) &&
-            app_db_query(db, is_mysql ? "CALL leasehold_enqueue($1, $2, $3, 0)" : "SELECT lease_outbox.enqueue($1, $2, $3)",
-                         (const char *const[]){notice->kind, notice->reference, notice->payload}, 3, NULL, error);
+    is_ok =
+        is_ok &&
+        app_job_query(db, embedded_query(is_mysql ? "transfer_notice_mysql" : "transfer_notice"), values, 7, NULL,
+                      error) &&
+        app_job_query(db, embedded_query("transfer_noticed"), values, 2, NULL, error) &&
+        app_db_query(db, is_mysql ? "CALL leasehold_enqueue($1, $2, $3, 0)" : "SELECT lease_outbox.enqueue($1, $2, $3)",
+                     (const char *const[]){notice->kind, notice->reference, notice->payload}, 3, NULL, error);
     buf_release(&run);
     return is_ok;
 }

@@ -41,7 +41,16 @@ struct transfer_notice {
 bool transfer_record_return(struct app_db *db, const struct transfer_notice *notice, struct error *error) MUST_USE;
 
 /* The columns of transfer_amounts.sql. */
-enum { RESTORED_RUN, RESTORED_PAYEE, RESTORED_AMOUNT, RESTORED_STATE, RESTORED_CURRENCY, RESTORED_PAYMENT, RESTORED_NAME, RESTORED_PAYLOAD };
+enum {
+    RESTORED_RUN,
+    RESTORED_PAYEE,
+    RESTORED_AMOUNT,
+    RESTORED_STATE,
+    RESTORED_CURRENCY,
+    RESTORED_PAYMENT,
+    RESTORED_NAME,
+    RESTORED_PAYLOAD
+};
 
 /* Records that each may have been paid, unless that is known, and which of its payments were returned. */
 bool transfer_record_restore(struct app_db *db, const char *kind, const struct db_result *transfers,

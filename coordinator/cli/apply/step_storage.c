@@ -68,15 +68,16 @@ static const struct {
               {"leasehold_transfer", "transfer_table"},
               {"leasehold_return", "return_table"}};
 
-#define ADD_COLUMNS \
-    "ALTER TABLE leasehold_transfer ADD currency varchar(12), ADD payment int NOT NULL DEFAULT 1,\n" \
+#define ADD_COLUMNS                                                                                                    \
+    "ALTER TABLE leasehold_transfer ADD currency varchar(12), ADD payment int NOT NULL DEFAULT 1,\n"                   \
     "  ADD keyed_at bigint, ADD verdict varchar(14), ADD noticed int NOT NULL DEFAULT 0"
 
 static const char *columns_query(const struct plan *plan) {
     return embedded_query(plan->dialect == APP_MYSQL ? "apply/transfer_columns_mysql" : "apply/transfer_columns");
 }
 
-/* Only if they are missing, so that a second run takes no lock. The wait is bounded, because Senders queue behind it. */
+/* Only if they are missing, so that a second run takes no lock. The wait is bounded, because Senders queue behind it.
+ */
 static void write_columns(const struct plan *plan, struct buf *script) {
     static const char run[] = "\0PREPARE leasehold_statement FROM @leasehold_sql\0EXECUTE leasehold_statement\0"
                               "DEALLOCATE PREPARE leasehold_statement";

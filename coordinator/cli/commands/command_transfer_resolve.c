@@ -37,7 +37,8 @@ static bool read_verdict(const struct arguments *arguments, struct verdict *verd
             given++;
         }
     if (given != 1)
-        return error_set(error, ERROR_REJECT, "usage", "give one of --sent, --not-sent, --paid-elsewhere and --returned");
+        return error_set(error, ERROR_REJECT, "usage",
+                         "give one of --sent, --not-sent, --paid-elsewhere and --returned");
     verdict->receipt = arguments_text(arguments, "receipt");
     if (verdict->receipt != NULL && (is(verdict, "not_sent") || strlen(verdict->receipt) > RECEIPT_MAX))
         return error_set(error, ERROR_REJECT, "usage",
@@ -59,8 +60,8 @@ static enum cli_exit fail_in_record(struct cli *cli, const struct error *error) 
 static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
     const struct buf *state = &verdict->record.state;
     struct error error;
-    if (!transfer_record_resolve(verdict->db, verdict->reference, verdict->type->to, verdict->receipt, buf_text(&verdict->who),
-                                 &error) ||
+    if (!transfer_record_resolve(verdict->db, verdict->reference, verdict->type->to, verdict->receipt,
+                                 buf_text(&verdict->who), &error) ||
         !transfer_record_read(verdict->db, verdict->reference, &verdict->record, &error))
         return fail_in_record(cli, &error);
     if (strcmp(buf_text(state), verdict->type->to) != 0)
@@ -69,7 +70,7 @@ static enum cli_exit decide(struct cli *cli, struct verdict *verdict) {
                         state->size > 0 ? buf_text(state) : "missing");
     cli_note(cli, "%s",
              is(verdict, "sent") ? "recorded as sent; the retry only books it, and calls no bank"
-                      : "recorded as not sent; the retry sends it under a new key");
+                                 : "recorded as not sent; the retry sends it under a new key");
     return word_send_command(cli, LEASE_COMMAND_RETRY, word_compose_who, NULL);
 }
 
@@ -139,8 +140,8 @@ static enum cli_exit pay_elsewhere(struct cli *cli, struct verdict *verdict) {
     if (is_waiting)
         return cli_fail(cli, CLI_NO, "do not pay it yet: stop it with 'leasectl cancel', and repeat this command",
                         "%s is waiting to be sent, or has been purged", verdict->reference);
-    if (!transfer_record_pay(verdict->db, verdict->reference, record, buf_text(&verdict->currency), verdict->receipt, buf_text(&verdict->who),
-                             &error) ||
+    if (!transfer_record_pay(verdict->db, verdict->reference, record, buf_text(&verdict->currency), verdict->receipt,
+                             buf_text(&verdict->who), &error) ||
         !transfer_record_read(verdict->db, verdict->reference, record, &error))
         return fail_in_record(cli, &error);
     if (!transfer_record_is_paid_elsewhere(record))
@@ -159,7 +160,8 @@ static enum cli_exit check_return(struct cli *cli, const struct verdict *verdict
                         "a return needs the newer columns of leasehold_transfer [record_outdated]");
     if (verdict->payment < present)
         return cli_fail(cli, CLI_NO, "if the bank has returned a later one too, give its number as --payment",
-                        "payment %" PRId64 " of %s is recorded as returned already", verdict->payment, verdict->reference);
+                        "payment %" PRId64 " of %s is recorded as returned already", verdict->payment,
+                        verdict->reference);
     if (verdict->payment > present || !transfer_verdict_takes(verdict->type, buf_text(&record->state)))
         return cli_fail(cli, CLI_NO, "'leasectl transfer ls' with --app-database gives each transfer's receipt",
                         "payment %" PRId64 " of %s has not been sent: its record in this database is %s",
@@ -186,9 +188,11 @@ static enum cli_exit record_return(struct cli *cli, struct verdict *verdict) {
     json_text_put_string(&payload, "seal", buf_text(&record->seal));
     json_text_put_string(&payload, "currency", record->currency.size > 0 ? record->currency.data : NULL);
     buf_append_byte(&payload, '}');
-    const char *receipt = record->receipt.size > 0 || verdict->receipt == NULL ? buf_text(&record->receipt) : verdict->receipt;
-    const struct transfer_notice notice = {verdict->kind, verdict->reference, buf_text(&payload), buf_text(&record->payment),
-                                           receipt, verdict->reason, buf_text(&verdict->who), verdict->type->to};
+    const char *receipt =
+        record->receipt.size > 0 || verdict->receipt == NULL ? buf_text(&record->receipt) : verdict->receipt;
+    const struct transfer_notice notice = {
+        verdict->kind, verdict->reference, buf_text(&payload),      buf_text(&record->payment),
+        receipt,       verdict->reason,    buf_text(&verdict->who), verdict->type->to};
     bool is_ok = transfer_record_return(verdict->db, &notice, &error);
     buf_release(&payload);
     if (!is_ok)
@@ -237,22 +241,24 @@ const struct cli_command command_transfer_resolve = {
         "--paid-elsewhere takes a refused, returned, held, withheld or cancelled transfer. Run it first, and pay only\n"
         "if it succeeds. Without it, a later release of the period can pay the payee again.\n"
         "\n"
-        "--returned takes a transfer whose money has come back. It is then listed until you retry it or pay it by other\n"
+        "--returned takes a transfer whose money has come back. It is then listed until you retry it or pay it by "
+        "other\n"
         "means. If the bank's reference ends with /payment-2, leave that out of TRANSFER, and add --payment 2.\n"
         "\n"
         "Exit code 1: the verdict does not fit the transfer's state. Needs write access to the kind's topic.\n",
     .examples =
         "$ leasectl transfer resolve transfers/settlement/royalties/2026-06/17 --sent --actor ann --reason seen\n"
         "  records that the payee 17 has the money\n",
-    .options = (const struct argument_option[]){{"sent", 0, NULL, "the bank has made the transfer"},
-                                                {"not-sent", 0, NULL, "the bank has not made it, and will not"},
-                                                {"paid-elsewhere", 0, NULL, "you pay it by hand, or in a later period"},
-                                                {"returned", 0, NULL, "the bank has returned the money"},
- {"payment", 0, "N", "with --returned: which payment of the transfer (1)"},
- {"receipt", 0, "TEXT", "the bank's id of the payment"},
-                                                WORD_WHO("recorded with the transfer, and in the journal"),
-                                                WORD_WAIT,
-                                                {0}},
+    .options =
+        (const struct argument_option[]){{"sent", 0, NULL, "the bank has made the transfer"},
+                                         {"not-sent", 0, NULL, "the bank has not made it, and will not"},
+                                         {"paid-elsewhere", 0, NULL, "you pay it by hand, or in a later period"},
+                                         {"returned", 0, NULL, "the bank has returned the money"},
+                                         {"payment", 0, "N", "with --returned: which payment of the transfer (1)"},
+                                         {"receipt", 0, "TEXT", "the bank's id of the payment"},
+                                         WORD_WHO("recorded with the transfer, and in the journal"),
+                                         WORD_WAIT,
+                                         {0}},
     .words_least = 1,
     .words_most = 1,
     .run = run_resolve,

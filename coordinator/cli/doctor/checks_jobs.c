@@ -66,7 +66,8 @@ static bool seals_currency(const struct document *plan, const char *currency) {
     for (size_t i = 0; (also = document_text_at(plan, "sealing.also", i)) != NULL; i++)
         if (mentions(also, currency))
             return true;
-    return document_has(plan, "sealing.currency") || mentions(document_text(plan, "sealing.payee"), currency) || (amount != NULL && strpbrk(amount, "*/"));
+    return document_has(plan, "sealing.currency") || mentions(document_text(plan, "sealing.payee"), currency) ||
+           (amount != NULL && strpbrk(amount, "*/"));
 }
 
 static void look_at_seal(struct checks *checks, const struct app_plan *plan, const struct table *table) {

@@ -80,7 +80,8 @@ static void note_row(void *context, const struct app_row *row) {
 static bool dismiss_returned(struct outbox_action *action, const struct db_result *transfers, struct error *error) {
     for (size_t row = 0; row < db_rows(transfers); row++)
         if (strcmp(db_text(transfers, row, RESTORED_STATE, NULL), "returned") == 0 &&
-            !outbox_action_send(action, LEASE_COMMAND_DISMISS, db_text(transfers, row, RESTORED_NAME, NULL), true, error))
+            !outbox_action_send(action, LEASE_COMMAND_DISMISS, db_text(transfers, row, RESTORED_NAME, NULL), true,
+                                error))
             return false;
     return true;
 }
@@ -92,7 +93,8 @@ static bool mark_transfers(struct restore *restore, const char *keys, struct err
     bool is_ok = outbox_action_ask(action, "transfer_any", keys, NULL, &any, error) &&
                  (db_rows(any) == 0 || outbox_action_ask(action, "transfer_amounts", keys, NULL, &amounts, error));
     if (is_ok && amounts != NULL) {
-        is_ok = action->is_dry || (transfer_record_restore(action->sender.db, action->source.kind, amounts, error) && dismiss_returned(action, amounts, error));
+        is_ok = action->is_dry || (transfer_record_restore(action->sender.db, action->source.kind, amounts, error) &&
+                                   dismiss_returned(action, amounts, error));
         restore->transfers += db_rows(amounts);
     }
     db_result_free(any);

@@ -13,7 +13,7 @@ known AS (
          CASE WHEN p.problem <> 'unknown_zone' THEN p.since END AS since,   -- which no dismissal ends
          CASE WHEN p.problem <> 'unfinished' THEN p.remedy END AS remedy, p.waits_for, j.is_overdue IS TRUE AS is_overdue,
          (j.failures > 0 OR r.cause IS NOT NULL OR p.problem IS NOT NULL) IS TRUE AS has_problem
-    FROM lease.jobs AS j
+    FROM (SELECT * FROM lease.jobs WHERE (kind, lease) NOT IN (SELECT kind, lease FROM lease.awaited_approvals)) AS j
     FULL JOIN lease.refused_starts AS r USING (kind, lease)
     FULL JOIN (SELECT kind, job AS lease, job, k.succeeded_at FROM lease.calendars AS x FULL JOIN lease.known_jobs AS k USING (kind, job)
                 WHERE x.every IS NOT NULL OR NOT k.is_retired) AS c USING (kind, lease)

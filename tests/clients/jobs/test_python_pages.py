@@ -82,7 +82,8 @@ def project(shop, tmp_path):
         "shop/models.py": MODELS + model + approval,
         "shop/bank.py": BANK,
         "shop/jobs.py": "from django.db.models import Sum\n" + jobs.replace("check=", f"{seal}check="),
-        "shop/transfers.py": transfers,
+        "shop/transfers.py": snippet("job-money.md", "returns")
+        + transfers.replace("record=record", "record=record, hold=hold, returned=returned"),
         "test_jobs.py": snippet("rehearsal.md", "rehearsal"),
     }
     (tmp_path / "shop").mkdir()
@@ -107,7 +108,7 @@ from django.core.management import call_command
 from shop import bank
 from shop.jobs import settle_royalties
 from shop.models import Approval, Receipt
-from shop.transfers import release_royalties
+from shop.transfers import on_return, release_royalties
 
 def approve():
     result = leasehold.Client().result_of("royalties", "{LAST_MONTH}")
@@ -117,6 +118,9 @@ def approve():
 def stop():
     until = time.monotonic() + 300
     while Receipt.objects.count() < {CONTRACTS - 1} and time.monotonic() < until:
+        time.sleep(0.2)
+    on_return("settlement/royalties/{LAST_MONTH}/1", "r-1", "closed")
+    while Receipt.objects.count() == {CONTRACTS - 1} and time.monotonic() < until:
         time.sleep(0.2)
     os.kill(os.getpid(), signal.SIGTERM)
 
@@ -133,7 +137,7 @@ print("sent", sum(bank.paid.values()), "in", len(bank.calls), "calls")
     assert outcomes == ["FINISHED", "NOT_READY", "FINISHED", "ALREADY_FINISHED"]
     assert f"sent {70 * (CONTRACTS - 1)} in {CONTRACTS + 1} calls" in said
     problems = [one["subject"] for one in place.ctl_json("stuck", ok=(0, 1)) if "royalties" in one["subject"]]
-    assert problems == [f"transfers/settlement/royalties/{LAST_MONTH}/7"]
+    assert problems == [f"transfers/settlement/royalties/{LAST_MONTH}/{payee}" for payee in (7, 1)]
 
 
 def test_rehearsal__passes_for_the_pages_job(project):

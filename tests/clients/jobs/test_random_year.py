@@ -1,10 +1,12 @@
 # ctest: LABEL mysql,slow TIMEOUT 5400 TAKES 2000 BUSY
 """A year of a job, its release and its Senders on two hosts, under random faults and deployments.
 
-The operator does only what `stuck` says. The bank has a lookup for odd payees, and none for even ones. The hosts' clock
+The operator does only what `stuck` says. A seller has two contracts: the odd one is paid in KRW, for which the bank has a
+lookup, and the even one in USD. The hosts ask the bank for notices of returns, and get each one again and again. Their clock
 is a table, and reaches the real time with the last month. The checker reads the tables and the bank.
 """
 
+import collections
 import contextlib
 import datetime
 import json
@@ -46,7 +48,14 @@ TABLES = [
     "CREATE TABLE royalty (period varchar(7), contract_id int, amount int, rate int, formula int)",
     "CREATE TABLE summary (period varchar(7), total bigint)",
     "CREATE TABLE transfer (period varchar(7), contract_id int)",
+    "CREATE TABLE on_hold (period varchar(7), seller int)",
 ]
+
+
+def payment_of(reference):
+    """The month and the contract."""
+    month, seller, currency = re.search(r"/(\d+-\d+)/(\d+)/([A-Z]+)", reference).groups()
+    return month, 2 * int(seller) - (currency == "KRW")
 
 
 def beginning(number):
@@ -63,6 +72,7 @@ class Year(Site):
         self.ctl, self.rates, self.advice = Leasectl.of(place, app_database=database.shop.url), {}, set()
         self.bank, self.framework, self.chance = bank, framework, random.Random(SEED)
         self.closed, self.withheld, self.listed = set(), set(), set()
+        self.held, self.sent_despite_hold = set(), []
         bank.fate = self.fate
         self.ctl("kind", "add", self.job, "--mode", "pool", "--brake-after", "10", "--ttl", f"{TTL_S}s").check(YES)
         self.ctl("outbox", "install").check(YES)
@@ -74,12 +84,25 @@ class Year(Site):
 
     def fate(self, reference):
         time.sleep(0.05)
-        if int(reference.rpartition("/")[2]) in self.closed:
+        month, contract = payment_of(reference)
+        self.sent_despite_hold += [reference] * ((month, (contract + 1) // 2) in self.held)
+        if contract in self.closed:
             return "refused"
-        return self.chance.choices(["ok", "lost", "unanswered", "error"], [94, 2, 2, 2])[0]
+        return self.chance.choices(["ok", "lost", "unanswered", "error", "bounced"], [93, 2, 2, 2, 1])[0]
 
     def received(self, month):
-        return self.bank.received(f"settlement/{self.job}/{month}/")
+        """By contract, without the payments that were returned."""
+        found, prefix = collections.defaultdict(list), f"settlement/{self.job}/{month}/"
+        with self.bank.lock:
+            for name, amounts in self.bank.received(prefix).items():
+                found[payment_of(prefix + name)[1]] += amounts[prefix + name in self.bank.returned :]
+        return {contract: amounts for contract, amounts in found.items() if amounts}
+
+    def is_paid(self, month):
+        """Or listed; and the application has booked just those who have their money."""
+        received, listed = self.received(month), {contract for own, contract in self.listed if own == month}
+        is_booked = self.count("transfer", month) == len(received)
+        return is_booked and len(received.keys() | listed) == self.count("sale", month)
 
     def arguments(self):
         return [*super().arguments(), str(self.version), str(self.loops)]
@@ -94,6 +117,12 @@ class Year(Site):
     def end_month(self, is_imported=True):
         self.months.append(month := f"{beginning(len(self.months)):%Y-%m}")
         self.closed.add(self.random.randint(1, CONTRACTS))
+        self.held.add((month, seller := self.random.randint(1, CONTRACTS // 2)))
+        self.shop.query(f"INSERT INTO on_hold VALUES ('{month}', {seller})")
+        with self.bank.lock:
+            paid = sorted(reference for reference, amounts in self.bank.paid.items() if amounts)
+        for reference in self.random.sample(paid, min(len(paid), 1)):
+            self.bank.give_back(reference)
         self.sell(month, range(1, (self.contracts if is_imported else 20) + 1))
         if is_imported:
             self.shop.query(f"INSERT INTO imported VALUES ('{month}')")
@@ -156,12 +185,20 @@ class Year(Site):
         code, cause, subject = problem["problem"], problem["cause"], problem["subject"]
         offered = {word: one["command"] for one in problem["choices"] for word in one["command"].split()}
         if code == "transfer_refused":
-            self.closed.discard(int(subject.rpartition("/")[2]))
+            self.closed.discard(payment_of(subject)[1])
             taken = "retry"
+        elif code == "transfer_returned":
+            taken = "retry"
+            self.advice.add(code)
         elif code == "transfer_undecided":
-            taken = "--sent" if self.bank.paid.get(subject.partition("/")[2]) else "--not-sent"
+            name = subject.partition("/")[2]
+            payment = self.shop.query(
+                f"SELECT payment FROM leasehold_transfer WHERE CONCAT(run, '/', payee) = '{name}'"
+            )
+            ending = f"/payment-{payment[0][0]}" if payment and payment[0][0] > 1 else ""
+            taken = "--sent" if self.bank.paid.get(name + ending) else "--not-sent"
         elif code == "transfer_differs":
-            self.listed.add(tuple(subject.split("/")[-2:]))
+            self.listed.add(payment_of(subject))
             taken = "dismiss"
         elif code == "outbox_held":
             taken = "restored"
@@ -185,11 +222,22 @@ class Year(Site):
         if done.code == YES:
             self.advice |= {words[0], taken}
 
+    def clear_holds(self):
+        """Those that a Sender has met."""
+        for (name,) in self.shop.query(
+            "SELECT CONCAT(run, '/', payee) FROM leasehold_transfer WHERE detail = 'unverified'"
+        ):
+            month, contract = payment_of(name)
+            self.held.discard((month, (contract + 1) // 2))
+            self.shop.query(f"DELETE FROM on_hold WHERE period = '{month}' AND seller = {(contract + 1) // 2}")
+
     def operate_until(self, is_done, what):
         def step():
             self.bank.answers.clear()  # it forgets its keys
             for month in set(self.months[-3:]) - self.withheld:
                 self.approve(month)
+            if len(self.months) > 1:
+                self.clear_holds()
             for problem in (problems := self.problems()):
                 self.follow(problem)
             return is_done(problems)
@@ -204,10 +252,8 @@ class Year(Site):
             is_quiet = is_quiet and all(one["subject"][-7:] > self.months[-1] for one in problems)
             periods = self.ctl("jobs", f"settlement/{self.job}-transfers", "-o", "json").json
             states = {one["state"] for one in periods if one["period"] <= self.months[-1]}
-            is_booked = len(self.months) == 1 or self.count("transfer", self.months[-1]) == self.count(
-                "sale", self.months[-1]
-            )
-            return is_quiet and states and states <= {"finished", "closed"} and is_booked
+            is_over = is_quiet and states and states <= {"finished", "closed"}
+            return is_over and all(map(self.is_paid, self.months[1:]))
 
         self.operate_until(is_done, f"{self.months[-1]} is paid")
 
@@ -337,7 +383,7 @@ def live(year):
         event()
         year.catch_up()
     assert len(year.months) == MONTHS and year.problems() == []
-    assert {"close", "retry", "start-over", "--sent", "--not-sent", "restored"} <= year.advice
+    assert {"close", "retry", "start-over", "--sent", "--not-sent", "restored", "transfer_returned"} <= year.advice
 
 
 def check(year):
@@ -349,14 +395,18 @@ def check(year):
         rate, formula = year.rates.get(month, paid[0][2]), paid[0][3]
         assert paid == [(contract, amount * rate + formula, rate, formula) for contract, amount in sales], month
         assert query(f"SELECT total FROM summary WHERE period = '{month}'") == [(sum(row[1] for row in paid),)], month
-        assert year.count("transfer", month) == len(paid), month
         approved = set(query(f"SELECT contract_id, amount FROM approved WHERE period = '{month}'"))
         received = year.received(month)
-        assert len(received) == len(paid) and {row[:2] for row in paid} <= approved, month
+        assert {row[:2] for row in paid} <= approved and received.keys() <= {row[0] for row in paid}, month
+        assert sorted(query(f"SELECT contract_id FROM transfer WHERE period = '{month}'")) == sorted(zip(received)), (
+            month
+        )
         for contract, amount, *_ in paid:
-            (sent,) = received[str(contract)]
-            assert sent == amount or ((month, str(contract)) in year.listed and (contract, sent) in approved), month
-    assert year.received(old) == {}
+            sent = received.get(contract, [])
+            is_listed = (month, contract) in year.listed and all((contract, one) in approved for one in sent)
+            assert sent == [amount] or (is_listed and len(sent) <= 1), (month, contract)
+    assert year.received(old) == {} and year.sent_despite_hold == []
+    assert all(f"/{currency}" in reference for reference, currency in year.bank.currencies.items())
 
 
 class Database:

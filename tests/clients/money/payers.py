@@ -99,7 +99,9 @@ class Python:
             "version": options.get("version", 0),
         } | more
         if columns := options.get("seal"):
-            more["seal"] = leasehold.Seal(payee=columns[0], amount=columns[1], also=columns[2:], currency=options.get("currency"))
+            more["seal"] = leasehold.Seal(
+                payee=columns[0], amount=columns[1], also=columns[2:], currency=options.get("currency")
+            )
             more["totals"] = lambda chunk: {"payees": execute(chunk.connection, "SELECT count(*) FROM royalty")[0][0]}
         if statement := options.get("discard"):
             more["discard"] = lambda chunk: execute(chunk.connection, statement)
@@ -139,7 +141,9 @@ class Python:
 
         def sender(find, keys_last):
             own = {"hold": hold, "record": record, "returned": returned, "database": self.database}
-            return leasehold.Sender(lambda one: call_bank(self.bank, one, "POST"), find=find, keys_last=keys_last, **own)
+            return leasehold.Sender(
+                lambda one: call_bank(self.bank, one, "POST"), find=find, keys_last=keys_last, **own
+            )
 
         def handle(item):
             if once and item.name in self.tried:

@@ -110,7 +110,13 @@ def test_restore_from_before_a_return__does_not_let_its_notice_reopen_the_second
     assert len(ledger(month)[1]) == 3
     month.follow(*month.problems("transfer_returned"), "retry")
     month.await_counts(sent=3)
-    assert month.received() == {"again": [1], "again/payment-2": [1], "listed": [2], "listed/payment-2": [2], "by-hand": [3]}
+    assert month.received() == {
+        "again": [1],
+        "again/payment-2": [1],
+        "listed": [2],
+        "listed/payment-2": [2],
+        "by-hand": [3],
+    }
     assert [len(one) for one in ledger(month)] == [6, 3]
 
 

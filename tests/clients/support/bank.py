@@ -2,6 +2,7 @@
 
 POST /transfers?reference=&key=&amount= answers 200 with a receipt, 402 for a refusal, 503 if it did nothing, and 500
 for an error that says nothing about the money. GET /transfers?reference= answers 200 with the receipt, or 404.
+GET /transfers?notice=N answers with the reference and the receipt of one of the payments that were returned, or 404.
 """
 
 import collections
@@ -46,11 +47,11 @@ class Bank(http.server.ThreadingHTTPServer):
         self.url, self.lock = f"http://127.0.0.1:{self.server_port}/transfers", threading.RLock()
         self.paid = collections.defaultdict(list)
         """The amounts that have left, by reference."""
-        self.receipts, self.currencies, self.returned = {}, {}, set()
+        self.receipts, self.currencies, self.returned = {}, {}, []
         self.calls, self.answers = collections.defaultdict(list), {}
         self.is_down, self.forgets, self.connections = False, False, set()
         self.fate = lambda reference: "ok"
-        """ok, refused, unavailable, error, or a time-out before or after paying: lost or unanswered."""
+        """ok, refused, unavailable, error, bounced (ok, and returned at once), or a time-out: lost or unanswered."""
         self.lookup = lambda reference: "found" if self.paid.get(reference) else "none"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -85,10 +86,14 @@ class Bank(http.server.ThreadingHTTPServer):
                 if self.answers[key][0] == 200:
                     self.paid[reference].append(decimal.Decimal(amount))
                     self.receipts[reference], self.currencies[reference] = f"r-{key}", currency
+                    self.returned += [reference] * (fate == "bounced")
             return (None, None) if fate == "unanswered" else self.answers[key]
 
-    def look_up(self, reference):
+    def look_up(self, reference=None, notice=None):
         with self.lock:
+            if notice:
+                one = self.returned[int(notice) % len(self.returned)] if self.returned else None
+                return (200, f"{one} {self.receipts[one]}") if one else (404, None)
             self.calls[reference].append("find")
             found = "error" if self.is_down else self.lookup(reference)
             answers = {"none": (404, None), "error": (503, None), "returned": (200, "r-returned")}
@@ -97,7 +102,7 @@ class Bank(http.server.ThreadingHTTPServer):
     def give_back(self, reference):
         """Returns the receipt. A lookup still finds the payment."""
         with self.lock:
-            self.returned.add(reference)
+            self.returned += [reference] * (reference not in self.returned)
             return self.receipts[reference]
 
     def received(self, prefix):

@@ -24,7 +24,9 @@ def store_record(query, prefix, run, payee, record, fence=0):
 
     def insert(table, **values):
         columns, marks = ", ".join(values), ", %s" * len(values)
-        query(f"INSERT INTO {prefix}{table} (run, payee, {columns}) VALUES (%s, %s{marks})", run, payee, *values.values())
+        query(
+            f"INSERT INTO {prefix}{table} (run, payee, {columns}) VALUES (%s, %s{marks})", run, payee, *values.values()
+        )
 
     payment, now = choose(1, second=2), int(time.time())
     insert(
@@ -52,7 +54,9 @@ def store_record(query, prefix, run, payee, record, fence=0):
 def describe(rows, due):
     """The column `after`, from the record's state, amount and payment."""
     words = (
-        state + " other" * (decimal.Decimal(amount) != decimal.Decimal(due)) + {1: "", 2: " second", 3: " third"}[payment]
+        state
+        + " other" * (decimal.Decimal(amount) != decimal.Decimal(due))
+        + {1: "", 2: " second", 3: " third"}[payment]
         for state, amount, payment in rows
     )
     return next(words, "-")

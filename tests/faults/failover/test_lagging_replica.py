@@ -4,6 +4,7 @@
 import shlex
 
 from leasectl import DATA, TEMPORARY, YES, Leasectl
+from waiting import eventually
 
 
 def test_watch__compares_the_replica_with_the_primary(world, small_place, tmp_path):
@@ -26,3 +27,18 @@ def test_watch__compares_the_replica_with_the_primary(world, small_place, tmp_pa
     assert done.out == "" and "replica" in done.err
     standby.query("SELECT pg_wal_replay_resume()")
     assert run(read).check(YES).out == "10\n"
+
+
+def test_doctor__reports_a_standby_until_it_is_synchronous(world, small_place, tmp_path):
+    def is_reported():
+        rows = Leasectl.of(small_place, app_database=primary.account())("doctor", file, "-o", "json").json
+        return "async_replica" in {row["check"] for row in rows if row["state"] != "ok"}
+
+    (file := tmp_path / "leasehold.ini").write_text("[application]\nname = shop\n[transfers]\n")
+    primary = world.server("primary")
+    assert not is_reported()
+    world.follower("standby", of=primary)
+    eventually(is_reported, 30, every=0.5)
+    primary.query("ALTER SYSTEM SET synchronous_standby_names = '*'")
+    primary.query("SELECT pg_reload_conf()")
+    eventually(lambda: not is_reported(), 30, every=0.5)

@@ -257,8 +257,13 @@ def test_copy__gives_a_worker_no_row(app):
     with pytest.raises(ERRORS, match="this outbox is held"):
         (one := app.session()).ask("lock_sent", "files", ["a"])
     one.rollback()
+    if app.is_mysql:
+        with pytest.raises(ERRORS, match="this outbox is held"):
+            one.ask("lock_one", "files", "a")
+        one.rollback()
     app.query(f"DELETE FROM {source} WHERE kind = 'files'")
-    assert app.session().ask("lock_sent", "files", ["a"]) == ["a"]
+    assert one.ask("lock_sent", "files", ["a"]) == ["a"]
+    assert not app.is_mysql or [one.ask("lock_one", "files", key) for key in "ab"] == [["a"], []]
 
 
 def test_resolve__acts_only_on_a_refused_row(app):

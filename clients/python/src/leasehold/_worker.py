@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self
 
 CLOSING_S = 5  # how long `close` waits for the idle threads to close their database connections
+GATHER_S = 0.1
 HUNG_MAX = 256  # each keeps a thread, and perhaps a database connection
 
 
@@ -78,7 +79,7 @@ class Worker:
         self._hung: set[Item] = set()
         self._pid = os.getpid()
         self._outcomes: Counter[str] = Counter()
-        self._active_at = clock()
+        self._active_at = self._reported_at = clock()
         self._is_draining = False
         link.on_grant = self._take
         link.timers.append(self._tick)
@@ -231,7 +232,7 @@ class Worker:
                     self._link.wake.set()
 
     def _tick(self, now: float) -> None:
-        done = [self._done.get() for _ in range(self._done.qsize())]
+        done = self._take_done(now)
         for item in done:
             if not item.held:
                 self._renewals.lose(item._attempt)
@@ -242,6 +243,14 @@ class Worker:
         self._replace_hung_threads()
         if not self._is_draining:
             self._demand.keep_open(self._credit - self._busy, now)
+
+    def _take_done(self, now: float) -> list[Item]:
+        """While the threads have work, endings gather, because each message costs the brokers as much as many endings."""
+        count, has_work = self._done.qsize(), not (self._is_draining or self._ready.empty())
+        if has_work and count < (self._credit - self._concurrency) // 3 and now - self._reported_at < GATHER_S:
+            return []
+        self._reported_at = now
+        return [self._done.get() for _ in range(count)]
 
     def _replace_hung_threads(self) -> None:
         for item in list(self._running):

@@ -30,11 +30,14 @@ import org.springframework.boot.SpringBootConfiguration;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** A host of test_random_year.py in Spring. On a timer, it settles and releases months. Its worker sends them. */
 @SpringBootConfiguration
 @EnableAutoConfiguration
 public class Host {
+    private static final String SELLER = "FLOOR((contract_id + 1) / 2)";
+    private static final String CURRENCY = "CASE MOD(contract_id, 2) WHEN 1 THEN 'KRW' ELSE 'USD' END";
     private static final String SALES = "SELECT contract_id, amount FROM sale WHERE period = #{#period}";
     private static final String IS_IMPORTED = "#{@jobs.count('imported', #period) > 0}";
 
@@ -54,14 +57,16 @@ public class Host {
 
         @LeasedJob(name = "${JOB}", every = Every.MONTH, first = "${FIRST}", zone = "UTC", lateAfter = "0s",
                 reads = "contract/*", watch = SALES, output = {"royalty.period", "summary.period"}, ready = IS_IMPORTED,
-                seal = @Seal(payee = "contract_id", amount = "amount"), ttl = "4s", waitUpTo = "5s", version = 1)
+                seal = @Seal(payee = SELLER, amount = "amount", currency = CURRENCY),
+                ttl = "4s", waitUpTo = "5s", version = 1)
         public void settleOld(int loops, Random random) {
             settle(1, loops, random);
         }
 
         @LeasedJob(name = "${JOB}", every = Every.MONTH, first = "${FIRST}", zone = "UTC", lateAfter = "0s",
                 reads = "contract/*", watch = SALES, output = {"royalty.period", "summary.period"}, ready = IS_IMPORTED,
-                seal = @Seal(payee = "contract_id", amount = "amount"), ttl = "4s", waitUpTo = "5s", version = 2)
+                seal = @Seal(payee = SELLER, amount = "amount", currency = CURRENCY),
+                ttl = "4s", waitUpTo = "5s", version = 2)
         public void settleNew(int loops, Random random) {
             settle(2, loops, random);
         }
@@ -75,16 +80,40 @@ public class Host {
 
         @ItemHandler(kind = "${JOB}", concurrency = "2")
         public void send(Item item) {
-            Sender sender = new Sender(transfer -> callBank(transfer, "POST")).record((connection, transfer, receipt) ->
-                    jdbc.update("INSERT INTO transfer VALUES (?, ?)", transfer.period(),
-                            Long.valueOf(transfer.payee())));
-            boolean hasLookup = item.name().charAt(item.name().length() - 1) % 2 == 1;
-            (hasLookup ? sender.find(transfer -> callBank(transfer, "GET")) : sender).handle(item);
+            Sender sender = new Sender(transfer -> callBank(transfer, "POST"))
+                    .hold((connection, one) -> jdbc.queryForList("SELECT 1 FROM on_hold WHERE period = ? AND seller = ?",
+                            one.period(), Long.valueOf(one.payee())).isEmpty() ? null : "unverified")
+                    .record((connection, one, receipt) -> jdbc.update("INSERT INTO transfer VALUES (?, ?)", rowOf(one)))
+                    .returned((connection, one, reason) ->
+                            jdbc.update("DELETE FROM transfer WHERE period = ? AND contract_id = ?", rowOf(one)));
+            (item.name().endsWith("KRW") ? sender.find(transfer -> callBank(transfer, "GET")) : sender).handle(item);
         }
 
-        private String callBank(Transfer transfer, String method) throws IOException, InterruptedException {
-            URI address = URI.create(System.getenv("BANK") + "?reference=" + transfer.reference()
-                    + (method.equals("POST") ? "&key=" + transfer.key() + "&amount=" + transfer.amount() : ""));
+        public void takeNotices(Leasehold leasehold, TransactionTemplate transactions, Random random) {
+            for (int number : List.of(-3, -2, -1, random.nextInt(1000))) {
+                try {
+                    String[] notice = String.valueOf(askBank("notice=" + number, "GET")).split(" ");
+                    if (notice.length == 2) {
+                        transactions.executeWithoutResult(
+                                any -> leasehold.outbox(System.getenv("JOB")).recordReturn(notice[0], notice[1], null));
+                    }
+                } catch (IOException | InterruptedException error) {
+                    throw new IllegalStateException(error);
+                }
+            }
+        }
+
+        private static Object[] rowOf(Transfer one) {
+            return new Object[] {one.period(), 2 * Long.parseLong(one.payee()) - ("KRW".equals(one.currency()) ? 1 : 0)};
+        }
+
+        private String callBank(Transfer one, String method) throws IOException, InterruptedException {
+            return askBank("reference=" + one.reference() + (!method.equals("POST") ? ""
+                    : "&key=" + one.key() + "&amount=" + one.amount() + "&currency=" + one.currency()), method);
+        }
+
+        private String askBank(String query, String method) throws IOException, InterruptedException {
+            URI address = URI.create(System.getenv("BANK") + "?" + query);
             var request = HttpRequest.newBuilder(address).method(method, HttpRequest.BodyPublishers.noBody());
             HttpResponse<String> answer = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
             return switch (answer.statusCode()) {
@@ -143,8 +172,10 @@ public class Host {
         Jobs jobs = beans.getBean(Jobs.class);
         Runnable settle =
                 arguments[1].equals("1") ? () -> jobs.settleOld(loops, random) : () -> jobs.settleNew(loops, random);
+        Leasehold client = beans.getBean(Leasehold.class);
+        Runnable notices = () -> jobs.takeNotices(client, beans.getBean(TransactionTemplate.class), random);
         while (true) {
-            for (Runnable job : List.of(settle, () -> jobs.release(beans.getBean(Leasehold.class)))) {
+            for (Runnable job : List.of(settle, () -> jobs.release(client), notices)) {
                 try {
                     job.run();
                 } catch (RuntimeException error) {

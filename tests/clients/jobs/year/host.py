@@ -11,7 +11,7 @@ import urllib.request
 from datetime import UTC, datetime
 
 import django.conf
-from django.db import connection
+from django.db import connection, transaction
 
 import leasehold
 
@@ -19,6 +19,7 @@ django.conf.settings.configure(DATABASES={"default": json.loads(os.environ["DATA
 django.setup()
 SEED, VERSION, LOOPS = map(int, sys.argv[1:])
 MONTHS = leasehold.Calendar("month", first=os.environ["FIRST"], zone="UTC", late_after=0)
+SELLER, CURRENCY = "FLOOR((contract_id + 1) / 2)", "CASE MOD(contract_id, 2) WHEN 1 THEN 'KRW' ELSE 'USD' END"
 LIMITS = {"ttl": 4, "wait": 5}
 
 
@@ -58,7 +59,13 @@ def summarize(chunk):
 
 def call_bank(transfer, method):
     fields = {"reference": transfer.reference}
-    fields |= {"key": transfer.key, "amount": transfer.amount} if method == "POST" else {}
+    fields |= (
+        {"key": transfer.key, "amount": transfer.amount, "currency": transfer.currency} if method == "POST" else {}
+    )
+    return ask_bank(fields, method)
+
+
+def ask_bank(fields, method):
     request = urllib.request.Request(f"{os.environ['BANK']}?{urllib.parse.urlencode(fields)}", method=method)
     try:
         with urllib.request.urlopen(request, timeout=30) as answer:
@@ -69,13 +76,34 @@ def call_bank(transfer, method):
         raise {402: leasehold.TransferRefused, 503: leasehold.BankUnavailable}.get(error.code, OSError)(error) from None
 
 
+def row_of(transfer):
+    return transfer.period, 2 * int(transfer.payee) - (transfer.currency == "KRW")
+
+
 def record(_, transfer, receipt):
-    query("INSERT INTO transfer VALUES (%s, %s)", transfer.period, transfer.payee)
+    query("INSERT INTO transfer VALUES (%s, %s)", *row_of(transfer))
+
+
+def returned(_, transfer, reason):
+    query("DELETE FROM transfer WHERE period = %s AND contract_id = %s", *row_of(transfer))
+
+
+def hold(_, transfer):
+    is_held = query("SELECT 1 FROM on_hold WHERE period = %s AND seller = %s", transfer.period, int(transfer.payee))
+    return "unverified" if is_held else None
+
+
+def take_notices():
+    for number in range(-3, 1):
+        if notice := ask_bank({"notice": number or random.randrange(1000)}, "GET"):
+            with transaction.atomic():
+                leasehold.Outbox(os.environ["JOB"]).record_return(connection, *notice.split())
 
 
 def send(item):
-    find = (lambda transfer: call_bank(transfer, "GET")) if int(item.name[-1]) % 2 else None
-    return leasehold.Sender(lambda transfer: call_bank(transfer, "POST"), find=find, record=record)(item)
+    find = (lambda transfer: call_bank(transfer, "GET")) if item.name.endswith("KRW") else None
+    own = {"find": find, "hold": hold, "record": record, "returned": returned}
+    return leasehold.Sender(lambda transfer: call_bank(transfer, "POST"), **own)(item)
 
 
 def settle_royalties():
@@ -89,7 +117,7 @@ def settle_royalties():
         output=["royalty.period", "summary.period"],
         ready=lambda chunk: count("imported", chunk) > 0,
         check=lambda chunk: count("royalty", chunk) == count("sale", chunk),
-        seal=leasehold.Seal(payee="contract_id", amount="amount"),
+        seal=leasehold.Seal(payee=SELLER, amount="amount", currency=CURRENCY),
         version=VERSION,
         **LIMITS,
     )
@@ -111,7 +139,7 @@ client = leasehold.Client()
 client.worker(os.environ["JOB"], send, concurrency=2)
 random.seed(SEED)
 while True:
-    for job in (settle_royalties, release_royalties):
+    for job in (settle_royalties, release_royalties, take_notices):
         try:
             job()
         except Exception as error:

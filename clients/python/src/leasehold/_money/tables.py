@@ -95,7 +95,9 @@ class Transfers:
             self._ask(f"INSERT INTO {self._due} (run, seal, payee, amount) VALUES (%s, %s, %s, '0')", seal, payee)
 
     def note_released(self, note: Json, is_new: bool) -> None:
-        insert = "INSERT INTO {} (last_position, run, part, fence, commits, state) VALUES (%s, %s, '', 0, 0, 'finished')"
+        insert = (
+            "INSERT INTO {} (last_position, run, part, fence, commits, state) VALUES (%s, %s, '', 0, 0, 'finished')"
+        )
         statement = insert if is_new else "UPDATE {} SET last_position = %s WHERE run = %s AND part = ''"
         text = json.dumps(note, ensure_ascii=False)
         sql.change(self._driver, statement.format(_backend.current.job_table), text, self._released)
@@ -143,7 +145,9 @@ class Transfers:
     # ---- returns ----
 
     def read_notices(self, payee: str) -> list[Notice]:
-        query = f"SELECT payment, receipt, reason, noticed_by, sequel FROM {self._returns} WHERE run = %s AND payee = %s"
+        query = (
+            f"SELECT payment, receipt, reason, noticed_by, sequel FROM {self._returns} WHERE run = %s AND payee = %s"
+        )
         return [
             Notice(payment, receipt, reason, by is not None, State(sequel) if sequel else State.RETURNED)
             for payment, receipt, reason, by, sequel in self._ask(f"{query} ORDER BY payment, receipt", payee)

@@ -243,7 +243,7 @@ public final class Transaction {
         boolean isReadOnly = true;
         for (Connection connection : used) {
             wrote |= Dialect.mayHaveWritten(connection);
-            isReadOnly &= connection.isReadOnly() && Dialect.of(connection) == Dialect.POSTGRESQL;
+            isReadOnly &= Dialect.of(connection) == Dialect.POSTGRESQL && connection.isReadOnly();
         }
         return wrote ? Set.of(Moment.Fact.WROTE) : isReadOnly ? Set.of(Moment.Fact.READ_ONLY) : Set.of();
     }

@@ -25,6 +25,7 @@ import leasehold.internal.text.Say;
 /** A pool worker: hands granted items to daemon threads and reports how they ended, until it is closed. */
 public final class Worker implements AutoCloseable {
     private static final int HUNG_MAX = 256; // each keeps a thread, and perhaps a database connection
+    private static final long GATHER_MS = 100;
 
     private final Leasehold client;
     private final Link link;
@@ -43,6 +44,7 @@ public final class Worker implements AutoCloseable {
     private final LinkedBlockingQueue<Item> done = new LinkedBlockingQueue<>();
     private final Map<String, Long> outcomes = new ConcurrentHashMap<>();
     private long activeAt = Link.now();
+    private long reportedAt = Link.now();
     private boolean isDraining;
 
     Worker(WorkerBuilder options, Handler<Item, ?> handler) {
@@ -190,7 +192,12 @@ public final class Worker implements AutoCloseable {
 
     private void tick(long now) {
         List<Item> items = new ArrayList<>();
-        done.drainTo(items);
+        // While the threads have work, endings gather, because each message costs the brokers as much as many endings.
+        if (isDraining || threads.getQueue().isEmpty() || done.size() >= (credit - concurrency) / 3
+                || now - reportedAt >= GATHER_MS) {
+            done.drainTo(items);
+            reportedAt = now;
+        }
         for (Item item : items) {
             if (!item.isHeld() && item.is("fail")) { // it would use the attempt that an expiry in an outage refunds
                 item.verdict = null;

@@ -107,12 +107,12 @@ public interface Say {
     Message PAYEE_MISSING = new Message(null, "has a row without a payee, or with one that is no text; its amount is {0}");
     Message PAYEE_UNUSABLE = new Message(null, "has the unusable payee {0}: a payee has at most {1} bytes, no control character, and no space at either end");
     Message PAYEE_UNLISTED = new Message(null, "has rows for the payee '{0}', whom its sealed list lacks");
-    Message PAYEE_REPEATED = new Message(null, "has {0} rows for the payee '{1}': seal SUM(amount) if they have one currency. Otherwise convert the amounts, or settle each currency in a job of its own");
+    Message PAYEE_REPEATED = new Message(null, "has {0} rows for the payee '{1}': seal SUM(amount), and if they have several currencies, name the seal's currency");
     Message AMOUNT_MISSING = new Message(null, "has no amount for the payee '{0}'");
     Message AMOUNT_INVALID = new Message(null, "has the amount {0} for the payee '{1}', which is no plain decimal number");
     Message TERM_MISSING = new Message(null, "has no amount in a row of the payee '{0}'; if that means 0, put COALESCE(amount, 0) inside the sum");
     Message COLUMN_BARE = new Message(null, "has {0} and {1} in {2} for the payee '{3}', and its amount takes only one of them: move that column into the sum");
-    Message CURRENCIES_MIXED = new Message(null, "adds up the currencies {0} and {1} for the payee '{2}': convert the amounts in the job, or settle each currency in a job of its own. If they are converted already, take {3} out of the seal");
+    Message CURRENCIES_MIXED = new Message(null, "adds up the currencies {0} and {1} for the payee '{2}': name that column as the seal's currency, for one transfer in each. If they are converted already, take {3} out of the seal");
     Message REDONE_IN_RELEASE = new Message(null, "{0} was started over during its release");
     Message CURRENCY_UNUSABLE = new Message(null, "has the unusable currency {0} for the payee '{1}': a currency has 1 to 12 letters or digits");
     Message CURRENCIES_MANY = new Message(null, "has more than {0} currencies: check the seal's currency column");
