@@ -313,8 +313,15 @@ class Year(Site):
         self.operate_until(lambda _: self.count("approved", later), f"{later} is approved")
         seal = self.start_over(older)
         self.shop.query(f"INSERT INTO approved (seal) VALUES ('{seal}')")  # of the result that was withdrawn
-        is_told = lambda problems: any(f"its seal is {self.seal_of(older)}" in one["detail"] for one in problems)  # noqa: E731
-        self.operate_until(is_told, "stuck names the new seal")
+
+        def is_awaited(_):
+            asked = "SELECT 1 FROM lease.period_report r WHERE strpos(r::text, %s) > 0"
+            periods = self.ctl("jobs", f"settlement/{self.job}-transfers", "-o", "json").json
+            is_shown = (older, "awaiting_approval") in {(one["period"], one["state"]) for one in periods}
+            new = self.seal_of(older)
+            return is_shown and new != seal and self.place.database.query(asked, (f"its seal is {new}",))
+
+        self.operate_until(is_awaited, "the release waits for the new seal")
         assert self.received(older) == {}
         self.withheld = set()
 
